@@ -289,7 +289,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, Ope
   if (fd < 0) {
     const int error = errno;
     if (error == EEXIST) {
-      return MakeError(ErrorCode::kBusy, fmt::format("cannot create {}: it exists", path));
+      return MakeError(ErrorCode::kBusy, fmt::format("cannot create {}: it already exists", path));
     }
     return SystemError("open", path, error);
   }

@@ -1,5 +1,5 @@
-// The FileSystem of the machine: system calls, nothing buffered. aof/posix_file_system.cc is the
-// only file of Holdfast that calls open, pwritev, fdatasync, rename, unlink and friends.
+// The FileSystem of the machine: system calls, nothing buffered. The store writes its data files
+// through this class. The server handles its text log, pid file and Unix socket file directly.
 //
 // Owner: main() or whoever opens a Db; no state, so one may serve many stores. Any thread may call
 // it. A call interrupted by a signal is repeated, a short write is continued. Every error names the

@@ -6,3 +6,6 @@ foreach(source ${BENCH_SOURCES})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE holdfast benchmark::benchmark fmt::fmt ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})
 endforeach()
+
+# The stores that compare_embedded_bench measures beside Holdfast.
+target_link_libraries(compare_embedded_bench PRIVATE rocksdb lmdb sqlite3)

@@ -10,9 +10,13 @@ CPU is the server's own (user and system time of all its threads), read from /pr
   compare.py --short                         proves that it runs
   compare.py --server /usr/bin/redis-server  redis-server against itself: the noise
   compare.py --parts scaling                 1, 2, 4, 8 I/O threads pinned (16 cores)
+  compare.py --parts headline --also build/valkey/bin/valkey-server
+                                             the table of README.md and docs/performance.md
+  compare.py --parts headline --baseline OLD also compares this build with another one
 """
 
 import argparse
+import contextlib
 import csv
 import io
 import os
@@ -155,35 +159,47 @@ def fill_in_order(server, count, arguments=b""):
                     raise AssertionError("SET refused")
 
 
+def bytes_per_key(binary, count, extra=b""):
+    """How much the resident memory of a server without a log grows for each key."""
+    with ServerProcess(binary, flags_for(binary, "off", 1)) as server:
+        benchmark(server, "ping_mbulk", 10000, 10)
+        before = server.rss_bytes()
+        fill_in_order(server, count, extra)
+        time.sleep(1)
+        return (server.rss_bytes() - before) / count
+
+
 def memory(arguments):
     count = max(100000, KEYS // arguments.divide)
     rows = []
     for name, extra in (("no TTL", b""), ("with TTL", b"EX 1000000")):
         found = {}
         for side, binary in (("ours", arguments.subject), ("redis", arguments.reference)):
-            with ServerProcess(binary, flags_for(binary, "off", 1)) as server:
-                benchmark(server, "ping_mbulk", 10000, 10)
-                before = server.rss_bytes()
-                fill_in_order(server, count, extra)
-                time.sleep(1)
-                found[side] = (server.rss_bytes() - before) / count
+            found[side] = bytes_per_key(binary, count, extra)
         rows.append([name, "**%.1f**" % found["ours"], "%.1f" % found["redis"],
                      ratio(found["redis"], found["ours"])])
     table("RSS growth in bytes per key: %d keys of 16 bytes, values of 32" % count,
           ["", "ours", "Redis", "Redis by ours"], rows)
 
 
-def replay(arguments):
-    count = max(50000, arguments.replay_sets // arguments.divide)
-    servers, waits = {}, {"ours": [], "redis": []}
+def in_turn(names, number):
+    """The order in which round `number` visits the servers: each round starts one further on."""
+    names = list(names)
+    first = number % len(names)
+    return names[first:] + names[:first]
+
+
+def replay_seconds(binaries, count, rounds):
+    """For each name in `binaries`, the median time from a start after kill -9 to the first PONG."""
+    servers, waits = {}, {side: [] for side in binaries}
     try:
-        for side, binary in (("ours", arguments.subject), ("redis", arguments.reference)):
+        for side, binary in binaries.items():
             servers[side] = ServerProcess(binary, flags_for(binary, "everysec", 1),
                                           ready_timeout_s=600)
             fill_in_order(servers[side], count)
             servers[side].kill()  # a clean stop of ours leaves nothing to replay
-        for number in range(arguments.rounds):
-            for side in alternate(number):
+        for number in range(rounds):
+            for side in in_turn(binaries, number):
                 started = time.monotonic()
                 servers[side].start()
                 waits[side].append(time.monotonic() - started)
@@ -195,7 +211,14 @@ def replay(arguments):
     finally:
         for server in servers.values():
             server.stop()
-    ours, redis = (statistics.median(waits[side]) for side in ("ours", "redis"))
+    return {side: statistics.median(waits[side]) for side in binaries}
+
+
+def replay(arguments):
+    count = max(50000, arguments.replay_sets // arguments.divide)
+    seconds = replay_seconds({"ours": arguments.subject, "redis": arguments.reference}, count,
+                             arguments.rounds)
+    ours, redis = seconds["ours"], seconds["redis"]
     table("Replay of a log of %d SETs, from start to the first PONG, %d rounds"
           % (count, arguments.rounds), ["rate ratio", "ours s", "Redis s", "ours SETs/s", "Redis"],
           [["**%s**" % ratio(redis, ours), "%.2f" % ours, "%.2f" % redis,
@@ -301,8 +324,81 @@ def scaling(arguments):
           ["threads", "SET -P 1", "GET -P 1", "SET -P 16", "GET -P 16"], rows)
 
 
+def headline_samples(arguments, binaries):
+    """The samples of SET and GET with `everysec`, by server, command and pipeline depth."""
+    samples = {}
+    with contextlib.ExitStack() as stack:
+        servers = {side: stack.enter_context(ServerProcess(path, flags_for(path, "everysec", 1)))
+                   for side, path in binaries.items()}
+        for server in servers.values():
+            benchmark(server, "set", 2 * KEYS // arguments.divide, 100)
+        for number in range(arguments.rounds):
+            for pipeline in (1, 16):
+                requests = REQUESTS["everysec", pipeline] // arguments.divide
+                for test in ("set", "get"):
+                    for side in in_turn(servers, number):
+                        samples.setdefault((side, test, pipeline), []).append(
+                            measure(servers[side], test, requests, pipeline))
+    return samples
+
+
+def headline_rows(arguments, binaries):
+    """The rows of the headline table, each as (title, function that formats, value by server)."""
+    samples = headline_samples(arguments, binaries)
+
+    def medians(test, pipeline, name):
+        return {side: median_of(samples[side, test, pipeline], name) for side in binaries}
+
+    depths = {1: "no pipelining", 16: "pipelines of 16"}
+    rows = [("%s per second, %s" % (test.upper(), depth),
+             lambda rate: format(int(round(rate, -3)), ","), medians(test, pipeline, "rate"))
+            for pipeline, depth in depths.items() for test in ("set", "get")]
+    rows += [("Server CPU time per SET, " + depth, "{:.2f} µs".format,
+              medians("set", pipeline, "cpu")) for pipeline, depth in depths.items()]
+    rows.append(("Memory per key", "{:.0f} bytes".format,
+                 {side: bytes_per_key(path, KEYS // 10 if arguments.short else KEYS)
+                  for side, path in binaries.items()}))
+    count = max(50000, arguments.replay_sets // arguments.divide)
+    rows.append(("Restart after a crash, {:,} SETs in the AOF".format(count), "{:.2f} s".format,
+                 replay_seconds(binaries, count, arguments.rounds)))
+    return rows
+
+
+def headline(arguments):
+    """The table of README.md: this build, the reference and the servers of --also, in one run."""
+    shown = dict(enumerate([arguments.subject, arguments.reference, *arguments.also]))
+    baseline = {"baseline": arguments.baseline} if arguments.baseline else {}
+    rows = headline_rows(arguments, {**shown, **baseline})
+    table("Headline figures, medians of %d rounds" % arguments.rounds,
+          [""] + [product(path) for path in shown.values()],
+          [[title] + [text(values[side]) for side in shown] for title, text, values in rows])
+    print("\nThe machine has %s." % machine())
+    if baseline:
+        table("This build beside %s" % arguments.baseline,
+              ["", "this build", "baseline", "ratio"],
+              [[title, text(values[0]), text(values["baseline"]),
+                ratio(values[0], values["baseline"])] for title, text, values in rows])
+
+
+def product(path):
+    """The name and the version of a server, such as "Redis 7.0.15"."""
+    line = version(path)
+    number = re.search(r"\d+\.\d+\.\d+", line)
+    return "%s %s" % (line.split()[0], number[0]) if number else path
+
+
+def machine():
+    with open("/proc/cpuinfo", encoding="utf-8") as file:
+        text = file.read()
+    model = re.search(r"^model name\s*: (.+)$", text, re.MULTILINE)
+    memory_bytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return "%d %scores (%s) and %.0f GiB of memory" % (
+        os.cpu_count(), "virtual " if " hypervisor" in text else "",
+        model[1] if model else os.uname().machine, memory_bytes / 2**30)
+
+
 PARTS = {"speed": speed, "memory": memory, "replay": replay, "rdb": rdb, "fsyncs": fsyncs,
-         "scaling": scaling}
+         "scaling": scaling, "headline": headline}
 
 
 def version(path):
@@ -318,6 +414,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--reference", default=REDIS_SERVER)
+    parser.add_argument("--also", nargs="*", default=[], type=os.path.abspath, metavar="SERVER",
+                        help="headline: more servers to compare with, such as valkey-server")
+    parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
+                        help="headline: another build of Holdfast, shown in a second table")
     parser.add_argument("--parts", nargs="*", choices=sorted(PARTS), default=None)
     parser.add_argument("--policies", nargs="*", default=["off", "everysec", "always"])
     parser.add_argument("--pipelines", nargs="*", type=int, default=[1, 16, 100])
@@ -325,11 +425,12 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--replay-sets", type=int, default=1000000)
     parser.add_argument("--short", action="store_true", help="a tenth of everything, one round")
+    parser.add_argument("--divide", type=int, default=1, metavar="N",
+                        help="divides the numbers of requests by N, for a slow machine")
     arguments = parser.parse_args()
     arguments.subject = server_under_test(arguments)
-    arguments.divide = 10 if arguments.short else 1
     if arguments.short:
-        arguments.rounds = 1
+        arguments.divide, arguments.rounds = 10, 1
     for tool in ("redis-benchmark", "strace"):
         if not shutil.which(tool):
             sys.exit("%s is not installed: apt-get install redis-tools strace" % tool)

@@ -84,8 +84,7 @@ def main():
     paths = {name: os.path.join(arguments.traces, name + ".u64.zst") for name in KNOWN}
     absent = [path for path in paths.values() if not os.path.exists(path)]
     if absent:
-        print("skipped: no %s; give the folder of the traces" % absent[0])
-        return 0
+        sys.exit("there is no %s; give the folder of the traces" % absent[0])
     if not shutil.which("zstd") or not os.access(arguments.program, os.X_OK):
         sys.exit("needs zstd and %s (tools/build bench)" % arguments.program)
     print("| trace | size | " + " | ".join("**%s**" % name for name in POLICIES) + " | "

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "eviction/victim.h"
+#include "eviction/victim_pool.h"
 #include "memtable/table.h"
 
 namespace holdfast::eviction {
@@ -90,6 +91,7 @@ class Cache {
         at -= candidate.table->size();
       }
     }
+    if (VictimPool::Serves(rule_.policy)) return EvictFromPool(*shard);
     memtable::Entry* victim =
         ChooseVictim(*shard->table, rule_, shard->table->size(), shard->queues, random_);
     const memtable::KeyRef ref = memtable::MakeKeyRef(kSeed, victim->key());
@@ -98,12 +100,26 @@ class Cache {
     --size_;
   }
 
+  void EvictFromPool(const Shard& sampled) {
+    pool_.Sample(*sampled.table, 0, rule_, random_);
+    while (const auto candidate = pool_.Take()) {
+      const memtable::KeyRef ref = memtable::MakeKeyRef(kSeed, candidate->name);
+      memtable::Table& table = *shards_[ref.slot >> shift_].table;
+      memtable::Entry* entry = table.Find(ref);
+      if (entry == nullptr || !VictimPool::StillDue(*candidate, *entry, rule_)) continue;
+      table.Erase(ref, entry);
+      --size_;
+      return;
+    }
+  }
+
   const NamedPolicy& policy_;
   uint64_t capacity_;
   memtable::Reclaimer reclaimer_;
   std::vector<Shard> shards_;
   uint32_t shift_;
   VictimRule rule_;
+  VictimPool pool_;
   SeededRandom random_{42};
   uint64_t size_ = 0;
   uint64_t requests_ = 0;

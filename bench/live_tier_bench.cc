@@ -14,7 +14,7 @@
 
 #include "bench/folder.h"
 #include "holdfast/random.h"
-#include "snapshot/live_tier.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {
 namespace {

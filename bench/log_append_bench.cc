@@ -11,8 +11,8 @@
 #include <mutex>
 #include <string>
 
-#include "aof/log_writer.h"
 #include "aof/posix_file_system.h"
+#include "aof/write/log_writer.h"
 
 namespace holdfast::aof {
 namespace {

@@ -7,11 +7,11 @@
 #include <filesystem>
 #include <string>
 
-#include "aof/crc32c.h"
-#include "aof/frame.h"
-#include "aof/log_reader.h"
+#include "aof/format/crc32c.h"
+#include "aof/format/frame.h"
+#include "aof/format/request_parser.h"
 #include "aof/posix_file_system.h"
-#include "aof/request_parser.h"
+#include "aof/read/log_reader.h"
 
 namespace holdfast::aof {
 namespace {

@@ -1,66 +1,103 @@
 #!/usr/bin/env python3
-"""What clients cost whose command waits: the server's CPU, and the latency of GET, while one more
-client writes and waits for the log again and again (WAITAOF).
+"""Measures what parked clients cost: the server's CPU time while nothing else happens, and the
+latency of GET.
 
-  bench/parked_clients.py                        10,000 of them
-  bench/parked_clients.py --clients 1000 --seconds 2
+  bench/parked_clients.py                        10,000 clients for each reason of waiting
+  bench/parked_clients.py --clients 1000 --seconds 2 --reason pause
 
-A line without them, a line with them: the two should be alike.
+The first line has no parked clients, and the other lines should be like it. The last column is the
+time from the event that ends the wait until all clients have their replies.
 """
 
 import argparse
+import dataclasses
 import resource
 import socket
-import threading
 import time
+from typing import Callable
 
 import paced  # noqa: F401  (makes the next ones importable)
 from resp import encode
-from server_process import TICKS_PER_S, ServerProcess, add_server_argument, server_under_test
+from server_process import ServerProcess, add_server_argument, server_under_test
 
 
-def cpu_seconds(pid):
-    with open("/proc/%d/stat" % pid) as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS_PER_S
+def endless_script(server):
+    """Starts a script that holds the shard of the key `k` until it is killed."""
+    runner = socket.create_connection(("127.0.0.1", server.port))
+    runner.sendall(encode("EVAL", "redis.call('GET', KEYS[1]) while true do end", "1", "k"))
+    time.sleep(0.5)
+    return runner
 
 
-class Writer(threading.Thread):
-    """Waits for the log after each of its writes."""
-
-    def __init__(self, server):
-        super().__init__()
-        self.client = server.connect()
-        self.ended = False
-        self.start()
-
-    def run(self):
-        while not self.ended:
-            self.client.must("SET", "k", "v")
-            self.client.must("WAITAOF", "1", "0", "0")
+@dataclasses.dataclass
+class Reason:
+    command: tuple  # Each client is parked in this command.
+    release: tuple = ()  # This command ends the wait.
+    prepare: Callable = lambda server: None
+    writes_first: bool = False
 
 
-def measure(server, seconds):
-    """CPU in percent of a core, and the latencies of GET in microseconds."""
-    getter, writer = server.connect(), Writer(server)
+REASONS = {
+    "none": Reason(()),
+    "replicas": Reason(("WAIT", "1", "0")),
+    "keys": Reason(("BLPOP", "list", "0")),
+    "pause": Reason(("SET", "k", "v"), ("CLIENT", "UNPAUSE"),
+                    lambda server: server.connect().must("CLIENT", "PAUSE", "3600000", "WRITE")),
+    "sync": Reason(("WAITAOF", "1", "0", "0"), ("CONFIG", "SET", "appendfsync", "always"),
+                   writes_first=True),
+    # The script itself takes a whole core.
+    "script": Reason(("GET", "k"), ("SCRIPT", "KILL"), endless_script),
+}
+
+
+def park(server, reason, count):
+    clients = [socket.create_connection(("127.0.0.1", server.port)) for _ in range(count)]
+    if reason.writes_first:
+        for client in clients:
+            client.sendall(encode("SET", "k", "v"))
+            client.recv(100)
+    kept = reason.prepare(server)
+    for client in clients:
+        client.sendall(encode(*reason.command))
+    return clients, kept
+
+
+def idle_cpu_percent(server, seconds):
+    before, start = server.cpu_seconds(), time.monotonic()
+    time.sleep(seconds)
+    return 100 * (server.cpu_seconds() - before) / (time.monotonic() - start)
+
+
+def get_latencies_us(client, seconds):
+    """The key `other` is in another shard than `k`."""
     times = []
-    before, start = cpu_seconds(server.process.pid), time.monotonic()
-    while time.monotonic() - start < seconds:
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
         began = time.perf_counter()
-        getter.must("GET", "k")
+        client.must("GET", "other")
         times.append((time.perf_counter() - began) * 1e6)
         time.sleep(0.0005)
-    used = cpu_seconds(server.process.pid) - before
-    percent = 100 * used / (time.monotonic() - start)
-    writer.ended = True
-    writer.join()
-    return percent, sorted(times)
+    return sorted(times)
 
 
-def report(name, measured):
-    cpu, times = measured
-    print("%-16s %5.1f%% of a core   GET p50 %4.0f us   p99 %4.0f us"
-          % (name, cpu, times[len(times) // 2], times[len(times) * 99 // 100]), flush=True)
+def measure(server, name, arguments):
+    reason, admin = REASONS[name], server.connect()
+    clients, _kept = park(server, reason, arguments.clients if reason.command else 0)
+    while b"blocked_clients:%d\r\n" % len(clients) not in admin.must("INFO", "clients"):
+        time.sleep(0.1)
+    cpu = idle_cpu_percent(server, arguments.seconds)
+    times = get_latencies_us(admin, arguments.seconds)
+    line = "%-9s %6d clients %6.1f%% of a core   GET p50 %6.0f us   p99 %6.0f us" % (
+        name, len(clients), cpu, times[len(times) // 2], times[len(times) * 99 // 100])
+    if reason.release:
+        began = time.monotonic()
+        admin.must(*reason.release)
+        for client in clients:
+            client.recv(100)
+        line += "   released in %4.0f ms" % ((time.monotonic() - began) * 1000)
+    print(line, flush=True)
+    for client in clients:
+        client.close()
 
 
 def main():
@@ -68,20 +105,16 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)
     parser.add_argument("--clients", type=int, default=10_000)
-    parser.add_argument("--seconds", type=float, default=5)
+    parser.add_argument("--seconds", type=float, default=3)
+    parser.add_argument("--reason", action="append", choices=REASONS, help="the default is all")
     arguments = parser.parse_args()
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    flags = ["--save", "", "--maxclients", arguments.clients + 100]
-    with ServerProcess(server_under_test(arguments), flags) as server:
-        report("none waits", measure(server, arguments.seconds))
-        parked = []
-        for _ in range(arguments.clients):
-            client = socket.create_connection(("127.0.0.1", server.port))
-            client.sendall(encode("WAIT", "1", "0"))
-            parked.append(client)
-        time.sleep(1)
-        report("%d wait" % len(parked), measure(server, arguments.seconds))
+    flags = ["--save", "", "--maxclients", arguments.clients + 100, "--appendfsync", "no",
+             "--busy-reply-threshold", 3_600_000]
+    for name in arguments.reason or REASONS:
+        with ServerProcess(server_under_test(arguments), flags) as server:
+            measure(server, name, arguments)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "aof/request_parser.h"
+#include "aof/format/request_parser.h"
 
 namespace holdfast::aof {
 namespace {

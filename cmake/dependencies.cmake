@@ -1,11 +1,37 @@
 # Everything comes from Debian 12's packages; nothing is downloaded at build time.
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
-find_package(fmt REQUIRED)
-find_library(ISAL_LIBRARY isal REQUIRED)
-find_library(LZF_LIBRARY lzf REQUIRED)
-find_library(YAML_LIBRARY yaml REQUIRED)
-# As C++: what its errors leave is destroyed.
-find_library(LUA_LIBRARY lua5.1-c++ REQUIRED)
-find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
-find_library(JEMALLOC_LIBRARY libjemalloc_pic.a REQUIRED)
+if(NOT TARGET fmt::fmt)  # A parent project may build its own.
+  find_package(fmt REQUIRED)
+endif()
+include(cmake/libraries.cmake)
+holdfast_find_libraries(missing)
+# The tests and benchmarks link these directly.
+set(LUA_LIBRARY holdfast::lib_lua)
+set(ROCKSDB_LIBRARY holdfast::lib_rocksdb)
+
+if(HOLDFAST_PROGRAMS OR HOLDFAST_BENCH)
+  find_library(HOLDFAST_JEMALLOC_LIBRARY libjemalloc_pic.a)
+  set(JEMALLOC_LIBRARY ${HOLDFAST_JEMALLOC_LIBRARY})
+  if(NOT JEMALLOC_LIBRARY)
+    list(APPEND missing libjemalloc-dev)
+  endif()
+endif()
+
+if(HOLDFAST_LISTEN)
+  find_path(HOLDFAST_ASIO_INCLUDE_DIR asio/io_context.hpp)
+  if(NOT HOLDFAST_ASIO_INCLUDE_DIR AND (PROJECT_IS_TOP_LEVEL OR HOLDFAST_PROGRAMS))
+    list(APPEND missing libasio-dev)
+  elseif(NOT HOLDFAST_ASIO_INCLUDE_DIR)
+    message(STATUS "Holdfast: Asio was not found (on Debian, install libasio-dev), so there is no "
+                   "target holdfast::server, and hf_listen returns an error")
+    set(HOLDFAST_LISTEN OFF)
+  endif()
+elseif(HOLDFAST_PROGRAMS)
+  message(FATAL_ERROR "HOLDFAST_PROGRAMS needs HOLDFAST_LISTEN.")
+endif()
+
+if(missing)
+  list(JOIN missing " " missing)
+  message(FATAL_ERROR "Holdfast needs libraries that were not found. On Debian, install: ${missing}")
+endif()

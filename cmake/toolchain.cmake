@@ -1,12 +1,24 @@
 # Compiler options shared by every target: warnings as errors, sanitizers, coverage, ccache.
-option(HOLDFAST_TESTS "build the tests" ${PROJECT_IS_TOP_LEVEL})
+set(tests_by_default OFF)
+if(PROJECT_IS_TOP_LEVEL AND HOLDFAST_PROGRAMS)
+  set(tests_by_default ON)
+endif()
+option(HOLDFAST_TESTS "build the tests" ${tests_by_default})
+if(HOLDFAST_TESTS AND NOT HOLDFAST_PROGRAMS)
+  message(FATAL_ERROR "HOLDFAST_TESTS needs HOLDFAST_PROGRAMS.")
+endif()
+# An embedder may have a newer compiler, which has more warnings.
+option(HOLDFAST_WERROR "treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
 option(HOLDFAST_BENCH "build the benchmarks" OFF)
 option(HOLDFAST_FUZZ "build libFuzzer targets (needs clang)" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "value of -fsanitize=, empty for none")
 option(HOLDFAST_COVERAGE "instrument for gcov" OFF)
 
-find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
+# A subproject keeps the compiler launcher of its parent.
+if(PROJECT_IS_TOP_LEVEL)
+  find_program(CCACHE_PROGRAM ccache)
+endif()
+if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM)
   # Paths below the root count as relative: another clone finds what this one has compiled.
   set(CMAKE_CXX_COMPILER_LAUNCHER
       ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${CCACHE_PROGRAM})
@@ -18,8 +30,8 @@ if(HOLDFAST_JOIN GREATER 1)
 endif()
 
 set(warnings_stop -Werror)
-if(NOT PROJECT_IS_TOP_LEVEL)
-  set(warnings_stop)  # who embeds the library may have a newer compiler, which warns of more
+if(NOT HOLDFAST_WERROR)
+  set(warnings_stop -Wno-error)  # This also overrides a -Werror of the parent project.
 endif()
 add_compile_options(-Wall -Wextra -Wpedantic -Wno-gnu-statement-expression -Wshadow ${warnings_stop}
                     -fno-omit-frame-pointer -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)

@@ -10,7 +10,7 @@
 #include <cstdio>
 #include <memory>
 
-#include "aof/log_writer.h"
+#include "aof/write/log_writer.h"
 #include "engine/commands/functions.h"
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"

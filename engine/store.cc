@@ -4,8 +4,9 @@
 
 #include <algorithm>
 
+#include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
-#include "engine/commands/info_view.h"
+#include "engine/commands/shared/info_view.h"
 #include "engine/execution/applier.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/execution/execution.h"
@@ -15,7 +16,8 @@
 #include "engine/execution/script_turns.h"
 #include "engine/keyspace/eviction_action.h"
 #include "engine/module/loaded_modules.h"
-#include "engine/persistence/store_log.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/store_persistence.h"
 #include "engine/process_host.h"
 #include "engine/start_advice.h"
 #include "engine/tier/cold_tier.h"
@@ -49,14 +51,15 @@ bool SpillsByDefaultAlone(const config::Config& config) {
 
 // As redis-server, a store that keeps nothing starts where it may not write.
 void DoWithoutDirectory(const StoreParts& parts) {
-  const Status may = StoreLog::MayWriteDirectory(*parts.file_system, *parts.config);
+  const Status may = DataDirectory::CheckWritable(*parts.file_system, *parts.config);
   if (may) return;
   parts.config->SetDefault("eviction-action", static_cast<int64_t>(config::EvictionAction::kDrop));
   if (parts.logger == nullptr) return;
-  parts.logger->Write(LogLevel::kWarning,
-                      fmt::format("All data stays in memory, none is spilled to the disk "
-                                  "(eviction-action drop): {}",
-                                  may.error().message));
+  parts.logger->Write(
+      LogLevel::kWarning,
+      fmt::format("All data stays in memory, because the data directory is not writable "
+                  "(eviction-action drop): {}",
+                  may.error().message));
 }
 
 // A store that can keep its data evicts to the disk, one that cannot drops.
@@ -78,7 +81,9 @@ Status SettleDefaults(const StoreParts& parts) {
 
 }  // namespace
 
-Store::Store(const StoreParts& parts) : core_(parts) {}
+Store::Store(const StoreParts& parts) : core_(parts) {
+  core_.log().set_configured_ring_bytes(static_cast<uint64_t>(config().Integer("aof-ring-size")));
+}
 
 Result<std::unique_ptr<Store>> Store::Open(const StoreParts& parts) {
   auto store = Create(parts);
@@ -98,8 +103,8 @@ Result<std::unique_ptr<Store>> Store::CreateParts(const StoreParts& parts) {
   // Rules of users may name the commands of modules.
   const bool has_modules = !parts.config->directives().modules.empty();
   if (!has_modules) HF_TRY_STATUS(store->MakeUsers());
-  store->log_ = std::make_unique<StoreLog>(store->core_);
-  store->core_.MakeKeyspace(HF_TRY(store->log_->OpenDirectory()));
+  store->persistence_ = std::make_unique<StorePersistence>(store->core_);
+  store->core_.MakeKeyspace(HF_TRY(store->persistence_->OpenDirectory()));
   store->FillServices();
   HF_TRY_STATUS(store->MakeExecution());
   HF_TRY_STATUS(store->LoadModules());
@@ -112,11 +117,10 @@ Result<std::unique_ptr<Store>> Store::CreateParts(const StoreParts& parts) {
 // Before anybody can connect. What changes while the log is read counts, too.
 Status Store::MakeUsers() {
   acl::Users& users = core_.users();
-  if (auto made = acl::StartUsers(users, config(), core_.file_system()); !made)
+  if (auto made = acl::StartUsers(users, config(), core_.file_system(), core_.logger()); !made)
     return MakeError(ErrorCode::kInvalidArgument, made.error());
   subscriptions_.push_back(config().AfterChange(
-      {"requirepass"},
-      [&users](const config::Config& now) { users.SetDefaultPassword(now.Text("requirepass")); }));
+      {"requirepass"}, acl::FollowRequirepass(users, config(), core_.logger())));
   subscriptions_.push_back(
       config().AfterChange({"acl-pubsub-default"}, [&users](const config::Config& now) {
         users.set_new_have_all_channels(now.Bool("acl-pubsub-default"));
@@ -133,7 +137,7 @@ void Store::FillServices() {
       .clients = &core_.clients(),
       .pubsub = &core_.pubsub(),
       .users = &core_.users(),
-      .persistence = log_.get(),
+      .persistence = persistence_.get(),
       .statistics = &core_.statistics(),
       .clock = &core_.clock(),
       .random = &core_.random(),
@@ -152,7 +156,7 @@ void Store::FillServices() {
 }
 
 Status Store::MakeExecution() {
-  cold_tier_ = HF_TRY(log_->OpenTier());
+  cold_tier_ = HF_TRY(persistence_->OpenTier());
   if (cold_tier_ != nullptr) {
     warm_up_ = std::make_unique<WarmUp>(core_, *cold_tier_);
     hot_listing_ = std::make_unique<HotListing>(core_, *cold_tier_, *warm_up_);
@@ -161,7 +165,7 @@ Status Store::MakeExecution() {
   }
   execution_ = std::make_unique<Execution>(core_, cold_tier_.get(), services_);
   services_.active_expire = &execution_->expire_cycle().active();
-  log_->Join(*execution_, hot_listing_.get());
+  persistence_->Attach(*execution_, hot_listing_.get());
   modules_ = std::make_unique<LoadedModules>(*execution_);
   services_.modules = modules_.get();
   return {};
@@ -187,22 +191,23 @@ Status Store::RecoverData() {
   HF_CHECK(core_.loading());
   execution_->Start([this] { SampleFigures(); });  // for INFO; nothing is deleted while loading
   FollowConfig();
-  HF_TRY_STATUS(log_->Recover());
+  HF_TRY_STATUS(persistence_->Recover());
   core_.set_loading(false);
-  log_->LogPolicyChanged();  // it may have changed after the log was opened
+  persistence_->LogPolicyChanged();  // it may have changed after the log was opened
   if (keyspace().budget().AboveHigh(0)) execution_->eviction_cycle().Wake();
-  if (const std::string list = log_->HotList(); !list.empty()) warm_up_->Start(list);
+  if (const std::string list = persistence_->directory().HotListPath(); !list.empty())
+    warm_up_->Start(list);
   return {};
 }
 
-void Store::CancelRecovery() { log_->CancelRecovery(); }
+void Store::CancelRecovery() { persistence_->CancelRecovery(); }
 
 void Store::FollowConfig() {
   subscriptions_.push_back(config().AfterChange(
-      {"appendfsync"}, [this](const config::Config&) { log_->LogPolicyChanged(); }));
+      {"appendfsync"}, [this](const config::Config&) { persistence_->LogPolicyChanged(); }));
   subscriptions_.push_back(
       config().AfterChange({"stop-writes-on-bgsave-error", "save", "max-disk", "max-disk-policy"},
-                           [this](const config::Config&) { log_->disk_guard().Follow(); }));
+                           [this](const config::Config&) { persistence_->disk_guard().Follow(); }));
   subscriptions_.push_back(
       config().AfterChange({"min-replicas-to-write", "min-replicas-max-lag", "replicaof",
                             "replica-read-only", "replica-serve-stale-data"},
@@ -215,23 +220,23 @@ void Store::FollowConfig() {
       }));
   // To begin a log can fail, to end it cannot, and takes a rewrite to undo.
   subscriptions_.push_back(config().OnChange({"appendonly"}, [this](const config::Config& now) {
-    return now.Bool("appendonly") ? log_->SetLogEnabled(true) : Status{};
+    return now.Bool("appendonly") ? persistence_->SetLogEnabled(true) : Status{};
   }));
   subscriptions_.push_back(config().AfterChange({"appendonly"}, [this](const config::Config& now) {
-    if (!now.Bool("appendonly")) static_cast<void>(log_->SetLogEnabled(false));
+    if (!now.Bool("appendonly")) static_cast<void>(persistence_->SetLogEnabled(false));
   }));
   subscriptions_.push_back(
       config().OnChange({"eviction-action"}, [this](const config::Config& now) -> Status {
         if (cold_tier_ != nullptr || !WantsSpill(now)) return {};
         return MakeError(ErrorCode::kUnsupported,
-                         "the store was started without a tier to spill to");
+                         "the store was started without a cold tier to spill to");
       }));
   subscriptions_.push_back(config().OnChange({"save"}, [this](const config::Config& now) -> Status {
     const bool keeps = cold_tier_ != nullptr || now.Bool("appendonly");
     if (keeps || now.SavePoints().empty()) return {};
     return MakeError(ErrorCode::kUnsupported,
-                     "the store was started to keep nothing: turn appendonly on, or start it "
-                     "with rules for snapshots");
+                     "the store was started without persistence: turn appendonly on, or restart it "
+                     "with 'save' rules");
   }));
   subscriptions_.push_back(config().AfterChange(
       {"notify-keyspace-events"}, [this](const config::Config&) { FollowEventClasses(); }));
@@ -261,9 +266,9 @@ void Store::FollowReplication() {
     return core_.Report(LogLevel::kNotice, "replicaof: this store is a primary again");
   core_.Report(
       LogLevel::kWarning,
-      fmt::format("replicaof {}: there is no replication yet. This store is a replica that "
-                  "never reaches its primary: clients may read what it has, writes are "
-                  "refused (replica-read-only). REPLICAOF NO ONE makes it a primary",
+      fmt::format("replicaof {}: there is no replication yet. This store acts as a replica that "
+                  "cannot reach its primary: clients can read its data, but writes are refused "
+                  "(replica-read-only). Use REPLICAOF NO ONE to make it a primary",
                   primary));
   LetWaitersOfKeysGo();
 }
@@ -290,13 +295,13 @@ void Store::EndScripts() {
 
 Status Store::Close() {
   subscriptions_.clear();
-  if (log_ != nullptr) log_->LetWaitersGo();
+  if (persistence_ != nullptr) persistence_->LetWaitersGo();
   if (warm_up_ != nullptr) warm_up_->Stop();
   if (execution_ != nullptr) execution_->Stop();
-  Status closed = log_ != nullptr ? log_->Close() : Status{};
+  Status closed = persistence_ != nullptr ? persistence_->Close() : Status{};
   // Whoever waits for the directory finds nobody at work in it.
   if (cold_tier_ != nullptr) cold_tier_->Close();
-  if (log_ != nullptr) log_->LetDirectoryGo();
+  if (persistence_ != nullptr) persistence_->UnlockDirectory();
   return closed;
 }
 
@@ -312,6 +317,8 @@ void Store::FollowMemoryConfig(bool has_entries) {
                        !config().Text("replicaof").empty() && !WantsSpill(config());
   budget.SetLimit(ignored ? 0 : limit);  // what a replica deletes only its primary says
   core_.log().ReserveIn(budget);
+  if (cold_tier_ != nullptr) cold_tier_->FollowMemoryLimit();
+  limit_changed_.store(true);
   EvictionRules rules = RulesOf(config(), budget.limited());
   rules.spills &= cold_tier_ != nullptr;
   const bool restate = has_entries && rules.use != core_.eviction_rules().Get().use;
@@ -320,11 +327,24 @@ void Store::FollowMemoryConfig(bool has_entries) {
   if (restate) execution_->eviction_cycle().Restate();
   if (budget.AboveHigh(0)) execution_->eviction_cycle().Wake();
   if (budget.AboveLimit(0)) {
-    core_.Report(LogLevel::kWarning,
-                 fmt::format("maxmemory is {} bytes, {} are in use: {}", limit, budget.used(),
-                             rules.policy.rank == eviction::Rank::kNone
-                                 ? "writes that need memory are refused"
-                                 : "keys are evicted"));
+    core_.Report(
+        LogLevel::kWarning,
+        fmt::format("maxmemory is {} bytes, but {} bytes are in use: {}", limit, budget.used(),
+                    rules.policy.rank == eviction::Rank::kNone
+                        ? "writes that need memory are refused"
+                        : "keys are evicted"));
+  }
+}
+
+// Each shard reports to the budget in steps whose size depends on the limit. What the shards held
+// back under a larger limit may add up to more than the new one. The background thread collects it,
+// because CONFIG SET may run with shards locked.
+void Store::SettleBudgetShares() {
+  if (!limit_changed_.exchange(false)) return;
+  keyspace::LockedShards locks(keyspace());
+  for (keyspace::Shard& shard : keyspace().shards()) {
+    locks.With(shard,
+               [this](keyspace::Shard& locked) { locked.memory.Add(0, keyspace().budget()); });
   }
 }
 
@@ -349,8 +369,9 @@ void Store::SampleFigures() {
   const int64_t now_ns = clock().MonotonicNs();
   statistics().SampleRates(now_ns);
   TellTimeForRanks();
+  SettleBudgetShares();
   statistics().NoteOverLimit(keyspace().budget().AboveLimit(0), now_ns);
-  log_->disk_guard().Look();
+  persistence_->disk_guard().Look();
   LimitReaders(keyspace(), core_.clients(), config().Integer("tracking-table-max-keys"),
                static_cast<uint64_t>(now_ns));
   // What readers brought back, when no writer comes.

@@ -3,6 +3,7 @@
 // Several stores live in one process; nothing here is global. Any thread, except where said.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -21,7 +22,7 @@ class Execution;
 class HotListing;
 class LoadedModules;
 class ProcessHost;
-class StoreLog;
+class StorePersistence;
 class WarmUp;
 
 class Store {
@@ -46,7 +47,7 @@ class Store {
   Core& core() { return core_; }
   // What an Executor is made on.
   Execution& execution() { return *execution_; }
-  StoreLog& log() { return *log_; }
+  StorePersistence& log() { return *persistence_; }
   commands::Modules& modules() { return *services_.modules; }
   ColdTier* cold_tier() { return cold_tier_.get(); }  // null: the store has none
   commands::Services& services() { return services_; }
@@ -67,6 +68,7 @@ class Store {
   Status LoadModules();
   void FollowConfig();
   void FollowMemoryConfig(bool has_entries);
+  void SettleBudgetShares();
   void FollowEventClasses();
   void FollowReplication();
   void LetWaitersOfKeysGo();
@@ -78,7 +80,7 @@ class Store {
   std::unique_ptr<ColdTier> cold_tier_;
   std::unique_ptr<WarmUp> warm_up_;          // null without a tier
   std::unique_ptr<HotListing> hot_listing_;  // as well
-  std::unique_ptr<StoreLog> log_;
+  std::unique_ptr<StorePersistence> persistence_;
   std::unique_ptr<ProcessHost> host_;
   commands::Services services_;
   std::unique_ptr<Execution> execution_;
@@ -86,7 +88,8 @@ class Store {
   std::optional<keyspace::Keyspace::Looking> looking_;  // while somebody wants to hear of new keys
   std::vector<config::Subscription> subscriptions_;
   std::string primary_;  // "host port", if this is a replica; whoever is inside CONFIG SET
-  int64_t memory_sampled_ns_ = 0;  // the background thread's
+  std::atomic<bool> limit_changed_{false};  // since SettleBudgetShares last ran
+  int64_t memory_sampled_ns_ = 0;           // the background thread's
 };
 
 }  // namespace holdfast

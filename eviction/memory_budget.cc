@@ -11,6 +11,13 @@ constexpr uint64_t kGrains = 400;  // a quarter of a percent, all holders togeth
 
 uint64_t Spare(uint64_t limit) { return limit / kGrains; }
 
+// How far memory may grow from `used` before writers wait. While the excess over a lowered limit is
+// leaving, the queue of cold writes fills and empties, and that alone must not stop writers.
+uint64_t Headroom(uint64_t used, uint64_t limit) {
+  const uint64_t excess = used - std::min(used, limit);
+  return Spare(limit) + std::min(excess, std::max(excess / 16, limit / 32));
+}
+
 }  // namespace
 
 void MemoryBudget::SetLimit(uint64_t bytes) {
@@ -28,7 +35,7 @@ void MemoryBudget::SetLimit(uint64_t bytes) {
   high_.store(bytes - bytes / 100, std::memory_order_relaxed);
   const uint64_t before = limit_.exchange(bytes, std::memory_order_relaxed);
   const uint64_t lowest = bytes + std::min(Spare(bytes), kUnlimited - 1 - bytes);
-  uint64_t allowed = used() + Spare(bytes);
+  uint64_t allowed = used() + Headroom(used(), bytes);
   if (bytes >= before) allowed = std::min(allowed, ceiling_.load(std::memory_order_relaxed));
   lowest_ceiling_.store(lowest, std::memory_order_relaxed);
   ceiling_.store(std::max(lowest, allowed), std::memory_order_relaxed);
@@ -39,9 +46,18 @@ bool MemoryBudget::FarAboveLimit() {
   uint64_t ceiling = ceiling_.load(std::memory_order_relaxed);
   if (now > ceiling) return true;
   const uint64_t lowest = lowest_ceiling_.load(std::memory_order_relaxed);
-  const uint64_t lower = std::max(lowest, now + Spare(limit()));
+  const uint64_t lower = std::max(lowest, now + Headroom(now, limit()));
   if (lower < ceiling) ceiling_.compare_exchange_strong(ceiling, lower, std::memory_order_relaxed);
   return false;
+}
+
+void MemoryBudget::NoteVictim(uint64_t bytes) {
+  const uint64_t lowest = lowest_ceiling_.load(std::memory_order_relaxed);
+  uint64_t ceiling = ceiling_.load(std::memory_order_relaxed);
+  if (ceiling <= lowest) [[likely]]
+    return;
+  const uint64_t lower = ceiling - std::min(bytes / 2, ceiling - lowest);
+  ceiling_.compare_exchange_strong(ceiling, lower, std::memory_order_relaxed);
 }
 
 }  // namespace holdfast::eviction

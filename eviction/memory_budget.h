@@ -49,13 +49,26 @@ class MemoryBudget {
   // writers must make room themselves first,
   bool AboveLimit(uint64_t more) const { return more + used() > limit(); }
   // and must wait until there is some (the limit and a quarter percent). What was there before the
-  // limit was lowered nobody has to wait for: it leaves in the background, and may not grow again.
+  // limit was lowered nobody has to wait for: it leaves in the background, and does not come
+  // back.
   bool FarAboveLimit();
+  // Eviction has chosen a victim of this size. After the limit was lowered, writers may reuse only
+  // half of it, so that the memory comes down even under full load.
+  void NoteVictim(uint64_t bytes);
+
+  // Work that is under way, such as a pipeline whose keys have been read or a script, may take this
+  // much more before it has to wait too.
+  uint64_t Leeway() const { return limit() / 16; }
+  bool BeyondLeeway() const {
+    const uint64_t now = used();
+    return now - std::min(now, ceiling_.load(std::memory_order_relaxed)) > Leeway();
+  }
 
   static constexpr uint64_t kUnlimited = UINT64_MAX;
 
  private:
-  static constexpr int64_t kUnlimitedGrain = 64 << 10;
+  // Small, because what the holders have not reported comes as a surprise when a limit is set.
+  static constexpr int64_t kUnlimitedGrain = 4 << 10;
 
   const uint32_t holders_;
   std::atomic<uint64_t> limit_{kUnlimited};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 
 #include "eviction/access_rule.h"
 #include "eviction/policy.h"
@@ -19,6 +20,14 @@ struct VictimRule {
   Tuning tuning;
   AccessRule access;
 };
+
+// The higher it is, the sooner the key is evicted. It is 0 for policies that do not rank keys.
+uint64_t Urgency(const memtable::Entry& entry, const VictimRule& rule);
+
+// Fills `room` with neighbours at a random place that the policy may evict, and returns them.
+std::span<memtable::Entry*> SampleVictims(const memtable::Table& table, const VictimRule& rule,
+                                          SeededRandom& random,
+                                          std::span<memtable::Entry*, kMaxSamples> room);
 
 // `resident`: keys of the shard, in all tables. Null: the table has no key that the policy may
 // take, or none near the place that was looked at (where few keys have a TTL).

@@ -1,7 +1,7 @@
 #include "memtable/listpack_size.h"
 
 #include "holdfast/check.h"
-#include "memtable/listpack.h"
+#include "memtable/codec/listpack.h"
 
 namespace holdfast::memtable {
 namespace {

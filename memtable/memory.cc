@@ -49,13 +49,24 @@ inline size_t LookUpSize(const void* block) {
   return malloc_usable_size(const_cast<void*>(block));  // NOLINT: it only reads
 }
 
+inline void* TryAllocate(size_t bytes) {
+  HF_CHECK(bytes > 0);
+  return Sized() ? SizedAllocate(bytes, 0) : std::malloc(bytes);
+}
+
 }  // namespace
 
 void* Allocate(size_t bytes) {
-  HF_CHECK(bytes > 0);
-  void* block = Sized() ? SizedAllocate(bytes, 0) : std::malloc(bytes);
+  void* block = TryAllocate(bytes);
   HF_CHECK(block != nullptr);
   return block;
+}
+
+bool CanAllocate(size_t bytes) {
+  void* volatile block = TryAllocate(bytes);  // The compiler must not remove the allocation.
+  if (block == nullptr) return false;
+  Free(block, bytes);
+  return true;
 }
 
 size_t UsableSize(const void* block, size_t bytes) {
@@ -98,8 +109,16 @@ void FreeLines(void* block, size_t bytes) {
 }
 
 CountedBlock* CountedBlock::Create(uint64_t capacity) {
-  HF_CHECK(capacity < (uint64_t{1} << 48));
-  auto* block = new (Allocate(sizeof(CountedBlock) + capacity)) CountedBlock;
+  CountedBlock* block = TryCreate(capacity);
+  HF_CHECK(block != nullptr);
+  return block;
+}
+
+CountedBlock* CountedBlock::TryCreate(uint64_t capacity) {
+  if (capacity >= (uint64_t{1} << 48)) return nullptr;
+  void* memory = TryAllocate(sizeof(CountedBlock) + capacity);
+  if (memory == nullptr) return nullptr;
+  auto* block = new (memory) CountedBlock;
   block->references.store(1, std::memory_order_relaxed);
   block->reserved = 0;
   block->size = 0;

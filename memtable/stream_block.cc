@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "memtable/listpack.h"
+#include "memtable/codec/listpack.h"
 #include "memtable/listpack_size.h"
 #include "memtable/stream_record.h"
 

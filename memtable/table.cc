@@ -224,12 +224,6 @@ void Table::Swap(Table& other) {
   std::swap(noted_bytes_, other.noted_bytes_);
 }
 
-std::unique_ptr<Table> Table::Detach() {
-  auto table = std::make_unique<Table>(options_);
-  table->Swap(*this);
-  return table;
-}
-
 KeyOrder Table::Scan(KeyOrder start, size_t at_least, const Visit& visit) const {
   std::vector<Index::Ordered> run;
   size_t visited = 0;
@@ -245,12 +239,6 @@ KeyOrder Table::Scan(KeyOrder start, size_t at_least, const Visit& visit) const 
     start = next;
   }
   return kOrderEnd;
-}
-
-Entry* Table::FirstFrom(KeyOrder start) const {
-  std::vector<Index::Ordered> run;
-  index_.CollectFrom(start, run);
-  return run.empty() ? nullptr : run.front().entry;
 }
 
 size_t Table::CollectExpired(UnixMs now, size_t segments, size_t limit,

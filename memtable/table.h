@@ -136,9 +136,6 @@ class Table {
 
   // Exchanges all contents with a table of the same options (SWAPDB), in constant time.
   void Swap(Table& other);
-  // Moves all contents into a table of their own, in constant time (FLUSHALL): freeing that one
-  // needs no lock, and a table that prefetching threads know never goes away.
-  std::unique_ptr<Table> Detach();
 
   using Visit = std::function<void(Entry&)>;
   // Visits, in order, entries from `start` on: whole equal-order runs, at least `at_least` entries
@@ -151,8 +148,6 @@ class Table {
   KeyOrder VisitStretch(KeyOrder start, const Visit& visit) const {
     return index_.VisitSegment(start, visit);
   }
-  // The first entry at or after `start`, null if none in this table.
-  Entry* FirstFrom(KeyOrder start) const;
   // Neighbours at a random place, for eviction to choose from: see Index::Sample.
   size_t Sample(uint64_t seed, bool expiring_only, std::span<Entry*> out) const {
     return index_.Sample(seed, expiring_only, out);

@@ -1,24 +1,63 @@
-file(GLOB SERVER_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc session/*.cc)
-if(SERVER_SOURCES)
-  holdfast_join(SERVER_SOURCES server)
-  add_library(holdfast_net STATIC ${SERVER_SOURCES})
-  target_include_directories(holdfast_net PUBLIC ${PROJECT_SOURCE_DIR})
-  # Asio asks whether there is aligned_alloc before a source has included a header of the standard
-  # library, or after: the answer must not depend on that, since one source frees what another took.
-  target_compile_definitions(holdfast_net PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED
-                                                 ASIO_HAS_STD_ALIGNED_ALLOC)
-  if(HOLDFAST_SANITIZE MATCHES thread)
-    # TSan does not know fences and g++ refuses them there; Asio's queues have mutexes as well.
-    target_compile_definitions(holdfast_net PUBLIC ASIO_DISABLE_FENCED_BLOCK)
+# holdfast_net serves clients and leaves the process alone. holdfast_process controls the process:
+# signals, resource limits, the OOM score, the pid file and the server's log.
+
+if(NOT HOLDFAST_LISTEN)
+  # The shared library exports the same functions in every configuration.
+  if(TARGET holdfast_shared)
+    target_sources(holdfast_shared PRIVATE without_listen.cc)
+    target_include_directories(holdfast_shared PRIVATE ${PROJECT_SOURCE_DIR})
   endif()
-  target_link_libraries(holdfast_net PUBLIC holdfast OpenSSL::SSL PRIVATE fmt::fmt)
+  return()
 endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
-  add_executable(holdfast-server main.cc allocator.cc)
-  target_link_libraries(holdfast-server PRIVATE holdfast_net fmt::fmt)
-  # The server alone brings its own allocator; an embedder keeps the host program's malloc.
-  if(NOT HOLDFAST_SANITIZE)
-    target_link_libraries(holdfast-server PRIVATE ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})
-  endif()
-  install(TARGETS holdfast-server)
+
+# What every source that includes Asio is compiled with. Asio's namespace is renamed, because a host
+# program may use another version of it. Asio asks whether there is aligned_alloc before a source has
+# included a header of the standard library, or after: the answer must not depend on that, since one
+# source frees what another took.
+add_library(holdfast_asio INTERFACE)
+target_include_directories(holdfast_asio INTERFACE ${PROJECT_SOURCE_DIR})
+target_include_directories(holdfast_asio SYSTEM INTERFACE ${HOLDFAST_ASIO_INCLUDE_DIR})
+target_compile_definitions(holdfast_asio INTERFACE ASIO_STANDALONE ASIO_NO_DEPRECATED
+                                                   ASIO_HAS_STD_ALIGNED_ALLOC asio=holdfast_asio)
+if(HOLDFAST_SANITIZE MATCHES thread)
+  # TSan does not know fences and g++ refuses them there; Asio's queues have mutexes as well.
+  target_compile_definitions(holdfast_asio INTERFACE ASIO_DISABLE_FENCED_BLOCK)
+endif()
+
+file(GLOB NET_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc)
+file(GLOB LISTEN_SOURCES CONFIGURE_DEPENDS embed/*.cc)
+holdfast_join(NET_SOURCES server)
+holdfast_join(LISTEN_SOURCES listen)
+add_library(holdfast_net_objects OBJECT ${NET_SOURCES} ${LISTEN_SOURCES})
+set_target_properties(holdfast_net_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
+target_include_directories(holdfast_net_objects PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
+target_link_libraries(holdfast_net_objects PRIVATE holdfast_asio fmt::fmt OpenSSL::SSL)
+
+add_library(holdfast_net STATIC $<TARGET_OBJECTS:holdfast_net_objects>)
+add_library(holdfast::server ALIAS holdfast_net)
+set_target_properties(holdfast_net PROPERTIES EXPORT_NAME server)
+target_link_libraries(holdfast_net PUBLIC holdfast PRIVATE fmt::fmt OpenSSL::SSL)
+if(TARGET holdfast_shared)
+  target_sources(holdfast_shared PRIVATE $<TARGET_OBJECTS:holdfast_net_objects>)
+  target_link_libraries(holdfast_shared PRIVATE OpenSSL::SSL)
+endif()
+
+if(NOT HOLDFAST_PROGRAMS)
+  return()
+endif()
+
+file(GLOB PROCESS_SOURCES CONFIGURE_DEPENDS process/*.cc)
+holdfast_join(PROCESS_SOURCES process)
+add_library(holdfast_process STATIC ${PROCESS_SOURCES})
+target_link_libraries(holdfast_process PUBLIC holdfast holdfast_asio PRIVATE fmt::fmt)
+
+add_executable(holdfast-server main.cc allocator.cc backtrace.cc crash_report.cc
+                               signal_stack.cc stderr_tail.cc)
+target_link_libraries(holdfast-server PRIVATE holdfast_net holdfast_process fmt::fmt)
+# The server alone brings its own allocator; an embedder keeps the host program's malloc.
+if(NOT HOLDFAST_SANITIZE)
+  target_link_libraries(holdfast-server PRIVATE ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})
+else()
+  # A sanitizer reports invalid accesses itself, on signal stacks of its own.
+  target_compile_definitions(holdfast-server PRIVATE HF_SANITIZED)
 endif()

@@ -7,30 +7,39 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <iterator>
+#include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "aof/posix_file_system.h"
-#include "engine/commands/version.h"
+#include "engine/commands/spec/version.h"
 #include "engine/config/conf_file.h"
-#include "engine/persistence/store_log.h"
+#include "engine/persistence/store_persistence.h"
 #include "engine/start_advice.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+#include "holdfast/thread_stack.h"
 #include "server/allocator.h"
-#include "server/net/file_limit.h"
-#include "server/net/pid_file.h"
+#include "server/crash_report.h"
 #include "server/net/server.h"
-#include "server/net/server_log.h"
-#include "server/net/startup_checks.h"
-#include "server/net/supervisor.h"
+#include "server/process/file_limit.h"
+#include "server/process/pid_file.h"
+#include "server/process/process_settings.h"
+#include "server/process/server_log.h"
+#include "server/process/startup_checks.h"
+#include "server/process/stop_signals.h"
+#include "server/process/supervisor.h"
 
 namespace {
 
@@ -41,16 +50,23 @@ using holdfast::server::Supervisor;
 
 // As long as a server may take to end that has closed its port.
 constexpr auto kLockPatience = std::chrono::seconds(10);
+// Commands wait this long for the data to be loaded before they are answered with LOADING. With
+// little to load they wait longer, because only a busy machine can make such a start slow.
+constexpr auto kLoadingWait = std::chrono::milliseconds(500);
+constexpr auto kSmallLoadingWait = std::chrono::milliseconds(2000);
+constexpr uint64_t kSmallLoadBytes = uint64_t{16} << 20;
 
 constexpr char kUsage[] =
     "Usage: holdfast-server [/path/to/redis.conf] [-] [--name value]...\n"
     "       holdfast-server --version | --help\n"
-    "Parameters have redis.conf's names and syntax; '-' reads more of them from standard input.\n"
+    "Parameters have the same names and syntax as in redis.conf.\n"
+    "With '-', the server also reads parameters from standard input.\n"
     "Examples:\n"
-    "  holdfast-server                        (the data set lies in ./appendonlydir)\n"
+    "  holdfast-server                           (stores its data in ./appendonlydir)\n"
     "  holdfast-server redis.conf --port 7777\n"
-    "  holdfast-server --maxmemory 1gb                   (more than that goes to disk)\n"
-    "  holdfast-server --eviction-action drop --appendonly no --save ''\n";
+    "  holdfast-server --maxmemory 1gb           (moves data beyond 1 GB to disk)\n"
+    "  holdfast-server --eviction-action drop --appendonly no --save ''\n"
+    "                                            (runs as a cache without persistence)\n";
 
 std::string Product() { return fmt::format("Holdfast {}", holdfast::commands::kHoldfastVersion); }
 
@@ -113,7 +129,8 @@ holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog
     log.Write(LogLevel::kWarning, finding);
   std::string inert;
   for (const std::string& setting : config.InertSettings()) inert += " '" + setting + "'";
-  if (!inert.empty()) log.Write(LogLevel::kWarning, "set, but without effect so far:" + inert);
+  if (!inert.empty())
+    log.Write(LogLevel::kWarning, "these parameters are accepted but have no effect:" + inert);
   config.ReportTo(log);
   return {};
 }
@@ -128,16 +145,18 @@ class Recovery {
  public:
   Recovery(holdfast::Store& store, holdfast::server::Server& server, Supervisor& supervisor,
            ServerLog& log)
-      : store_(store), thread_([this, &server, &supervisor, &log] {
+      : store_(store), thread_(holdfast::NewThread([this, &server, &supervisor, &log] {
+          holdfast::NameThisThread("recovery");
           recovered_ = store_.Recover();
           done_.store(true);
           if (recovered_) {
             log.Write(LogLevel::kNotice, "Ready to accept connections");
+            server.ReleaseClients();
             supervisor.Ready();
           } else {
             server.Stop();
           }
-        }) {}
+        })) {}
   Recovery(const Recovery&) = delete;
   Recovery& operator=(const Recovery&) = delete;
   ~Recovery() { static_cast<void>(Finish()); }
@@ -169,46 +188,92 @@ class Recovery {
   std::_Exit(0);
 }
 
-int Serve(Config& config, holdfast::FileSystem& files, Supervisor& supervisor, ServerLog& log) {
-  holdfast::SystemClock clock;
-  holdfast::SystemRandom random;
-  auto store = holdfast::Store::Create({.config = &config,
-                                        .clock = &clock,
-                                        .random = &random,
-                                        .file_system = &files,
-                                        .logger = &log,
-                                        .lock_patience = kLockPatience,
-                                        .supervised = supervisor.name()});
-  if (!store) return Fail(log, config, store.error());
-  holdfast::server::Server server(**store, config, log);
-  if (auto listening = server.Listen(); !listening) return Fail(log, config, listening.error());
-  const std::string pid_file = PidFile(config, supervisor);
-  (*store)->log().set_shutdown_handler([&](holdfast::StoreLog::Ending ending) {
-    supervisor.Stopping();
-    if (ending == holdfast::StoreLog::Ending::kAtOnce) LeaveAtOnce(server, pid_file);
-    server.Stop();
-  });
-  WritePidFile(pid_file, log);
-  Recovery recovery(**store, server, supervisor, log);
-  server.Run();
-  std::signal(SIGTERM, SIG_IGN);  // it is being obeyed; SIGINT insists, and ends the process
-  const holdfast::Status recovered = recovery.Finish();
-  const holdfast::Status closed = (*store)->Close();
-  if (!pid_file.empty()) holdfast::server::RemovePidFile(pid_file);
-  if (!recovered) return Fail(log, config, recovered.error());
-  if (!closed) {
-    log.Write(LogLevel::kWarning, closed.error().message);
-    return 1;
+// The store and the server around it, from the start to the exit status.
+class Service {
+ public:
+  Service(Config& config, holdfast::FileSystem& files, Supervisor& supervisor, ServerLog& log)
+      : config_(config), files_(files), supervisor_(supervisor), log_(log) {}
+
+  holdfast::Status Start() {
+    try {
+      return StartParts();
+    } catch (const std::exception& error) {
+      // Asio and std::thread throw where the system has no more files, threads or memory for them.
+      return holdfast::MakeError(holdfast::ErrorCode::kIoError,
+                                 fmt::format("could not start: {}", error.what()));
+    }
   }
-  log.Write(LogLevel::kWarning, "Holdfast is now ready to exit, bye bye...");
-  return 0;
-}
+
+  // Nothing catches an exception from here on. It is a crash on any thread, and is reported with
+  // the backtrace of the place that threw it.
+  int Run() {
+    server_->Run();
+    settings_.reset();
+    signals_.reset();
+    std::signal(SIGTERM, SIG_IGN);  // it is being obeyed; SIGINT insists, and ends the process
+    const holdfast::Status recovered = recovery_->Finish();
+    const holdfast::Status closed = store_->Close();
+    if (!pid_file_.empty()) holdfast::server::RemovePidFile(pid_file_);
+    if (!recovered) return Fail(log_, config_, recovered.error());
+    if (!closed) {
+      log_.Write(LogLevel::kWarning, closed.error().message);
+      return 1;
+    }
+    log_.Write(LogLevel::kWarning, "Holdfast is now ready to exit, bye bye...");
+    return 0;
+  }
+
+ private:
+  holdfast::Status StartParts() {
+    store_ = HF_TRY(holdfast::Store::Create({.config = &config_,
+                                             .clock = &clock_,
+                                             .random = &random_,
+                                             .file_system = &files_,
+                                             .logger = &log_,
+                                             .lock_patience = kLockPatience,
+                                             .supervised = supervisor_.name()}));
+    server_.emplace(
+        *store_, config_, log_,
+        holdfast::server::ServerOptions{.io_threads = holdfast::server::IoThreadCount(config_),
+                                        .is_spare_file = holdfast::server::IsSpareFile});
+    const bool small = store_->log().Load().total_bytes <= kSmallLoadBytes;
+    server_->HoldClients(small ? kSmallLoadingWait : kLoadingWait);
+    HF_TRY_STATUS(server_->Listen());
+    settings_.emplace(config_, log_);
+    pid_file_ = PidFile(config_, supervisor_);
+    store_->log().set_shutdown_handler([this](holdfast::Shutdown::Ending ending) {
+      supervisor_.Stopping();
+      if (ending == holdfast::Shutdown::Ending::kAtOnce) LeaveAtOnce(*server_, pid_file_);
+      server_->Stop();
+    });
+    signals_.emplace(server_->context(), *store_, log_);
+    server_->StartThreads();
+    WritePidFile(pid_file_, log_);
+    recovery_.emplace(*store_, *server_, supervisor_, log_);
+    return {};
+  }
+
+  Config& config_;
+  holdfast::FileSystem& files_;
+  Supervisor& supervisor_;
+  ServerLog& log_;
+  holdfast::SystemClock clock_;
+  holdfast::SystemRandom random_;
+  std::string pid_file_;
+  std::unique_ptr<holdfast::Store> store_;
+  std::optional<holdfast::server::Server> server_;
+  std::optional<holdfast::server::ProcessSettings> settings_;
+  std::optional<holdfast::server::StopSignals> signals_;
+  std::optional<Recovery> recovery_;
+};
 
 }  // namespace
 
 int main(int argc, char** argv) {
   holdfast::aof::KeepStandardDescriptors();
+  holdfast::UseLargeStacksByDefault();
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a file that reaches `ulimit -f` is a write error
   std::signal(SIGHUP, SIG_IGN);
   Config config;
   holdfast::aof::PosixFileSystem files;
@@ -217,6 +282,7 @@ int main(int argc, char** argv) {
   ServerLog log;
   log.SetLevel(LevelOf(config));
   if (auto opened = OpenLog(config, files, log); !opened) return Fail(log, config, opened.error());
+  const holdfast::server::CrashReport crash_report(config, log);
   const auto level =
       config.AfterChange({"loglevel"}, [&log](const Config& now) { log.SetLevel(LevelOf(now)); });
   const auto memory = config.AfterChange({"maxmemory"}, [](const Config& now) {
@@ -226,11 +292,7 @@ int main(int argc, char** argv) {
   Supervisor supervisor(config, log);
   if (config.Bool("daemonize") && !supervisor.present()) Daemonize();
   if (auto fit = Announce(config, files, log); !fit) return Fail(log, config, fit.error());
-  try {
-    return Serve(config, files, supervisor, log);
-  } catch (const std::exception& error) {
-    // Asio and std::thread throw where the system has no more files, threads or memory for them.
-    return Fail(log, config,
-                {holdfast::ErrorCode::kIoError, fmt::format("could not start: {}", error.what())});
-  }
+  Service service(config, files, supervisor, log);
+  if (auto started = service.Start(); !started) return Fail(log, config, started.error());
+  return service.Run();
 }

@@ -1,5 +1,5 @@
-# One gtest binary per folder of tests/unit and of tests/model, made of every .cc in it, and one of
-# tests/sim/*_test.cc.
+# tests/unit mirrors the source folders. Each of its top folders is one GoogleTest program, and so are
+# tests/model, tests/sim/*_test.cc and the folders in SEPARATE_FOLDERS.
 # The label `sources` marks checks that read sources and run nothing.
 
 # The simulated disk is a library of its own: the tests of every layer may stand on it.
@@ -18,6 +18,9 @@ find_package(GTest QUIET)
 if(NOT TARGET GTest::gtest OR NOT TARGET GTest::gmock)  # two packages in Debian
   message(STATUS "GoogleTest and GoogleMock are not both installed: the tests are left out "
                  "(tools/test installs them)")
+  # The fuzz seeds alone must not make ctest report success.
+  add_test(NAME unit_tests_are_missing
+           COMMAND sh -c "echo 'GoogleTest and GoogleMock are not both installed'; exit 1")
   return()
 endif()
 
@@ -27,14 +30,30 @@ if(HOLDFAST_SANITIZE)
   set(TEST_TIMEOUT_S 1800)
 endif()
 
+# GoogleTest exits with 0 when it skips a test, and when its filter matches none.
+set(TEST_SKIPPED "\\[  SKIPPED \\]")
+set(NO_TEST_RAN "Running 0 tests from")
+
 # What takes minutes in one process is several tests, each with every n-th case.
 set(PARTS_engine 4)
 
+include(unit/engine/embed/typed_tests.cmake)
+
+set(SEPARATE_FOLDERS acl commands config embed pubsub script)
+list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
 list(APPEND TEST_FOLDERS ${CMAKE_CURRENT_SOURCE_DIR}/sim ${CMAKE_CURRENT_SOURCE_DIR}/model)
-foreach(folder ${TEST_FOLDERS})
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
-  list(REMOVE_ITEM sources ${SIM_SOURCES})
+# Several programs run on the stores of the engine's tests.
+set(FIXTURE_SOURCES cold_store_fixture.cc engine_fixture.cc fake_cold_store.cc)
+list(TRANSFORM FIXTURE_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
+set(assigned ${SIM_SOURCES} ${FIXTURE_SOURCES})
+holdfast_join(FIXTURE_SOURCES fixtures)
+add_library(engine_fixtures OBJECT ${FIXTURE_SOURCES})
+target_link_libraries(engine_fixtures PRIVATE holdfast_sim fmt::fmt GTest::gtest GTest::gmock)
+foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  list(REMOVE_ITEM sources ${assigned})
+  list(APPEND assigned ${sources})
   if(NOT sources)
     continue()
   endif()
@@ -44,22 +63,33 @@ foreach(folder ${TEST_FOLDERS})
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name}_test PRIVATE holdfast holdfast_sim fmt::fmt GTest::gtest GTest::gmock
                                              GTest::gtest_main)
-  if(TARGET holdfast_net)
-    target_link_libraries(${name}_test PRIVATE holdfast_net)
-  endif()
   set(environment "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_SOURCE=${PROJECT_SOURCE_DIR}")
   if(NOT PARTS_${name})
     add_test(NAME ${name} COMMAND ${name}_test)
-    set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} ENVIRONMENT "${environment}")
+    set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} ENVIRONMENT "${environment}"
+                         FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED};${NO_TEST_RAN}")
     continue()
   endif()
   foreach(part RANGE 1 ${PARTS_${name}})
     math(EXPR index "${part} - 1")
     add_test(NAME ${name}.${part} COMMAND ${name}_test)
     set_tests_properties(${name}.${part} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} ENVIRONMENT
-      "${environment};GTEST_TOTAL_SHARDS=${PARTS_${name}};GTEST_SHARD_INDEX=${index}")
+      "${environment};GTEST_TOTAL_SHARDS=${PARTS_${name}};GTEST_SHARD_INDEX=${index}"
+      FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED}")
   endforeach()
+  # A narrow filter may leave the other parts empty, but never the first.
+  set_property(TEST ${name}.1 APPEND PROPERTY FAIL_REGULAR_EXPRESSION "${NO_TEST_RAN}")
 endforeach()
+
+foreach(name embed engine server)
+  target_link_libraries(${name}_test PRIVATE engine_fixtures)
+endforeach()
+target_sources(embed_test PRIVATE unit/engine/thread_limit.cc)
+target_sources(server_test PRIVATE unit/engine/thread_limit.cc)
+# Some tests of the engine run an I/O thread.
+target_link_libraries(engine_test PRIVATE holdfast_net holdfast_asio)
+target_link_libraries(commands_test PRIVATE holdfast_net holdfast_asio)
+target_link_libraries(server_test PRIVATE holdfast_net holdfast_process OpenSSL::SSL)
 
 # Modules, as others make them: in C, with the header alone.
 foreach(module shop foreign careless staying)
@@ -92,20 +122,32 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # run-time library in the host program.
 if(TARGET holdfast_shared AND NOT HOLDFAST_COVERAGE)
   add_subdirectory(embed)
+  add_subdirectory(package)
 endif()
 
 add_subdirectory(released)
 include(suites.cmake)
+include(crash/swarm_host.cmake)
 
-# The example for embedders, as docs/embed.md has it. Only the library asks for C++23.
-file(READ ${PROJECT_SOURCE_DIR}/docs/embed.md page)
-string(REGEX REPLACE ".*```cpp\n([^`]*)```.*" "\\1" example "${page}")
-file(CONFIGURE OUTPUT readme_example.cc CONTENT "${example}" @ONLY)
-add_executable(readme_example ${CMAKE_CURRENT_BINARY_DIR}/readme_example.cc)
-set_target_properties(readme_example PROPERTIES CXX_STANDARD 17)
-target_link_libraries(readme_example PRIVATE holdfast)
-add_test(NAME embed.readme COMMAND readme_example)
-set_tests_properties(embed.readme PROPERTIES TIMEOUT 60 PASS_REGULAR_EXPRESSION "hello")
+# Compiles and runs the program that a page shows, which is its C++ block that begins with #include.
+# Only the library asks for C++23.
+function(add_page_example name page)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${page})
+  file(READ ${PROJECT_SOURCE_DIR}/${page} text)
+  if(NOT text MATCHES "```cpp\n(#include[^`]*)```")
+    message(FATAL_ERROR "${page} shows no C++ program")
+  endif()
+  set(folder ${CMAKE_CURRENT_BINARY_DIR}/${name}_page)
+  file(CONFIGURE OUTPUT ${folder}/example.cc CONTENT "${CMAKE_MATCH_1}" @ONLY)
+  add_executable(${name}_example ${folder}/example.cc)
+  set_target_properties(${name}_example PROPERTIES CXX_STANDARD 17)
+  target_link_libraries(${name}_example PRIVATE holdfast)
+  add_test(NAME embed.${name} COMMAND ${name}_example WORKING_DIRECTORY ${folder})
+  set_tests_properties(embed.${name} PROPERTIES TIMEOUT 60 PASS_REGULAR_EXPRESSION "^hello\n$")
+endfunction()
+add_page_example(readme README.md)
+add_page_example(guide docs/embed.md)
+add_dependencies(readme_example guide_example)  # .ci/run builds both by the first name.
 
 # The rules of ARCHITECTURE.md and CONTRIBUTING.md, enforced on the sources.
 function(add_source_check name script)
@@ -116,6 +158,7 @@ function(add_source_check name script)
 endfunction()
 add_source_check(planted planted_test.py)
 add_source_check(rules layout_test.py)
+add_source_check(changed_files changed_files_test.py)
 add_source_check(headers headers_test.py ${PROJECT_SOURCE_DIR}/build/headers)
 if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_COVERAGE)  # those add data of their own to each file
   add_source_check(globals globals_test.py ${PROJECT_BINARY_DIR}/engine ${PROJECT_BINARY_DIR}/server)

@@ -1,14 +1,20 @@
 # The suites of tests/crash and tests/compat as tests of ctest, which runs them side by side, goes on
 # after a failure and lists what failed. They start servers and take minutes, so they run on demand:
 #
-#   ctest --test-dir build/bench -C suites -L suite [-R crash/kill9]
+#   ctest --test-dir build/bench -C suites -L suite --no-tests=error [-R crash/kill9]
 #
-# A suite that can test nothing here exits with 77, and is listed as skipped.
+# A suite that cannot run all of its parts here exits with 77 and is listed as skipped
+# (compat/skips.py). CI fails on every skip that .ci/check-skips does not expect.
 #
 # A new file NAME_test.py is a suite by itself. Here stands what is not as its defaults are; longer
-# runs: CONTRIBUTING.md, "Longer campaigns".
+# runs: docs/testing.md, "Longer campaigns".
 set(ARGUMENTS_crash/torn_group --step 7)
 set(ARGUMENTS_compat/eviction --megabytes 16)
+# Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
+# difference between the two shows up in a campaign and not in the run for an unrelated change.
+foreach(suite acl events field_expiry streams)
+  set(ARGUMENTS_compat/${suite} --seed 1)
+endforeach()
 
 function(add_suite name script)
   add_test(NAME ${name} CONFIGURATIONS suites
@@ -29,5 +35,5 @@ foreach(suite ${suites})
 endforeach()
 add_suite("crash/kill9 tiered" crash/kill9_test.py --tiered)
 add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40)
-# Where packages cannot be installed in time, their libraries are skipped.
-add_suite(libraries libraries/run --quick --install-seconds 120)
+# CI installs these packages in a step of its own, so that downloads do not count against the timeout.
+add_suite(libraries libraries/run --quick --strict)

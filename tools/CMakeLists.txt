@@ -1,9 +1,6 @@
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/aof_check.cc)
-  add_executable(aof-check aof_check.cc)
-  target_include_directories(aof-check PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(aof-check PRIVATE holdfast fmt::fmt)
-  install(TARGETS aof-check)
-endif()
+add_executable(aof-check aof_check.cc)
+target_include_directories(aof-check PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(aof-check PRIVATE holdfast fmt::fmt)
 
 # What tools/dev/command-docs writes of the configuration.
 add_executable(config_rows dev/config_rows.cc)

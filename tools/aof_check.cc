@@ -1,5 +1,5 @@
-// aof-check: verifies, cuts back and exports append-only logs. Everything is in aof/checker.h; here
-// is the terminal.
+// aof-check: verifies, cuts back and exports append-only logs. Everything is in
+// aof/check/checker.h; here is the terminal.
 #include <fmt/core.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -8,10 +8,12 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/checker.h"
+#include "aof/check/checker.h"
 #include "aof/posix_file_system.h"
-#include "snapshot/checkpoint_reader.h"
-#include "snapshot/rdb_preamble.h"
+#include "engine/command_trial.h"
+#include "engine/commands/spec/version.h"
+#include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/rdb/rdb_preamble.h"
 
 namespace {
 
@@ -40,6 +42,8 @@ class Terminal final : public holdfast::aof::CheckConsole {
     fflush(stderr);
     const int answer = getchar();
     if (answer == EOF) fmt::print(stderr, "\n");
+    // The rest of the line is not the answer to the next question.
+    for (int rest = answer; rest != '\n' && rest != EOF;) rest = getchar();
     return answer == 'y' || answer == 'Y';
   }
 
@@ -57,8 +61,13 @@ class Terminal final : public holdfast::aof::CheckConsole {
 
 int main(int argc, char** argv) {
   const std::vector<std::string_view> args(argv + (argc > 0 ? 1 : 0), argv + argc);
+  if (!args.empty() && (args[0] == "--version" || args[0] == "-v")) {
+    fmt::print("aof-check (Holdfast) {}\n", holdfast::commands::kHoldfastVersion);
+    return 0;
+  }
   holdfast::aof::PosixFileSystem fs;
   Terminal terminal;
+  holdfast::CommandTrial trial(fs);
   return holdfast::aof::RunAofCheck(fs, args, terminal, holdfast::snapshot::RdbPreambles(),
-                                    holdfast::snapshot::Checkpoints());
+                                    holdfast::snapshot::Checkpoints(), trial.Screen());
 }

@@ -3,11 +3,14 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <set>
 #include <string_view>
 
 #include "engine/acl/user.h"
-#include "engine/commands/absent_commands.h"
 #include "engine/commands/command_names.h"
+#include "engine/commands/spec/absent_commands.h"
 #include "holdfast/text.h"
 
 namespace holdfast::acl {
@@ -28,10 +31,18 @@ bool HasAll(const List& list, std::string_view word) {
 // Only a list that is left out stands for everything.
 bool AllIncluded(const List& list, std::string_view word) { return !list || HasAll(list, word); }
 
-bool Lists(const List& list, std::string_view name) {
-  return list && std::ranges::any_of(*list, [name](const std::string& text) {
-           return EqualIgnoringCase(text, name);
-         });
+using NameSet = std::set<std::string, std::less<>>;
+
+NameSet LowerCaseNames(const List& list) {
+  NameSet names;
+  for (const std::string& name : list.value_or(Rules())) names.insert(InLowerCase(name));
+  return names;
+}
+
+uint32_t CategoryBits(const List& list) {
+  uint32_t bits = 0;
+  for (const std::string& name : list.value_or(Rules())) bits |= commands::AclByName(name);
+  return bits;
 }
 
 // Which commands a record allows: those whose categories are all included and none excluded, and
@@ -39,7 +50,10 @@ bool Lists(const List& list, std::string_view name) {
 class CommandChoice {
  public:
   explicit CommandChoice(const UserRecord& record)
-      : record_(record),
+      : categories_(CategoryBits(record.categories)),
+        excluded_categories_(CategoryBits(record.excluded_categories)),
+        commands_(LowerCaseNames(record.commands)),
+        excluded_commands_(LowerCaseNames(record.excluded_commands)),
         all_categories_(AllIncluded(record.categories, "allcategories")),
         all_commands_(AllIncluded(record.commands, "allcommands")),
         none_(HasAll(record.excluded_categories, "allcategories") ||
@@ -48,22 +62,21 @@ class CommandChoice {
   bool all_included() const { return all_categories_ && all_commands_ && !none_; }
   bool none() const { return none_; }
   bool Allows(const CommandEntry& entry) const {
-    if (!all_categories_ && record_.categories->empty()) return false;
-    for (const std::string_view category : commands::AclNames(entry.acl)) {
-      if (!all_categories_ && !Lists(record_.categories, category)) return false;
-      if (Lists(record_.excluded_categories, category)) return false;
-    }
-    return (all_commands_ || Names(record_.commands, entry)) &&
-           !Names(record_.excluded_commands, entry);
+    if (!all_categories_ && (categories_ == 0 || (entry.acl & ~categories_) != 0)) return false;
+    if ((entry.acl & excluded_categories_) != 0) return false;
+    return (all_commands_ || Names(commands_, entry)) && !Names(excluded_commands_, entry);
   }
 
  private:
-  static bool Names(const List& list, const CommandEntry& entry) {
-    return Lists(list, entry.spec->name) ||
-           (entry.parent != nullptr && Lists(list, entry.parent->spec->name));
+  static bool Names(const NameSet& names, const CommandEntry& entry) {
+    return names.contains(entry.spec->name) ||
+           (entry.parent != nullptr && names.contains(entry.parent->spec->name));
   }
 
-  const UserRecord& record_;
+  uint32_t categories_;
+  uint32_t excluded_categories_;
+  NameSet commands_;
+  NameSet excluded_commands_;
   bool all_categories_;
   bool all_commands_;
   bool none_;
@@ -105,9 +118,9 @@ void AddCommand(const CommandEntry& entry, const CommandChoice& choice, Rules& r
 // Which categories such a command is in is not known here: where those are chosen it is left out.
 void AddAbsentCommands(const UserRecord& record, Rules& rules) {
   if (record.categories || record.excluded_categories) return;
+  const NameSet excluded = LowerCaseNames(record.excluded_commands);
   for (const std::string& name : record.commands.value_or(Rules())) {
-    if (IsAbsentCommand(name) && !Lists(record.excluded_commands, name))
-      rules.push_back('+' + name);
+    if (IsAbsentCommand(name) && !excluded.contains(InLowerCase(name))) rules.push_back('+' + name);
   }
 }
 
@@ -179,11 +192,12 @@ std::expected<Rules, std::string> RulesOf(const UserRecord& record,
     rules = *std::move(joined);
   } else {
     if (const std::string unknown = UnknownName(record, table); !unknown.empty())
-      return std::unexpected("there is no " + unknown);
+      return std::unexpected("unknown " + unknown);
     AddCommands(record, table, adds, rules);
     AddKeys(record, adds, rules);
     if (!AddChannels(record, adds, rules))
-      return std::unexpected("single channels cannot be excluded; name those that are included");
+      return std::unexpected(
+          "individual channels cannot be excluded; list the allowed channels instead");
   }
   if (record.enabled) rules.emplace_back(*record.enabled ? "on" : "off");
   if (record.no_password) AddNoPassword(*record.no_password, rules);

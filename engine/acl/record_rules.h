@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/commands/command_table.h"
+#include "engine/commands/spec/command_table.h"
 
 namespace holdfast::acl {
 

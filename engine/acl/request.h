@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/commands/command_table.h"
+#include "engine/commands/spec/command_table.h"
 
 namespace holdfast::acl {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "engine/acl/words.h"
-#include "engine/commands/absent_commands.h"
 #include "engine/commands/command_names.h"
+#include "engine/commands/spec/absent_commands.h"
 #include "holdfast/glob.h"
 
 namespace holdfast::acl {
@@ -58,10 +58,10 @@ void Selector::SetAllCommands(bool allow) {
 }
 
 void Selector::FollowCommands() {
-  const std::vector<std::string> rules = std::exchange(command_rules_, {});
+  const OrderedMap<bool> rules = std::exchange(command_rules_, {});
   SetAllCommands(later_commands_);
-  for (const std::string& rule : rules) {
-    if (Apply(rule) != RuleError::kNone) NoteRule(std::string_view(rule).substr(1), rule[0] == '+');
+  for (const auto& [name, allow] : rules.InOrder()) {
+    if (Apply((allow ? '+' : '-') + std::string(name)) != RuleError::kNone) NoteRule(name, allow);
   }
 }
 
@@ -84,12 +84,7 @@ RuleError Selector::AddKeys(std::string_view rule) {
   }
   const std::string_view pattern = rule.substr(at);
   if (uses == 0 || HasSpaces(pattern)) return RuleError::kSyntax;
-  const auto known = std::ranges::find(keys_, pattern, &KeyPattern::pattern);
-  if (known != keys_.end()) {
-    known->uses |= uses;
-  } else {
-    keys_.push_back({std::string(pattern), uses});
-  }
+  keys_.Add(pattern) |= uses;
   return RuleError::kNone;
 }
 
@@ -97,7 +92,7 @@ RuleError Selector::AddChannel(std::string_view rule) {
   if (all_channels_) return RuleError::kChannelsAfterAll;
   const std::string_view pattern = rule.substr(1);
   if (HasSpaces(pattern)) return RuleError::kSyntax;
-  if (std::ranges::find(channels_, pattern) == channels_.end()) channels_.emplace_back(pattern);
+  channels_.Add(pattern);
   return RuleError::kNone;
 }
 
@@ -116,6 +111,8 @@ RuleError Selector::ChangeCommand(std::string_view rule) {
 
 RuleError Selector::NoteAbsent(std::string_view name, bool allow) {
   if (!IsAbsentCommand(name)) return RuleError::kUnknownCommand;
+  // In a file, the text after a space or a line break would be read as other rules or users.
+  if (HasSpaces(name)) return RuleError::kSyntax;
   NoteRule(name, allow);
   return RuleError::kNone;
 }
@@ -132,10 +129,7 @@ RuleError Selector::AllowPart(std::string_view name, size_t bar) {
     if (subcommand == nullptr) return RuleError::kUnknownCommand;
     Allow(*subcommand, true);
   } else {
-    std::vector<std::string>& allowed = first_args_[entry->index];
-    if (std::ranges::none_of(allowed,
-                             [&](const auto& known) { return EqualIgnoringCase(known, part); }))
-      allowed.emplace_back(part);
+    first_args_[entry->index].insert(InLowerCase(part));
   }
   NoteRule(name, true);
   return RuleError::kNone;
@@ -167,13 +161,10 @@ void Selector::SetBit(const CommandEntry& entry, bool allow) {
 
 // The newest rule of a command or category replaces older ones of it and of its subcommands.
 void Selector::NoteRule(std::string_view name, bool allow) {
-  std::string rule = (allow ? "+" : "-") + InLowerCase(name);
-  const std::string_view lower = std::string_view(rule).substr(1);
-  std::erase_if(command_rules_, [lower](std::string_view old) {
-    old.remove_prefix(1);
-    return old.starts_with(lower) && (old.size() == lower.size() || old[lower.size()] == '|');
-  });
-  command_rules_.push_back(std::move(rule));
+  const std::string lower = InLowerCase(name);
+  command_rules_.Remove(lower);
+  command_rules_.RemoveWithPrefix(lower + '|');
+  command_rules_.Add(lower) = allow;
 }
 
 Verdict Selector::Check(Request& request) const {
@@ -212,26 +203,27 @@ uint8_t Selector::UsesOf(uint16_t key_flags) {
 bool Selector::AllowsKey(std::string_view key, uint16_t key_flags) const {
   if (all_keys_) return true;
   const uint8_t uses = UsesOf(key_flags);
-  return std::ranges::any_of(keys_, [&](const KeyPattern& allowed) {
-    return (allowed.uses & uses) == uses && GlobMatch(allowed.pattern, key);
+  return keys_.Any([&](const std::string& pattern, uint8_t allowed) {
+    return (allowed & uses) == uses && GlobMatch(pattern, key);
   });
 }
 
 bool Selector::MayReadAnyKey() const {
-  return all_keys_ || std::ranges::any_of(keys_, [](const KeyPattern& allowed) {
-           return (allowed.uses & kRead) != 0 && allowed.pattern == "*";
-         });
+  return all_keys_ || keys_.Any([](const std::string& pattern, uint8_t allowed) {
+    return (allowed & kRead) != 0 && pattern == "*";
+  });
 }
 
 bool Selector::AllowsChannel(std::string_view channel, bool is_pattern) const {
-  return all_channels_ || std::ranges::any_of(channels_, [&](const std::string& allowed) {
-           return is_pattern ? allowed == channel : GlobMatch(allowed, channel);
-         });
+  return all_channels_ || channels_.Any([&](const std::string& allowed, auto) {
+    return is_pattern ? allowed == channel : GlobMatch(allowed, channel);
+  });
 }
 
 std::string Selector::CommandRules() const {
   std::string text = later_commands_ ? "+@all" : "-@all";
-  for (const std::string& rule : command_rules_) text += ' ' + rule;
+  for (const auto& [name, allow] : command_rules_.InOrder())
+    text.append(allow ? " +" : " -").append(name);
   return text;
 }
 
@@ -239,13 +231,10 @@ std::string Selector::KeyRules(RuleText form) const {
   if (all_keys_) return "~*";
   const char* both = form == RuleText::kToReadBack ? "%RW~" : "~";
   std::string text;
-  for (const KeyPattern& key : keys_) {
+  for (const auto& [pattern, uses] : keys_.InOrder()) {
     if (!text.empty()) text += ' ';
-    text += key.uses == kRead    ? "%R~"
-            : key.uses == kWrite ? "%W~"
-            : key.pattern == "*" ? both
-                                 : "~";
-    text += key.pattern;
+    text += uses == kRead ? "%R~" : uses == kWrite ? "%W~" : pattern == "*" ? both : "~";
+    text += pattern;
   }
   return text;
 }
@@ -253,9 +242,9 @@ std::string Selector::KeyRules(RuleText form) const {
 std::string Selector::ChannelRules() const {
   if (all_channels_) return "&*";
   std::string text;
-  for (const std::string& channel : channels_) {
+  for (const auto& channel : channels_.InOrder()) {
     if (!text.empty()) text += ' ';
-    text += '&' + channel;
+    text.append("&").append(channel.first);
   }
   return text;
 }

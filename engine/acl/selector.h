@@ -7,13 +7,15 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "engine/acl/ordered_map.h"
 #include "engine/acl/request.h"
 #include "engine/acl/rule_error.h"
-#include "engine/commands/command_table.h"
+#include "engine/commands/spec/command_table.h"
 
 namespace holdfast::acl {
 
@@ -38,8 +40,6 @@ class Selector {
   bool AllowsKey(std::string_view key, uint16_t key_flags) const;
   // A pattern (PSUBSCRIBE) is allowed if it is given in just these characters.
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
-  bool all_channels() const { return all_channels_; }
-  const std::vector<std::string>& channels() const { return channels_; }
 
   std::string CommandRules() const;                                // "-@all +get"
   std::string KeyRules(RuleText form = RuleText::kAsShown) const;  // "~a* %R~b*"
@@ -48,10 +48,6 @@ class Selector {
 
  private:
   enum Use : uint8_t { kRead = 1, kWrite = 2 };
-  struct KeyPattern {
-    std::string pattern;
-    uint8_t uses;
-  };
 
   static uint8_t UsesOf(uint16_t key_flags);
   bool ApplyWord(std::string_view word);
@@ -76,11 +72,12 @@ class Selector {
   bool later_commands_ = false;  // those that a later version or a module brings
   bool all_keys_ = false;
   bool all_channels_;
-  std::vector<bool> commands_;                               // by CommandEntry::index
-  std::map<uint16_t, std::vector<std::string>> first_args_;  // "+select|0": by the same index
-  std::vector<std::string> command_rules_;                   // since +@all or -@all
-  std::vector<KeyPattern> keys_;
-  std::vector<std::string> channels_;
+  std::vector<bool> commands_;  // by CommandEntry::index
+  // The allowed first arguments ("+select|0") in lower case, by the same index.
+  std::map<uint16_t, std::set<std::string>> first_args_;
+  OrderedMap<bool> command_rules_;  // whether each name is allowed; since +@all or -@all
+  OrderedMap<uint8_t> keys_;        // the uses of each pattern
+  OrderedMap<> channels_;
 };
 
 }  // namespace holdfast::acl

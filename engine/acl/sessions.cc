@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "engine/commands/client_state.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
 namespace holdfast::acl {

@@ -7,8 +7,8 @@
 
 #include "engine/acl/request.h"
 #include "engine/acl/users.h"
-#include "engine/commands/session.h"
 #include "engine/config/config.h"
+#include "engine/session/session.h"
 #include "holdfast/clock.h"
 
 namespace holdfast::acl {

@@ -87,10 +87,9 @@ std::string HashIn(std::string_view rule, char plain) {
 }  // namespace
 
 RuleError User::AddPassword(std::string_view rule) {
-  std::string hash = HashIn(rule, '>');
+  const std::string hash = HashIn(rule, '>');
   if (hash.empty()) return RuleError::kBadHash;
-  if (std::ranges::find(password_hashes_, hash) == password_hashes_.end())
-    password_hashes_.push_back(std::move(hash));
+  password_hashes_.Add(hash);
   no_password_ = false;
   return RuleError::kNone;
 }
@@ -98,7 +97,7 @@ RuleError User::AddPassword(std::string_view rule) {
 RuleError User::RemovePassword(std::string_view rule) {
   const std::string hash = HashIn(rule, '<');
   if (hash.empty()) return RuleError::kBadHash;
-  return std::erase(password_hashes_, hash) == 0 ? RuleError::kNoSuchPassword : RuleError::kNone;
+  return password_hashes_.Remove(hash) ? RuleError::kNone : RuleError::kNoSuchPassword;
 }
 
 // As in Redis, one whose quotes do not match allows nothing.
@@ -125,8 +124,17 @@ bool User::Accepts(std::string_view password) const {
   if (no_password_) return true;
   const std::string hash = HashPassword(password);
   bool accepted = false;
-  for (const std::string& own : password_hashes_) accepted |= SameHash(own, hash);
+  password_hashes_.Any([&](const std::string& own, auto) {
+    accepted |= SameHash(own, hash);
+    return false;
+  });
   return accepted;
+}
+
+std::vector<std::string> User::password_hashes() const {
+  std::vector<std::string> hashes;
+  for (const auto& hash : password_hashes_.InOrder()) hashes.emplace_back(hash.first);
+  return hashes;
 }
 
 // Of several refusals the one that got furthest is told.
@@ -171,7 +179,7 @@ std::vector<std::string_view> User::Flags() const {
 std::string User::Rules(RuleText form) const {
   std::string text;
   for (const std::string_view flag : Flags()) text += std::string(flag) + ' ';
-  for (const std::string& hash : password_hashes_) text += '#' + hash + ' ';
+  for (const std::string& hash : password_hashes()) text += '#' + hash + ' ';
   text += selectors_.front().Text(form);
   for (const Selector& selector : selectors().subspan(1)) text += " (" + selector.Text(form) + ')';
   return text;

@@ -9,10 +9,11 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/acl/ordered_map.h"
 #include "engine/acl/request.h"
 #include "engine/acl/rule_error.h"
 #include "engine/acl/selector.h"
-#include "engine/commands/command_table.h"
+#include "engine/commands/spec/command_table.h"
 
 namespace holdfast::acl {
 
@@ -51,7 +52,7 @@ class User {
 
   // "on", "nopass", "sanitize-payload"
   std::vector<std::string_view> Flags() const;
-  const std::vector<std::string>& password_hashes() const { return password_hashes_; }
+  std::vector<std::string> password_hashes() const;  // in the order in which they were added
   // The first is the user's own; the others stand in parentheses.
   std::span<const Selector> selectors() const { return selectors_; }
   // "on nopass sanitize-payload ~* &* +@all": what ACL LIST shows behind the name, or what makes
@@ -72,7 +73,7 @@ class User {
   bool enabled_ = false;
   bool no_password_ = false;
   bool sanitize_payload_ = true;
-  std::vector<std::string> password_hashes_;
+  OrderedMap<> password_hashes_;
   std::vector<Selector> selectors_;
 };
 

@@ -6,11 +6,13 @@
 #include <span>
 #include <utility>
 
+#include "engine/acl/conf_users.h"
+#include "engine/acl/default_password.h"
+#include "engine/acl/read_back.h"
 #include "engine/acl/user_lines.h"
 #include "engine/acl/user_records.h"
 #include "engine/acl/words.h"
 #include "engine/config/conf_file.h"
-#include "engine/config/conf_line.h"
 #include "engine/config/conf_rewrite.h"
 
 namespace holdfast::acl {
@@ -22,67 +24,29 @@ bool HoldsRecords(std::string_view path) {
   return EndsWithWord(path, ".json") || EndsWithWord(path, ".yaml") || EndsWithWord(path, ".yml");
 }
 
-// The users of the conf file. Unknown commands are told as any other error: a server that starts
-// without its access rules is worse than one that does not start.
-Users::Outcome LoadConfUsers(Users& users, const config::Config& config) {
-  std::vector<UserEntry> entries;
-  for (const std::vector<std::string>& line : config.directives().users) {
-    const std::vector<std::string_view> words(line.begin() + 1, line.end());
-    auto rules = JoinSelectors(words);
-    if (!rules) {
-      return std::unexpected(
-          fmt::format("Error in user declaration '{}': Unmatched parenthesis in "
-                      "acl selector starting at '{}'.",
-                      line[0], rules.error()));
-    }
-    if (HasSpaces(line[0])) return std::unexpected("Spaces not allowed in ACL usernames");
-    entries.push_back({line[0], *std::move(rules)});
-  }
-  if (entries.empty()) return {};
-  if (auto loaded = users.Load(entries, LoadMode::kReplace); !loaded) return loaded;
-  // redis-server leaves "user default on nopass ..." in files that it rewrites. Who sets a password
-  // beside it, perhaps on the command line, wants one.
-  const std::string password = config.Text("requirepass");
-  if (!password.empty() && !users.Default()->needs_password()) users.SetDefaultPassword(password);
+Entries ParseUsers(const Users& users, const config::Config& config, std::string_view text,
+                   LoadMode mode) {
+  const std::string name = config.Text("aclfile");
+  return HoldsRecords(name) ? ParseUserRecords(users.table(), text, name, mode)
+                            : ParseUserLines(users, text, name);
+}
+
+bool DescribesUser(const UserEntry& entry, const Users::UserRef& user) {
+  std::string rules;
+  for (const std::string& rule : entry.rules) rules.append(rules.empty() ? "" : " ").append(rule);
+  return entry.name == user->name() && rules == user->Rules(RuleText::kToReadBack);
+}
+
+// The text goes through the real reader, so that every limit of the reader holds for the writer.
+Users::Outcome CheckReadable(const Users& users, const config::Config& config,
+                             std::span<const Users::UserRef> all, std::string_view text) {
+  if (const Status fits = config::CheckConfSize(config.Text("aclfile"), text.size()); !fits)
+    return std::unexpected(fits.error().message);
+  const Entries entries = ParseUsers(users, config, text, LoadMode::kAll);
+  if (!entries) return std::unexpected("the new file could not be loaded: " + entries.error());
+  if (!std::ranges::equal(*entries, all, DescribesUser))
+    return std::unexpected("the new file would not load as the same users and rules");
   return {};
-}
-
-// Words that the conf file would read otherwise, or take for a slip of an editor's, in quotes.
-std::string QuotedWords(std::string_view text) {
-  std::string quoted;
-  for (const std::string_view word : SplitAtEach(text, " ")) {
-    if (!quoted.empty()) quoted += ' ';
-    const bool plain = !word.empty() && std::ranges::all_of(word, [](char c) {
-      return c > ' ' && c <= '~' && c != '"' && c != '\'';
-    });
-    quoted += plain ? std::string(word) : config::QuoteArgument(word);
-  }
-  return quoted;
-}
-
-// Whether its rules make the same user of a new one. With quotes or parentheses in the patterns of
-// a further selector they may not, in Redis either.
-bool ReadsBack(const Users& users, const User& user) {
-  const std::string text = user.Rules(RuleText::kToReadBack);
-  const auto rules = JoinSelectors(SplitAtEach(text, " "));
-  if (!rules) return false;
-  User again = users.NewUser(user.name());
-  for (const std::string& rule : *rules) {
-    if (again.Apply(rule) != RuleError::kNone) return false;
-  }
-  return again.Rules(RuleText::kToReadBack) == text;
-}
-
-// The same as words of a conf file, whose quotes can hold a selector as a whole.
-std::string ConfWords(const Users& users, const User& user) {
-  if (ReadsBack(users, user)) return QuotedWords(user.Rules(RuleText::kToReadBack));
-  User without = user;
-  static_cast<void>(without.Apply("clearselectors"));
-  std::string words = QuotedWords(without.Rules(RuleText::kToReadBack));
-  for (const Selector& selector : user.selectors().subspan(1))
-    words +=
-        ' ' + config::QuoteArgument('(' + QuotedWords(selector.Text(RuleText::kToReadBack)) + ')');
-  return words;
 }
 
 // The reason alone, as Redis shows it: the path stands beside it already.
@@ -97,28 +61,35 @@ std::string_view WhyNotOpened(const Error& error, const std::string& path) {
 }  // namespace
 
 Users::Outcome LoadUsers(Users& users, const config::Config& config, FileSystem& files,
-                         LoadMode mode) {
+                         LoadMode mode, Logger* logger) {
   const std::string path = config.Path("aclfile");
   const auto text = config::ReadConfFile(files, path);
   if (!text) {
     return std::unexpected(fmt::format("Error loading ACLs, opening file '{}': {}", path,
                                        WhyNotOpened(text.error(), path)));
   }
-  const std::string name = config.Text("aclfile");
-  Entries entries = HoldsRecords(path) ? ParseUserRecords(users.table(), *text, name, mode)
-                                       : ParseUserLines(users, *text, name);
+  Entries entries = ParseUsers(users, config, *text, mode);
   if (!entries) return std::unexpected(std::move(entries).error());
-  return users.Load(*entries, mode);
+  const bool login_was_needed = users.LoginNeeded();
+  if (auto loaded = users.Load(*entries, mode); !loaded) return loaded;
+  users.set_file_defines_default(std::ranges::find(*entries, kDefaultUser, &UserEntry::name) !=
+                                 entries->end());
+  if (entries->empty() && logger != nullptr) {
+    logger->Write(
+        LogLevel::kWarning,
+        fmt::format("The aclfile '{}' is empty: it defines no users.{}", config.Text("aclfile"),
+                    users.LoginNeeded() ? "" : " Clients can connect without a password."));
+  }
+  WarnAfterLoad(users, config, login_was_needed, logger);
+  return {};
 }
 
-Users::Outcome SaveUsers(const Users& users, const config::Config& config, FileSystem& files) {
+Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files,
+                         Logger* logger) {
   const std::string path = config.Path("aclfile");
   const std::vector<Users::UserRef> all = users.All();
   for (const Users::UserRef& user : all) {
-    if (ReadsBack(users, *user)) continue;
-    return std::unexpected(fmt::format(
-        "user {}: its rules would not be read back as they are; see the patterns of its selectors",
-        config::QuoteArgument(user->name())));
+    if (!ReadsBack(users, *user)) return std::unexpected(WhyNotReadBack(users, *user));
   }
   std::string text;
   if (HoldsRecords(path)) {
@@ -128,35 +99,33 @@ Users::Outcome SaveUsers(const Users& users, const config::Config& config, FileS
   } else {
     text = WriteUserLines(all);
   }
+  if (auto readable = CheckReadable(users, config, all, text); !readable) return readable;
   if (auto saved = config::ReplaceFile(files, path, text); !saved)
     return std::unexpected(saved.error().message);
+  users.set_file_defines_default(true);
+  if (const std::string late = RuleOfLateCommand(users, all); !late.empty() && logger != nullptr) {
+    logger->Write(LogLevel::kWarning,
+                  "ACL SAVE: " + late + ". The next start fails unless loadmodule adds it.");
+  }
   return {};
 }
 
-Users::Outcome StartUsers(Users& users, const config::Config& config, FileSystem& files) {
+Users::Outcome StartUsers(Users& users, const config::Config& config, FileSystem& files,
+                          Logger* logger) {
   users.set_new_have_all_channels(config.Bool("acl-pubsub-default"));
+  users.set_commands_at_start(users.table().entry_count());
   const std::string password = config.Text("requirepass");
   if (!password.empty()) users.SetDefaultPassword(password);
   const bool has_file = !config.Text("aclfile").empty();
   if (has_file && !config.directives().users.empty()) {
     return std::unexpected(
-        "users are defined in the conf file, and there is an aclfile: use one of them");
+        "users are defined in the configuration file and an aclfile is also set: use only one of "
+        "the two");
   }
-  return has_file ? LoadUsers(users, config, files, LoadMode::kAll) : LoadConfUsers(users, config);
-}
-
-std::vector<std::string> ConfLines(const Users& users, const config::Config& config) {
-  if (!config.Text("aclfile").empty()) return {};
-  const std::vector<Users::UserRef> all = users.All();
-  User usual = User::Default(users.table());
-  if (const std::string password = config.Text("requirepass"); !password.empty())
-    static_cast<void>(usual.Apply('>' + password));
-  if (all.size() == 1 && all[0]->Rules() == usual.Rules()) return {};
-  std::vector<std::string> lines;
-  for (const Users::UserRef& user : all) {
-    lines.push_back(fmt::format("user {} {}", QuotedWords(user->name()), ConfWords(users, *user)));
-  }
-  return lines;
+  if (has_file) return LoadUsers(users, config, files, LoadMode::kAll, logger);
+  if (auto loaded = LoadConfUsers(users, config, config.directives()); !loaded) return loaded;
+  WarnAfterConfUsers(users, config, logger);
+  return {};
 }
 
 }  // namespace holdfast::acl

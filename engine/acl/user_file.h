@@ -1,29 +1,27 @@
-// The files that users come from: `user` lines of the conf file, and the aclfile, which is Redis's
-// (a user a line) or, if its name ends in .yaml, .yml or .json, a list of records
-// (engine/acl/user_records.h). ACL LOAD, ACL SAVE, CONFIG REWRITE and the start of a store.
+// The files that users come from: `user` lines of the conf file (conf_users.h), and the aclfile,
+// which is Redis's (a user a line) or, if its name ends in .yaml, .yml or .json, a list of records
+// (engine/acl/user_records.h). ACL LOAD, ACL SAVE and the start of a store.
 //
 // Any thread, one call at a time. Errors are one line for a person; after one all users are as
-// before.
+// before. Warnings go to the logger, if there is one.
 #pragma once
 
-#include <string>
-#include <string_view>
-#include <vector>
-
+#include "engine/acl/conf_users.h"
 #include "engine/acl/users.h"
 #include "engine/config/config.h"
 #include "holdfast/file_system.h"
+#include "holdfast/logger.h"
 
 namespace holdfast::acl {
 
 // What the configuration says when the store opens.
-Users::Outcome StartUsers(Users& users, const config::Config& config, FileSystem& files);
+Users::Outcome StartUsers(Users& users, const config::Config& config, FileSystem& files,
+                          Logger* logger = nullptr);
 Users::Outcome LoadUsers(Users& users, const config::Config& config, FileSystem& files,
-                         LoadMode mode);
-// The file is replaced as a whole: a crash or a full disk leaves the old one.
-Users::Outcome SaveUsers(const Users& users, const config::Config& config, FileSystem& files);
-
-// "user alice on ..." for CONFIG REWRITE; none, if requirepass says it all or there is an aclfile.
-std::vector<std::string> ConfLines(const Users& users, const config::Config& config);
+                         LoadMode mode, Logger* logger = nullptr);
+// The file is replaced as a whole: a crash or a full disk leaves the old one. The old file also
+// stays if LoadUsers would refuse the new one or read other users from it.
+Users::Outcome SaveUsers(Users& users, const config::Config& config, FileSystem& files,
+                         Logger* logger = nullptr);
 
 }  // namespace holdfast::acl

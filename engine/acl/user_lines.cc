@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "engine/acl/words.h"
 #include "engine/config/conf_line.h"
@@ -34,21 +35,30 @@ class LineReader {
     } else if (HasSpaces(words[1])) {
       errors_ += fmt::format("'{}:{}: username '{}' contains invalid characters. ", path_, number,
                              words[1]);
-    } else if (std::ranges::find(entries_, words[1], &UserEntry::name) != entries_.end()) {
+    } else if (names_.contains(words[1])) {
       errors_ += fmt::format("WARNING: Duplicate user '{}' found on line {}. ", words[1], number);
     } else {
       ReadRules(words, number);
     }
   }
 
+  // The error text of a large file that is no ACL file would be many times the size of the file.
+  bool HasEnoughErrors() const { return errors_.size() > kMostErrorBytes; }
+
   std::expected<std::vector<UserEntry>, std::string> Finish() && {
     if (errors_.empty()) return std::move(entries_);
+    if (HasEnoughErrors()) {
+      errors_.resize(kMostErrorBytes);
+      errors_ += "... Further errors are not shown. ";
+    }
     return std::unexpected(errors_ +
                            "WARNING: ACL errors detected, no change to the previously active ACL "
                            "rules was performed");
   }
 
  private:
+  static constexpr size_t kMostErrorBytes = size_t{16} << 10;
+
   // Rules are tried on a new user. Unknown commands are all named, of other errors the first: it
   // may be the reason of those that follow.
   void ReadRules(std::span<const std::string_view> words, size_t number) {
@@ -60,9 +70,10 @@ class LineReader {
     User user = users_.NewUser(words[1]);
     bool wrong = false;
     for (const std::string& rule : *rules) {
+      if (HasEnoughErrors()) return;
       if (const std::string_view slip = SlipInPassword(rule); !slip.empty()) {
-        errors_ += fmt::format("{}:{}: A password has {}: type it anew, or give its hash. ", path_,
-                               number, slip);
+        errors_ += fmt::format("{}:{}: A password contains {}: retype it, or give its hash. ",
+                               path_, number, slip);
       }
       const RuleError error = user.Apply(rule);
       if (error == RuleError::kNone) continue;
@@ -74,12 +85,14 @@ class LineReader {
         wrong = true;
       }
     }
+    names_.insert(words[1]);
     entries_.push_back({std::string(words[1]), *std::move(rules)});
   }
 
   const Users& users_;
   std::string_view path_;
   std::vector<UserEntry> entries_;
+  std::set<std::string_view> names_;  // views into the text of the file
   std::string errors_;
 };
 
@@ -90,7 +103,7 @@ std::expected<std::vector<UserEntry>, std::string> ParseUserLines(const Users& u
                                                                   std::string_view path) {
   LineReader reader(users, path);
   size_t number = 0;
-  for (size_t at = 0; at < text.size();) {
+  for (size_t at = 0; at < text.size() && !reader.HasEnoughErrors();) {
     const size_t end = std::min(text.find('\n', at), text.size());
     const std::string_view line = config::TrimLine(text.substr(at, end - at));
     at = end + 1;

@@ -11,7 +11,7 @@
 
 namespace holdfast::acl {
 
-// `path` is shown in errors, which name all lines that are wrong, in Redis's words.
+// `path` is shown in errors, which name the wrong lines in Redis's words, in up to 16 KiB.
 std::expected<std::vector<UserEntry>, std::string> ParseUserLines(const Users& users,
                                                                   std::string_view text,
                                                                   std::string_view path);

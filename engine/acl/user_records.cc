@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "engine/acl/record_rules.h"
@@ -42,7 +43,7 @@ constexpr FlagField kFlags[] = {{"enabled", &UserRecord::enabled},
                                 {"nopassword", &UserRecord::no_password},
                                 {"nokeys", &UserRecord::no_keys}};
 
-constexpr std::string_view kNothing = "there is nothing here; what begins with # needs quotes";
+constexpr std::string_view kNothing = "the value is empty; a value that begins with # needs quotes";
 
 Outcome Wrong(const Node& node, std::string_view why) {
   return std::unexpected(fmt::format("line {}: {}", node.line(), why));
@@ -50,7 +51,7 @@ Outcome Wrong(const Node& node, std::string_view why) {
 
 // A field's name in lower case. Of two of the same name one would be lost.
 Outcome ReadFieldName(const Node& node, std::vector<std::string>& names) {
-  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "a field's name is expected here");
+  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "a field name is expected here");
   std::string name = InLowerCase(node.text());
   if (name == "name") name = "username";
   if (std::ranges::find(names, name) != names.end())
@@ -62,7 +63,7 @@ Outcome ReadFieldName(const Node& node, std::vector<std::string>& names) {
 Outcome ReadFlag(const Node& node, UserRecord::Flag& flag) {
   const std::string_view text = node.kind() == Node::Kind::kScalar ? node.text() : "";
   if (!EqualIgnoringCase(text, "true") && !EqualIgnoringCase(text, "false"))
-    return Wrong(node, "neither true nor false");
+    return Wrong(node, "the value must be true or false");
   flag = EqualIgnoringCase(text, "true");
   return {};
 }
@@ -71,8 +72,10 @@ Outcome ReadList(const Node& node, std::vector<std::string>& texts) {
   if (node.IsNull()) return {};
   if (node.kind() != Node::Kind::kList) return Wrong(node, "a list is expected here");
   for (const Node& item : node.items()) {
-    if (item.kind() != Node::Kind::kScalar) return Wrong(item, "a text is expected here");
+    if (item.kind() != Node::Kind::kScalar) return Wrong(item, "a string is expected here");
     if (item.IsNull()) return Wrong(item, kNothing);
+    // A rule ends at a NUL, so the channel "*\0x" would become the right to all channels.
+    if (item.text().contains('\0')) return Wrong(item, "a list item contains a NUL character");
     texts.emplace_back(item.text());
   }
   return {};
@@ -80,7 +83,7 @@ Outcome ReadList(const Node& node, std::vector<std::string>& texts) {
 
 // One that is empty lets everybody in, and is hardly meant.
 Outcome ReadSecret(const Node& node, std::string_view& text) {
-  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "a text is expected here");
+  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "a string is expected here");
   if (node.IsNull()) return Wrong(node, kNothing);
   text = node.text();
   return text.empty() ? Wrong(node, "a password is empty") : Outcome();
@@ -100,12 +103,12 @@ Outcome ReadPassword(const Node& node, std::vector<std::string>& rules) {
     if (auto read = ReadFieldName(name, names); !read) return read;
     const bool is_type = names.back() == "passwordtype";
     if (!is_type && names.back() != "passwordvalue")
-      return Wrong(name, "a password has the fields PasswordType and PasswordValue");
+      return Wrong(name, "a password can only have the fields PasswordType and PasswordValue");
     if (auto read = ReadSecret(field, is_type ? type : value); !read) return read;
   }
   const bool hashed = EqualIgnoringCase(type, "sha256");
   if (value.empty() || (!hashed && !EqualIgnoringCase(type, "plaintext")))
-    return Wrong(node, "a password needs a value, and is of type plaintext or SHA256");
+    return Wrong(node, "a password needs a value, and its type must be plaintext or SHA256");
   rules.push_back((hashed ? '#' : '>') + std::string(value));
   return {};
 }
@@ -123,7 +126,7 @@ Outcome ReadPasswords(const Node& node, UserRecord& record) {
 Outcome ReadRules(const Node& node, UserRecord& record) {
   record.rules.emplace();
   if (node.IsNull() || node.kind() == Node::Kind::kList) return ReadList(node, *record.rules);
-  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "rules are a text or a list");
+  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "Rules must be a string or a list");
   for (const std::string_view word : SplitAtEach(node.text(), " \t\n\v\f\r")) {
     if (!word.empty()) record.rules->emplace_back(word);
   }
@@ -153,7 +156,7 @@ Outcome ReadField(std::string_view field, const Node& name, const Node& value, U
 
 Outcome ReadRecord(const Node& node, UserRecord& record) {
   if (node.kind() != Node::Kind::kMap)
-    return Wrong(node, "a user with its fields is expected here");
+    return Wrong(node, "a user definition (a map of fields) is expected here");
   std::vector<std::string> names;
   for (const auto& [name, value] : node.fields()) {
     if (auto read = ReadFieldName(name, names); !read) return read;
@@ -163,22 +166,32 @@ Outcome ReadRecord(const Node& node, UserRecord& record) {
   const bool has_lists = std::ranges::any_of(
       kLists, [&record](const ListField& field) { return (record.*field.list).has_value(); });
   if (record.rules && (has_lists || record.no_keys.value_or(false)))
-    return Wrong(node, "a user has either Rules or lists of what it may use");
+    return Wrong(node, "a user can have either Rules or permission lists, but not both");
   return {};
 }
+
+// A short list of categories stands for hundreds of rules, so the size of the file is no bound.
+constexpr size_t kMostRuleBytes = size_t{32} << 20;
 
 Outcome ReadAll(const commands::CommandTable& table, const YamlDocument& document, LoadMode mode,
                 std::vector<UserEntry>& entries) {
   if (document.empty() || document.root().IsNull()) return {};
   if (document.root().kind() != Node::Kind::kList)
     return Wrong(document.root(), "a list of users is expected");
+  std::set<std::string> names;
+  size_t rule_bytes = 0;
   for (const Node& node : document.root().items()) {
     UserRecord record;
     if (auto read = ReadRecord(node, record); !read) return read;
-    if (std::ranges::find(entries, record.name, &UserEntry::name) != entries.end())
+    if (!names.insert(record.name).second)
       return Wrong(node, fmt::format("Duplicate user '{}' found", record.name));
     auto rules = RulesOf(record, table, mode == LoadMode::kMerge);
     if (!rules) return Wrong(node, fmt::format("user '{}': {}", record.name, rules.error()));
+    for (const std::string& rule : *rules) rule_bytes += rule.size() + 1;
+    if (rule_bytes > kMostRuleBytes) {
+      return Wrong(node,
+                   fmt::format("the users have more than {} MiB of rules", kMostRuleBytes >> 20));
+    }
     entries.push_back({record.name, *std::move(rules)});
   }
   return {};
@@ -258,8 +271,8 @@ std::expected<std::string, std::string> WriteUserRecords(std::span<const Users::
     const auto rules = QuoteJson(user->Rules(RuleText::kToReadBack));
     if (!name || !rules || user->name().empty()) {
       return std::unexpected(
-          fmt::format("user {} cannot be kept in YAML or JSON: its name is empty, or its name or a "
-                      "rule is not UTF-8",
+          fmt::format("user {} cannot be saved as YAML or JSON: its name is empty, or its name or "
+                      "a rule is not UTF-8",
                       config::QuoteArgument(user->name())));
     }
     if (as_json) {

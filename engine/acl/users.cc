@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/acl/password.h"
 #include "engine/acl/words.h"
 #include "holdfast/check.h"
 
@@ -100,7 +101,8 @@ void Users::SetDefaultPassword(std::string_view password) {
   const std::lock_guard lock(mutex_);
   User user = *users_.find(kDefaultUser)->second;
   static_cast<void>(user.Apply("resetpass"));
-  static_cast<void>(user.Apply(password.empty() ? "nopass" : '>' + std::string(password)));
+  default_password_rule_ = password.empty() ? "nopass" : '#' + HashPassword(password);
+  static_cast<void>(user.Apply(default_password_rule_));
   Put(std::move(user));
   Publish();
 }
@@ -132,7 +134,9 @@ Users::Outcome Users::Load(std::span<const UserEntry> entries, LoadMode mode) {
   }
   if (mode == LoadMode::kAll) {
     std::erase_if(users_, [](const auto& known) { return known.first != kDefaultUser; });
-    Put(User::Default(table_));
+    User fresh = User::Default(table_);
+    static_cast<void>(fresh.Apply(default_password_rule_));
+    Put(std::move(fresh));
   }
   for (User& user : built) Put(std::move(user));
   Publish();

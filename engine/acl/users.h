@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -58,7 +59,8 @@ class Users {
   Outcome Change(std::string_view name, std::span<const std::string_view> rules);
   // False: there is no such user.
   bool Delete(std::string_view name);
-  // requirepass; empty: none is needed.
+  // requirepass; empty: none is needed. The password also applies to the new default user that a
+  // later Load creates when its entries do not define one.
   void SetDefaultPassword(std::string_view password);
   // All of them or none.
   Outcome Load(std::span<const UserEntry> entries, LoadMode mode);
@@ -72,6 +74,13 @@ class Users {
   void set_new_have_all_channels(bool all) {
     new_have_all_channels_.store(all, std::memory_order_relaxed);
   }
+
+  // Whether the aclfile defined the default user when it was last loaded or saved.
+  bool file_defines_default() const { return file_defines_default_.load(); }
+  void set_file_defines_default(bool defines) { file_defines_default_.store(defines); }
+  // Commands with a lower index existed when the store loaded its users at the start.
+  size_t commands_at_start() const { return commands_at_start_.load(); }
+  void set_commands_at_start(size_t count) { commands_at_start_.store(count); }
 
   const commands::CommandTable& table() const { return table_; }
   DenialLog& denials() { return denials_; }
@@ -89,8 +98,11 @@ class Users {
   std::atomic<bool> login_needed_{false};
   // Everybody reads what stands above; logins must not slow that down.
   alignas(64) mutable std::mutex mutex_;
-  Map users_;  // under mutex_, as is the next
+  Map users_;  // under mutex_, as are the next two
   uint64_t next_id_ = 1;
+  std::string default_password_rule_ = "nopass";  // what requirepass says
+  std::atomic<bool> file_defines_default_{false};
+  std::atomic<size_t> commands_at_start_{SIZE_MAX};
   DenialLog denials_;
 };
 

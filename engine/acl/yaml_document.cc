@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <map>
+#include <optional>
 
 #include "holdfast/check.h"
 #include "holdfast/text.h"
@@ -58,115 +60,251 @@ bool IsJson(std::string_view text) {
   return first != std::string_view::npos && (text[first] == '[' || text[first] == '{');
 }
 
+size_t LineAt(std::string_view text, size_t offset) {
+  return static_cast<size_t>(std::ranges::count(text.substr(0, offset), '\n')) + 1;
+}
+
+// The offset of the first %TAG directive. libyaml compares each directive with all earlier ones
+// before it reports any event, so they have to be found in the text.
+std::optional<size_t> FindTagDirective(std::string_view text) {
+  constexpr std::string_view kDirective = "%TAG";
+  constexpr std::string_view kLineBreaks[] = {"\n", "\r", "\u0085", "\u2028", "\u2029"};
+  for (size_t at = text.find(kDirective); at != std::string_view::npos;
+       at = text.find(kDirective, at + 1)) {
+    const auto precedes = [&](std::string_view end) { return text.substr(0, at).ends_with(end); };
+    if (at == 0 || std::ranges::any_of(kLineBreaks, precedes)) return at;
+  }
+  return std::nullopt;
+}
+
+std::string_view ViewOf(const yaml_char_t* text) {
+  return text == nullptr ? "" : reinterpret_cast<const char*>(text);
+}
+
+// The tag itself is not shown: it may be an unquoted password that begins with '!'.
+constexpr std::string_view kNoTags =
+    "YAML tags are not supported; a value that begins with ! needs quotes";
+
 class Parser {
  public:
-  explicit Parser(std::string_view text) {
+  explicit Parser(std::string_view text) : text_(text) {
     HF_CHECK(yaml_parser_initialize(&parser_) == 1);
+    yaml_parser_set_encoding(&parser_, YAML_UTF8_ENCODING);
     yaml_parser_set_input_string(&parser_, reinterpret_cast<const unsigned char*>(text.data()),
                                  text.size());
   }
   Parser(const Parser&) = delete;
   Parser& operator=(const Parser&) = delete;
-  ~Parser() { yaml_parser_delete(&parser_); }
+  ~Parser() {
+    yaml_event_delete(&event_);
+    yaml_parser_delete(&parser_);
+  }
 
-  bool Load(yaml_document_t& document) { return yaml_parser_load(&parser_, &document) == 1; }
+  // The event is valid until the next call. Null means an error.
+  const yaml_event_t* Next() {
+    yaml_event_delete(&event_);
+    return yaml_parser_parse(&parser_, &event_) == 1 ? &event_ : nullptr;
+  }
+  // For a wrong byte, libyaml reports an offset and no line.
   std::string Error() const {
-    return fmt::format("line {}: {}", parser_.problem_mark.line + 1,
+    const size_t line = parser_.error == YAML_READER_ERROR ? LineAt(text_, parser_.problem_offset)
+                                                           : parser_.problem_mark.line + 1;
+    return fmt::format("line {}: {}", line,
                        parser_.problem != nullptr ? parser_.problem : "cannot be read");
   }
 
  private:
+  std::string_view text_;
   yaml_parser_t parser_;
+  yaml_event_t event_{};
 };
 
 }  // namespace
 
-struct YamlDocument::Parts {
-  yaml_document_t document{};
+// Adds the nodes of one event after another to a document, and enforces the limits.
+class YamlDocument::Builder {
+ public:
+  using Step = std::expected<void, std::string>;
 
-  const yaml_node_t& At(int number) {
-    const yaml_node_t* node = yaml_document_get_node(&document, number);
-    HF_CHECK(node != nullptr);
-    return *node;
+  explicit Builder(YamlDocument& document) : document_(document) {}
+
+  Step Take(const yaml_event_t& event) {
+    line_ = static_cast<uint32_t>(event.start_mark.line + 1);
+    switch (event.type) {
+      case YAML_DOCUMENT_START_EVENT:
+        if (document_.empty()) return {};
+        return std::unexpected("there is more than one document");
+      case YAML_SCALAR_EVENT:
+        return AddScalar(event);
+      case YAML_ALIAS_EVENT:
+        return AddAlias(ViewOf(event.data.alias.anchor));
+      case YAML_SEQUENCE_START_EVENT:
+        return Open(Node::Kind::kList, ViewOf(event.data.sequence_start.anchor),
+                    ViewOf(event.data.sequence_start.tag));
+      case YAML_MAPPING_START_EVENT:
+        return Open(Node::Kind::kMap, ViewOf(event.data.mapping_start.anchor),
+                    ViewOf(event.data.mapping_start.tag));
+      case YAML_SEQUENCE_END_EVENT:
+      case YAML_MAPPING_END_EVENT:
+        Close();
+        return {};
+      default:
+        return {};
+    }
   }
+
+ private:
+  struct Anchor {
+    uint32_t node = 0;
+    size_t bytes = 0;  // zero until the node is complete
+  };
+  // A node that has begun and is not complete yet.
+  struct Level {
+    uint32_t node;
+    size_t bytes_before;
+    Anchor* anchor;  // may be null
+    std::vector<uint32_t> children;
+  };
+
+  Step Refuse(std::string_view why) const {
+    return std::unexpected(fmt::format("line {}: {}", line_, why));
+  }
+
+  Step Count(size_t bytes) {
+    bytes_ += bytes;
+    if (bytes_ <= kMostBytes) return {};
+    return Refuse(fmt::format("the document is larger than {} MiB with its aliases expanded",
+                              kMostBytes >> 20));
+  }
+
+  Step Begin(const Stored& stored, std::string_view anchor_name) {
+    Level level{static_cast<uint32_t>(document_.nodes_.size()), bytes_, nullptr, {}};
+    if (!anchor_name.empty()) {
+      const auto [anchor, is_new] = anchors_.try_emplace(std::string(anchor_name));
+      if (!is_new) return Refuse("an anchor is defined twice");
+      level.anchor = &anchor->second;
+    }
+    document_.nodes_.push_back(stored);
+    levels_.push_back(std::move(level));
+    return Count(kBytesPerNode + stored.size);
+  }
+
+  void End() {
+    const Level level = std::move(levels_.back());
+    levels_.pop_back();
+    if (level.anchor != nullptr) *level.anchor = {level.node, bytes_ - level.bytes_before};
+    if (!levels_.empty()) levels_.back().children.push_back(level.node);
+  }
+
+  Step AddScalar(const yaml_event_t& event) {
+    const auto& scalar = event.data.scalar;
+    const std::string_view text(reinterpret_cast<const char*>(scalar.value), scalar.length);
+    const std::string_view tag = ViewOf(scalar.tag);
+    const bool is_flag = EqualIgnoringCase(text, "true") || EqualIgnoringCase(text, "false");
+    if (!tag.empty() && tag != YAML_STR_TAG && !(tag == YAML_BOOL_TAG && is_flag))
+      return Refuse(kNoTags);
+    const bool is_null = tag.empty() && scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+                         (text.empty() || text == "~" || EqualIgnoringCase(text, "null"));
+    const Stored stored{Node::Kind::kScalar, is_null, line_,
+                        static_cast<uint32_t>(document_.texts_.size()),
+                        static_cast<uint32_t>(std::min(text.size(), kMostBytes))};
+    if (Step begun = Begin(stored, ViewOf(scalar.anchor)); !begun) return begun;
+    document_.texts_ += text;
+    End();
+    return {};
+  }
+
+  Step AddAlias(std::string_view name) {
+    const auto anchor = anchors_.find(std::string(name));
+    if (anchor == anchors_.end()) return Refuse("found undefined alias");
+    if (anchor->second.bytes == 0) return Refuse("an alias refers to a value that contains it");
+    HF_CHECK(!levels_.empty());
+    levels_.back().children.push_back(anchor->second.node);
+    return Count(anchor->second.bytes);
+  }
+
+  Step Open(Node::Kind kind, std::string_view anchor_name, std::string_view tag) {
+    if (!tag.empty() && tag != (kind == Node::Kind::kList ? YAML_SEQ_TAG : YAML_MAP_TAG))
+      return Refuse(kNoTags);
+    if (levels_.size() == kMostLevels)
+      return Refuse(fmt::format("lists and maps are nested more than {} levels deep", kMostLevels));
+    return Begin({kind, false, line_, 0, 0}, anchor_name);
+  }
+
+  void Close() {
+    HF_CHECK(!levels_.empty());
+    const Level& level = levels_.back();
+    std::vector<uint32_t>& children = document_.children_;
+    Stored& stored = document_.nodes_[level.node];
+    stored.first = static_cast<uint32_t>(children.size());
+    stored.size = static_cast<uint32_t>(level.children.size());
+    children.insert(children.end(), level.children.begin(), level.children.end());
+    End();
+  }
+
+  YamlDocument& document_;
+  std::map<std::string, Anchor> anchors_;
+  std::vector<Level> levels_;
+  size_t bytes_ = 0;
+  uint32_t line_ = 0;
 };
 
-void YamlDocument::Free::operator()(Parts* parts) const {
-  yaml_document_delete(&parts->document);
-  delete parts;
-}
-
 std::expected<YamlDocument, std::string> YamlDocument::Parse(std::string_view text) {
+  constexpr std::string_view kMarkOfUtf8 = "\uFEFF";
+  if (text.starts_with(kMarkOfUtf8)) text.remove_prefix(kMarkOfUtf8.size());
   const std::string joined = IsJson(text) ? JoinSurrogates(text) : std::string(text);
+  if (const auto directive = FindTagDirective(joined)) {
+    return std::unexpected(
+        fmt::format("line {}: %TAG directives are not supported", LineAt(joined, *directive)));
+  }
   Parser parser(joined);
-  auto parts = std::make_unique<Parts>();
-  if (!parser.Load(parts->document)) return std::unexpected(parser.Error());
-  YamlDocument document(std::unique_ptr<Parts, Free>(parts.release()));
-  Parts rest;
-  if (!parser.Load(rest.document)) return std::unexpected(parser.Error());
-  const bool more = yaml_document_get_root_node(&rest.document) != nullptr;
-  yaml_document_delete(&rest.document);
-  if (more) return std::unexpected("there is more than one document");
-  return document;
+  YamlDocument document;
+  Builder builder(document);
+  while (const yaml_event_t* event = parser.Next()) {
+    if (event->type == YAML_STREAM_END_EVENT) return document;
+    if (auto taken = builder.Take(*event); !taken) return std::unexpected(std::move(taken).error());
+  }
+  return std::unexpected(parser.Error());
 }
 
-bool YamlDocument::empty() const {
-  return yaml_document_get_root_node(&parts_->document) == nullptr;
-}
+bool YamlDocument::empty() const { return nodes_.empty(); }
 
 YamlDocument::Node YamlDocument::root() const {
   HF_CHECK(!empty());
-  return {*this, 1};
+  return {*this, 0};
 }
 
 YamlDocument::Node::Kind YamlDocument::Node::kind() const {
-  switch (document_->parts_->At(number_).type) {
-    case YAML_SEQUENCE_NODE:
-      return Kind::kList;
-    case YAML_MAPPING_NODE:
-      return Kind::kMap;
-    default:
-      return Kind::kScalar;
-  }
+  return document_->nodes_[number_].kind;
 }
 
 std::string_view YamlDocument::Node::text() const {
-  const yaml_node_t& node = document_->parts_->At(number_);
-  HF_CHECK(node.type == YAML_SCALAR_NODE);
-  return {reinterpret_cast<const char*>(node.data.scalar.value), node.data.scalar.length};
+  const Stored& node = document_->nodes_[number_];
+  HF_CHECK(node.kind == Kind::kScalar);
+  return std::string_view(document_->texts_).substr(node.first, node.size);
 }
 
-bool YamlDocument::Node::IsNull() const {
-  const yaml_node_t& node = document_->parts_->At(number_);
-  if (node.type != YAML_SCALAR_NODE || node.data.scalar.style != YAML_PLAIN_SCALAR_STYLE)
-    return false;
-  return text().empty() || text() == "~" || EqualIgnoringCase(text(), "null");
-}
+bool YamlDocument::Node::IsNull() const { return document_->nodes_[number_].is_null; }
 
 std::vector<YamlDocument::Node> YamlDocument::Node::items() const {
-  const yaml_node_t& node = document_->parts_->At(number_);
-  HF_CHECK(node.type == YAML_SEQUENCE_NODE);
+  const Stored& node = document_->nodes_[number_];
+  HF_CHECK(node.kind == Kind::kList);
   std::vector<Node> items;
-  for (const int* item = node.data.sequence.items.start; item != node.data.sequence.items.top;
-       ++item) {
-    items.push_back({*document_, *item});
-  }
+  for (size_t at = node.first; at < node.first + node.size; ++at)
+    items.push_back({*document_, document_->children_[at]});
   return items;
 }
 
 std::vector<std::pair<YamlDocument::Node, YamlDocument::Node>> YamlDocument::Node::fields() const {
-  const yaml_node_t& node = document_->parts_->At(number_);
-  HF_CHECK(node.type == YAML_MAPPING_NODE);
+  const Stored& node = document_->nodes_[number_];
+  HF_CHECK(node.kind == Kind::kMap && node.size % 2 == 0);
+  const std::vector<uint32_t>& children = document_->children_;
   std::vector<std::pair<Node, Node>> fields;
-  for (const yaml_node_pair_t* pair = node.data.mapping.pairs.start;
-       pair != node.data.mapping.pairs.top; ++pair) {
-    fields.push_back({{*document_, pair->key}, {*document_, pair->value}});
-  }
+  for (size_t at = node.first; at < node.first + node.size; at += 2)
+    fields.push_back({{*document_, children[at]}, {*document_, children[at + 1]}});
   return fields;
 }
 
-size_t YamlDocument::Node::line() const {
-  return document_->parts_->At(number_).start_mark.line + 1;
-}
+size_t YamlDocument::Node::line() const { return document_->nodes_[number_].line; }
 
 }  // namespace holdfast::acl

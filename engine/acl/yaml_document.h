@@ -1,10 +1,14 @@
-// One YAML document (JSON is one, too) as a tree of nodes that somebody else's library read. One
-// thread. Errors are one line and name the line of the text.
+// One YAML or JSON document as a tree of nodes, built from libyaml's events. One thread uses it.
+// An error is one line and names the line of the text.
+//
+// The work and the memory for any text are bounded by the limits below. Tags that would change the
+// meaning of a value are refused, because nothing here interprets them.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <deque>
 #include <expected>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,10 +18,17 @@ namespace holdfast::acl {
 
 class YamlDocument {
  public:
+  // libyaml's scanner takes time in proportion to the depth for every token.
+  static constexpr size_t kMostLevels = 16;
+  // The size of a document is that of its texts plus kBytesPerNode for each node. An alias counts
+  // as much as the node that it repeats.
+  static constexpr size_t kMostBytes = size_t{32} << 20;
+  static constexpr size_t kBytesPerNode = 8;
+
   // A view of a node; valid as long as the document. The same node may stand in several places.
   class Node {
    public:
-    enum class Kind { kScalar, kList, kMap };
+    enum class Kind : uint8_t { kScalar, kList, kMap };
     Kind kind() const;
     std::string_view text() const;  // of a scalar
     // Whether there is nothing, or null without quotes: what a comment leaves, too.
@@ -28,9 +39,9 @@ class YamlDocument {
 
    private:
     friend class YamlDocument;
-    Node(const YamlDocument& document, int number) : document_(&document), number_(number) {}
+    Node(const YamlDocument& document, uint32_t number) : document_(&document), number_(number) {}
     const YamlDocument* document_;
-    int number_;
+    uint32_t number_;
   };
 
   static std::expected<YamlDocument, std::string> Parse(std::string_view text);
@@ -38,12 +49,20 @@ class YamlDocument {
   Node root() const;
 
  private:
-  struct Parts;
-  struct Free {
-    void operator()(Parts* parts) const;
+  class Builder;
+  struct Stored {
+    Node::Kind kind;
+    bool is_null;
+    uint32_t line;
+    uint32_t first;  // in texts_ for a scalar, in children_ for a list or map
+    uint32_t size;
   };
-  explicit YamlDocument(std::unique_ptr<Parts, Free> parts) : parts_(std::move(parts)) {}
-  std::unique_ptr<Parts, Free> parts_;
+
+  YamlDocument() = default;
+
+  std::deque<Stored> nodes_;  // the first one is the root
+  std::string texts_;
+  std::vector<uint32_t> children_;  // node numbers; in a map, keys and values alternate
 };
 
 }  // namespace holdfast::acl

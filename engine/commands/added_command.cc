@@ -7,8 +7,8 @@
 
 #include "engine/commands/command_names.h"
 #include "engine/commands/context.h"
-#include "engine/commands/name_index.h"
 #include "engine/commands/scripts.h"
+#include "engine/commands/spec/name_index.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
@@ -49,15 +49,15 @@ Status ReadFlags(AddedCommand& command) {
       return EqualIgnoringCase(word, FlagNames(flag).front());
     });
     if (found == std::end(kAllowedFlags))
-      return Wrong(command.declaration, fmt::format("there is no flag '{}' for it", word));
+      return Wrong(command.declaration, fmt::format("the flag '{}' is not supported", word));
     command.flags |= *found;
   }
   if (command.Has(kWrite) && command.Has(kReadonly))
-    return Wrong(command.declaration, "it has the flags write and readonly");
+    return Wrong(command.declaration, "the flags write and readonly cannot be combined");
   for (const std::string& word : command.declaration.categories) {
     const uint32_t category = AclByName(word);
     if (category == 0)
-      return Wrong(command.declaration, fmt::format("there is no category '{}'", word));
+      return Wrong(command.declaration, fmt::format("unknown ACL category '{}'", word));
     command.acl |= category;
   }
   return {};
@@ -73,7 +73,7 @@ Status ReadKeys(AddedCommand& command) {
     const bool has_end = keys.last <= 0 || keys.last >= keys.first;
     const bool are_places = IsPlace(keys.first) && IsPlace(keys.last) && IsPlace(keys.step);
     if (keys.first < 1 || keys.step < 1 || !has_end || !are_places)
-      return Wrong(command.declaration, "its keys stand nowhere");
+      return Wrong(command.declaration, "its key positions are invalid");
     const bool reads = keys.only_read || !command.Has(kWrite);
     command.key_specs.push_back(
         {.flags =
@@ -92,6 +92,8 @@ void FillRow(AddedCommand& command) {
   command.name = declaration.name;
   command.arity = declaration.arity;
   command.flags |= kModuleCommand;
+  // It is admitted like a delete, and each command that it runs is then judged by itself.
+  if (command.Has(kWrite) && !command.Has(kDenyOom)) command.flags |= kFrees;
   command.group = Group::kModule;
   command.locking = Locking::kScript;
   command.summary = declaration.summary;
@@ -108,10 +110,11 @@ Result<std::shared_ptr<AddedCommand>> MakeAddedCommand(CommandDeclaration declar
                                                        std::string_view module) {
   auto command = std::make_shared<AddedCommand>();
   command->declaration = std::move(declaration);
-  if (!IsName(command->declaration.name)) return Wrong(command->declaration, "this is no name");
+  if (!IsName(command->declaration.name))
+    return Wrong(command->declaration, "the name is not a valid command name");
   if (run == nullptr) return Wrong(command->declaration, "it has no handler");
   if (command->declaration.arity == 0 || !IsPlace(command->declaration.arity))
-    return Wrong(command->declaration, "nobody can call it with its arity");
+    return Wrong(command->declaration, "its arity is invalid");
   std::ranges::transform(command->declaration.name, command->declaration.name.begin(), LowerCase);
   command->module_name = module;
   HF_TRY_STATUS(ReadFlags(*command));

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/commands/command_spec.h"
+#include "engine/commands/spec/command_spec.h"
 #include "holdfast/added_command.h"
 #include "holdfast/result.h"
 

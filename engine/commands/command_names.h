@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/commands/command_spec.h"
+#include "engine/commands/spec/command_spec.h"
 
 namespace holdfast::commands {
 

@@ -19,11 +19,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/commands/command_table.h"
-#include "engine/commands/session.h"
-#include "engine/commands/stamp.h"
+#include "engine/commands/spec/command_table.h"
+#include "engine/commands/spec/stamp.h"
 #include "engine/keyspace/key_access.h"
 #include "engine/keyspace/locked_shards.h"
+#include "engine/session/session.h"
+#include "engine/session/tracking.h"
 #include "holdfast/random.h"
 #include "holdfast/reply.h"
 #include "holdfast/result.h"
@@ -213,6 +214,12 @@ struct CommandContext {
   // has changed nothing and looks at no key any more. EXEC and replay keep their locks.
   void ReleaseLocks() const {
     if (in_transaction || access.replaying()) return;
+    // A client with CLIENT TRACKING must learn of every change from now on.
+    if (entry.Has(kReadonly) && RemembersKeys(session)) {
+      for (const keyspace::KeyHandle& key : keys) {
+        if (Has(key) && locks.Holds(*key.shard)) key.shard->readers.Add(key.name(), session.id);
+      }
+    }
     locks.ForEachHeld([this](const keyspace::Shard& shard) {
       session.log_position = std::max(session.log_position, shard.log_position);
     });
@@ -228,6 +235,8 @@ inline constexpr std::string_view kNotFloat = "ERR value is not a valid float";
 inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+inline constexpr std::string_view kNoMemory =
+    "OOM the system has no memory for a value of this size";
 inline constexpr std::string_view kNoSuchKey = "ERR no such key";
 inline constexpr std::string_view kDatabaseRange = "ERR DB index is out of range";
 inline constexpr std::string_view kNotPositive = "ERR value is out of range, must be positive";

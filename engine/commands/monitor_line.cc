@@ -4,8 +4,8 @@
 
 #include <iterator>
 
-#include "engine/commands/client_state.h"
 #include "engine/commands/secrets.h"
+#include "engine/session/client_state.h"
 
 namespace holdfast::commands {
 namespace {

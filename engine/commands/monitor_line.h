@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/commands/session.h"
+#include "engine/session/session.h"
 
 namespace holdfast::commands {
 

@@ -59,6 +59,7 @@ struct ScriptFigures {
   uint64_t scripts = 0;
   uint64_t text_bytes = 0;
   uint64_t machine_bytes = 0;  // Lua's
+  uint64_t evicted_scripts = 0;
 };
 
 // One that has taken longer than `busy-reply-threshold`.
@@ -74,6 +75,7 @@ class ScriptControl {
  public:
   virtual ~ScriptControl() = default;
   virtual ScriptFigures Figures() const = 0;
+  virtual void ResetCounters() = 0;  // CONFIG RESETSTAT
   // SCRIPT KILL, and FUNCTION KILL for functions: an error's text, or nothing if the script is
   // about to end.
   virtual std::string_view Kill(bool function) = 0;

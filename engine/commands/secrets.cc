@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/command_spec.h"
+#include "engine/commands/spec/command_spec.h"
 #include "engine/config/config.h"
 
 namespace holdfast::commands {

@@ -1,6 +1,6 @@
 // Joins the families into the one table.
-#include "engine/commands/command_table.h"
-#include "engine/commands/families.h"
+#include "engine/commands/spec/command_table.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 

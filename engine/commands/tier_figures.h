@@ -1,20 +1,19 @@
-// Figures of the cold tier that the keyspace does not know: the parts of the engine that work for
-// the tier add them to INFO's section Tiering.
+// Statistics of the cold tier that the keyspace does not know. The parts of the engine that work
+// for the tier add them to INFO's Tiering section.
 #pragma once
 
-#include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
+
+#include "engine/stats/info_field.h"
 
 namespace holdfast::commands {
 
-using TierFields = std::vector<std::pair<std::string_view, std::string>>;
+using TierFields = std::vector<InfoField>;
 
 class TierFigures {
  public:
   virtual ~TierFigures() = default;
-  // Appends names, which outlive the store, and values. Any thread; must not wait for the disk.
+  // Appends this part's fields. Any thread may call it, and it must not wait for the disk.
   virtual void Add(TierFields& fields) const = 0;
 };
 

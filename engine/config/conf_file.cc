@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <optional>
+#include <utility>
 
 #include "engine/config/conf_line.h"
 #include "engine/config/later_names.h"
@@ -19,6 +22,9 @@ using Words = std::vector<std::string>;
 using Outcome = std::expected<void, std::string>;
 
 constexpr int kDeepestInclude = 16;
+// Files that include each other several times multiply the work, even within that depth.
+constexpr size_t kMostIncludes = 100'000;
+constexpr size_t kMostIncludedBytes = size_t{128} << 20;
 constexpr std::string_view kMark = "\uFEFF";
 constexpr std::string_view kEndOfDos = "\x1A";  // the end of a file there
 
@@ -96,11 +102,28 @@ std::string ShownLine(std::string_view line) {
   return name + " (redacted)";
 }
 
+struct LoadOptions {
+  bool replaces_users = false;  // those that an earlier text has defined
+  bool skips_missing_includes = false;
+};
+
+// What the Loader of a text shares with the Loaders of the files that it includes.
+struct LoadState {
+  struct KnownUser {
+    size_t index;  // in Directives::users
+    bool may_be_replaced;
+  };
+  LoadOptions options;
+  std::map<std::string, KnownUser> users;
+  size_t includes = 0;
+  size_t included_bytes = 0;
+};
+
 // Applies the lines of one text; `include` opens another Loader one level deeper.
 class Loader {
  public:
-  Loader(Config& config, FileSystem& files, int depth)
-      : config_(config), files_(files), depth_(depth) {}
+  Loader(Config& config, FileSystem& files, LoadState& state, int depth)
+      : config_(config), files_(files), state_(state), depth_(depth) {}
 
   std::expected<void, ConfError> Load(std::string_view text, const std::string& source) {
     size_t number = 0;
@@ -123,8 +146,8 @@ class Loader {
     if (line.starts_with(kMark)) line.remove_prefix(kMark.size());  // of a file behind another
     if (line.empty() || line[0] == '#' || line == kEndOfDos) return {};
     if (const std::string_view slip = FindSlip(line); !slip.empty())
-      return std::unexpected(
-          fmt::format("it has {}: type it anew, or quote what is meant so", slip));
+      return std::unexpected(fmt::format(
+          "the line contains {}: retype it, or put the value in quotes if this is intended", slip));
     auto words = SplitArguments(line);
     if (!words) return std::unexpected("Unbalanced quotes in configuration line");
     if (words->empty()) return {};
@@ -168,7 +191,7 @@ class Loader {
     }
     // Without that data nobody wants the start.
     if (name == "preload-file" && rest.size() == 1 && !rest[0].empty())
-      return std::unexpected("'import' names the data to begin with");
+      return std::unexpected("this parameter is not supported; use 'import' to load initial data");
     const bool came_later = std::ranges::any_of(
         kLaterNames, [&name](const LaterName& later) { return later.name == name; });
     if (came_later && !rest.empty()) {
@@ -177,16 +200,20 @@ class Loader {
     }
     if (name.find('.') != std::string::npos) {
       if (rest.empty()) return std::unexpected("Module config specified without value");
-      return std::unexpected("Module config of a module that is not loaded");
+      return std::unexpected("Module config specified for a module that is not loaded");
     }
     return std::unexpected("Bad directive or wrong number of arguments");
   }
 
   Outcome AddUser(const Words& user) {
     std::vector<Words>& users = config_.directives().users;
-    const bool known = std::ranges::any_of(
-        users, [&user](const Words& other) { return other.front() == user.front(); });
-    if (known) {
+    const auto [known, is_new] =
+        state_.users.try_emplace(user.front(), LoadState::KnownUser{users.size(), false});
+    if (std::exchange(known->second.may_be_replaced, false)) {
+      users[known->second.index] = user;
+      return {};
+    }
+    if (!is_new) {
       return std::unexpected(
           fmt::format("Error in user declaration '{}': Duplicate user found. A user can only be "
                       "defined once in config files",
@@ -198,14 +225,21 @@ class Loader {
 
   Outcome Include(const std::string& pattern) {
     if (depth_ == kDeepestInclude) {
-      return std::unexpected("include files are nested too deep (or include each other)");
+      return std::unexpected("include files are nested too deeply (or include each other)");
     }
     // A pattern may stand for no file; a plain path must exist.
     const auto paths = HasGlobCharacter(pattern) ? ExpandGlob(files_, pattern) : Words{pattern};
     for (const std::string& path : paths) {
       const auto text = ReadConfFile(files_, path);
+      const bool is_missing = !text && text.error().code == ErrorCode::kNotFound;
+      if (is_missing && state_.options.skips_missing_includes) continue;
       if (!text) return std::unexpected(text.error().message);
-      Loader inner(config_, files_, depth_ + 1);
+      state_.included_bytes += text->size();
+      if (++state_.includes > kMostIncludes || state_.included_bytes > kMostIncludedBytes) {
+        return std::unexpected(fmt::format("more than {} files or {} MiB are included",
+                                           kMostIncludes, kMostIncludedBytes >> 20));
+      }
+      Loader inner(config_, files_, state_, depth_ + 1);
       if (auto loaded = inner.Load(*text, path); !loaded) {
         inner_error_ = std::move(loaded).error();
         return std::unexpected(inner_error_->reason);
@@ -216,12 +250,22 @@ class Loader {
 
   Config& config_;
   FileSystem& files_;
+  LoadState& state_;
   int depth_;
   std::optional<ConfError> inner_error_;  // of an included file, which says where better
 };
 
+std::expected<void, ConfError> LoadWith(LoadOptions options, Config& config, FileSystem& files,
+                                        std::string_view text, const std::string& source) {
+  LoadState state{.options = options, .users = {}};
+  const std::vector<Words>& users = config.directives().users;
+  for (size_t i = 0; i < users.size(); ++i)
+    state.users.try_emplace(users[i].front(), LoadState::KnownUser{i, options.replaces_users});
+  return Loader(config, files, state, 0).Load(text, source);
+}
+
 std::string NoText(std::string_view source) {
-  return fmt::format("{} is no text in UTF-8 or UTF-16: save it as UTF-8", source);
+  return fmt::format("{} is not UTF-8 or UTF-16 text: save it as UTF-8", source);
 }
 
 // Whether an argument names its option alone ("--port", not "--port 6380").
@@ -285,14 +329,19 @@ std::string ConfError::Block(std::string_view product) const {
   return block + reason + "\n";
 }
 
-Result<std::string> ReadConfFile(FileSystem& files, const std::string& path) {
+Status CheckConfSize(const std::string& path, uint64_t bytes) {
   constexpr uint64_t kLargest = uint64_t{16} << 20;
+  if (bytes <= kLargest) return {};
+  return MakeError(
+      ErrorCode::kInvalidArgument,
+      fmt::format("{}: {} bytes is too large for a configuration file; the limit is {} MiB", path,
+                  bytes, kLargest >> 20));
+}
+
+Result<std::string> ReadConfFile(FileSystem& files, const std::string& path) {
   auto file = HF_TRY(files.Open(path, OpenMode{}));
   const uint64_t size = HF_TRY(file->Size());
-  if (size > kLargest) {
-    return MakeError(ErrorCode::kInvalidArgument,
-                     fmt::format("{}: {} bytes is too much for a conf file", path, size));
-  }
+  HF_TRY_STATUS(CheckConfSize(path, size));
   std::string text(size, '\0');
   const size_t read = HF_TRY(file->ReadAt(0, std::span(text)));
   HF_CHECK(read <= text.size());
@@ -304,12 +353,21 @@ Result<std::string> ReadConfFile(FileSystem& files, const std::string& path) {
 
 std::expected<void, ConfError> LoadText(Config& config, FileSystem& files, std::string_view text,
                                         const std::string& source) {
-  return Loader(config, files, 0).Load(text, source);
+  return LoadWith({}, config, files, text, source);
+}
+
+std::expected<Directives, ConfError> TryText(FileSystem& files, std::string_view text,
+                                             const std::string& source) {
+  const auto scratch = std::make_unique<Config>();
+  auto loaded = LoadWith({.skips_missing_includes = true}, *scratch, files, text, source);
+  if (!loaded) return std::unexpected(std::move(loaded).error());
+  return std::move(scratch->directives());
 }
 
 std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& files,
                                                  const CommandLine& line,
                                                  std::string_view stdin_text) {
+  constexpr LoadOptions kOverrides{.replaces_users = true};
   if (!line.conf_path.empty()) {
     const auto text = ReadConfFile(files, line.conf_path);
     if (!text) return std::unexpected(ConfError{"", 0, "", text.error().message});
@@ -320,9 +378,9 @@ std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& fil
     constexpr char kSource[] = "standard input";
     const auto text = PlainText(stdin_text);
     if (!text) return std::unexpected(ConfError{"", 0, "", NoText(kSource)});
-    if (auto loaded = LoadText(config, files, *text, kSource); !loaded) return loaded;
+    if (auto loaded = LoadWith(kOverrides, config, files, *text, kSource); !loaded) return loaded;
   }
-  return LoadText(config, files, line.options, "command line");
+  return LoadWith(kOverrides, config, files, line.options, "command line");
 }
 
 }  // namespace holdfast::config

@@ -4,6 +4,7 @@
 // where: file and line, or the option of the command line. Nothing is changed on disk.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <span>
@@ -42,7 +43,8 @@ struct ConfError {
 // Applies the conf file, then standard input, then the options; later lines win. `stdin_text` is
 // used if line.read_stdin. Relative paths are the process's; the first line that is wrong stops it.
 // So does one that asks for modules, which this version lacks. Users and renamed commands are kept
-// in Config::directives.
+// in Config::directives. A user of standard input or of the options replaces an earlier one of the
+// same name, which CONFIG REWRITE may have written to the file.
 std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& files,
                                                  const CommandLine& line,
                                                  std::string_view stdin_text);
@@ -51,7 +53,15 @@ std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& fil
 std::expected<void, ConfError> LoadText(Config& config, FileSystem& files, std::string_view text,
                                         const std::string& source);
 
-// The whole file. Refuses more than 16 MiB.
+// Reads `text` as a start would, without changing any configuration, and returns its directives.
+// An included file that does not exist at the moment is skipped.
+std::expected<Directives, ConfError> TryText(FileSystem& files, std::string_view text,
+                                             const std::string& source);
+
+// Conf files and ACL files may have 16 MiB. Their readers and their writers all check this.
+Status CheckConfSize(const std::string& path, uint64_t bytes);
+
+// The whole file. Refuses one that CheckConfSize refuses.
 Result<std::string> ReadConfFile(FileSystem& files, const std::string& path);
 
 }  // namespace holdfast::config

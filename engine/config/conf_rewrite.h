@@ -5,6 +5,7 @@
 // a crash or a full disk leaves the old one. Any thread, one call at a time.
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,8 +24,16 @@ std::string RewriteText(const Config& config, std::string_view old_text,
                         const UserLines& users = {});
 
 // Rewrites config.ConfPath(). The error's message is the reply ("ERR The server is running without
-// a config file", "ERR Rewriting config file: ...").
+// a config file", "ERR Rewriting config file: ..."). The old file stays if a start would refuse the
+// new one.
 Status RewriteConfFile(const Config& config, FileSystem& files, const UserLines& users = {});
+
+// The directives that a rewrite leaves as they are: all but the `user` lines of the file itself.
+// Errors are those of RewriteConfFile.
+Result<Directives> KeptDirectives(const Config& config, FileSystem& files);
+
+// Turns the reason why the file was not rewritten into the reply.
+std::unexpected<Error> RewriteError(const Error& reason);
 
 // A file as a whole, as this does it: also for those that stand beside the conf file. Of a link the
 // file that it leads to.

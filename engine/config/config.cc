@@ -251,8 +251,9 @@ void Config::ReportInert(std::span<const Change> changes) const {
     const ConfigRow& row = kRows[change.row.index];
     const Value standard{default_scalars_[change.row.index], std::string(row.default_text)};
     if ((row.flags & kInert) == 0 || change.new_value == standard) continue;
-    logger_->Write(holdfast::LogLevel::kWarning, fmt::format("set, but without effect so far: '{}'",
-                                                             Shown(row, change.new_value)));
+    logger_->Write(holdfast::LogLevel::kWarning,
+                   fmt::format("this parameter is accepted but has no effect: '{}'",
+                               Shown(row, change.new_value)));
   }
 }
 

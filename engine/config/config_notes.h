@@ -22,12 +22,14 @@ inline constexpr ConfigSection kSections[] = {
     {"dir", "Data directory and log"},
     {"save", "Snapshots"},
     {"maxmemory", "Memory and the cold tier"},
-    {"hz", "Work in the background"},
+    {"hz", "Background work"},
     {"hash-max-listpack-entries", "Encodings"},
-    {"slowlog-log-slower-than", "Observation"},
+    {"slowlog-log-slower-than", "Monitoring"},
     {"busy-reply-threshold", "Scripts"},
-    {"replicaof", "Replication", "there is no replication"},
-    {"cluster-enabled", "Cluster", "there is no cluster mode"},
+    {"replicaof", "Replication", "Replication is not implemented."},
+    {"cluster-enabled", "Cluster",
+     "Cluster mode is not implemented. With `cluster-enabled yes` the server still runs as a "
+     "standalone node."},
     {"tls-port", "TLS"},
 };
 
@@ -37,46 +39,47 @@ struct WithoutEffect {
   std::string_view why;
 };
 
-inline constexpr std::string_view kNoOutgoing = "the server connects to nobody";
-inline constexpr std::string_view kNoSyslog = "the log goes to `logfile` or standard output";
-inline constexpr std::string_view kNoTitle = "the process keeps its name";
-inline constexpr std::string_view kNoReport = "a crash leaves a core file, if the system keeps one";
-inline constexpr std::string_view kNoBinding = "threads run on any CPU that the process may use";
-inline constexpr std::string_view kRedisTests = "it is for Redis's own tests";
-inline constexpr std::string_view kNoRdb = "no RDB files are written";
-inline constexpr std::string_view kFreedLater = "large values are always freed in the background";
-inline constexpr std::string_view kNoDefragmentation = "memory is not defragmented";
-inline constexpr std::string_view kOwnPace = "work in the background sets its own pace";
+inline constexpr std::string_view kNoOutgoing = "The server makes no outgoing connections.";
+inline constexpr std::string_view kNoSyslog =
+    "The server logs to `logfile` or standard output, not to syslog.";
+inline constexpr std::string_view kNoTitle = "The server does not change its process title.";
+inline constexpr std::string_view kNoReport =
+    "After a crash, the server logs a report and terminates with the original signal.";
+inline constexpr std::string_view kNoBinding = "Threads run on any CPU that the process may use.";
+inline constexpr std::string_view kRedisTests = "These exist only for Redis's own tests.";
+inline constexpr std::string_view kNoRdb = "The server does not write RDB files.";
+inline constexpr std::string_view kFreedLater = "Large values are always freed in the background.";
+inline constexpr std::string_view kNoDefragmentation = "The server does not defragment memory.";
+inline constexpr std::string_view kOwnPace = "Background tasks schedule themselves.";
 
 inline constexpr WithoutEffect kWithoutEffect[] = {
-    {"io-threads-do-reads", "threads always read"},
-    {"socket-mark-id", "sockets are not marked"},
+    {"io-threads-do-reads", "I/O threads always handle reads."},
+    {"socket-mark-id", "The server does not mark sockets."},
     {"bind-source-addr", kNoOutgoing},
     {"syslog-enabled", kNoSyslog},
     {"syslog-ident", kNoSyslog},
     {"syslog-facility", kNoSyslog},
-    {"always-show-logo", "there is no logo"},
+    {"always-show-logo", "The server has no logo."},
     {"set-proc-title", kNoTitle},
     {"proc-title-template", kNoTitle},
-    {"shutdown-timeout", "there are no replicas to wait for"},
-    {"crash-log-enabled", kNoReport},
+    {"shutdown-timeout", "There are no replicas to wait for."},
     {"crash-memcheck-enabled", kNoReport},
     {"use-exit-on-panic", kNoReport},
-    {"watchdog-period", "slow commands are in SLOWLOG and LATENCY"},
-    {"disable-thp", "huge pages are used unless there is a `maxmemory`"},
+    {"watchdog-period", "There is no watchdog. Use SLOWLOG and LATENCY to find slow commands."},
+    {"disable-thp", "Transparent huge pages are used unless `maxmemory` is set."},
     {"server_cpulist", kNoBinding},
     {"bio_cpulist", kNoBinding},
     {"aof_rewrite_cpulist", kNoBinding},
     {"bgsave_cpulist", kNoBinding},
-    {"jemalloc-bg-thread", "that thread always runs"},
-    {"ignore-warnings", "no warning ends a start"},
-    {"locale-collate", "scripts compare strings byte by byte"},
-    {"sanitize-dump-payload", "payloads are always checked whole"},
-    {"no-appendfsync-on-rewrite", "a rewrite does not hold up syncs"},
-    {"aof-use-rdb-preamble", "base files are commands with checksums"},
-    {"aof-timestamp-enabled", "each frame of the log has its time"},
-    {"aof-rewrite-incremental-fsync", "a rewrite does not hold up syncs"},
-    {"aof-disable-auto-gc", "files that are no longer needed are always removed"},
+    {"jemalloc-bg-thread", "jemalloc's background thread always runs."},
+    {"ignore-warnings", "Warnings never prevent the server from starting."},
+    {"locale-collate", "Scripts compare strings byte by byte."},
+    {"sanitize-dump-payload", "Payloads are always fully validated."},
+    {"no-appendfsync-on-rewrite", "A rewrite does not delay syncing the log."},
+    {"aof-use-rdb-preamble", "Base files always contain commands with checksums."},
+    {"aof-timestamp-enabled", "Every frame of the log has a timestamp."},
+    {"aof-rewrite-incremental-fsync", "A rewrite does not delay syncing the log."},
+    {"aof-disable-auto-gc", "Log files that are no longer needed are always removed."},
     {"rdbchecksum", kNoRdb},
     {"rdb-save-incremental-fsync", kNoRdb},
     {"rdb-del-sync-files", kNoRdb},
@@ -86,7 +89,7 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"lazyfree-lazy-expire", kFreedLater},
     {"lazyfree-lazy-server-del", kFreedLater},
     {"lazyfree-lazy-user-del", kFreedLater},
-    {"activerehashing", "tables grow by small segments"},
+    {"activerehashing", "Hash tables grow one small segment at a time."},
     {"activedefrag", kNoDefragmentation},
     {"active-defrag-ignore-bytes", kNoDefragmentation},
     {"active-defrag-threshold-lower", kNoDefragmentation},
@@ -97,14 +100,16 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"hz", kOwnPace},
     {"dynamic-hz", kOwnPace},
     {"active-expire-effort", kOwnPace},
-    {"list-compress-depth", "lists are not compressed"},
-    {"lua-enable-deprecated-api", "scripts have no deprecated functions"},
-    {"propagation-error-behavior", "there is no replication"},
+    {"list-compress-depth", "Lists are not compressed."},
+    {"lua-enable-deprecated-api", "The deprecated Lua functions are not available."},
+    {"propagation-error-behavior", "Replication is not implemented."},
     {"tls-client-cert-file", kNoOutgoing},
     {"tls-client-key-file", kNoOutgoing},
     {"tls-client-key-file-pass", kNoOutgoing},
-    {"tls-replication", "there is no replication"},
-    {"tls-cluster", "there is no cluster mode"},
+    {"tls-replication", "Replication is not implemented."},
+    {"tls-cluster",
+     "Cluster mode is not implemented. With `cluster-enabled yes` the server still runs as a "
+     "standalone node."},
 };
 
 constexpr const ConfigSection& SectionOf(size_t row) {

@@ -163,10 +163,10 @@ ListText ParsePaths(const ConfigRow& row, Words words) {
     return word.find_first_of(" \t\r\n\"'") != std::string::npos;
   };
   if (std::ranges::any_of(words, has_space))
-    return Refuse("paths in a list have no spaces or quotes");
+    return Refuse("paths in a list must not contain spaces or quotes");
   std::string text = Join(words);
   if (row.rule == ConfigRule::kPathPairs && ListWords(text).size() % 2 != 0)
-    return Refuse("each certificate needs its key behind it");
+    return Refuse("each certificate file must be followed by its key file");
   return text;
 }
 

@@ -65,7 +65,7 @@ struct Slip {
   bool at_start = false;  // of a word alone
 };
 constexpr Slip kSlips[] = {
-    {"\u00A0", "a no-break space"},         {"\u200B", "a space of no width"},
+    {"\u00A0", "a no-break space"},         {"\u200B", "a zero-width space"},
     {"\uFEFF", "a byte-order mark"},        {"\u201C", "typographic quotes", true},
     {"\u201D", "typographic quotes", true}, {"\u201E", "typographic quotes", true},
     {"\u2018", "typographic quotes", true}, {"\u2019", "typographic quotes", true},

@@ -10,15 +10,15 @@
 #include <string_view>
 
 #include "engine/acl/users.h"
-#include "engine/commands/clients.h"
-#include "engine/commands/command_table.h"
-#include "engine/commands/statistics.h"
+#include "engine/commands/spec/command_table.h"
 #include "engine/config/config.h"
 #include "engine/core/eviction_rules.h"
 #include "engine/core/log_door.h"
 #include "engine/core/write_verdict.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/pubsub/registry.h"
+#include "engine/session/clients.h"
+#include "engine/stats/statistics.h"
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
 #include "holdfast/logger.h"

@@ -1,14 +1,49 @@
 #include "engine/core/log_door.h"
 
 #include <algorithm>
-#include <chrono>
-#include <thread>
 
-#include "aof/log_writer.h"
+#include "aof/write/log_writer.h"
 #include "eviction/memory_budget.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
+namespace {
+
+constexpr uint64_t kRingShareOfLimit = 16;
+constexpr uint64_t kLargestDefaultRingBytes = uint64_t{64} << 20;
+constexpr uint64_t kLargestConfiguredRingBytes = uint64_t{1} << 30;
+
+}  // namespace
+
+// Passes the writer's notifications on to the signal. It renews its request each time, under the
+// writer's lock for listeners, so it misses none.
+class LogDoor::ProgressRelay final : public aof::WatermarkListener {
+ public:
+  ProgressRelay(aof::LogWriter& writer, mail::WakeSignal& signal)
+      : writer_(writer), signal_(signal) {}
+
+  void OnLogProgress() override {
+    writer_.AwaitAdmission(*this);
+    signal_.Notify();
+  }
+
+ private:
+  aof::LogWriter& writer_;
+  mail::WakeSignal& signal_;
+};
+
+LogDoor::LogDoor() = default;
+LogDoor::~LogDoor() = default;
+
+void LogDoor::set_writer(aof::LogWriter* writer) {
+  if (writer != nullptr && writer != this->writer()) {
+    HF_CHECK(relay_ == nullptr);  // A store has one writer for its whole life.
+    relay_ = std::make_unique<ProgressRelay>(*writer, progress_);
+    writer->AwaitAdmission(*relay_);
+    writer->AddListener(*relay_);
+  }
+  writer_.store(writer, std::memory_order_release);
+}
 
 bool LogDoor::AdmitsAll() const {
   const aof::LogWriter* log = active();
@@ -33,9 +68,9 @@ std::string LogDoor::RefusalText() const {
   return log != nullptr ? log->RefusalReason() : std::string();
 }
 
-void LogDoor::WaitUntilAdmitted() {
-  // Pauses and a slow rewrite have no one to wake their waiters: look again soon.
-  std::this_thread::sleep_for(std::chrono::milliseconds(1));
+bool LogDoor::WriterIsBehind() const {
+  const aof::LogWriter* log = active();
+  return log != nullptr && !log->AdmitsAll();
 }
 
 void LogDoor::FlushTurn() {
@@ -77,11 +112,25 @@ bool LogDoor::Park(aof::WatermarkListener& listener, uint64_t position) {
   return log->Park(listener, position);
 }
 
+uint64_t LogDoor::RingBytes(const eviction::MemoryBudget& budget) const {
+  return aof::LogRing::RoundedCapacity(
+      configured_ring_bytes_ != 0
+          ? std::min(configured_ring_bytes_, kLargestConfiguredRingBytes)
+          : std::min(budget.limit() / kRingShareOfLimit, kLargestDefaultRingBytes));
+}
+
+void LogDoor::SetTurnedOff(bool off, eviction::MemoryBudget& budget) {
+  turned_off_.store(off);
+  ReserveIn(budget);
+}
+
 void LogDoor::ReserveIn(eviction::MemoryBudget& budget) {
-  constexpr uint64_t kShareOfLimit = 16;
-  const aof::LogWriter* log = writer();
-  const uint64_t most = budget.limited() ? budget.limit() / kShareOfLimit : 0;
-  const uint64_t reserve = log == nullptr ? 0 : std::min(log->ring_bytes(), most);
+  const std::lock_guard lock(reserve_mutex_);
+  aof::LogWriter* log = writer();
+  const uint64_t ring_bytes = turned_off_.load() ? aof::LogRing::kMinBytes : RingBytes(budget);
+  if (log != nullptr) log->ResizeRing(ring_bytes);
+  const uint64_t most = budget.limited() ? budget.limit() / kRingShareOfLimit : 0;
+  const uint64_t reserve = log == nullptr ? 0 : std::min(ring_bytes, most);
   const uint64_t before = reserve_.exchange(reserve);
   budget.Add(static_cast<int64_t>(reserve - before));
 }

@@ -5,8 +5,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
+#include <mutex>
 #include <string>
 
+#include "engine/mail/wake_signal.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -24,9 +27,12 @@ class MemoryBudget;
 
 class LogDoor {
  public:
+  LogDoor();
+  ~LogDoor();
+
   // Null until the log is on for the first time; stays when it is turned off.
   aof::LogWriter* writer() const { return writer_.load(std::memory_order_acquire); }
-  void set_writer(aof::LogWriter* writer) { writer_.store(writer, std::memory_order_release); }
+  void set_writer(aof::LogWriter* writer);
   // Where changes are logged now, null while the log is off. Set under the gate, or before anything
   // runs: who holds a shard's lock sees one answer until it lets go.
   aof::LogWriter* active() const { return active_.load(std::memory_order_acquire); }
@@ -44,8 +50,10 @@ class LogDoor {
   // For work that comes again by itself: what expiry and eviction delete frees space.
   bool AdmitsDeletes() const;
   std::string RefusalText() const;
-  // For callers without an event loop: sleeps until a parked command should be tried again.
-  static void WaitUntilAdmitted();
+  // It is notified after each sync, and whenever the writer's answer to Admission may have changed.
+  mail::WakeSignal& progress() { return progress_; }
+  // Whether the writer itself restricts writes. It notifies progress() when that ends.
+  bool WriterIsBehind() const;
   // A rewrite cannot keep up with the writers.
   std::atomic<bool>& congested() { return congested_; }
 
@@ -66,16 +74,30 @@ class LogDoor {
   // See aof::Watermark::Park. The log is on, or was.
   bool Park(aof::WatermarkListener& listener, uint64_t position);
 
-  // The log's memory as far as the budget counts it: its share of a limit, however large a ring it
-  // was opened with. ReserveIn: whenever the writer or the limit changed, one caller at a time.
-  uint64_t Reserve() const { return reserve_.load(std::memory_order_relaxed); }
+  // ---- the memory of the ring
+  // The value of aof-ring-size, set before there is a writer. With 0 the size follows the limit.
+  void set_configured_ring_bytes(uint64_t bytes) { configured_ring_bytes_ = bytes; }
+  // The size that the ring should have while the log is on.
+  uint64_t RingBytes(const eviction::MemoryBudget& budget) const;
+  // Resizes the ring and charges it to the budget. Called whenever the writer or the limit changed.
   void ReserveIn(eviction::MemoryBudget& budget);
+  // The same when the log is turned off or on. While it is off, the ring has its minimum size.
+  void SetTurnedOff(bool off, eviction::MemoryBudget& budget);
+  // What the budget is charged: at most the log's share of the limit, even for a larger ring.
+  uint64_t Reserve() const { return reserve_.load(std::memory_order_relaxed); }
 
  private:
+  class ProgressRelay;
+
   std::atomic<aof::LogWriter*> writer_{nullptr};
   std::atomic<aof::LogWriter*> active_{nullptr};
   std::atomic<uint64_t> reserve_{0};
   std::atomic<bool> congested_{false};
+  uint64_t configured_ring_bytes_ = 0;
+  std::atomic<bool> turned_off_{false};
+  std::mutex reserve_mutex_;  // serializes ReserveIn
+  mail::WakeSignal progress_;
+  std::unique_ptr<ProgressRelay> relay_;  // It must outlive the writer.
 };
 
 }  // namespace holdfast

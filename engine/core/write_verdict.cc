@@ -12,8 +12,8 @@ constexpr std::string_view kSnapshotsFailText =
 constexpr std::string_view kLacksReplicasText = "NOREPLICAS Not enough good replicas to write.";
 constexpr std::string_view kReadOnlyText = "READONLY You can't write against a read only replica.";
 constexpr std::string_view kDiskFullText =
-    "MAXDISK the data takes more room on disk than 'max-disk' allows: what may add to it is "
-    "refused, deleting is not";
+    "MAXDISK the data takes more disk space than 'max-disk' allows; commands that may add data are "
+    "refused, but deletions are allowed";
 
 }  // namespace
 

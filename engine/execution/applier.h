@@ -10,9 +10,9 @@
 #include <span>
 #include <string_view>
 
-#include "engine/commands/session.h"
-#include "engine/commands/stamp.h"
+#include "engine/commands/spec/stamp.h"
 #include "engine/execution/executor.h"
+#include "engine/session/session.h"
 
 namespace holdfast {
 

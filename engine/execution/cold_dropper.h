@@ -5,12 +5,13 @@
 // On one thread, under no lock; reads the tier.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
-#include "engine/execution/executor.h"
+#include "engine/execution/background_writer.h"
 #include "engine/keyspace/cold_store.h"
 #include "holdfast/random.h"
 #include "holdfast/result.h"
@@ -20,32 +21,31 @@ namespace holdfast {
 class ColdTier;
 class Core;
 
-struct ColdDrops {
-  uint64_t keys = 0;
-  uint64_t bytes = 0;  // of names and values
-};
-
 class ColdDropper {
  public:
   explicit ColdDropper(Execution& execution);
 
-  // Until keys and values of so many bytes are gone, `stop` says so, the log takes no more, or
-  // hardly any key is cold.
-  Result<ColdDrops> Drop(uint64_t bytes, const std::function<bool()>& stop);
+  // Deletes up to `keys` keys and returns their number. It deletes fewer if hardly any key is cold,
+  // or if the log does not accept deletions for about a second.
+  Result<uint64_t> Drop(uint64_t keys);
 
  private:
   struct Candidate {
     keyspace::SpaceId space;
     std::string name;
     uint8_t rank;
-    uint64_t bytes;
   };
-  Status Sample(std::vector<Candidate>& candidates);
+  struct Share {
+    keyspace::SpaceId space;
+    size_t rows;  // in each sample
+  };
+  std::vector<Share> Shares();
+  Status Sample(std::span<const Share> shares, std::vector<Candidate>& candidates);
 
   Core& core_;
   ColdTier& tier_;
   SeededRandom random_;
-  Executor executor_;
+  BackgroundWriter writer_;
 };
 
 }  // namespace holdfast

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "engine/core/core.h"
-#include "engine/execution/executor.h"
+#include "engine/execution/background_writer.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/check.h"
@@ -13,21 +13,21 @@ namespace {
 constexpr size_t kHintsPerLook = 128;
 }
 
-size_t ColdExpiry::Round(Executor& executor, int64_t budget_ns) {
+size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
   keyspace::ColdStore* tier = core_.keyspace().cold_store();
   if (tier == nullptr) return 0;
   const int64_t started_ns = core_.clock().MonotonicNs();
   deleted_ = 0;
   for (bool more = !core_.keyspace().HoldsNewWrites(); more;) {
-    const auto hints = tier->DueHints(executor.now_ms(), kHintsPerLook);
+    const auto hints = tier->DueHints(writer.thread.batch.now_ms(), kHintsPerLook);
     if (!hints || hints->empty()) break;
     HF_CHECK(hints->size() <= kHintsPerLook);
     auto headers = std::make_shared<keyspace::LoadSet>(nullptr);
     WantHeaders(*hints, *headers);
     headers->ReadInPlace(core_.keyspace());
-    more = Delete(executor, *hints);
+    more = Delete(writer, *hints);
     headers->Release(core_.keyspace());
-    executor.EndTurn();
+    writer.thread.EndTurn();
     // A checkpoint that is being made has the rows of what was deleted just now (R8): it needs the
     // hints as well.
     more = more && !core_.keyspace().HoldsNewWrites() && !dealt_with_.empty() &&
@@ -50,15 +50,15 @@ void ColdExpiry::WantHeaders(std::span<const keyspace::ColdHint> hints,
   }
 }
 
-bool ColdExpiry::Delete(Executor& executor, std::span<const keyspace::ColdHint> hints) {
+bool ColdExpiry::Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints) {
   dealt_with_.clear();
   for (const keyspace::ColdHint& hint : hints) {
     if (!core_.log().AdmitsDeletes()) return false;
-    const Executor::Expiry expiry = executor.DeleteExpiredIn(hint.space, hint.name);
-    if (expiry == Executor::Expiry::kUnreadable) continue;
+    const ExpiryResult expiry = writer.remover.DeleteExpiredIn(hint.space, hint.name);
+    if (expiry == ExpiryResult::kUnreadable) continue;
     dealt_with_.push_back(hint);
     // Of a hash whose fields expire more may be due: it is in memory now, and the cycle goes on.
-    if (expiry != Executor::Expiry::kNotDue) ++deleted_;
+    if (expiry != ExpiryResult::kNotDue) ++deleted_;
   }
   return true;
 }

@@ -13,7 +13,7 @@
 
 namespace holdfast {
 
-class Executor;
+struct BackgroundWriter;
 class Core;
 
 class ColdExpiry {
@@ -22,12 +22,12 @@ class ColdExpiry {
 
   // Goes on until nothing is due, for about `budget_ns`; returns how many keys were deleted. What
   // cannot be read, or deleted for now, is found again by the next call.
-  size_t Round(Executor& executor, int64_t budget_ns);
+  size_t Round(BackgroundWriter& writer, int64_t budget_ns);
 
  private:
   void WantHeaders(std::span<const keyspace::ColdHint> hints, keyspace::LoadSet& headers);
   // False: the log takes no more for now.
-  bool Delete(Executor& executor, std::span<const keyspace::ColdHint> hints);
+  bool Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints);
 
   Core& core_;
   std::vector<keyspace::ColdHint> dealt_with_;

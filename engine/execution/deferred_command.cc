@@ -2,8 +2,8 @@
 
 #include <chrono>
 
-#include "engine/commands/client_state.h"
 #include "engine/commands/transaction/handlers.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

@@ -1,6 +1,6 @@
 // A command whose reply comes later, by another thread than its session's: it takes long and runs
 // on a thread of its own (offload.h), or it waits for keys, and whoever changes one of them runs it
-// (executor_waiters.cc). The session's connection is parked meanwhile; its next try takes the
+// (blocked_clients.h). The session's connection is parked meanwhile; its next try takes the
 // recorded reply.
 //
 // Shared by its session and the threads that may run it: each may leave first.
@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "engine/commands/context.h"
-#include "engine/commands/session.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/wait_table.h"
+#include "engine/session/session.h"
 
 namespace holdfast {
 
@@ -32,6 +32,19 @@ class DeferredCommand final : public commands::BlockedCommand {
                   std::span<const std::string_view> args, const ReplySink& reply);
 
   const commands::CommandEntry& entry() const { return entry_; }
+  // The session in whose name it runs. Only the thread that runs the command may use it.
+  commands::Session& session() { return session_; }
+  std::vector<std::string_view> Args() const { return {args_.begin(), args_.end()}; }
+  // Whether it is an EXEC that runs command by command under the script lock.
+  bool stepwise() const { return stepwise_; }
+  void MarkStepwise() { stepwise_ = true; }
+
+  // ---- for the thread that runs it
+  ReplySink& sink() { return reply_->sink(); }
+  void AddTicks(uint64_t ticks) { ticks_ += ticks; }
+  void MarkRefused() { refused_ = true; }
+  // The reply is complete. This wakes the session's thread, so the caller holds no shard's lock.
+  void Finish();
 
   // ---- by the session's thread
   bool Done() const { return done_.load(std::memory_order_acquire); }
@@ -53,6 +66,8 @@ class DeferredCommand final : public commands::BlockedCommand {
   void WaitFor(const commands::WaitRequest& request, keyspace::WaitTable::Place place,
                int64_t now_ns);
   bool waits() const { return !awaited_.empty(); }
+  std::span<const keyspace::KeyName> awaited() const { return awaited_; }
+  keyspace::WaitTable::Place place() const { return place_; }
   memtable::ValueType awaited_type() const { return static_cast<memtable::ValueType>(place_.kind); }
   int64_t until_ns() const { return until_ns_; }  // of the monotonic clock
   // Whoever changed a key could not serve it: its own thread is to run it the ordinary way. Under
@@ -71,9 +86,7 @@ class DeferredCommand final : public commands::BlockedCommand {
   bool Unblock(std::string_view error) override;
 
  private:
-  friend class Executor;
   friend class Offload;
-  void Finish();
   void Refuse(std::string_view error);
   void Tell();
   void LeaveUndone(keyspace::Keyspace& keyspace);
@@ -85,6 +98,7 @@ class DeferredCommand final : public commands::BlockedCommand {
   const std::unique_ptr<ReplyRecording> reply_;
   uint64_t ticks_ = 0;
   bool refused_ = false;
+  bool stepwise_ = false;
   std::atomic<bool> done_{false};
   std::mutex mutex_;
   std::condition_variable told_;      // of a caller without a listener

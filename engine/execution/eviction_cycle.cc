@@ -3,8 +3,9 @@
 #include <chrono>
 
 #include "engine/core/core.h"
+#include "engine/execution/background_writer.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/executor.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -15,13 +16,28 @@ constexpr auto kHeldPause = std::chrono::milliseconds(1);  // the log, or a paus
 constexpr size_t kEntriesPerLock = 128;
 constexpr auto kMostWaitForRestating = std::chrono::milliseconds(50);
 
+// Gives some entries of one table, from `start` on, the eviction state of new entries. Returns
+// where to continue.
+memtable::KeyOrder ResetEvictionStates(ThreadState& thread, keyspace::Shard& shard, int database,
+                                       memtable::KeyOrder start) {
+  keyspace::LockedShards locks(thread.keyspace);
+  locks.LockOne(shard);
+  const memtable::Table* table = shard.table(database);
+  if (table == nullptr) return memtable::kOrderEnd;
+  const eviction::AccessRule& rule = thread.batch.access_rule();
+  return table->Scan(start, kEntriesPerLock, [&](memtable::Entry& entry) {
+    entry.set_eviction_state(rule.use == eviction::StateUse::kQueueBits ? shard.queues.EnterMain()
+                                                                        : rule.NewState());
+  });
+}
+
 }  // namespace
 
 EvictionCycle::EvictionCycle(Execution& execution)
     : execution_(execution), core_(execution.core()) {}
 
 void EvictionCycle::Start() {
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = NewThread([this] { Loop(); });
 }
 
 void EvictionCycle::Stop() {
@@ -61,7 +77,7 @@ bool EvictionCycle::Interrupted() {
 
 void EvictionCycle::Loop() {
   NameThisThread("evict");
-  Executor executor(execution_);
+  BackgroundWriter writer(execution_);
   while (true) {
     {
       std::unique_lock lock(mutex_);
@@ -69,16 +85,19 @@ void EvictionCycle::Loop() {
       if (stop_) return;
       wanted_.store(false, std::memory_order_relaxed);
     }
-    executor.BeginTurn();
-    RestateIfAsked(executor);
-    while (!Interrupted() && executor.Evicts()) {
-      executor.BeginTurn();
-      const Executor::EvictionEnd end = executor.EvictTo(core_.keyspace().budget().low(), kSliceNs);
-      executor.EndTurn();
-      if (end == Executor::EvictionEnd::kHeld) {
+    writer.thread.BeginTurn();
+    RestateIfAsked(writer);
+    core_.keyspace().FreeDiscarded();
+    while (!Interrupted() && writer.thread.batch.evicts()) {
+      writer.thread.BeginTurn();
+      const EvictionEnd end = writer.remover.EvictTo(core_.keyspace().budget().low(), kSliceNs);
+      writer.thread.EndTurn();
+      exhausted_.store(end == EvictionEnd::kNothingLeft, std::memory_order_relaxed);
+      core_.keyspace().FreeDiscarded();  // large collections that were dropped still take memory
+      if (end == EvictionEnd::kHeld) {
         std::unique_lock lock(mutex_);
         if (wake_.wait_for(lock, kHeldPause, [this] { return stop_; })) return;
-      } else if (end != Executor::EvictionEnd::kTimeIsUp) {
+      } else if (end != EvictionEnd::kTimeIsUp) {
         break;
       }
     }
@@ -87,12 +106,12 @@ void EvictionCycle::Loop() {
   }
 }
 
-void EvictionCycle::RestateIfAsked(Executor& executor) {
+void EvictionCycle::RestateIfAsked(BackgroundWriter& writer) {
   std::unique_lock lock(mutex_);
   const uint64_t asked = restatings_asked_;
   if (restatings_done_ == asked) return;
   lock.unlock();
-  RestateEntries(executor);
+  RestateEntries(writer);
   lock.lock();
   restatings_done_ = asked;
   restated_.notify_all();
@@ -100,7 +119,7 @@ void EvictionCycle::RestateIfAsked(Executor& executor) {
 
 // What is touched meanwhile has the new form already, and gets it again. What is chosen meanwhile
 // is chosen badly.
-void EvictionCycle::RestateEntries(Executor& executor) {
+void EvictionCycle::RestateEntries(BackgroundWriter& writer) {
   keyspace::Keyspace& keyspace = core_.keyspace();
   for (keyspace::Shard& shard : keyspace.shards()) {
     keyspace::LockedShards locks(keyspace);
@@ -112,7 +131,7 @@ void EvictionCycle::RestateEntries(Executor& executor) {
     for (int database = 0; database < keyspace.databases(); ++database) {
       for (memtable::KeyOrder at = 0; at < memtable::kOrderEnd;) {
         if (Stopping()) return;
-        at = executor.Restate(shard, database, at, kEntriesPerLock);
+        at = ResetEvictionStates(writer.thread, shard, database, at);
       }
     }
   }

@@ -14,7 +14,7 @@ namespace holdfast {
 
 class Core;
 class Execution;
-class Executor;
+struct BackgroundWriter;
 
 class EvictionCycle {
  public:
@@ -29,6 +29,8 @@ class EvictionCycle {
   void Wake() {
     if (!wanted_.load(std::memory_order_relaxed)) Notify();
   }
+  // Whether its last attempt found no key that the policy may evict.
+  bool Exhausted() const { return exhausted_.load(std::memory_order_relaxed); }
   // The form of the eviction state changed. Waits a moment until the entries have the new one: what
   // a client gives them next (RESTORE ... FREQ) is not to be lost. With very many keys the rest
   // follows.
@@ -37,14 +39,15 @@ class EvictionCycle {
  private:
   void Notify();
   void Loop();
-  void RestateIfAsked(Executor& executor);
-  void RestateEntries(Executor& executor);
+  void RestateIfAsked(BackgroundWriter& writer);
+  void RestateEntries(BackgroundWriter& writer);
   bool Stopping();
   bool Interrupted();  // no more victims: they would be chosen by what no longer holds
 
   Execution& execution_;
   Core& core_;
   std::atomic<bool> wanted_{false};
+  std::atomic<bool> exhausted_{false};
   std::mutex mutex_;
   std::condition_variable wake_;
   std::condition_variable restated_;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/core/core.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/applier.h"
 #include "engine/execution/eviction_cycle.h"
@@ -17,6 +18,8 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
     : core_(core),
       tier_(tier),
       services_(services),
+      large_key_warnings_(core),
+      replay_pins_(core.keyspace()),
       drop_action_(std::make_unique<keyspace::DropAction>()),
       spill_action_(std::make_unique<keyspace::SpillAction>()),
       eviction_cycle_(std::make_unique<EvictionCycle>(*this)),
@@ -33,7 +36,10 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
 Execution::~Execution() = default;
 
 void Execution::Start(std::function<void()> look) {
-  expire_cycle_->Start(std::move(look));
+  expire_cycle_->Start([this, look = std::move(look)] {
+    script_turns_->FollowMemoryLimit();
+    look();
+  });
   eviction_cycle_->Start();
 }
 

@@ -7,6 +7,10 @@
 #include <memory>
 
 #include "engine/commands/context.h"
+#include "engine/execution/large_key_warnings.h"
+#include "engine/execution/memory_stall.h"
+#include "engine/execution/overdue_waiters.h"
+#include "engine/execution/replay_pins.h"
 
 namespace holdfast {
 
@@ -48,6 +52,10 @@ class Execution {
   Applier& applier() { return *applier_; }
   EvictionCycle& eviction_cycle() { return *eviction_cycle_; }
   ExpireCycle& expire_cycle() { return *expire_cycle_; }
+  MemoryStall& memory_stall() { return memory_stall_; }
+  LargeKeyWarnings& large_key_warnings() { return large_key_warnings_; }
+  OverdueWaiters& overdue_waiters() { return overdue_waiters_; }
+  ReplayPins& replay_pins() { return replay_pins_; }
   keyspace::EvictionAction& eviction_action(bool spills) {
     return spills ? *spill_action_ : *drop_action_;
   }
@@ -56,6 +64,10 @@ class Execution {
   Core& core_;
   ColdTier* const tier_;
   commands::Services& services_;
+  MemoryStall memory_stall_;
+  LargeKeyWarnings large_key_warnings_;
+  OverdueWaiters overdue_waiters_;
+  ReplayPins replay_pins_;
   std::unique_ptr<keyspace::EvictionAction> drop_action_;
   std::unique_ptr<keyspace::EvictionAction> spill_action_;
   std::unique_ptr<EvictionCycle> eviction_cycle_;

@@ -7,8 +7,9 @@
 #include <utility>
 
 #include "engine/core/core.h"
+#include "engine/execution/background_writer.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/executor.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -27,7 +28,7 @@ ExpireCycle::ExpireCycle(Execution& execution)
 
 void ExpireCycle::Start(std::function<void()> look) {
   look_ = std::move(look);
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = NewThread([this] { Loop(); });
 }
 
 void ExpireCycle::Stop() {
@@ -41,7 +42,7 @@ void ExpireCycle::Stop() {
 
 void ExpireCycle::Loop() {
   NameThisThread("expire");
-  Executor executor(execution_);
+  BackgroundWriter writer(execution_);
   std::chrono::milliseconds pause = kPause;
   while (true) {
     {
@@ -54,9 +55,9 @@ void ExpireCycle::Loop() {
     if (!active_.load(std::memory_order_relaxed) || core_.loading()) continue;
     // What a replica has expires when its primary says so.
     if (core_.write_verdict().IsReadOnlyReplica()) continue;
-    executor.BeginTurn();
-    pause = Round(executor) > kKeysPerLook ? kBusyPause : kPause;
-    executor.EndTurn();  // however the round ended: nobody else flushes what it appended
+    writer.thread.BeginTurn();
+    pause = Round(writer) > kKeysPerLook ? kBusyPause : kPause;
+    writer.thread.EndTurn();  // however the round ended: nobody else flushes what it appended
   }
 }
 
@@ -83,12 +84,12 @@ void ExpireCycle::WatchClock() {
   seen_monotonic_ns_ = monotonic_ns;
 }
 
-// Names are copied under the lock and deleted by the executor under it again: a look never holds a
+// Names are copied under the lock and deleted later under it again: a look never holds a
 // lock for longer than a few entries take.
 void ExpireCycle::CollectDue(keyspace::Shard& shard, UnixMs now_ms) {
   due_.clear();
   shard.lock.Lock();
-  core_.keyspace().QueueBuried(shard);
+  core_.keyspace().QueuePostponed(shard);
   for (keyspace::Shard::ExpiredHint& hint : shard.expired_hints) {
     due_.push_back({hint.database, std::move(hint.key)});
   }
@@ -105,16 +106,15 @@ void ExpireCycle::CollectDue(keyspace::Shard& shard, UnixMs now_ms) {
 }
 
 // Goes on with a hash of which many fields are due while there is time; else the next round does.
-size_t ExpireCycle::Delete(Executor& executor, keyspace::Shard& shard, Due& due,
+size_t ExpireCycle::Delete(BackgroundWriter& writer, keyspace::Shard& shard, Due& due,
                            int64_t budget_ns) {
   const int64_t started_ns = core_.clock().MonotonicNs();
   size_t deleted = 0;
   while (true) {
-    const Executor::Expiry expiry = executor.DeleteExpired(due.database, due.key);
-    if (expiry == Executor::Expiry::kNotDue || expiry == Executor::Expiry::kUnreadable)
-      return deleted;
+    const ExpiryResult expiry = writer.remover.DeleteExpired(due.database, due.key);
+    if (expiry == ExpiryResult::kNotDue || expiry == ExpiryResult::kUnreadable) return deleted;
     ++deleted;
-    if (expiry == Executor::Expiry::kDeleted) return deleted;
+    if (expiry == ExpiryResult::kDeleted) return deleted;
     const bool late = core_.clock().MonotonicNs() - started_ns > budget_ns;
     if (late || !core_.log().AdmitsDeletes()) break;
   }
@@ -124,24 +124,24 @@ size_t ExpireCycle::Delete(Executor& executor, keyspace::Shard& shard, Due& due,
   return deleted + kKeysPerLook;  // much is due
 }
 
-size_t ExpireCycle::Round(Executor& executor) {
+size_t ExpireCycle::Round(BackgroundWriter& writer) {
   size_t deleted = 0;
   const int64_t started_ns = core_.clock().MonotonicNs();
   for (keyspace::Shard& shard : core_.keyspace().shards()) {
-    CollectDue(shard, executor.now_ms());
+    CollectDue(shard, writer.thread.batch.now_ms());
     for (Due& due : due_) {
       if (!core_.log().AdmitsDeletes()) return deleted;
       const int64_t left_ns = started_ns + kRoundBudgetNs - core_.clock().MonotonicNs();
-      deleted += Delete(executor, shard, due, left_ns);
+      deleted += Delete(writer, shard, due, left_ns);
     }
-    if (!due_.empty()) executor.EndTurn();
+    if (!due_.empty()) writer.thread.EndTurn();
     if (core_.clock().MonotonicNs() - started_ns > kRoundBudgetNs) {
       core_.statistics().expire_cycles_cut_short.fetch_add(1, std::memory_order_relaxed);
       break;
     }
   }
   const int64_t left_ns = started_ns + kRoundBudgetNs - core_.clock().MonotonicNs();
-  deleted += cold_.Round(executor, std::max(left_ns, kRoundBudgetNs / 4));
+  deleted += cold_.Round(writer, std::max(left_ns, kRoundBudgetNs / 4));
   core_.statistics().expire_cycle_us.fetch_add(
       static_cast<uint64_t>(core_.clock().MonotonicNs() - started_ns) / 1000,
       std::memory_order_relaxed);

@@ -18,7 +18,7 @@ namespace holdfast {
 
 class Core;
 class Execution;
-class Executor;
+struct BackgroundWriter;
 
 class ExpireCycle {
  public:
@@ -41,8 +41,8 @@ class ExpireCycle {
   void Loop();
   void WatchClock();
   // One round over all shards, within a turn; returns how many keys were deleted.
-  size_t Round(Executor& executor);
-  size_t Delete(Executor& executor, keyspace::Shard& shard, Due& due, int64_t budget_ns);
+  size_t Round(BackgroundWriter& writer);
+  size_t Delete(BackgroundWriter& writer, keyspace::Shard& shard, Due& due, int64_t budget_ns);
   void CollectDue(keyspace::Shard& shard, UnixMs now_ms);
 
   Execution& execution_;

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "aof/log_writer.h"
-#include "aof/request_parser.h"
+#include "aof/format/request_parser.h"
+#include "aof/write/log_writer.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 

@@ -1,6 +1,6 @@
 // Collects what one execution did and appends it to the log as one group (RESP): a single command,
 // or MULTI ... EXEC, wrapped in SELECT n ... SELECT 0 outside database 0, so that every frame of
-// the log starts and ends in database 0. Owned by an Executor, reused; one thread.
+// the log starts and ends in database 0. A LogAppender owns it, on one thread.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/log_ring.h"
+#include "aof/write/log_ring.h"
 #include "engine/keyspace/change_log.h"
 #include "holdfast/memory.h"
 

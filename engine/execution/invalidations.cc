@@ -6,9 +6,10 @@
 #include <span>
 #include <utility>
 
-#include "engine/commands/clients.h"
-#include "engine/commands/tracking.h"
 #include "engine/keyspace/locked_shards.h"
+#include "engine/pubsub/registry.h"
+#include "engine/session/clients.h"
+#include "engine/session/tracking.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -35,6 +36,9 @@ class NameList {
 
 void Put(const Session& session, Letter letter, mail::Wakeups& wakeups) {
   if (session.mailbox == nullptr) return;  // an embedded caller: it shares the store's memory
+  // An embedded stream that does not read its invalidations is closed.
+  if (session.mailbox->Overflows(pubsub::Registry::kMostWaitingBytes))
+    return wakeups.Add(session.mailbox);
   letter.session = session.id;
   if (session.mailbox->Put(std::move(letter))) wakeups.Add(session.mailbox);
 }

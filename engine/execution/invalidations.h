@@ -3,7 +3,7 @@
 // locks are let go of. So whoever reads a key after it changed has been entered after the message
 // of that change, and hears of the next one.
 //
-// Owned by an Executor, used by its thread. Nothing here can fail.
+// A Notifier owns it, on one thread. Nothing here can fail.
 #pragma once
 
 #include <cstdint>

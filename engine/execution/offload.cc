@@ -1,5 +1,6 @@
 #include "engine/execution/offload.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -11,87 +12,140 @@
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
-namespace {
-constexpr std::chrono::milliseconds kPutOffPause{1};
 
-}  // namespace
+Offload::Offload(Execution& execution, size_t most_threads)
+    : execution_(execution),
+      most_threads_(most_threads),
+      schedule_(execution.core(), [this] { events_.NotifyAll(); }) {}
 
 void Offload::Submit(std::shared_ptr<DeferredCommand> command) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     HF_CHECK(!stop_);
     if (idle_ <= waiting_.size() && threads_.size() < most_threads_) StartAnother();
-    if (!threads_.empty()) waiting_.push_back(std::exchange(command, nullptr));
-    wake_.notify_one();
+    if (!threads_.empty()) waiting_.push_back({.command = std::exchange(command, nullptr)});
   }
+  events_.NotifyOne();
   if (command != nullptr) Refuse(*command);
 }
 
-// Under the mutex. Those that there are do all, if there can be no more.
+// If no thread can be started, the existing threads do all the work.
 void Offload::StartAnother() {
   std::thread thread;
   if (StartThread(thread, [this] { Loop(); })) threads_.push_back(std::move(thread));
 }
 
 void Offload::Refuse(DeferredCommand& command) {
-  command.Refuse("ERR this takes a thread of its own, and the system has none left");
+  command.Refuse("ERR this command needs a thread of its own, but the system has none left");
   command.LeaveUndone(execution_.core().keyspace());
   command.Finish();
 }
 
 void Offload::Stop() {
+  std::vector<std::thread> threads;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stop_ = true;
+    threads.swap(threads_);
   }
-  wake_.notify_all();
-  pause_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
-  threads_.clear();
-  for (const auto& command : std::exchange(waiting_, {}))
-    command->LeaveUndone(execution_.core().keyspace());
+  events_.NotifyAll();
+  for (std::thread& thread : threads) thread.join();
+  std::deque<Job> undone;
+  {
+    const MutexLock lock(mutex_);
+    undone.swap(waiting_);
+    for (auto& [id, command] : parked_) {
+      schedule_.Remove(id);
+      undone.push_back({.command = std::move(command)});
+    }
+    parked_.clear();
+  }
+  for (const Job& job : undone) job.command->LeaveUndone(execution_.core().keyspace());
 }
 
 bool Offload::Stopping() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return stop_;
 }
 
-std::shared_ptr<DeferredCommand> Offload::Next() {
-  std::unique_lock lock(mutex_);
-  ++idle_;
-  wake_.wait(lock, [this] { return stop_ || !waiting_.empty(); });
-  --idle_;
-  if (stop_) return nullptr;
-  std::shared_ptr<DeferredCommand> next = std::move(waiting_.front());
-  waiting_.pop_front();
-  return next;
+// Waits for a command to run. The job has none if the threads are stopping.
+Offload::Job Offload::Next() {
+  int64_t timer_ns = 0;
+  for (bool has_slept = false;; has_slept = true) {
+    const uint64_t count = events_.Read();
+    int64_t now_ns = 0;
+    int64_t next_ns = RetrySchedule::kNever;
+    {
+      const MutexLock lock(mutex_);
+      if (has_slept) --idle_;
+      if (stop_) return {};
+      if (!parked_.empty()) {
+        now_ns = execution_.core().clock().MonotonicNs();
+        Requeue(schedule_.TakeDue(now_ns, timer_ns));
+        next_ns = schedule_.next_ns();
+      }
+      if (!waiting_.empty()) {
+        Job job = std::move(waiting_.front());
+        waiting_.pop_front();
+        job.epoch = schedule_.epoch();
+        // This thread may be busy for long, so an idle one takes over the timer and other work.
+        if (idle_ > 0 && (!parked_.empty() || !waiting_.empty())) events_.NotifyOne();
+        return job;
+      }
+      ++idle_;
+    }
+    const std::chrono::nanoseconds timeout(next_ns - now_ns);
+    timer_ns = events_.SleepsThrough(count, timeout) ? next_ns : 0;
+  }
 }
 
 void Offload::Loop() {
   NameThisThread("offload");
   Executor executor(execution_);
-  while (const std::shared_ptr<DeferredCommand> command = Next()) {
-    if (command->abandoned()) {
-      command->LeaveUndone(execution_.core().keyspace());
+  while (true) {
+    Job job = Next();
+    if (job.command == nullptr) return;
+    if (job.command->abandoned()) {
+      job.command->LeaveUndone(execution_.core().keyspace());
       continue;
     }
     executor.BeginTurn();
-    const bool ran = executor.RunOffloaded(*command);
+    const bool ran = executor.RunOffloaded(*job.command);
     executor.EndTurn();
-    if (ran) {
-      command->Finish();
-    } else {
-      PutOff(command);
+    if (!ran) {
+      PutOff(std::move(job));
+      continue;
     }
+    job.command->Finish();
+    if (job.probed_for == commands::WaitReason::kNone) continue;
+    const MutexLock lock(mutex_);
+    Requeue(schedule_.TakeFollowers(job.probed_for));
   }
 }
 
-// Others may run meanwhile.
-void Offload::PutOff(std::shared_ptr<DeferredCommand> command) {
-  std::unique_lock lock(mutex_);
-  waiting_.push_back(std::move(command));
-  pause_.wait_for(lock, kPutOffPause, [this] { return stop_; });
+// Other commands run while this one is parked.
+void Offload::PutOff(Job job) {
+  commands::WaitState wait = job.command->session().wait;
+  // A command whose client has disconnected is dropped only when it is due.
+  constexpr int64_t kLongestWaitNs = 1'000'000'000;
+  wait.deadline_ns =
+      std::min(wait.deadline_ns, execution_.core().clock().MonotonicNs() + kLongestWaitNs);
+  // The other reasons need a connection, which the session of an offloaded command does not have.
+  HF_DCHECK(wait.reason >= commands::WaitReason::kLogBacklog);
+  const MutexLock lock(mutex_);
+  if (schedule_.Add(++last_id_, wait, execution_.core().clock().MonotonicNs(), job.epoch)) {
+    parked_.emplace(last_id_, std::move(job.command));
+  } else {
+    waiting_.push_back({.command = std::move(job.command)});
+  }
+}
+
+void Offload::Requeue(const std::vector<RetrySchedule::Due>& due) {
+  for (const RetrySchedule::Due& each : due) {
+    auto node = parked_.extract(each.id);
+    HF_CHECK(!node.empty());
+    waiting_.push_back({.command = std::move(node.mapped()), .probed_for = each.probed_for});
+  }
 }
 
 }  // namespace holdfast

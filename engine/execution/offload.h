@@ -4,14 +4,17 @@
 // parked; the session's next try takes the reply. The threads start when they are first needed.
 #pragma once
 
-#include <condition_variable>
+#include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <thread>
+#include <unordered_map>
 #include <vector>
 
+#include "engine/core/event_count.h"
+#include "engine/core/retry_schedule.h"
 #include "engine/execution/deferred_command.h"
+#include "engine/support/mutex.h"
 
 namespace holdfast {
 
@@ -20,8 +23,7 @@ class Execution;
 // Owned by the Execution. Any thread.
 class Offload {
  public:
-  explicit Offload(Execution& execution, size_t most_threads = 4)
-      : execution_(execution), most_threads_(most_threads) {}
+  explicit Offload(Execution& execution, size_t most_threads = 4);
   ~Offload() { Stop(); }
   Offload(const Offload&) = delete;
   Offload& operator=(const Offload&) = delete;
@@ -33,21 +35,32 @@ class Offload {
   bool Stopping();
 
  private:
+  struct Job {
+    std::shared_ptr<DeferredCommand> command;
+    commands::WaitReason probed_for = commands::WaitReason::kNone;  // See RetrySchedule::Due.
+    uint64_t epoch = 0;  // The schedule's epoch when the attempt began.
+  };
+
   void Loop();
-  void StartAnother();
+  void StartAnother() HF_REQUIRES(mutex_);
   void Refuse(DeferredCommand& command);
-  std::shared_ptr<DeferredCommand> Next();
-  void PutOff(std::shared_ptr<DeferredCommand> command);
+  Job Next();
+  void PutOff(Job job);
+  void Requeue(const std::vector<RetrySchedule::Due>& due) HF_REQUIRES(mutex_);
 
   Execution& execution_;
   const size_t most_threads_;
-  std::mutex mutex_;
-  std::condition_variable wake_;   // of threads that wait for work
-  std::condition_variable pause_;  // of those that have put some off
-  std::deque<std::shared_ptr<DeferredCommand>> waiting_;
-  std::vector<std::thread> threads_;
-  size_t idle_ = 0;  // threads that wait for work
-  bool stop_ = false;
+  // Idle threads sleep here and not on mutex_, because signals are armed under that mutex.
+  EventCount events_;
+  Mutex mutex_;
+  std::deque<Job> waiting_ HF_GUARDED_BY(mutex_);
+  // The commands that were parked, by their id in the schedule.
+  std::unordered_map<uint64_t, std::shared_ptr<DeferredCommand>> parked_ HF_GUARDED_BY(mutex_);
+  RetrySchedule schedule_ HF_GUARDED_BY(mutex_);
+  uint64_t last_id_ HF_GUARDED_BY(mutex_) = 0;
+  std::vector<std::thread> threads_ HF_GUARDED_BY(mutex_);
+  size_t idle_ HF_GUARDED_BY(mutex_) = 0;  // The number of threads that wait for work.
+  bool stop_ HF_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace holdfast

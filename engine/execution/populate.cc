@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "engine/core/core.h"
+#include "engine/core/retry_waiter.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/offload.h"
@@ -33,7 +35,7 @@ std::string ValueOf(int64_t number, uint64_t bytes) {
 }
 
 std::unexpected<Error> Closing() {
-  return MakeError(ErrorCode::kUnavailable, "ERR the store closes");
+  return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
 }
 
 // Its own executor, as a command of the caller's is under way.
@@ -52,10 +54,12 @@ class Writer {
     PreparedCommand command{.args = words, .entry = nullptr, .key = {}};
     executor_.Prepare(session_, command);
     ErrorSink reply;
+    std::optional<RetryWaiter> waiter;
     while (executor_.ExecuteUnseen(session_, command, reply) == Outcome::kParked) {
       if (execution_.offload().Stopping()) return Closing();
       EndTurn();  // what the log waits for may be ours
-      LogDoor::WaitUntilAdmitted();
+      if (!waiter) waiter.emplace(execution_.core());
+      waiter->WaitBriefly(session_.wait);  // The store may begin to close meanwhile.
       BeginTurn();
     }
     if (reply.errors() == 0) return {};

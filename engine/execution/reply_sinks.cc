@@ -1,8 +1,10 @@
 #include "engine/execution/reply_sinks.h"
 
 #include <cstring>
+#include <new>
 #include <utility>
 
+#include "engine/commands/context.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -85,13 +87,19 @@ void RecordingSink::ReplayPart(ReplySink& reply, Kind kind, std::string_view byt
 
 Reply ValueSink::Take() {
   HF_CHECK(open_.empty());
+  if (std::exchange(out_of_memory_, false)) [[unlikely]]
+    Error(commands::errors::kNoMemory);
   return std::exchange(finished_, Reply{});
 }
 
 void ValueSink::Add(Reply reply) {
   while (!open_.empty()) {
     Frame& frame = open_.back();
-    frame.reply.elements.push_back(std::move(reply));
+    try {
+      if (!out_of_memory_) frame.reply.elements.push_back(std::move(reply));
+    } catch (const std::bad_alloc&) {
+      out_of_memory_ = true;
+    }
     if (--frame.missing > 0) return;
     reply = std::move(frame.reply);
     open_.pop_back();
@@ -102,7 +110,11 @@ void ValueSink::Add(Reply reply) {
 void ValueSink::AddText(Reply::Type type, std::string_view text) {
   Reply reply;
   reply.type = type;
-  reply.text = text;
+  try {
+    if (!out_of_memory_) reply.text = text;
+  } catch (const std::bad_alloc&) {
+    out_of_memory_ = true;
+  }
   Add(std::move(reply));
 }
 

@@ -9,7 +9,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "engine/commands/session.h"
+#include "engine/session/session.h"
 #include "holdfast/reply.h"
 
 namespace holdfast {
@@ -149,7 +149,8 @@ class RecordingSink final : public ReplySink, public ReplyRecording {
 class ValueSink final : public ReplySink {
  public:
   explicit ValueSink(int protocol = 3) : protocol_(protocol) {}
-  // The finished reply; the sink may be used again.
+  // The finished reply; the sink may be used again. It is an OOM error if a text could not be
+  // copied.
   Reply Take();
 
   void SimpleString(std::string_view text) override;
@@ -183,6 +184,7 @@ class ValueSink final : public ReplySink {
   int protocol_;
   std::vector<Frame> open_;
   Reply finished_;
+  bool out_of_memory_ = false;
 };
 
 }  // namespace holdfast

@@ -5,9 +5,10 @@
 
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
 #include "engine/execution/added_commands.h"
+#include "engine/execution/reject.h"
 #include "engine/script/machine.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -38,9 +39,8 @@ std::string_view NameOf(const script::Callee& function) { return function.functi
 }  // namespace
 
 // What is not there, or has a wrong first line, declares nothing.
-script::Flags Executor::ScriptRun::DeclaredFlags(const script::Machine& machine,
-                                                 const CommandEntry& entry,
-                                                 std::span<const std::string_view> args) {
+script::Flags ScriptRun::DeclaredFlags(const script::Machine& machine, const CommandEntry& entry,
+                                       std::span<const std::string_view> args) {
   if (entry.spec->group != commands::Group::kScripting) return script::kUndeclared;
   const std::string_view name = entry.spec->name;
   if (name.starts_with("fcall")) {
@@ -57,13 +57,13 @@ script::Flags Executor::ScriptRun::DeclaredFlags(const script::Machine& machine,
 }
 
 // A replica without its primary does from its clients.
-bool Executor::ScriptRun::HidesData() const {
-  return !session_.is_applier && executor_.core_.write_verdict().HidesData();
+bool ScriptRun::HidesData() const {
+  return !session_.is_applier && thread_.core.write_verdict().HidesData();
 }
 
-std::string Executor::ScriptRun::RefusalOfFlags(script::Flags flags, bool read_only) const {
+std::string ScriptRun::RefusalOfFlags(script::Flags flags, bool read_only) const {
   const bool may_write = (flags & (script::kUndeclared | script::kNoWrites)) == 0;
-  if (may_write && !admission_.refusal.empty()) return admission_.refusal;
+  if (may_write && !admission_.refusal_to_delete.empty()) return admission_.refusal_to_delete;
   if (HidesData() && (flags & script::kAllowStale) == 0)
     return std::string(WriteVerdict::kHidesDataText);
   if (!may_write) return {};
@@ -76,19 +76,19 @@ std::string Executor::ScriptRun::RefusalOfFlags(script::Flags flags, bool read_o
   return {};
 }
 
-std::string_view Executor::ScriptRun::RefusalForMemory(
-    const CommandEntry& entry, std::span<const std::string_view> args) const {
+std::string_view ScriptRun::RefusalForMemory(const CommandEntry& entry,
+                                             std::span<const std::string_view> args) const {
   constexpr script::Flags kMayRun = script::kUndeclared | script::kNoWrites | script::kAllowOom;
   if (admission_.memory_full.empty()) return {};
   const bool may_run = (DeclaredFlags(turns_.machine(), entry, args) & kMayRun) != 0;
   return may_run ? std::string_view() : admission_.memory_full;
 }
 
-bool Executor::ScriptRun::HasFunction(std::string_view name) const {
+bool ScriptRun::HasFunction(std::string_view name) const {
   return turns_.machine().libraries().FindFunction(name) != nullptr;
 }
 
-void Executor::ScriptRun::Run(const commands::ScriptCall& call, ReplySink& reply) {
+void ScriptRun::Run(const commands::ScriptCall& call, ReplySink& reply) {
   script::Machine& machine = turns_.machine();
   if (call.kind == commands::ScriptKind::kFunction) {
     const script::Callee* function = machine.libraries().FindFunction(call.script);
@@ -96,24 +96,52 @@ void Executor::ScriptRun::Run(const commands::ScriptCall& call, ReplySink& reply
     return RunSubject(*function, call, reply);
   }
   if (call.kind == commands::ScriptKind::kName) {
-    const script::Script* script = machine.Find(call.script);
+    const script::Script* script = machine.cache().UseSha(call.script);
     return script == nullptr ? reply.Error(commands::kNoScriptText)
                              : RunSubject(*script, call, reply);
   }
-  const auto compiled = machine.Compile(call.script);
-  compiled ? RunSubject(**compiled, call, reply) : reply.Error(compiled.error());
+  const script::Script* script = Compile(call.script, script::Retention::kEvictable, reply);
+  if (script != nullptr) RunSubject(*script, call, reply);
+}
+
+// Compiling can take seconds, so a thread that serves other clients leaves it to the scripts'
+// thread.
+const script::Script* ScriptRun::Compile(std::string_view text, script::Retention retention,
+                                         ReplySink& reply) {
+  script::Machine& machine = turns_.machine();
+  if (const script::Script* known = machine.cache().UseText(text, retention)) return known;
+  if (LeaveToOthers()) return nullptr;
+  constexpr size_t kLongTextBytes = 16 << 10;
+  const auto compiled = text.size() < kLongTextBytes ? machine.Compile(text, retention)
+                                                     : CompileLong(text, retention);
+  if (!compiled) reply.Error(compiled.error());
+  return compiled.value_or(nullptr);
+}
+
+// It counts as a running script, so that SCRIPT KILL and a shutdown can end it.
+std::expected<const script::Script*, std::string> ScriptRun::CompileLong(
+    std::string_view text, script::Retention retention) {
+  const ScriptTurns::Subject shown{.name = {}, .command = {}};
+  turns_.Begin(shown);
+  compiles_ = true;
+  auto compiled = turns_.machine().Compile(text, retention, this);
+  compiles_ = false;
+  if (turns_.Killed()) compiled = std::unexpected(std::string(script::kKilledWhileCompilingText));
+  turns_.End();
+  return compiled;
 }
 
 template <typename Subject>
-void Executor::ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& call,
-                                     ReplySink& reply) {
+void ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& call,
+                           ReplySink& reply) {
   const script::Flags flags = FlagsOf(subject);
   if (const std::string refusal = RefusalOfFlags(flags, call.read_only); !refusal.empty())
     return reply.Error(refusal);
   // What a void run has done to a function's own variables would be there for the next.
-  must_move_ = executor_.may_void_steps_ && (!subject.is_quick || KeepsState(subject));
+  must_move_ = thread_.script.abortable() && (!subject.is_quick || KeepsState(subject));
   if (must_move_) return;
   may_repeat_ = MayRepeat(subject);
+  has_removed_ = false;
   const bool declares = (flags & script::kUndeclared) == 0;
   read_only_ = call.read_only || (declares && (flags & script::kNoWrites) != 0);
   allows_oom_ = declares && (flags & script::kAllowOom) != 0;
@@ -126,77 +154,85 @@ void Executor::ScriptRun::RunSubject(const Subject& subject, const commands::Scr
                                    .command = call.command};
   turns_.Begin(shown);
   const script::Ending ending = turns_.machine().Run(
-      subject, {.keys = call.keys, .args = call.arguments, .seed = executor_.random_.Next()}, *this,
-      reply);
+      subject, {.keys = call.keys, .args = call.arguments, .seed = thread_.batch.random().Next()},
+      *this, reply);
   const bool took_long = turns_.ElapsedNs() > kQuickNs;
   turns_.End();
-  subject.is_quick = !took_long && !must_move_ && !(has_written_ && may_repeat_);
+  const bool writes_elsewhere =
+      has_written_ && (may_repeat_ || (!must_move_ && runner_.MayMeetColdKeys()));
+  subject.is_quick = !took_long && !must_move_ && !writes_elsewhere;
   if (must_move_) return lines_.clear();
   ReportLines();
   session_.log_position = std::max(session_.log_position, inside_->log_position);
-  executor_.statistics_.errors.Add(ending.uncounted_errors.size());
+  thread_.stats.counters().errors.Add(ending.uncounted_errors.size());
   for (const std::string& code : ending.uncounted_errors)
-    executor_.core_.statistics().CountError(code);
+    thread_.core.statistics().CountError(code);
   session_.has_counted = ending.has_errors;
   if (ending.left) reply.Error("ERR Script killed by user with SCRIPT KILL... " + ending.place);
 }
 
-bool Executor::ScriptRun::Tick() {
+bool ScriptRun::Tick() {
+  // A compilation holds no keys, so other clients have no reason to get BUSY.
+  if (compiles_ && !holds_clients_) return !turns_.Killed() && !turns_.Stopping();
   if (holds_clients_ && turns_.Busy()) turns_.KillAny();  // who would ask for it may be among them
-  must_move_ = executor_.may_void_steps_ && turns_.ElapsedNs() > kQuickNs;
+  must_move_ = thread_.script.abortable() && turns_.ElapsedNs() > kQuickNs;
   return !must_move_ && turns_.GoesOn();
 }
 
-void Executor::ScriptRun::Log(LogLevel level, std::string_view line) {
-  if (executor_.may_void_steps_) {
+void ScriptRun::Log(LogLevel level, std::string_view line) {
+  if (thread_.script.abortable()) {
     lines_.push_back({.level = level, .text = std::string(line)});
   } else {
-    executor_.core_.Report(level, line);
+    thread_.core.Report(level, line);
   }
 }
 
-void Executor::ScriptRun::ReportLines() {
-  for (const LoggedLine& line : lines_) executor_.core_.Report(line.level, line.text);
+void ScriptRun::ReportLines() {
+  for (const LoggedLine& line : lines_) thread_.core.Report(line.level, line.text);
   lines_.clear();
 }
 
-void Executor::ScriptRun::Load(std::string_view text, ReplySink& reply) {
-  const auto compiled = turns_.machine().Compile(text);
-  compiled ? reply.BulkString((*compiled)->sha) : reply.Error(compiled.error());
+void ScriptRun::Load(std::string_view text, ReplySink& reply) {
+  const script::Script* script = Compile(text, script::Retention::kUntilFlush, reply);
+  if (script != nullptr) reply.BulkString(script->sha);
 }
 
-script::Host::Permission Executor::ScriptRun::Check(std::span<const std::string_view> args) {
-  const CommandEntry* entry = executor_.core_.table().Resolve(args);
+script::Host::Permission ScriptRun::Check(std::span<const std::string_view> args) {
+  const CommandEntry* entry = thread_.core.table().Resolve(args);
   if (entry == nullptr) return Permission::kNoSuchCommand;
-  return acl::StillMay(*inside_, executor_.core_.users(), *entry, args) ? Permission::kGranted
-                                                                        : Permission::kDenied;
+  return acl::StillMay(*inside_, thread_.core.users(), *entry, args) ? Permission::kGranted
+                                                                     : Permission::kDenied;
 }
 
-std::string Executor::ScriptRun::RefusalToWrite(const CommandEntry& entry) const {
+std::string ScriptRun::RefusalToWrite(const CommandEntry& entry) const {
   if (read_only_ && (entry.Has(commands::kWrite) || entry.Has(commands::kMayReplicate)))
     return "ERR Write commands are not allowed from read-only scripts.";
-  // What it has begun it may end: elements that were taken from one list belong in another.
-  if (!entry.Has(commands::kWrite) || has_written_) return {};
-  if (!admission_.refusal.empty()) return admission_.refusal;
+  if (!entry.Has(commands::kWrite)) return {};
+  // What it has removed would be lost if it could not write it again, or elsewhere.
+  if (has_removed_) return {};
+  const std::string& refusal = entry.Has(commands::kDenyOom) ? admission_.refusal_to_add
+                               : entry.Has(commands::kFrees) ? admission_.refusal_to_delete
+                                                             : admission_.refusal_to_write;
+  // What it has begun it may end, even without memory, as in Redis.
+  if (!refusal.empty() || has_written_) return refusal;
   const bool grows = entry.Has(commands::kDenyOom) && !allows_oom_;
   return grows ? admission_.memory_full : std::string();
 }
 
-void Executor::ScriptRun::NoteDenial(const CommandEntry& entry,
-                                     std::span<const std::string_view> args,
-                                     const acl::Verdict& verdict) {
+void ScriptRun::NoteDenial(const CommandEntry& entry, std::span<const std::string_view> args,
+                           const acl::Verdict& verdict) {
   const std::vector<std::string> kept(args.begin(), args.end());
-  executor_.NoteUnlessVoid([this, &entry, kept, verdict] {
+  thread_.stats.RecordUnlessAborted([this, &entry, kept, verdict] {
     const std::vector<std::string_view> words(kept.begin(), kept.end());
-    executor_.NoteDenial(*inside_, entry, words, verdict, acl::Place::kScript);
+    LogDenial(thread_.core, *inside_, {.args = words, .entry = &entry, .key = {}}, verdict,
+              acl::Place::kScript);
   });
 }
 
-std::string Executor::ScriptRun::RefusalOf(const CommandEntry* entry,
-                                           std::span<const std::string_view> args) {
+std::string ScriptRun::RefusalOf(const CommandEntry* entry,
+                                 std::span<const std::string_view> args) {
   if (entry == nullptr || !entry->Runs()) {
-    const bool lacks_subcommand =
-        args.size() == 1 && executor_.core_.table().Find(args[0]) != nullptr;
+    const bool lacks_subcommand = args.size() == 1 && thread_.core.table().Find(args[0]) != nullptr;
     if (!lacks_subcommand) return "ERR Unknown Redis command called from script";
   }
   if (entry == nullptr || !entry->Runs() || !entry->ArityFits(args.size()))
@@ -205,7 +241,7 @@ std::string Executor::ScriptRun::RefusalOf(const CommandEntry* entry,
     return "ERR This Redis command is not allowed from script";
   if (HidesData() && !entry->Has(commands::kStale))
     return "ERR Can not execute the command on a stale replica";
-  const acl::Users& users = executor_.core_.users();
+  const acl::Users& users = thread_.core.users();
   if (!acl::IsFree(*inside_, users)) {
     static_cast<void>(acl::Refresh(*inside_, users));
     const acl::Verdict verdict = acl::Check(*inside_, *entry, args);
@@ -218,46 +254,50 @@ std::string Executor::ScriptRun::RefusalOf(const CommandEntry* entry,
   return RefusalToWrite(*entry);
 }
 
-bool Executor::ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) {
+bool ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) noexcept {
   if (turns_.Killed()) return false;
-  must_move_ = executor_.may_void_steps_ && turns_.MustVoid();
+  must_move_ = thread_.script.abortable() && turns_.MustVoid();
   if (must_move_) return false;
-  const CommandEntry* entry = executor_.core_.table().Resolve(args);
+  const CommandEntry* entry = thread_.core.table().Resolve(args);
   if (const std::string refusal = RefusalOf(entry, args); !refusal.empty()) {
     reply.Error(refusal);
-    executor_.CountError(*inside_, reply);
+    thread_.stats.RecordError(*inside_, reply);
     if (entry != nullptr) {
-      executor_.NoteUnlessVoid(
-          [&all = executor_.statistics_, entry] { all.per_command[entry->index].rejected.Add(1); });
+      thread_.stats.RecordUnlessAborted([&all = thread_.stats.counters(), entry] {
+        all.per_command[entry->index].rejected.Add(1);
+      });
     }
     return true;
   }
   if (entry->spec->locking == commands::Locking::kScript) return CallInside(*entry, args, reply);
   if (entry->Has(commands::kWrite) || entry->Has(commands::kMayReplicate)) {
-    // From here on it cannot begin anew elsewhere: others would wait for however long it takes.
-    must_move_ = executor_.may_void_steps_ && may_repeat_;
+    // From here on it cannot begin anew elsewhere: others would wait for however long it takes,
+    // and a later command would read a cold key on this thread.
+    must_move_ = thread_.script.abortable() && (may_repeat_ || runner_.MayMeetColdKeys());
     if (must_move_) return false;
-    if (std::exchange(executor_.may_void_steps_, false)) {
-      executor_.KeepSteps();
-      executor_.PackEvents();
+    if (thread_.script.abortable()) {
+      runner_.EndAbortable();
       ReportLines();
     }
     has_written_ = true;
     if (entry->Has(commands::kWrite)) turns_.HasWritten();
     if (turns_.Killed()) return false;  // in that moment
   }
-  must_move_ = executor_.RunStep(*inside_, *entry, args, reply) == Outcome::kParked;
+  const uint64_t changes = thread_.stats.counters().changes.value();
+  must_move_ = runner_.RunStep(*inside_, *entry, args, reply) == Outcome::kParked;
+  if (thread_.stats.counters().changes.value() != changes)
+    has_removed_ |= entry->Has(commands::kFrees);
   return !must_move_;
 }
 
 // A command that the program has added is a script of its. It begins once alone: not where it might
 // have to move.
-void Executor::ScriptRun::CallAdded(commands::CommandContext& ctx) {
-  AddedCommands& added = executor_.execution_.added_commands();
+void ScriptRun::CallAdded(commands::CommandContext& ctx) {
+  AddedCommands& added = thread_.execution.added_commands();
   if (calls_inside_ != 0) return added.Run(ctx, *this);
   if (LeaveToOthers()) return;
   read_only_ = !ctx.entry.Has(commands::kWrite);
-  allows_oom_ = may_repeat_ = false;
+  allows_oom_ = may_repeat_ = has_removed_ = false;
   inside_.emplace();
   commands::ActFor(session_, *inside_);
   inside_->in_script = true;
@@ -269,26 +309,23 @@ void Executor::ScriptRun::CallAdded(commands::CommandContext& ctx) {
 }
 
 // Of a script, or of another one: a part of what that does.
-bool Executor::ScriptRun::CallInside(const CommandEntry& entry,
-                                     std::span<const std::string_view> args, ReplySink& reply) {
+bool ScriptRun::CallInside(const CommandEntry& entry, std::span<const std::string_view> args,
+                           ReplySink& reply) {
   constexpr int kMostInside = 16;
   if (LeaveToOthers()) return false;
-  const uint64_t started = executor_.cycles_.Ticks();
-  const uint64_t errors = reply.errors();
+  const PreparedCommand command{.args = args, .entry = &entry, .key = {}};
+  const CallStats::NestedCall call = thread_.stats.BeginNested(reply);
   if (calls_inside_ == kMostInside) {
     reply.Error("ERR Too many commands that call each other");
   } else {
     const bool was_read_only =
         std::exchange(read_only_, read_only_ || !entry.Has(commands::kWrite));
     ++calls_inside_;
-    executor_.CallForScripts(*inside_, entry, args, *this, reply);
+    runner_.CallHandler(*inside_, command, *this, reply);
     --calls_inside_;
     read_only_ = was_read_only;
   }
-  const bool failed = reply.errors() != errors;
-  if (failed) executor_.CountError(*inside_, reply);
-  executor_.ShowToMonitors(*inside_, entry, args);
-  executor_.Account(*inside_, {.args = args, .entry = &entry, .key = {}}, started, failed);
+  thread_.stats.EndNested(call, *inside_, command, reply);
   return !turns_.Killed();
 }
 

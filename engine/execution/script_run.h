@@ -1,9 +1,10 @@
 // What the scripts and functions of one command, or of one transaction, do to the store: each
-// command that they call is a step of the executor that runs them (executor_scripts.cc).
+// command that they call is a step of the executor that runs them (script_runner.h).
 //
 // Lives for that execution, on its thread, which has the turn (ScriptTurns).
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,20 +13,23 @@
 
 #include "engine/commands/scripts.h"
 #include "engine/core/core.h"
+#include "engine/execution/admission.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/executor.h"
+#include "engine/execution/script_runner.h"
 #include "engine/execution/script_turns.h"
+#include "engine/execution/state/thread_state.h"
 #include "engine/script/host.h"
 
 namespace holdfast {
 
-class Executor::ScriptRun final : public commands::Scripts, private script::Host {
+class ScriptRun final : public commands::Scripts, private script::Host {
  public:
   // `session`: whose scripts they are. `holds_clients`: others wait for this thread until the end.
-  ScriptRun(Executor& executor, commands::Session& session, const StepsAdmission& admission,
-            bool holds_clients = false)
-      : executor_(executor),
-        turns_(executor.execution_.script_turns()),
+  ScriptRun(ThreadState& thread, ScriptRunner& runner, commands::Session& session,
+            const ScriptAdmission& admission, bool holds_clients = false)
+      : thread_(thread),
+        runner_(runner),
+        turns_(thread.execution.script_turns()),
         session_(session),
         admission_(admission),
         holds_clients_(holds_clients) {}
@@ -46,18 +50,26 @@ class Executor::ScriptRun final : public commands::Scripts, private script::Host
   bool Has(std::string_view name) const override { return turns_.machine().Find(name) != nullptr; }
   bool HasFunction(std::string_view name) const override;
   void Flush() override { turns_.machine().FlushScripts(); }
-  bool LeaveToOthers() override { return must_move_ = executor_.may_void_steps_; }
+  bool LeaveToOthers() override { return must_move_ = thread_.script.abortable(); }
   void CallAdded(commands::CommandContext& ctx) override;
 
  private:
   // script::Host
-  bool Call(std::span<const std::string_view> args, ReplySink& reply) override;
+  // An exception in the middle of a command ends the process. Neither Lua nor the handler of an
+  // added command may catch it and continue after half a command.
+  bool Call(std::span<const std::string_view> args, ReplySink& reply) noexcept override;
   bool Tick() override;
+  bool BeginLongReply() override { return !LeaveToOthers(); }
   void Log(LogLevel level, std::string_view line) override;
   Permission Check(std::span<const std::string_view> args) override;
   // All changes are logged: what a log lacks is lost by a restart.
   void SetPropagation(bool /*to_log*/, bool /*to_replicas*/) override {}
 
+  // Returns null if the error was replied, or if the run must move.
+  const script::Script* Compile(std::string_view text, script::Retention retention,
+                                ReplySink& reply);
+  std::expected<const script::Script*, std::string> CompileLong(std::string_view text,
+                                                                script::Retention retention);
   bool CallInside(const commands::CommandEntry& entry, std::span<const std::string_view> args,
                   ReplySink& reply);
   // `subject`: a script or a function.
@@ -77,10 +89,11 @@ class Executor::ScriptRun final : public commands::Scripts, private script::Host
     std::string text;
   };
 
-  Executor& executor_;
+  ThreadState& thread_;
+  ScriptRunner& runner_;
   ScriptTurns& turns_;
   commands::Session& session_;
-  const StepsAdmission& admission_;
+  const ScriptAdmission& admission_;
   const bool holds_clients_;
   std::optional<commands::Session> inside_;  // in whose name the commands of the script run
   bool read_only_ = false;
@@ -88,6 +101,8 @@ class Executor::ScriptRun final : public commands::Scripts, private script::Host
   bool may_repeat_ = false;
   bool has_written_ = false;
   bool must_move_ = false;
+  bool compiles_ = false;
+  bool has_removed_ = false;       // keys or items, in this run of a script
   int calls_inside_ = 0;           // of added commands, by scripts and by each other
   std::vector<LoggedLine> lines_;  // of a run that may begin anew, and log them again
 };

@@ -2,11 +2,12 @@
 
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
 
-#include "engine/commands/version.h"
+#include "engine/commands/spec/version.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
@@ -25,7 +26,38 @@ std::array<uint8_t, 20> Sha1(std::string_view bytes) {
 
 }  // namespace
 
-ScriptTurns::ScriptTurns(Execution& execution) : core_(execution.core()), thread_(execution, 1) {}
+ScriptTurns::ScriptTurns(Execution& execution)
+    : core_(execution.core()),
+      thread_(execution, 1),
+      memory_limit_(core_.config().AfterChange(
+          {"maxmemory"}, [this](const config::Config&) { FollowMemoryLimit(); })) {}
+
+size_t ScriptTurns::CacheShare() const {
+  constexpr size_t kPartOfLimit = 10;
+  constexpr size_t kLeastBytes = 128 << 10;
+  constexpr size_t kMostBytes = 128 << 20;
+  const int64_t wanted = core_.config().Integer("maxmemory");  // negative for a percentage
+  const size_t limit = wanted < 0 ? core_.keyspace().budget().limit() : static_cast<size_t>(wanted);
+  return limit == 0 ? kMostBytes : std::clamp(limit / kPartOfLimit, kLeastBytes, kMostBytes);
+}
+
+void ScriptTurns::FollowMemoryLimit() {
+  if (CacheShare() >= applied_share_.load(std::memory_order_relaxed)) return;
+  const Turn turn = core_.keyspace().TryTakeSteps();
+  if (turn) core_.keyspace().budget().Add(Trim());
+}
+
+int64_t ScriptTurns::Trim() {
+  if (machine_ == nullptr) return 0;
+  const size_t share = CacheShare();
+  applied_share_.store(share, std::memory_order_relaxed);
+  if (!machine_->Trim(share)) [[likely]]
+    return 0;
+  const uint64_t evictions = machine_->cache().evictions();
+  evicted_scripts_.fetch_add(evictions - std::exchange(noted_evictions_, evictions),
+                             std::memory_order_relaxed);
+  return NoteFigures();
+}
 
 script::Options ScriptTurns::MachineOptions() {
   return {.redis_version = commands::kCompatibleVersion, .sha1 = Sha1};
@@ -46,6 +78,8 @@ ScriptTurns::Turn ScriptTurns::Take() {
 }
 
 ScriptTurns::Turn ScriptTurns::TryTake() {
+  // Taking the lock in vain would wake all who wait for it, including the caller.
+  if (overviews_.load(std::memory_order_relaxed) != 0) return {};
   Turn turn = core_.keyspace().TryTakeSteps();
   if (overviews_.load(std::memory_order_acquire) != 0) return {};
   return turn;
@@ -58,7 +92,8 @@ ScriptTurns::Overview::Overview(ScriptTurns& turns) : turns_(turns) {
 }
 
 ScriptTurns::Overview::~Overview() {
-  if (holds_) turns_.overviews_.fetch_sub(1, std::memory_order_release);
+  if (holds_ && turns_.overviews_.fetch_sub(1, std::memory_order_release) == 1)
+    turns_.core_.keyspace().steps_ended().Notify();
 }
 
 void ScriptTurns::Begin(const Subject& subject) {
@@ -85,6 +120,7 @@ bool ScriptTurns::GoesOn() {
   const int64_t patience_ms = core_.config().Integer("busy-reply-threshold");
   if (patience_ms > 0 && elapsed_ms >= patience_ms && !Busy()) {
     ShowBusy(subject_);
+    core_.keyspace().steps_ended().Notify();  // Commands that wait now get the BUSY error.
     core_.Report(LogLevel::kWarning,
                  subject_->is_function
                      ? "Slow script detected: still in execution. You can try killing the script "
@@ -160,12 +196,13 @@ std::optional<commands::BusyScript> ScriptTurns::WhatIsBusy() const {
 int64_t ScriptTurns::NoteFigures() {
   if (machine_ != nullptr) {
     scripts_.store(machine_->scripts(), std::memory_order_relaxed);
-    text_bytes_.store(machine_->text_bytes(), std::memory_order_relaxed);
+    text_bytes_.store(machine_->cache().text_bytes(), std::memory_order_relaxed);
     code_bytes_.store(machine_->libraries().code_bytes(), std::memory_order_relaxed);
     machine_bytes_.store(machine_->used_bytes(), std::memory_order_relaxed);
   }
+  const uint64_t cache_bytes = text_bytes_ + scripts_ * script::ScriptCache::kEntryBytes;
   const int64_t bytes =
-      module_bytes_ + static_cast<int64_t>(text_bytes_ + code_bytes_ + machine_bytes_);
+      module_bytes_ + static_cast<int64_t>(cache_bytes + code_bytes_ + machine_bytes_);
   return bytes - std::exchange(noted_bytes_, bytes);
 }
 
@@ -173,7 +210,8 @@ commands::ScriptFigures ScriptTurns::Figures() const {
   return {.scripts = scripts_.load(std::memory_order_relaxed),
           .text_bytes = text_bytes_.load(std::memory_order_relaxed),
           .machine_bytes = machine_bytes_.load(std::memory_order_relaxed) +
-                           static_cast<uint64_t>(module_bytes_.load(std::memory_order_relaxed))};
+                           static_cast<uint64_t>(module_bytes_.load(std::memory_order_relaxed)),
+          .evicted_scripts = evicted_scripts_.load(std::memory_order_relaxed)};
 }
 
 bool ScriptTurns::RunsLong() const {

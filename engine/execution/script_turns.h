@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "engine/commands/scripts.h"
+#include "engine/config/config.h"
 #include "engine/execution/offload.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/script/machine.h"
@@ -33,9 +34,11 @@ class ScriptTurns final : public commands::ScriptControl {
   // The store closes: a script that has changed nothing ends, another is given some seconds.
   void BeginStop();
   void Stop();  // waits for it
+  bool Stopping() const { return stopping_ns_.load(std::memory_order_relaxed) != 0; }
 
   // Over busy-reply-threshold: others hear that instead of waiting.
   commands::ScriptFigures Figures() const override;
+  void ResetCounters() override { evicted_scripts_.store(0, std::memory_order_relaxed); }
   bool Busy() const override { return busy_.load(std::memory_order_relaxed); }
   std::string_view Kill(bool function) override;
   std::string_view BusyText() const override { return TextFor(now_.load().is_function); }
@@ -65,6 +68,12 @@ class ScriptTurns final : public commands::ScriptControl {
     bool holds_ = false;
   };
 
+  // The memory that the texts of EVAL may take, which follows from `maxmemory`.
+  size_t CacheShare() const;
+  // Applies a changed `maxmemory` to the cache, unless another thread has the turn. It is called
+  // after CONFIG SET and again from time to time, and never blocks for long.
+  void FollowMemoryLimit();
+
   // Of a machine like that of scripts.
   static script::Options MachineOptions();
 
@@ -91,6 +100,9 @@ class ScriptTurns final : public commands::ScriptControl {
   void End();
   // Of a module in Lua, which has a machine of its own: by how much its memory has grown.
   void CountModule(int64_t bytes) { module_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
+  // Evicts texts of EVAL and collects garbage as CacheShare demands, and returns by how much memory
+  // has grown. No script may be running, and a transaction keeps its scripts until its end.
+  int64_t Trim();
   int64_t NoteFigures();  // by how much memory has grown, that of modules included
 
  private:
@@ -113,6 +125,7 @@ class ScriptTurns final : public commands::ScriptControl {
   const Subject* subject_ = nullptr;  // of who has the turn
   int commands_to_void_ = 0;          // the same
   int64_t noted_bytes_ = 0;           // the same
+  uint64_t noted_evictions_ = 0;      // the same
   mutable std::mutex busy_mutex_;     // guards the next
   const Subject* busy_subject_ = nullptr;
   std::atomic<uint64_t> scripts_{0};
@@ -120,9 +133,12 @@ class ScriptTurns final : public commands::ScriptControl {
   std::atomic<uint64_t> code_bytes_{0};  // of libraries
   std::atomic<uint64_t> machine_bytes_{0};
   std::atomic<int64_t> module_bytes_{0};
-  std::atomic<int> overviews_{0};        // more come only while nobody has the turn
-  std::atomic<int64_t> stopping_ns_{0};  // since when; 0: it does not
+  std::atomic<uint64_t> evicted_scripts_{0};
+  std::atomic<size_t> applied_share_{0};  // of the last Trim
+  std::atomic<int> overviews_{0};         // more come only while nobody has the turn
+  std::atomic<int64_t> stopping_ns_{0};   // since when; 0: it does not
   Offload thread_;
+  config::Subscription memory_limit_;
 };
 
 }  // namespace holdfast

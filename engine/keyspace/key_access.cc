@@ -16,6 +16,12 @@ using memtable::Table;
 namespace {
 constexpr size_t kMaxExpiredHints = 16;
 constexpr UnixMs kLongAgoMs = 1;  // the time of keys that somebody has found expired
+
+// Whether a key that eviction might never take has to be sent to the tier
+// (Keyspace::QueuePostponed).
+bool HasNoRoom(Keyspace& keyspace, const KeyHandle& key) {
+  return key.shard->residency != nullptr && keyspace.budget().FarAboveLimit();
+}
 }  // namespace
 
 inline Entry* KeyAccess::Find(const KeyHandle& key) {
@@ -183,7 +189,10 @@ KeyAccess::Place KeyAccess::Prepare(const KeyHandle& key, Entry* existing) {
   const bool cold = existing->Has(memtable::kCold);
   if (cold && !existing->Has(memtable::kDirty)) [[unlikely]] {
     Keyspace::CountClean(key, *existing, false);
-    if (!overwrites_) shard.residency->NoteNeeded();
+    if (!overwrites_) {
+      shard.residency->NoteNeeded();
+      shard.residency->NoteNeededBytes(existing->AllocatedBytes());
+    }
   }
   return {.table = table, .entry = existing, .cold = cold};
 }
@@ -289,6 +298,9 @@ Table::Writable KeyAccess::ResizeString(const KeyHandle& key, Entry* existing, s
 
 Entry* KeyAccess::SetExpiry(const KeyHandle& key, Entry* existing, UnixMs expiry_ms) {
   HF_CHECK(existing != nullptr && existing->form() != memtable::ValueForm::kElsewhere);
+  // Without a TTL, a volatile policy would never evict the key again.
+  if (expiry_ms == memtable::kNoExpiry && HasNoRoom(keyspace_, key))
+    key.shard->residency->postponed().insert(NameOf(key));
   const Place place = Prepare(key, existing);
   return Counted(key, Changed(key, place.table.SetExpiry(key.ref, place.entry, expiry_ms), place));
 }
@@ -296,6 +308,9 @@ Entry* KeyAccess::SetExpiry(const KeyHandle& key, Entry* existing, UnixMs expiry
 Entry* KeyAccess::CopyValue(const KeyHandle& key, Entry* existing, const Entry& from,
                             UnixMs expiry_ms) {
   HF_CHECK(from.form() != memtable::ValueForm::kElsewhere);
+  // A value that came from the tier must be able to return there under its new name.
+  if (options_.fetched && HasNoRoom(keyspace_, key))
+    key.shard->residency->postponed().insert(NameOf(key));
   const Place place = Prepare(key, existing);
   return Counted(key,
                  Changed(key, place.table.CopyValue(key.ref, place.entry, from, expiry_ms), place));
@@ -319,7 +334,7 @@ void KeyAccess::Remove(const KeyHandle& key, Entry* existing) {
   tombstone->Mark(memtable::kDirty, true);
   tombstone->Mark(memtable::kEpoch, key.shard->epoch);
   if (keyspace_.QueueWrite(key, *tombstone, false)) return;
-  key.shard->residency->buried().insert(NameOf(key));
+  key.shard->residency->postponed().insert(NameOf(key));
 }
 
 void KeyAccess::Erase(const KeyHandle& key, Entry* existing) {

@@ -16,6 +16,7 @@ namespace holdfast::keyspace {
 void Keyspace::FreeDiscarded() {
   Breather breather;
   discards_.Free([&breather] { breather.Breathe(); });
+  reclaimer_.Collect();  // a table that was flushed while a thread prefetched from it
 }
 
 Keyspace::Keyspace(const KeyspaceOptions& options)

@@ -1,5 +1,5 @@
 // The keyspace: all shards, the mapping of keys to them, and whole-keyspace operations. It knows no
-// command and no file. Owned by the Db; any thread may call it; what needs locks says so.
+// command and no file. Core owns it. Any thread may call it, and methods that need locks say so.
 #pragma once
 
 #include <atomic>
@@ -14,7 +14,9 @@
 #include <vector>
 
 #include "engine/keyspace/cold_store.h"
+#include "engine/keyspace/read_ahead_allowance.h"
 #include "engine/keyspace/shard.h"
+#include "engine/mail/wake_signal.h"
 #include "eviction/access_rank.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"
@@ -54,6 +56,7 @@ class Keyspace {
   std::span<Shard> shards() { return {shards_.get(), options_.shards}; }
   memtable::Reclaimer& reclaimer() { return reclaimer_; }
   eviction::MemoryBudget& budget() { return budget_; }
+  ReadAheadAllowance& read_ahead() { return read_ahead_; }
 
   Shard& ShardOf(uint16_t slot) { return shards_[slot >> slot_shift_]; }
   Shard& ShardAt(memtable::KeyOrder order) {
@@ -80,8 +83,8 @@ class Keyspace {
   // Queues the write of a dirty entry, or of a tombstone, that has no other on its way. It leaves
   // memory when that has landed if `evict`. False: there is no room now. Lock held.
   bool QueueWrite(const KeyHandle& key, memtable::Entry& entry, bool evict);
-  // Queues the deletes of tombstones for which there was no room, some at a time. Lock held.
-  void QueueBuried(Shard& shard);
+  // Queues some of the writes that found no room, see ShardResidency::postponed. The lock is held.
+  void QueuePostponed(Shard& shard);
   // An entry became clean, or is about to be so no more. Lock held.
   static void CountClean(const KeyHandle& key, const memtable::Entry& entry, bool clean);
   // An entry has a reference for its value from now on, or is about to have it no more. Lock held.
@@ -103,7 +106,7 @@ class Keyspace {
   void Landed(std::span<const ColdLanded> items);
   void Loaded(const std::shared_ptr<Load>& load, Result<std::optional<ColdValue>> found,
               const eviction::AccessRule& rule);
-  // Large collections that no key has any more; from time to time, no lock held.
+  // Frees large collections that no key has any more, and flushed tables. No lock may be held.
   void FreeDiscarded();
   // Of what was shared with a key's collection. If nobody else has it any more it is freed later.
   void LetGo(std::unique_ptr<memtable::Collection> share) { discards_.LetGo(std::move(share)); }
@@ -124,12 +127,15 @@ class Keyspace {
   // that it has used (Shard::in_steps): who locks one of these and finds the mark lets go and comes
   // again. That is two-phase locking, of which only one may wait for more while it holds something.
   // What changes no contents (landings, eviction to the tier) goes on.
-  using StepsTurn = std::unique_lock<std::mutex>;
+  using StepsTurn = std::unique_lock<mail::SignalingMutex>;
+  // It is notified whenever the turn is released.
+  mail::WakeSignal& steps_ended() { return steps_turn_.unlocked(); }
   [[nodiscard]] StepsTurn TakeSteps() { return StepsTurn(steps_turn_); }
   // Waits for a moment. Without the lock: somebody else's go on.
   [[nodiscard]] StepsTurn TryTakeSteps();
-  // Who has found a mark again and again says so, and comes again each millisecond. Before it
-  // begins, the next one waits for longer than that, but not more than a fifth of its time.
+  // A command that keeps finding a mark records that, and is woken by steps_ended(). The next
+  // script then pauses to let it run, but scripts spend at most a fifth of their time in such
+  // pauses.
   void NoteOthersWait() { others_wait_.store(true, std::memory_order_relaxed); }
   void LetOthersIn();
   // The gate, while nobody is in the middle of steps: for who needs a state that is whole. The turn
@@ -224,6 +230,8 @@ class Keyspace {
   bool QueueProbes(Shard& shard, int database, memtable::KeyOrder& next);
   void ProbedLocked(Shard& shard, const ColdProbed& probed);
   void LandedLocked(Shard& shard, const ColdLanded& item, const KeyHandle& key);
+  bool Declines(Load& load, const ColdValue& value);
+  static void InstallHeader(Load& load, const ColdFacts& facts, const eviction::AccessRule& rule);
   void Install(Shard& shard, Load& load, ColdValue& value, const eviction::AccessRule& rule);
   void InstallReferenced(Shard& shard, Load& load, ColdValue& value);
   static bool IsKnown(memtable::ValueType type);
@@ -239,6 +247,7 @@ class Keyspace {
   KeyspaceOptions options_;
   uint32_t slot_shift_;
   eviction::MemoryBudget budget_;
+  ReadAheadAllowance read_ahead_;
   eviction::SharedRule rank_rule_;
   memtable::Reclaimer reclaimer_;
   memtable::Discards discards_{[this](int64_t bytes) {
@@ -249,7 +258,7 @@ class Keyspace {
   ColdStore* cold_store_ = nullptr;
   std::atomic<bool> holds_new_writes_{false};
   std::atomic<int> looking_{0};
-  std::mutex steps_turn_;  // before any lock of a shard
+  mail::SignalingMutex steps_turn_;  // before any lock of a shard
   std::atomic<bool> others_wait_{false};
   std::atomic<int64_t> let_in_at_ns_{0};  // of the steady clock
   std::atomic<uint64_t> next_ticket_{1};

@@ -29,6 +29,20 @@ bool Satisfies(const Load& load, Need need) {
   return false;
 }
 
+// If the queue of cold writes has no room for a changed key, QueuePostponed tries again later.
+void ReturnToTier(Keyspace& keyspace, const Load& load, LoadSet::SendBack which) {
+  const KeyHandle key{load.ref, &keyspace.shards()[load.shard], keyspace.DatabaseOf(load.space)};
+  const memtable::Table* table = key.database < 0 ? nullptr : key.shard->table(key.database);
+  memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (entry == nullptr || entry->ticket() != 0 || entry->Has(memtable::kTombstone)) return;
+  if (which == LoadSet::SendBack::kWithoutExpiry && entry->Has(memtable::kHasExpiry)) return;
+  if (!entry->Has(memtable::kDirty)) {
+    keyspace.DropClean(key, entry);
+  } else if (!keyspace.QueueWrite(key, *entry, true)) {
+    key.shard->residency->postponed().insert({load.space, load.ref.hash, load.name});
+  }
+}
+
 }  // namespace
 
 LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need need,
@@ -71,9 +85,42 @@ LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need n
   } else {
     load->need = std::max(load->need, need);
   }
+  load->required |= !optional_;
   load->waiting.push_back(shared_from_this());
   outstanding_.fetch_add(1, std::memory_order_relaxed);
   return Presence::kCold;
+}
+
+void LoadSet::WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need) {
+  first_pins_ = std::min(first_pins_, pinned_.size());
+  optional_ = true;
+  if (!keyspace.read_ahead().HasRoom(keyspace.budget())) return;
+  if (Want(keyspace, key, std::min(need, Need::kRow)) == Presence::kCold)
+    reserved_bytes_ += keyspace.read_ahead().Reserve();
+}
+
+void LoadSet::PinResident(Keyspace& keyspace, const KeyHandle& key) {
+  HF_DCHECK(key.shard->lock.Held());
+  HF_CHECK(key.shard->residency != nullptr && key.shard->table(key.database)->Find(key.ref));
+  ShardResidency& residency = *key.shard->residency;
+  const SpaceId space = keyspace.space(key.database);
+  std::shared_ptr<Load> load = residency.Find(space, key.ref);
+  if (load == nullptr) {
+    load = residency.Make(space, key.shard->index, key.ref, Need::kValue);
+    load->Settle(Load::State::kInstalled);
+  }
+  Pin(std::move(load));
+}
+
+bool LoadSet::HoldsValue(Keyspace& keyspace, const KeyHandle& key) const {
+  Shard& shard = *key.shard;
+  shard.lock.Lock();
+  const std::shared_ptr<Load> load = shard.residency->Find(keyspace.space(key.database), key.ref);
+  const memtable::Table* table = shard.table(key.database);
+  const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  const bool resident = entry != nullptr && entry->reference() == nullptr;
+  shard.lock.Unlock();
+  return resident && std::ranges::find(pinned_, load) != pinned_.end();
 }
 
 LoadSet::Standing LoadSet::StandingOf(const Keyspace& keyspace, const KeyHandle& key) {
@@ -92,6 +139,7 @@ LoadSet::Standing LoadSet::StandingOf(const Keyspace& keyspace, const KeyHandle&
 
 void LoadSet::Read(const std::shared_ptr<Load>& load, CountedBlock* reference) {
   load->reference = reference != nullptr ? BlockRef::Share(reference) : BlockRef();
+  load->required = false;
   load->reader = this;
   load->reader_index = to_read_.size();
   to_read_.push_back(load);
@@ -134,20 +182,33 @@ void LoadSet::CountDown() {
   if (listener_ != nullptr) listener_->OnLoaded();
 }
 
-void LoadSet::Release(Keyspace& keyspace) {
+void LoadSet::Release(Keyspace& keyspace, SendBack send_back) {
   HF_CHECK(to_read_.empty());
   {
     const std::lock_guard lock(mutex_);
     listener_ = nullptr;
   }
-  for (const std::shared_ptr<Load>& load : std::exchange(pinned_, {})) {
-    Shard& shard = keyspace.shards()[load->shard];
-    shard.lock.Lock();
-    HF_CHECK(load->pins > 0);
-    --load->pins;
-    shard.residency->DropIfIdle(*load);
-    shard.lock.Unlock();
-  }
+  for (const std::shared_ptr<Load>& load : std::exchange(pinned_, {}))
+    Unpin(keyspace, *load, send_back);
+  if (reserved_bytes_ != 0) keyspace.read_ahead().GiveBack(std::exchange(reserved_bytes_, 0));
+}
+
+void LoadSet::ReleaseFirst(Keyspace& keyspace, SendBack send_back) {
+  HF_CHECK(to_read_.empty());
+  const size_t count = std::min(std::exchange(first_pins_, 0), pinned_.size());
+  for (size_t i = 0; i < count; ++i) Unpin(keyspace, *pinned_[i], send_back);
+  pinned_.erase(pinned_.begin(), pinned_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+void LoadSet::Unpin(Keyspace& keyspace, Load& load, SendBack send_back) {
+  Shard& shard = keyspace.shards()[load.shard];
+  shard.lock.Lock();
+  HF_CHECK(load.pins > 0);
+  --load.pins;
+  shard.residency->DropIfIdle(load);
+  if (send_back != SendBack::kNone && load.pins == 0 && load.state == Load::State::kInstalled)
+    ReturnToTier(keyspace, load, send_back);
+  shard.lock.Unlock();
 }
 
 }  // namespace holdfast::keyspace

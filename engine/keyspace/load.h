@@ -52,6 +52,7 @@ struct Load {
     kFailed,     // `error` says why
   };
   State state = State::kReading;
+  bool required = false;   // a caller that waits for the read cannot go on without it
   bool overtaken = false;  // written meanwhile, by somebody who did not wait for it
   struct FreeEntry {
     void operator()(memtable::Entry* entry) const;
@@ -89,7 +90,6 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
     kCold,    // it has to be read: that is now part of this set
     kFailed,  // it was read in vain: `error` of the set says why
   };
-  static bool MayBeCold(const Shard& shard) { return shard.cold_keys != 0; }
   // For a command that finds keys while it runs: what Want would say to who needs the whole value.
   // Its shard's lock is held.
   struct Standing {
@@ -101,22 +101,39 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   Presence Want(Keyspace& keyspace, const KeyHandle& key, Need need,
                 std::optional<memtable::ValueType> type = std::nullopt);
 
+  // The same for a key of a later command of the pipeline, as far as the allowance for reading
+  // ahead permits. Long values are not read, and all that is wanted from now on is optional.
+  void WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need);
+  // Values that are wanted from now on may be left in the tier if memory is short.
+  void MakeOptional() { optional_ = true; }
+  // Whether that has happened to a value.
+  bool declined() const { return declined_.load(std::memory_order_relaxed); }
+  // Keeps a key that is in memory there. Its shard's lock is held.
+  void PinResident(Keyspace& keyspace, const KeyHandle& key);
+
   // No lock held. Starts what has to be read. Once: then the set wants nothing more.
   void Start(Keyspace& keyspace);
   // The same, and waits until all is there, reading on this thread what nobody else reads.
   void ReadInPlace(Keyspace& keyspace);
   bool started() const { return started_; }
   bool Ready() const { return outstanding_.load(std::memory_order_acquire) == 0; }
+  // Keys that leave memory as soon as they are unpinned, because eviction would never take them.
+  enum class SendBack : uint8_t { kNone, kWithoutExpiry, kAll };
   // Lets go of everything. The listener is not told any more.
-  void Release(Keyspace& keyspace);
+  void Release(Keyspace& keyspace, SendBack send_back = SendBack::kNone);
+  // Unpins the keys of the first command, which has run, and keeps those that were wanted ahead.
+  void ReleaseFirst(Keyspace& keyspace, SendBack send_back);
+  bool HoldsFirst() const { return !pinned_.empty() && first_pins_ != 0; }
+  // Whether the key is pinned by this set and its value is in memory. No lock is held.
+  bool HoldsValue(Keyspace& keyspace, const KeyHandle& key) const;
 
-  bool empty() const { return pinned_.empty(); }
   const Error& error() const { return error_; }
 
  private:
   friend class Keyspace;
   void CountDown();
   void Pin(std::shared_ptr<Load> load);
+  static void Unpin(Keyspace& keyspace, Load& load, SendBack send_back);
   void Read(const std::shared_ptr<Load>& load, CountedBlock* reference);
   bool IsToRead(const Load& load) const;
 
@@ -124,6 +141,11 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   std::vector<std::shared_ptr<Load>> to_read_;
   Error error_;
   bool started_ = false;
+  bool optional_ = false;
+  size_t first_pins_ = SIZE_MAX;            // how many of pinned_ belong to the first command
+  uint64_t reserved_bytes_ = 0;             // of the allowance for reading ahead
+  std::atomic<uint64_t> brought_bytes_{0};  // of optional values
+  std::atomic<bool> declined_{false};
   std::atomic<int32_t> outstanding_{1};  // one for the caller, until Start
   std::mutex mutex_;                     // guards listener_, and who waits
   std::condition_variable ready_;

@@ -20,7 +20,7 @@ using memtable::Table;
 namespace {
 constexpr uint64_t kMostRowBytes = uint64_t{64} << 10;     // of a collection that is one run there
 constexpr uint64_t kMostLeavingBytes = uint64_t{8} << 20;  // of a collection, to count as such
-constexpr int kMostBuried = 500;  // queued under one lock: some hundred microseconds
+constexpr int kMostPostponed = 500;  // queued under one lock: some hundred microseconds
 }  // namespace
 
 // Of a key that memory may hold.
@@ -29,9 +29,11 @@ bool Keyspace::IsKnown(memtable::ValueType type) { return type != memtable::Valu
 void Keyspace::AttachColdStore(ColdStore& store) {
   HF_CHECK(cold_store_ == nullptr);
   cold_store_ = &store;
+  const auto cold_key_flag = std::make_shared<ColdKeyFlag>();
   for (Shard& shard : shards()) {
     HF_CHECK(shard.keys() == 0);
     shard.residency = std::make_unique<ShardResidency>(options_.databases);
+    shard.residency->cold_key_flag = cold_key_flag;
   }
 }
 
@@ -42,6 +44,7 @@ void Keyspace::RestoreCold(int database, SpaceId space, std::span<const ColdCoun
     HF_CHECK(shard.keys() == 0);
     shard.residency->cold(database) = counts[shard.index];
     shard.cold_keys += counts[shard.index].keys;
+    shard.residency->cold_key_flag->Raise();
   }
 }
 
@@ -162,22 +165,29 @@ bool Keyspace::QueueWrite(const KeyHandle& key, Entry& entry, bool evict) {
   return true;
 }
 
-void Keyspace::QueueBuried(Shard& shard) {
+void Keyspace::QueuePostponed(Shard& shard) {
   HF_DCHECK(shard.lock.Held());
   if (shard.residency == nullptr) return;
-  SpacedNames& buried = shard.residency->buried();
-  for (int looked = 0; looked < kMostBuried && !buried.empty(); ++looked) {
-    const auto first = buried.begin();
+  SpacedNames& postponed = shard.residency->postponed();
+  for (int looked = 0; looked < kMostPostponed && !postponed.empty(); ++looked) {
+    const auto first = postponed.begin();
     const int database = DatabaseOf(first->space);
     if (database >= 0) {
       const KeyHandle key = Handle(database, first->name);
       const Table* table = shard.table(database);
       Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-      const bool waits =
-          entry != nullptr && entry->Has(memtable::kTombstone) && entry->ticket() == 0;
-      if (waits && !QueueWrite(key, *entry, false)) return;
+      const bool idle = entry != nullptr && entry->ticket() == 0;
+      const bool deleted = idle && entry->Has(memtable::kTombstone);
+      // A key that could not return to the tier when it was unpinned is listed here too.
+      const bool returns = idle && !deleted && budget_.AboveLimit(0) &&
+                           !shard.residency->Pinned(first->space, key.ref);
+      if (returns && !entry->Has(memtable::kDirty)) {
+        DropClean(key, entry);
+      } else if ((deleted || returns) && !QueueWrite(key, *entry, returns)) {
+        return;
+      }
     }
-    buried.erase(first);
+    postponed.erase(first);
   }
 }
 
@@ -223,6 +233,7 @@ void Keyspace::DropClean(const KeyHandle& key, Entry* entry) {
   ColdCount& cold = shard.residency->cold(key.database);
   ++cold.keys;
   ++shard.cold_keys;
+  shard.residency->cold_key_flag->Raise();
   if (entry->Has(memtable::kHasExpiry)) ++cold.expiring;
   ++shard.counters.spilled;
   shard.residency->NoteLeft(key.ref.order());
@@ -321,17 +332,15 @@ void Keyspace::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<Co
     load->Settle(Load::State::kFailed);
   } else if (load->reference) {
     HF_CHECK(found->has_value());
-    InstallReferenced(shard, *load, **found);
+    if (Declines(*load, **found)) {
+      load->Settle(Load::State::kInstalled);  // the entry keeps its reference
+    } else {
+      InstallReferenced(shard, *load, **found);
+    }
   } else if (!found->has_value()) {
     load->Settle(Load::State::kAbsent);
-  } else if (load->need < Need::kRow && !(*found)->whole) {
-    const ColdFacts& facts = (*found)->facts;
-    load->header.reset(memtable::EntryBuilder::Create(
-        load->ref,
-        memtable::NewValue::Elsewhere(facts.type, facts.size, facts.raw_string, facts.stored_bytes),
-        facts.expiry_ms));
-    load->header->set_eviction_state(StateByRank(facts.rank, rule));  // as a loaded value's
-    load->state = Load::State::kHeader;
+  } else if ((load->need < Need::kRow && !(*found)->whole) || Declines(*load, **found)) {
+    InstallHeader(*load, (*found)->facts, rule);
   } else {
     Install(shard, *load, **found, rule);
   }
@@ -339,6 +348,35 @@ void Keyspace::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<Co
   shard.residency->DropIfIdle(*load);
   shard.lock.Unlock();
   for (const std::shared_ptr<LoadSet>& set : waiting) set->CountDown();
+}
+
+// Whether a value that was read is thrown away because memory is short. That happens only if all
+// who asked for it can read it again later, and have received their share already.
+bool Keyspace::Declines(Load& load, const ColdValue& value) {
+  constexpr uint64_t kShareOfLeeway = 4;
+  HF_DCHECK(load.state == Load::State::kReading);
+  if (value.reference || load.waiting.empty() || !budget_.limited()) return false;
+  read_ahead_.NoteRead(value.Bytes());
+  if (load.required) return false;
+  const uint64_t brought =
+      load.waiting.front()->brought_bytes_.fetch_add(value.Bytes(), std::memory_order_relaxed);
+  if (brought <= budget_.Leeway() / kShareOfLeeway || !budget_.BeyondLeeway()) return false;
+  // The header of a hash whose fields expire may be out of date, so it cannot stand for the value.
+  if (value.facts.type == memtable::ValueType::kHash &&
+      memtable::FirstExpiry(value.View()) != memtable::kNoExpiry)
+    return false;
+  for (const std::shared_ptr<LoadSet>& set : load.waiting)
+    set->declined_.store(true, std::memory_order_relaxed);
+  return true;
+}
+
+void Keyspace::InstallHeader(Load& load, const ColdFacts& facts, const eviction::AccessRule& rule) {
+  load.header.reset(memtable::EntryBuilder::Create(
+      load.ref,
+      memtable::NewValue::Elsewhere(facts.type, facts.size, facts.raw_string, facts.stored_bytes),
+      facts.expiry_ms));
+  load.header->set_eviction_state(StateByRank(facts.rank, rule));  // as a loaded value's
+  load.state = Load::State::kHeader;
 }
 
 // What a policy sees of a key that comes back because somebody asked for it. The queues take it as

@@ -61,6 +61,7 @@ void ShardResidency::Landed() {
 void ShardResidency::BeginCut() {
   ++cut_;
   needed_ = 0;
+  needed_bytes_ = 0;
   cut_corrections_.clear();
 }
 

@@ -13,6 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "engine/keyspace/cold_key_flag.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/load.h"
 #include "memtable/key.h"
@@ -67,6 +68,11 @@ class ShardResidency {
   void NoteNeeded() { needed_.store(needed() + 1, std::memory_order_relaxed); }
   // Without the lock, too: who asks may hold what a command under it waits for.
   uint64_t needed() const { return needed_.load(std::memory_order_relaxed); }
+  // The sizes of the values that logged commands have needed since then, once for each time.
+  void NoteNeededBytes(uint64_t bytes) {
+    needed_bytes_.store(needed_bytes() + bytes, std::memory_order_relaxed);
+  }
+  uint64_t needed_bytes() const { return needed_bytes_.load(std::memory_order_relaxed); }
   struct CutCorrection {
     SpaceId space = 0;
     uint64_t keys = 0;
@@ -86,8 +92,10 @@ class ShardResidency {
       watch_->insert(order);
   }
 
-  // Tombstones whose delete found no room in the queue; some may have come back to life.
-  SpacedNames& buried() { return buried_; }
+  // Keys whose delete, or return to the tier, found no room in the queue. They may have changed.
+  SpacedNames& postponed() { return postponed_; }
+
+  std::shared_ptr<ColdKeyFlag> cold_key_flag;  // all shards share it; using it needs no lock
 
  private:
   struct Name {
@@ -108,13 +116,14 @@ class ShardResidency {
 
   std::vector<ColdCount> cold_;
   std::unordered_map<Name, std::shared_ptr<Load>, HashOfName> loads_;
-  SpacedNames buried_;
+  SpacedNames postponed_;
   std::vector<CutCorrection> cut_corrections_;
   std::optional<std::unordered_set<memtable::KeyOrder, HashOfOrder>> watch_;
   uint32_t queued_ = 0;
   uint16_t last_ticket_ = 0;
   uint8_t cut_ = 0;  // counts them
   std::atomic<uint64_t> needed_ = 0;
+  std::atomic<uint64_t> needed_bytes_ = 0;
 };
 
 }  // namespace holdfast::keyspace

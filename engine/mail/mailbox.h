@@ -34,6 +34,7 @@ struct Letter {
     kRedirectBroken,  // who was to be told, client `topic`, has gone
     // For the thread.
     kLogProgress,  // replies that wait for the log may leave
+    kRetry,        // A condition that parked commands wait for has changed.
     kMessage,      // `text` is to be sent to all who hear `topic`, see engine/pubsub
   };
   Kind kind{};
@@ -86,12 +87,14 @@ class Mailbox {
   bool Empty() const { return !filled_.load(std::memory_order_relaxed); }
   // It hears nothing any more: the next subscription begins anew.
   void ForgetOverflow() { overflowed_.store(false, std::memory_order_relaxed); }
-  // All there are, oldest first. `letters` is empty; its room is used again.
-  void Take(std::vector<Letter>& letters) {
+  // All there are, oldest first. `letters` is empty; its room is used again. Returns their bytes.
+  uint64_t Take(std::vector<Letter>& letters) {
     const std::lock_guard lock(mutex_);
     letters.swap(letters_);
     filled_.store(false, std::memory_order_relaxed);
+    const uint64_t bytes = waiting_bytes();
     waiting_bytes_.store(0, std::memory_order_relaxed);
+    return bytes;
   }
   // From here to Rest nobody need wake the owner: it looks by itself.
   void Attend() { attended_.store(true, std::memory_order_relaxed); }
@@ -120,7 +123,6 @@ class Wakeups {
   Wakeups& operator=(const Wakeups&) = delete;
 
   void Add(std::shared_ptr<Mailbox> mailbox) { asleep_.push_back(std::move(mailbox)); }
-  bool Empty() const { return asleep_.empty(); }
   void Send() {
     for (const auto& mailbox : asleep_) mailbox->Wake();
     asleep_.clear();

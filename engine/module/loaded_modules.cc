@@ -58,14 +58,15 @@ Result<std::string> LoadedModules::PathFor(const std::string& path, bool by_clie
   if (!by_client) return path;
   const std::string folder = execution_.core().config().Text("module-directory");
   if (folder.empty())
-    return MakeError(ErrorCode::kUnavailable, "module-directory names no folder for clients");
+    return MakeError(ErrorCode::kUnavailable,
+                     "module-directory is not set, so clients cannot load modules");
   std::error_code failed;
   const std::filesystem::path home = std::filesystem::canonical(folder, failed);
   const std::filesystem::path file =
       failed ? home : std::filesystem::canonical(home / path, failed);
   if (failed) return MakeError(ErrorCode::kNotFound, failed.message());
   if (file.parent_path() != home)
-    return MakeError(ErrorCode::kInvalidArgument, "it is not in module-directory");
+    return MakeError(ErrorCode::kInvalidArgument, "the file is not in module-directory");
   return file.string();
 }
 
@@ -73,7 +74,7 @@ Status LoadedModules::MayBeCalled(std::string_view name) const {
   const std::lock_guard lock(mutex_);
   const bool is_taken = std::ranges::any_of(
       modules_, [name](const auto& module) { return EqualIgnoringCase(module->state.name, name); });
-  if (is_taken) return Wrong(fmt::format("there is a module '{}' already", name));
+  if (is_taken) return Wrong(fmt::format("a module named '{}' is already loaded", name));
   return {};
 }
 
@@ -82,17 +83,17 @@ Status LoadedModules::Begin(hf_module& module) {
   using Load = int(const hf_module_api*, hf_module*, const hf_text*, size_t);
   auto* load = FunctionIn<Load>(object, "hf_module_load");
   if (load == nullptr && ::dlsym(object, "RedisModule_OnLoad") != nullptr)
-    return Wrong("it is a module for Redis, which needs Redis itself");
-  if (load == nullptr) return Wrong("it has no function hf_module_load");
+    return Wrong("it is a Redis module, and Redis modules are not supported");
+  if (load == nullptr) return Wrong("it does not export the function hf_module_load");
   module.unload = FunctionIn<void(hf_module*)>(object, "hf_module_unload");
   std::vector<hf_text> args;
   for (const std::string& arg : module.state.args)
     args.push_back({.bytes = arg.data(), .length = arg.size()});
   if (load(&ModuleApi(), &module, args.data(), args.size()) != 0)
     return Wrong("initialization failed");
-  if (module.state.name.empty()) return Wrong("it has not given its name");
+  if (module.state.name.empty()) return Wrong("the module did not set its name");
   for (const auto& [name, setting] : module.settings) {
-    if (!setting.was_asked_for) return Wrong(fmt::format("it has no setting '{}'", name));
+    if (!setting.was_asked_for) return Wrong(fmt::format("the module has no setting '{}'", name));
   }
   return {};
 }
@@ -111,14 +112,16 @@ Result<std::shared_ptr<void>> LoadedModules::OpenObject(const std::string& path)
     written_[path] = written;
   } else if (const auto known = written_.find(path);
              known != written_.end() && known->second != written) {
-    return Wrong("the file has changed, but its former code is still in memory");
+    return Wrong(
+        "the file has changed, but its previous code is still in memory; restart the server to "
+        "load it");
   }
   return object;
 }
 
 Status LoadedModules::BeginLua(hf_module& module, const std::string& path) {
   if (!module.settings.empty() || !module.state.args.empty())
-    return Wrong("a module in Lua takes neither arguments nor settings");
+    return Wrong("a Lua module does not accept arguments or settings");
   const auto lua = std::make_shared<LuaModule>(execution_.script_turns());
   LoadingHost host(execution_.core(), commands::Functions::Patience::kOfClients);
   HF_TRY_STATUS(lua->Load(path, host));

@@ -65,13 +65,15 @@ std::vector<CommandDeclaration> LuaModule::Commands() const {
 // The callback gets what follows the command's name.
 void LuaModule::Call(const std::string& command, CommandCall& call) {
   if (machine_.IsBusy())
-    return call.reply().Error("ERR A command in Lua cannot be called by one of its own module");
+    return call.reply().Error(
+        "ERR A Lua command cannot be called by another command of the same module");
   const script::Callee* callee = machine_.libraries().FindFunction(command);
   HF_CHECK(callee != nullptr);
   const size_t words = command.contains('|') ? 2 : 1;
   const script::Ending ending =
       machine_.Run(*callee, {.keys = call.args().subspan(words), .args = {}, .seed = call.Random()},
                    AddedCommands::HostOf(call), call.reply());
+  machine_.Trim(turns_.CacheShare());
   CountBytes();
   if (ending.left)
     call.reply().Error("ERR Script killed by user with SCRIPT KILL... " + ending.place);

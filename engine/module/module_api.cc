@@ -54,7 +54,7 @@ int Refuse(hf_module* self, std::string message) {
 
 int Describe(hf_module* self, const char* name, int64_t version) noexcept {
   if (!self->is_loading || !self->state.name.empty() || name == nullptr || *name == '\0')
-    return Refuse(self, "a module gives its name once, while it is loaded");
+    return Refuse(self, "a module can set its name only once, while it is being loaded");
   if (const Status taken = self->take_name(name); !taken) return Report(self, taken);
   self->state.name = name;
   self->state.version = version;
@@ -88,9 +88,10 @@ CommandDeclaration DeclarationOf(const hf_command& command) {
 int AddCommand(hf_module* self, const hf_command* command, hf_handler handler,
                void* data) noexcept {
   if (!self->is_loading || self->state.name.empty())
-    return Refuse(self, "a module adds commands while it is loaded, after it has given its name");
+    return Refuse(
+        self, "a module can add commands only while it is being loaded, after it has set its name");
   if (command == nullptr || command->size < offsetof(hf_command, flags) || handler == nullptr)
-    return Refuse(self, "a module's command has no size, or no handler");
+    return Refuse(self, "the command's size field or handler is missing");
   CommandDeclaration declaration = DeclarationOf(Whole(*command));
   std::string name = InLowerCase(declaration.name);
   const Status added =

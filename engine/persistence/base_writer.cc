@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "aof/crc32c.h"
-#include "aof/frame.h"
+#include "aof/format/crc32c.h"
+#include "aof/format/frame.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/filling_command.h"
+#include "memtable/rdb/filling_command.h"
 
 namespace holdfast {
 

@@ -1,6 +1,6 @@
 #include "engine/persistence/frame_buffer.h"
 
-#include "aof/request_parser.h"
+#include "aof/format/request_parser.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 

@@ -4,8 +4,8 @@
 
 #include <array>
 
-#include "aof/log_target.h"
-#include "aof/preamble.h"
+#include "aof/check/log_target.h"
+#include "aof/read/preamble.h"
 
 namespace holdfast {
 namespace {
@@ -24,9 +24,10 @@ Status CheckOneDataSet(FileSystem& files, const aof::LogTarget& found, const std
                                                             : found.location.sources.front().path;
   if (first == dump || !HF_TRY(IsFile(files, dump))) return {};
   const std::string& log = found.location.has_manifest ? found.location.manifest_path : first;
-  return MakeError(ErrorCode::kInvalidArgument,
-                   fmt::format("import {}: it holds two data sets, {} and {}: name one of them",
-                               path, dump, log));
+  return MakeError(
+      ErrorCode::kInvalidArgument,
+      fmt::format("import {}: the directory holds two data sets, {} and {}: name one of them", path,
+                  dump, log));
 }
 
 // By itself, or with a log.
@@ -52,7 +53,7 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path) {
   }
   if (bytes == 0 && !checkpoint)
     return MakeError(ErrorCode::kInvalidArgument,
-                     fmt::format("import {}: there is nothing in it", path));
+                     fmt::format("import {}: it contains no data", path));
   return InitialData{.path = path, .sources = sources, .checkpoint = std::move(checkpoint)};
 }
 
@@ -64,7 +65,7 @@ Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string
   if (!aof::BeginsPreamble({head.data(), HF_TRY(file->ReadAt(0, head))})) {
     return MakeError(
         ErrorCode::kCorruption,
-        fmt::format("{} is not an RDB file; to start without its data move it away, or "
+        fmt::format("{} is not an RDB file; to start without its data, move it away, or "
                     "set dbfilename to another name",
                     path));
   }
@@ -81,10 +82,12 @@ Result<std::optional<InitialData>> FindInitialData(FileSystem& files, const conf
   const std::string import = config.Text("import");
   if (!import.empty() && has_log) {
     if (config.Bool("import-when-empty")) return std::nullopt;
-    return MakeError(ErrorCode::kInvalidArgument,
-                     fmt::format("import {}: {} holds a data set already; start without import to "
-                                 "use it, or with import-when-empty yes, or give an empty dir",
-                                 import, aof::JoinPath(directory, config.Text("appenddirname"))));
+    return MakeError(
+        ErrorCode::kInvalidArgument,
+        fmt::format(
+            "import {}: {} holds a data set already. To use it, start without 'import' or set "
+            "'import-when-empty yes'; to import, use an empty dir",
+            import, aof::JoinPath(directory, config.Text("appenddirname"))));
   }
   if (!import.empty()) return HF_TRY(FindImport(files, import));
   const std::string dump = config.Text("dbfilename");

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "aof/log_reader.h"
+#include "aof/read/log_reader.h"
 #include "engine/config/config.h"
 #include "holdfast/file_system.h"
-#include "snapshot/checkpoint.h"
+#include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
 

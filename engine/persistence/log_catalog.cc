@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "aof/log_recovery.h"
+#include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

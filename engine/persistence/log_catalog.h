@@ -1,5 +1,5 @@
 // Keeps the manifest of the store's log: which files make it up, in memory and on disk, always
-// switched by one atomic rename. Owned by the StoreLog; List comes from the log's sync thread,
+// switched by one atomic rename. Owned by the DataDirectory; List comes from the log's sync thread,
 // ReplaceBase and SwitchToCheckpoint from the rewrite or snapshot thread. After an error the file
 // may say either: the same call is made again before anything is removed.
 //
@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "aof/manifest.h"
-#include "aof/segment_catalog.h"
+#include "aof/format/manifest.h"
+#include "aof/write/segment_catalog.h"
 #include "holdfast/file_system.h"
 
 namespace holdfast {

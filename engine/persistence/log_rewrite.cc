@@ -1,7 +1,7 @@
 #include "engine/persistence/log_rewrite.h"
 
-#include "aof/log_writer.h"
-#include "aof/manifest.h"
+#include "aof/format/manifest.h"
+#include "aof/write/log_writer.h"
 #include "engine/core/core.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/persistence/log_catalog.h"

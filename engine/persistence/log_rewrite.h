@@ -6,7 +6,7 @@
 //
 // No fork and no copy of memory; traffic waits for the gate only (microseconds). A rewrite that
 // fails or is overtaken by FLUSHALL leaves the old base and all incremental files as they were.
-// Owned by the StoreLog; runs on its maintenance thread.
+// Owned by the SaveScheduler; runs on its maintenance thread.
 #pragma once
 
 #include <atomic>
@@ -66,7 +66,6 @@ class LogRewrite final : public BackgroundRewrite {
 
   Result<RewriteOutcome> Run() override;
   void Cancel() override;
-  uint64_t base_bytes() const { return base_.bytes(); }
 
  private:
   Result<RewriteOutcome> Rewrite(const std::string& temporary);

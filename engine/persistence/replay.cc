@@ -10,6 +10,8 @@
 #include "engine/core/core.h"
 #include "engine/core/group_memory_limit.h"
 #include "engine/execution/execution.h"
+#include "engine/execution/replayer.h"
+#include "engine/persistence/replay_failures.h"
 #include "engine/persistence/replay_worker.h"
 
 namespace holdfast {
@@ -32,7 +34,13 @@ size_t WorkerCount(Core& core, size_t wanted) {
 // What scripts did is in the log, they themselves are not (but in logs of Redis 4 and before).
 bool RunsScript(const commands::CommandEntry& entry) {
   const bool changes_libraries = entry.spec->log_rule == commands::LogRule::kVerbatim;
-  return entry.spec->locking == Locking::kScript && !changes_libraries;
+  const bool manages_cache = entry.spec->name.starts_with("script|");
+  return entry.spec->locking == Locking::kScript && !changes_libraries && !manages_cache;
+}
+
+Status CheckNotCancelled(const ReplayProgress* progress) {
+  if (progress == nullptr || !progress->cancelled.load(std::memory_order_relaxed)) return {};
+  return MakeError(ErrorCode::kUnavailable, "cancelled: the log was not read to its end");
 }
 
 // Deals the commands of batches to workers by shard.
@@ -40,14 +48,17 @@ class Dealer {
  public:
   Dealer(Execution& execution, const std::vector<aof::LogSource>& sources, size_t workers,
          const ReplayProgress* progress)
-      : execution_(execution), sources_(sources) {
+      : execution_(execution), sources_(sources), failures_(execution.core()) {
     for (size_t i = 0; i < workers; ++i)
       workers_.push_back(std::make_unique<ReplayWorker>(execution, sources, progress));
     shares_.resize(workers);
   }
 
   Status Deal(const std::shared_ptr<const aof::LogBatch>& batch) {
-    for (ReplayShare& share : shares_) share.batch = batch;
+    for (ReplayShare& share : shares_) {
+      share.batch = batch;
+      share.failures = &failures_;
+    }
     for (const aof::LogGroup& group : batch->groups) {
       for (const aof::LogCommand& command : batch->Commands(group)) {
         HF_TRY_STATUS(DealCommand(*batch, group, command));
@@ -69,6 +80,7 @@ class Dealer {
     for (const auto& worker : workers_) {
       if (Status finished = worker->Finish(); !finished && result) result = finished;
     }
+    failures_.ReportTotal();
     return result;
   }
 
@@ -83,6 +95,7 @@ class Dealer {
     const std::string& file = sources_[batch.source].path;
     HF_TRY_STATUS(
         ResolveLogged(execution_.core(), item.command, item.database, file, group.offset));
+    if (ChangesNoData(item.command)) return {};
     if (item.command.entry->one_key) {
       shares_[WorkerOf(*item.command.key.shard)].items.push_back(std::move(item));
       return {};
@@ -120,6 +133,7 @@ class Dealer {
 
   Execution& execution_;
   const std::vector<aof::LogSource>& sources_;
+  ReplayFailures failures_;  // outlives the workers
   std::vector<std::unique_ptr<ReplayWorker>> workers_;
   std::vector<ReplayShare> shares_;
   std::vector<commands::KeyPosition> positions_;
@@ -133,17 +147,21 @@ Status ResolveLogged(Core& core, PreparedCommand& command, int database, const s
   command.entry = core.table().ResolveOriginal(command.args);
   if (command.entry == nullptr) command.entry = core.table().Resolve(command.args);
   const bool usable = command.entry != nullptr && command.entry->spec->handler != nullptr &&
-                      !RunsScript(*command.entry) &&
-                      command.entry->ArityFits(command.args.size()) &&
-                      database < core.keyspace().databases();
-  if (!usable) {
+                      !RunsScript(*command.entry) && command.entry->ArityFits(command.args.size());
+  if (!usable || database >= core.keyspace().databases()) {
     return MakeError(ErrorCode::kUnsupported,
                      fmt::format("{}: the group at offset {} holds '{}' (database {}), which this "
-                                 "server cannot apply",
-                                 file, offset, command.args[0].substr(0, 64), database));
+                                 "server cannot apply{}",
+                                 file, offset, command.args[0].substr(0, 64), database,
+                                 usable ? ": start with a higher value of 'databases'" : ""));
   }
   if (command.entry->one_key) command.key = core.keyspace().Handle(database, command.args[1]);
   return {};
+}
+
+bool ChangesNoData(const PreparedCommand& command) {
+  return command.entry->spec->log_rule == commands::LogRule::kNever &&
+         !command.entry->Has(commands::kWrite);
 }
 
 Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptions& options) {
@@ -154,30 +172,36 @@ Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptio
     if (!HF_TRY(reader.Next(*batch))) break;
     HF_TRY_STATUS(dealer.Deal(batch));
     if (options.progress == nullptr) continue;
-    if (options.progress->cancelled.load(std::memory_order_relaxed))
-      return MakeError(ErrorCode::kUnavailable, "cancelled: the log was not read to its end");
+    HF_TRY_STATUS(CheckNotCancelled(options.progress));
     if (!batch->frames.empty())
       options.progress->newest_ms.store(batch->frames.back().unix_ms, std::memory_order_relaxed);
     options.progress->bytes.store(reader.bytes_read(), std::memory_order_relaxed);
     options.progress->commands.fetch_add(batch->commands.size(), std::memory_order_relaxed);
   }
-  return dealer.Finish();
+  HF_TRY_STATUS(dealer.Finish());
+  // Workers drop what is still queued when the replay is cancelled, even after the last batch.
+  return CheckNotCancelled(options.progress);
 }
 
 Status ReplayLogUnderGate(Execution& execution, aof::LogReader& reader) {
-  Executor executor(execution);
+  Replayer replayer(execution);
+  ReplayFailures failures(execution.core());
   aof::LogBatch batch;
   while (HF_TRY(reader.Next(batch))) {
+    const std::string& file = reader.sources()[batch.source].path;
     for (const aof::LogGroup& group : batch.groups) {
       for (const aof::LogCommand& logged : batch.Commands(group)) {
         PreparedCommand command{.args = batch.Args(logged), .entry = nullptr, .key = {}};
         const int database = static_cast<int>(logged.database);
-        HF_TRY_STATUS(ResolveLogged(execution.core(), command, database,
-                                    reader.sources()[batch.source].path, group.offset));
-        HF_TRY_STATUS(executor.ReplayUnderGate(database, command, batch.TimeOf(group)));
+        HF_TRY_STATUS(ResolveLogged(execution.core(), command, database, file, group.offset));
+        if (ChangesNoData(command)) continue;
+        const Status applied = replayer.ReplayUnderGate(database, command, batch.TimeOf(group));
+        if (!applied)
+          HF_TRY_STATUS(failures.Judge(applied.error(), command.args, file, group.offset));
       }
     }
   }
+  failures.ReportTotal();
   return {};
 }
 

@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <string>
 
-#include "aof/log_reader.h"
+#include "aof/read/log_reader.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -43,7 +43,10 @@ Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptio
 Status ResolveLogged(Core& core, PreparedCommand& command, int database, const std::string& file,
                      uint64_t offset);
 
-// The same on the calling thread alone, which holds the gate (DEBUG LOADAOF).
+// True for a resolved command that replay passes over, such as the SCRIPT LOAD that Redis 6 logs.
+bool ChangesNoData(const PreparedCommand& command);
+
+// ReplayLog on the calling thread alone, which holds the gate (DEBUG LOADAOF).
 Status ReplayLogUnderGate(Execution& execution, aof::LogReader& reader);
 
 }  // namespace holdfast

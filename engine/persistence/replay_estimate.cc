@@ -8,6 +8,16 @@ namespace {
 constexpr double kNsPerByte = 3;
 constexpr double kNsPerChange = 200;
 constexpr double kNsPerColdKey = 1000;
+// Loading a value and spilling it again costs between 5 and 100 ns a byte, depending on its type
+// and on how much compaction has to keep up with.
+constexpr double kNsPerLoadedByte = 5;
+constexpr double kMostExtraNsPerLoadedByte = 95;
+// The extra cost counts only after a pause of this many times the duration of the last snapshot.
+constexpr int64_t kLoadedPauseFactor = 4;
+constexpr double kNsPerResidentByte = 3;
+// A snapshot for the sake of resident values waits this many times as long as a replay may take,
+// and this many times as long as the last snapshot took.
+constexpr int64_t kResidentPauseFactor = 10;
 // Of a shorter replay the start around it takes the most.
 constexpr int64_t kLeastToLearnNs = 100'000'000;
 // A disk that had to be waited for, or another program's work, says little about the next start.
@@ -17,13 +27,32 @@ constexpr double kMostPace = 4;
 double UsualNs(const LogLength& log) {
   return kNsPerByte * static_cast<double>(log.bytes) +
          kNsPerChange * static_cast<double>(log.changes) +
-         kNsPerColdKey * static_cast<double>(log.cold_keys);
+         kNsPerColdKey * static_cast<double>(log.cold_keys) +
+         kNsPerLoadedByte * static_cast<double>(log.loaded_bytes) +
+         kNsPerResidentByte * static_cast<double>(log.resident_bytes);
 }
 
 }  // namespace
 
 int64_t ReplayEstimate::Ns(const LogLength& log) const {
-  return static_cast<int64_t>(pace_ * UsualNs(log));
+  constexpr double kLongestNs = 1e18;
+  return static_cast<int64_t>(
+      std::min(pace_ * UsualNs(log) + static_cast<double>(log.slow_commands_ns), kLongestNs));
+}
+
+// Large values that stay in memory and keep changing are needed again right after each snapshot.
+// If they counted at once, snapshots would run all the time and gain nothing.
+bool ReplayEstimate::CallsForSnapshot(LogLength log, int64_t most_ns,
+                                      const LastSnapshot& last) const {
+  if (log.changes == 0) log.slow_commands_ns = 0;
+  if (last.since_ns / kResidentPauseFactor < std::max(most_ns, last.took_ns))
+    log.resident_bytes = 0;
+  // The running store has done the same loads since the snapshot, so they take no longer than that.
+  const bool paused = last.since_ns / kLoadedPauseFactor >= last.took_ns;
+  const double extra_ns =
+      std::min(kMostExtraNsPerLoadedByte * static_cast<double>(log.loaded_bytes),
+               paused ? static_cast<double>(last.since_ns) : 0.0);
+  return Ns(log) + static_cast<int64_t>(extra_ns) >= most_ns;
 }
 
 void ReplayEstimate::Learn(const LogLength& replayed, int64_t took_ns) {

@@ -1,7 +1,7 @@
 // How long a start would take to replay the log: what says when a snapshot is to cut it short.
-// Commands, bytes and keys that are read from the cold tier cost what they do on a small machine,
-// two processors of 2020s servers; a replay that lasted long enough to tell says how much faster or
-// slower this one is.
+// Commands, bytes, and the keys and values that are read from the cold tier cost what they do on a
+// small machine with two processors. A replay that lasted long enough shows how much faster or
+// slower this machine is.
 //
 // A plain value; under its owner's lock.
 #pragma once
@@ -15,11 +15,21 @@ struct LogLength {
   uint64_t bytes = 0;
   uint64_t changes = 0;
   uint64_t cold_keys = 0;  // those of the checkpoint whose old values the changes need
+  // The sizes of the values that logged commands changed or read, counted each time.
+  uint64_t loaded_bytes = 0;      // loaded from the tier: a replay reads and spills them again
+  uint64_t resident_bytes = 0;    // found in memory: a replay only has to read them
+  uint64_t slow_commands_ns = 0;  // the measured time of commands such as SUNIONSTORE
 };
 
 class ReplayEstimate {
  public:
   int64_t Ns(const LogLength& log) const;
+  struct LastSnapshot {
+    int64_t since_ns = 0;
+    int64_t took_ns = 0;
+  };
+  // Whether the replay would take `most_ns`, and a snapshot is a sensible way to shorten it.
+  bool CallsForSnapshot(LogLength log, int64_t most_ns, const LastSnapshot& last) const;
   void Learn(const LogLength& replayed, int64_t took_ns);
 
  private:

@@ -7,10 +7,12 @@
 #include <memory>
 #include <vector>
 
-#include "aof/log_batch.h"
-#include "engine/execution/executor.h"
+#include "aof/read/log_batch.h"
+#include "engine/execution/prepared_command.h"
 
 namespace holdfast {
+
+class ReplayFailures;
 
 // Several workers meet at it; the last to arrive runs the command, the others wait for that.
 class Rendezvous {
@@ -38,6 +40,7 @@ struct ReplayItem {
 struct ReplayShare {
   std::shared_ptr<const aof::LogBatch> batch;
   std::vector<ReplayItem> items;
+  ReplayFailures* failures = nullptr;  // decides whether replay goes on after a command fails
 };
 
 }  // namespace holdfast

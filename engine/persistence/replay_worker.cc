@@ -1,14 +1,18 @@
 #include "engine/persistence/replay_worker.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <span>
+#include <utility>
 
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
+#include "engine/execution/replayer.h"
 #include "engine/persistence/replay.h"
 #include "engine/persistence/replay_ahead.h"
+#include "engine/persistence/replay_failures.h"
+#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -16,6 +20,18 @@ namespace {
 
 constexpr uint64_t kMostHeldBytes = uint64_t{64} << 20;
 constexpr uint64_t kHeldPart = 16;  // of a memory limit
+constexpr uint64_t kLargeValueBytes = uint64_t{32} << 10;
+
+// Commands on different keys can run in any order, but not across a command with several keys.
+void GroupByKey(std::span<ReplayItem> items) {
+  const auto has_one_key = [](const ReplayItem& item) { return item.command.entry->one_key; };
+  const auto hash_of = [](const ReplayItem& item) { return item.command.key.ref.hash; };
+  for (auto first = items.begin(); first != items.end();) {
+    const auto end = std::find_if_not(first, items.end(), has_one_key);
+    std::ranges::stable_sort(first, end, {}, hash_of);
+    first = std::find_if(end, items.end(), has_one_key);
+  }
+}
 
 }  // namespace
 
@@ -35,9 +51,12 @@ ReplayWorker::ReplayWorker(Execution& execution, const std::vector<aof::LogSourc
       progress_(progress),
       max_held_bytes_(
           std::min(kMostHeldBytes, execution.core().keyspace().budget().limit() / kHeldPart)),
-      thread_([this] { Run(); }) {}
+      thread_(NewThread([this] { Run(); })) {}
 
-ReplayWorker::~ReplayWorker() { static_cast<void>(Finish()); }
+ReplayWorker::~ReplayWorker() {
+  static_cast<void>(Finish());
+  execution_.replay_pins().Clear();
+}
 
 void ReplayWorker::Deal(ReplayShare share) {
   const uint64_t bytes = share.batch->held_bytes();
@@ -58,8 +77,7 @@ Status ReplayWorker::Finish() {
   }
   changed_.notify_all();
   if (thread_.joinable()) thread_.join();
-  if (!failed()) return {};
-  return MakeError(ErrorCode::kCorruption, error_);
+  return outcome_;
 }
 
 // Empty: there is no more.
@@ -73,12 +91,12 @@ std::deque<ReplayShare> ReplayWorker::TakeAll() {
 
 void ReplayWorker::Run() {
   NameThisThread("replay");
-  Executor executor(execution_);
+  Replayer replayer(execution_);
   ReplayAhead ahead(execution_);
   for (auto shares = TakeAll(); !shares.empty(); shares = TakeAll()) {
     if (!Stops()) ahead.Load(shares);
     for (; !shares.empty(); shares.pop_front()) {
-      Apply(executor, shares.front());
+      Apply(replayer, shares.front());
       const std::lock_guard lock(mutex_);
       held_bytes_ -= shares.front().batch->held_bytes();
       changed_.notify_all();
@@ -86,14 +104,26 @@ void ReplayWorker::Run() {
   }
 }
 
-void ReplayWorker::Apply(Executor& executor, const ReplayShare& share) {
+// Once a command has read a large value from the tier, the remaining commands are grouped by key.
+// Otherwise values that do not fit into memory together would be read and written for each command.
+void ReplayWorker::Apply(Replayer& replayer, ReplayShare& share) {
+  const ColdTier* tier =
+      execution_.core().keyspace().budget().limited() ? execution_.cold_tier() : nullptr;
+  uint64_t bytes_read = tier != nullptr ? tier->BytesRead() : 0;
   std::vector<PreparedCommand> window;
   for (size_t i = 0; i < share.items.size(); i += kWindow) {
     const size_t end = std::min(i + kWindow, share.items.size());
     window.clear();
     for (size_t j = i; j < end; ++j) window.push_back(share.items[j].command);
-    executor.Prefetch(window);
-    for (size_t j = i; j < end; ++j) ApplyItem(executor, share, share.items[j]);
+    replayer.Prefetch(window);
+    for (size_t j = i; j < end; ++j) {
+      ApplyItem(replayer, share, share.items[j]);
+      if (tier == nullptr) continue;
+      const uint64_t before = std::exchange(bytes_read, tier->BytesRead());
+      if (bytes_read - before < kLargeValueBytes) continue;
+      GroupByKey(std::span(share.items).subspan(j + 1));
+      tier = nullptr;
+    }
   }
 }
 
@@ -102,14 +132,13 @@ bool ReplayWorker::Stops() const {
 }
 
 // After an error nothing more is applied, but every rendezvous is still kept: others wait there.
-void ReplayWorker::ApplyItem(Executor& executor, const ReplayShare& share, const ReplayItem& item) {
+void ReplayWorker::ApplyItem(Replayer& replayer, const ReplayShare& share, const ReplayItem& item) {
   if (item.rendezvous != nullptr && !item.rendezvous->Arrive()) return item.rendezvous->Await();
   if (!Stops()) {
-    if (Status applied = executor.Replay(item.database, item.command, item.logged_ms); !applied) {
-      error_ = fmt::format("{}: the group at offset {} cannot be applied: '{}': {}",
-                           sources_[share.batch->source].path, item.offset, item.command.args[0],
-                           applied.error().message);
-      failed_.store(true, std::memory_order_relaxed);
+    if (Status applied = replayer.Replay(item.database, item.command, item.logged_ms); !applied) {
+      outcome_ = share.failures->Judge(applied.error(), item.command.args,
+                                       sources_[share.batch->source].path, item.offset);
+      if (!outcome_) failed_.store(true, std::memory_order_relaxed);
     }
   }
   if (item.rendezvous != nullptr) item.rendezvous->Release();

@@ -12,11 +12,14 @@
 #include <thread>
 #include <vector>
 
-#include "aof/log_reader.h"
+#include "aof/read/log_reader.h"
 #include "engine/persistence/replay_item.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
+
+class Execution;
+class Replayer;
 
 struct ReplayProgress;
 
@@ -44,8 +47,8 @@ class ReplayWorker {
   bool Stops() const;
   void Run();
   std::deque<ReplayShare> TakeAll();
-  void Apply(Executor& executor, const ReplayShare& share);
-  void ApplyItem(Executor& executor, const ReplayShare& share, const ReplayItem& item);
+  void Apply(Replayer& replayer, ReplayShare& share);
+  void ApplyItem(Replayer& replayer, const ReplayShare& share, const ReplayItem& item);
 
   Execution& execution_;
   const std::vector<aof::LogSource>& sources_;
@@ -57,7 +60,7 @@ class ReplayWorker {
   uint64_t held_bytes_ = 0;  // of batches dealt and not yet applied
   bool finishing_ = false;
   std::atomic<bool> failed_{false};
-  std::string error_;
+  Status outcome_;
   std::thread thread_;
 };
 

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <thread>
 
-#include "aof/log_recovery.h"
-#include "aof/log_writer.h"
-#include "aof/manifest.h"
+#include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
+#include "aof/write/log_writer.h"
 #include "engine/core/core.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/shard_residency.h"
@@ -14,7 +14,7 @@
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
 #include "holdfast/check.h"
-#include "snapshot/library_file.h"
+#include "snapshot/checkpoint/library_file.h"
 
 namespace holdfast {
 

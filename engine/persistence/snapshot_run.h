@@ -9,7 +9,7 @@
 //
 // No fork and no copy of memory; traffic waits for the gate only (microseconds). A snapshot that
 // fails or is overtaken by FLUSHALL leaves the old checkpoint and all log files as they were. Owned
-// by the StoreLog; runs on its maintenance thread.
+// by the SaveScheduler; runs on its maintenance thread.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,7 @@
 #include "engine/keyspace/cut_walk.h"
 #include "engine/persistence/log_rewrite.h"
 #include "holdfast/result.h"
-#include "snapshot/checkpoint.h"
+#include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "engine/mail/mailbox.h"
+#include "engine/mail/wake_signal.h"
 #include "holdfast/text.h"
 
 namespace holdfast::pubsub {
@@ -48,6 +49,12 @@ class Registry {
   // publish waits. One relaxed load as long as nobody is.
   bool MustWait(Kind kind, std::string_view channel);
   static constexpr uint64_t kMostWaitingBytes = uint64_t{32} << 20;
+  // It is notified when a thread that was behind has taken its messages.
+  mail::WakeSignal& drained() { return drained_; }
+  // A thread calls this after it has taken so many bytes out of its mailbox.
+  void NoteTaken(uint64_t bytes) {
+    if (bytes > kMostWaitingBytes) drained_.Notify();
+  }
 
   // By outlets. What the topic is called in letters, and the number of the newest message that a
   // new subscriber is not to hear.
@@ -101,6 +108,7 @@ class Registry {
   int64_t reported_bytes_ = 0;
   std::atomic<size_t> topics_{0};
   std::atomic<bool> somebody_is_behind_{false};
+  mail::WakeSignal drained_;
 };
 
 }  // namespace holdfast::pubsub

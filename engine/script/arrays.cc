@@ -10,6 +10,7 @@
 
 #include "engine/script/frozen.h"
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 
 namespace holdfast::script {
 namespace {
@@ -195,6 +196,7 @@ bool AreComparable(lua_State* lua, int length) {
 
 // Where values are equal without being the same, the order is that of Lua's own way to sort.
 int Sort(lua_State* lua) {
+  CheckThreadStack(lua);
   const int length = Length(lua);
   lua_settop(lua, 2);
   const bool ordinary = lua_isnil(lua, 2);
@@ -212,7 +214,7 @@ int Sort(lua_State* lua) {
   return CallReplaced(lua);
 }
 
-constexpr Replacement kOfTable[] = {{"concat", Concat}, {"sort", Sort}};
+constexpr Replacement kOfTable[] = {{"concat", Concat}, {"sort", Guarded<Sort>}};
 
 }  // namespace
 

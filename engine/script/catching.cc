@@ -5,16 +5,13 @@
 
 #include "engine/script/frozen.h"
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 
 namespace holdfast::script {
 namespace {
 
 // In the registry: Lua's own coroutine.resume.
 constexpr const char* kResume = "resume";
-
-// Lua counts nested calls in each coroutine alone, but all of them use the thread's stack. A
-// coroutine by itself takes 2 MiB at most.
-constexpr size_t kMostStackBytes = 1 << 20;
 
 // A table of Redis's errors is caught as its text: so it was before errors were tables. Any other
 // table is followed by what it has in the place of the text, as in Redis.
@@ -84,7 +81,7 @@ int CallResume(lua_State* lua, Interpreter& interpreter, lua_State* coroutine) {
 
 int Resume(lua_State* lua) {
   Interpreter& interpreter = Interpreter::Of(lua);
-  if (interpreter.StackBytes() > kMostStackBytes) return luaL_error(lua, "C stack overflow");
+  CheckThreadStack(lua);
   lua_State* const coroutine = lua_tothread(lua, 1);
   luaL_argcheck(lua, coroutine != nullptr, 1, "coroutine expected");
   const int results = CallResume(lua, interpreter, coroutine);

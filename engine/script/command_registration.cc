@@ -99,20 +99,20 @@ bool ReadField(lua_State* lua, std::string_view name, CommandDeclaration& comman
 std::string Register(lua_State* lua) {
   const RunState* const run = Interpreter::Of(lua).run();
   if (run == nullptr || run->registration == nullptr)
-    return "redis.register_command can only be called while its module is loaded";
+    return "redis.register_command can only be called while its module is being loaded";
   if (lua_gettop(lua) != 1 || !lua_istable(lua, 1))
-    return "redis.register_command takes one table, of named arguments";
+    return "redis.register_command takes a single table of named arguments";
   CommandDeclaration command;
   for (lua_pushnil(lua); lua_next(lua, 1) != 0; lua_pop(lua, 1)) {
     const bool is_named = lua_type(lua, 2) == LUA_TSTRING;
     const std::string name = is_named ? lua_tostring(lua, 2) : "";
     if (!ReadField(lua, name, command))
-      return "redis.register_command does not know the argument '" + name +
-             "', or this value of it";
+      return "redis.register_command got an unknown argument '" + name +
+             "', or an invalid value for it";
   }
   lua_getfield(lua, 1, "callback");
   if (command.name.empty() || lua_isnil(lua, -1))
-    return "redis.register_command must get a name and a callback";
+    return "redis.register_command requires a name and a callback";
   run->registration->AddCommand(std::move(command));
   return {};
 }

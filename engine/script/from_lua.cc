@@ -6,14 +6,29 @@
 #include <lua5.1/lua.hpp>
 #include <string>
 
+#include "engine/script/interpreter.h"
+#include "engine/script/reply_size.h"
 #include "holdfast/reply.h"
 #include "holdfast/text.h"
+#include "holdfast/thread_stack.h"
 
 namespace holdfast::script {
 namespace {
 
-// A table, its field, and the key and value of an element of it.
-constexpr int kMostPushed = 4;
+// Only a value that contains the same table or string many times can exceed these limits.
+ReplyLimits LimitsOfReply(const Interpreter& interpreter) {
+  constexpr size_t kExtraElements = 8'000'000;
+  constexpr size_t kExtraBytes = size_t{512} << 20;
+  constexpr size_t kLuaBytesPerElement = 16;
+  // This also leaves an embedded caller the stack to walk and to destroy the reply.
+  constexpr size_t kStackBytesPerLevel = 1000;
+  constexpr size_t kLeastDepth = 32;
+  const size_t depth =
+      std::clamp<size_t>(StackBytesLeft() / kStackBytesPerLevel, kLeastDepth, LUAI_MAXCSTACK);
+  return {.elements = kExtraElements + interpreter.used_bytes() / kLuaBytesPerElement,
+          .bytes = kExtraBytes + interpreter.used_bytes(),
+          .depth = static_cast<int>(depth)};
+}
 
 // Cut towards zero. What no int64_t can hold is what x86 makes of it.
 int64_t WholeNumber(double value) {
@@ -36,12 +51,24 @@ std::string_view TextAt(lua_State* lua, int index) {
 
 class ValueReplier {
  public:
-  ValueReplier(lua_State* lua, int protocol, ReplySink& reply,
+  // `host` gets ticks while the reply is written. It may be null.
+  ValueReplier(lua_State* lua, int protocol, int most_depth, Host* host, ReplySink& reply,
                std::vector<std::string>& uncounted_errors)
-      : lua_(lua), protocol_(protocol), reply_(reply), uncounted_errors_(uncounted_errors) {}
+      : lua_(lua),
+        protocol_(protocol),
+        levels_left_(most_depth),
+        host_(host),
+        reply_(reply),
+        uncounted_errors_(uncounted_errors) {}
 
+  // Half a reply cannot be taken back, so an exception of the sink ends the process.
+  void ReplyWhole() noexcept { Reply(); }
+
+ private:
   void Reply() {
-    if (lua_checkstack(lua_, kMostPushed) == 0) {
+    if (host_ != nullptr && ReplyIfKilled()) return lua_pop(lua_, 1);
+    if (lua_checkstack(lua_, kSlotsPerReplyLevel) == 0 ||
+        (levels_left_ == 0 && lua_istable(lua_, -1))) {
       ReplyOwnError("ERR reached lua stack limit");
       return lua_pop(lua_, 1);
     }
@@ -56,7 +83,9 @@ class ValueReplier {
         reply_.Integer(WholeNumber(lua_tonumber(lua_, -1)));
         break;
       case LUA_TTABLE:
+        --levels_left_;
         ReplyTable();
+        ++levels_left_;
         break;
       default:
         reply_.Null();
@@ -64,7 +93,18 @@ class ValueReplier {
     lua_pop(lua_, 1);
   }
 
- private:
+  // The elements that were announced must follow: the first is an error and the others are null.
+  bool ReplyIfKilled() {
+    constexpr size_t kValuesBetweenTicks = 4096;
+    if (killed_) {
+      reply_.Null();
+    } else if (++values_ % kValuesBetweenTicks == 0 && !host_->Tick()) {
+      killed_ = true;
+      ReplyOwnError("ERR Script killed by user with SCRIPT KILL... The reply is incomplete.");
+    }
+    return killed_;
+  }
+
   void ReplyBoolean(bool value) {
     if (protocol_ >= 3) return reply_.Boolean(value);
     if (value) return reply_.Integer(1);
@@ -181,15 +221,35 @@ class ValueReplier {
 
   lua_State* const lua_;
   const int protocol_;
+  int levels_left_;
+  Host* const host_;
+  size_t values_ = 0;
+  bool killed_ = false;
   ReplySink& reply_;
   std::vector<std::string>& uncounted_errors_;
 };
 
 }  // namespace
 
-void ReplyValue(lua_State* lua, int protocol, ReplySink& reply,
+bool ReplyValue(lua_State* lua, const RunState& run, ReplySink& reply,
                 std::vector<std::string>& uncounted_errors) {
-  ValueReplier(lua, protocol, reply, uncounted_errors).Reply();
+  ReplyLimits limits{};
+  ReplySize size = ReplySize::kSmall;
+  if (lua_istable(lua, -1)) {
+    limits = LimitsOfReply(Interpreter::Of(lua));
+    size = MeasureReply(lua, limits, run.host);
+  }
+  if (size == ReplySize::kInterrupted) return false;
+  if (size == ReplySize::kTooLarge) {
+    reply.Error("ERR The reply of the script is too large: it repeats tables or strings too often");
+    uncounted_errors.emplace_back(reply.error_code());
+    lua_pop(lua, 1);
+    return true;
+  }
+  Host* const host = size == ReplySize::kLarge ? &run.host : nullptr;
+  if (host != nullptr && !host->BeginLongReply()) return false;
+  ValueReplier(lua, run.protocol, limits.depth, host, reply, uncounted_errors).ReplyWhole();
+  return true;
 }
 
 bool IsCountedError(lua_State* lua) {

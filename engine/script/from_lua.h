@@ -1,6 +1,6 @@
 // Makes a reply of the value that a script returns, as Redis does. For a Lua state; its thread; it
 // runs no code of the script and raises no errors: what is nested too deep is an error inside the
-// reply.
+// reply, and a value that is too large is replaced by an error.
 #pragma once
 
 #include <string>
@@ -14,9 +14,12 @@ class ReplySink;
 
 namespace holdfast::script {
 
-// Of the value on the top of the stack, which is taken. `protocol` is what the script chose by
-// redis.setresp: it decides what true and false are. `uncounted_errors` is Ending's.
-void ReplyValue(lua_State* lua, int protocol, ReplySink& reply,
+struct RunState;
+
+// Of the value on the top of the stack, which is taken. The protocol that the script chose by
+// redis.setresp decides what true and false are. `uncounted_errors` is Ending's. Returns false if
+// the host ended the run before anything was replied.
+bool ReplyValue(lua_State* lua, const RunState& run, ReplySink& reply,
                 std::vector<std::string>& uncounted_errors);
 
 // Whether the table on the top of the stack is the error of a command.

@@ -22,6 +22,9 @@ class Host {
   virtual bool Call(std::span<const std::string_view> args, ReplySink& reply) = 0;
   // Comes again and again while a script runs, whatever it does: every 50 microseconds or so.
   virtual bool Tick() = 0;
+  // Announces that a long reply is about to be written. A run cannot be repeated elsewhere after
+  // that, so this is the host's last chance to void it.
+  virtual bool BeginLongReply() { return true; }
   // From here on the lines of a library are run, once it is compiled.
   virtual void BeginLibrary() {}
 

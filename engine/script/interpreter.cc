@@ -35,7 +35,11 @@ constexpr size_t kUsualBytes = kBytesBetweenTicks / kMostInstructionsBetweenTick
 // Of the pattern matcher, which does about as much in the same time.
 constexpr size_t kStepsBetweenTicks = 10000;
 
-void OnCount(lua_State* lua, lua_Debug*) { Interpreter::Of(lua).Tick(lua); }
+void OnCount(lua_State* lua, lua_Debug*) {
+  Interpreter& interpreter = Interpreter::Of(lua);
+  if (interpreter.needs_collection()) interpreter.Collect(lua);
+  interpreter.Tick(lua);
+}
 
 // Calls the function that is its first argument with the second. Made once: lua_cpcall would make a
 // value, and with it garbage, for every run.
@@ -108,13 +112,49 @@ void Interpreter::SetPace(size_t longest_bytes) {
 
 // Setting the hook begins to count anew, so only where the pace has changed.
 void Interpreter::TickAtPace(lua_State* thread) const {
-  if (lua_gethookcount(thread) == instructions_between_ticks_) return;
-  lua_sethook(thread, OnCount, LUA_MASKCOUNT, instructions_between_ticks_);
+  const int instructions = needs_collection_ ? 1 : instructions_between_ticks_;
+  if (lua_gethookcount(thread) == instructions) return;
+  lua_sethook(thread, OnCount, LUA_MASKCOUNT, instructions);
 }
 
 void Interpreter::SwitchTo(lua_State* thread) {
   running_ = thread;
   TickAtPace(thread);
+}
+
+// Lua 5.1 cannot collect garbage inside an allocation, and by itself it waits until its memory has
+// doubled. So an allocation may pass the limit by up to a half, and the hook collects before the
+// next instruction. If too much is still alive then, all further growth is refused.
+bool Interpreter::Admits(size_t old_bytes, size_t bytes) {
+  const size_t total = used_bytes() + bytes - old_bytes;
+  if (total <= collect_above_bytes_) [[likely]]
+    return true;
+  needs_collection_ = true;
+  TickAtPace(running_);
+  const size_t most = options_.most_bytes;
+  return !bounded_ || (!over_limit_ && bytes < most && total <= most + most / 2);
+}
+
+void Interpreter::Collect(lua_State* lua) {
+  // Lua only halves its string table and its buffer for concatenation in each cycle.
+  constexpr size_t kWorthwhilePart = 8;
+  size_t before = 0;
+  do {
+    before = used_bytes();
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+  } while (used_bytes() < before - before / kWorthwhilePart);
+  const size_t most = options_.most_bytes;
+  over_limit_ = used_bytes() > most;
+  // Some slack keeps a script just below the limit from collecting all the time.
+  constexpr size_t kSlackPart = 16;
+  collect_above_bytes_ = over_limit_ ? most : std::max(most, used_bytes() + most / kSlackPart);
+  needs_collection_ = false;
+  TickAtPace(running_);
+}
+
+bool Interpreter::MakeRoom(lua_State* lua, size_t bytes) {
+  if (used_bytes() + bytes > collect_above_bytes_) Collect(lua);
+  return used_bytes() + bytes <= collect_above_bytes_;
 }
 
 void* Interpreter::Allocate(void* self, void* block, size_t old_bytes, size_t bytes) {
@@ -124,15 +164,16 @@ void* Interpreter::Allocate(void* self, void* block, size_t old_bytes, size_t by
     interpreter.CountBytes(old_bytes, 0);
     return nullptr;
   }
-  if (interpreter.bounded_ && bytes > old_bytes && bytes - old_bytes > interpreter.free_bytes()) {
-    return nullptr;
-  }
+  if (bytes > old_bytes && !interpreter.Admits(old_bytes, bytes)) return nullptr;
   void* const grown = interpreter.Resize(block, old_bytes, bytes);
   if (grown == nullptr) {
     HF_CHECK(interpreter.bounded_);  // like operator new, which has no answer either
+    interpreter.needs_collection_ = true;
+    interpreter.TickAtPace(interpreter.running_);
     return nullptr;
   }
   interpreter.CountBytes(old_bytes, bytes);
+  interpreter.allocated_bytes_ += bytes - old_bytes;
   interpreter.made_large_ |= bytes > kLargeBytes;
   // What is new; arrays grow, and no instruction walks them. A new pace begins to count anew, so it
   // comes once they are twice as long.
@@ -159,7 +200,6 @@ void Interpreter::Begin(RunState& run, uint64_t seed) {
   charged_ = 0;
   running_ = lua_;
   if (longest_bytes_ != kUsualBytes) SetPace(kUsualBytes);
-  stack_start_ = static_cast<const char*>(__builtin_frame_address(0));
   bounded_ = true;
   random_.Seed(static_cast<int32_t>(seed ^ (seed >> 32)));
 }
@@ -168,11 +208,6 @@ void Interpreter::End() {
   HF_CHECK(run_ != nullptr);
   run_ = nullptr;
   bounded_ = false;
-}
-
-size_t Interpreter::StackBytes() const {
-  HF_CHECK(run_ != nullptr);
-  return static_cast<size_t>(stack_start_ - static_cast<const char*>(__builtin_frame_address(0)));
 }
 
 void Interpreter::Tick(lua_State* lua) {
@@ -203,7 +238,7 @@ void Interpreter::Leave(lua_State* lua) {
       break;
     }
   }
-  lua_pushliteral(lua, "the script was left");
+  lua_pushliteral(lua, "the script was aborted");
   lua_error(lua);
   __builtin_unreachable();
 }

@@ -39,8 +39,8 @@ struct Options {
   std::string_view redis_version;  // as scripts see it: "7.2.0"
   std::array<uint8_t, 20> (*sha1)(std::string_view bytes);
   bool for_module = false;  // what is loaded adds commands, not functions
-  // Lua's memory. Beyond it a script gets the error "not enough memory". No more than this: there
-  // are lengths that Lua keeps in an int.
+  // Lua's memory without its garbage. Beyond it a script gets the error "not enough memory". No
+  // more than this: there are lengths that Lua keeps in an int.
   size_t most_bytes = size_t{2} << 30;
 };
 
@@ -57,10 +57,14 @@ class Interpreter {
   const Options& options() const { return options_; }
   std::string Sha1Hex(std::string_view bytes) const;
   size_t used_bytes() const { return used_bytes_.load(std::memory_order_relaxed); }  // any thread
-  size_t free_bytes() const {
-    const size_t used = used_bytes();
-    return options_.most_bytes > used ? options_.most_bytes - used : 0;
-  }
+  // The sum of all growth so far. Freed blocks are not subtracted.
+  size_t allocated_bytes() const { return allocated_bytes_; }
+  // Returns whether `bytes` more fit below the limit, and collects garbage if that is needed.
+  bool MakeRoom(lua_State* lua, size_t bytes);
+  // Runs a full collection.
+  void Collect(lua_State* lua);
+  // True once the limit was reached, until the next collection.
+  bool needs_collection() const { return needs_collection_; }
   Random48& random() { return random_; }
   // The arguments of a call in the making, kept for their memory.
   std::vector<std::string_view>& args() { return args_; }
@@ -88,20 +92,22 @@ class Interpreter {
   // For whoever resumes a coroutine: `thread` runs from now on.
   void SwitchTo(lua_State* thread);
 
-  // How much of the thread's stack the run takes here.
-  size_t StackBytes() const;
-
  private:
   static void* Allocate(void* self, void* block, size_t old_bytes, size_t bytes);
   void* Resize(void* block, size_t old_bytes, size_t bytes);
   void Free(void* block, size_t bytes);
   void CountBytes(size_t before, size_t now);
+  bool Admits(size_t old_bytes, size_t bytes);
   void SetPace(size_t longest_bytes);
   void TickAtPace(lua_State* thread) const;
 
   const Options options_;
   SmallBlocks small_blocks_;
   std::atomic<size_t> used_bytes_ = 0;  // one thread writes at a time
+  size_t allocated_bytes_ = 0;
+  size_t collect_above_bytes_ = options_.most_bytes;
+  bool needs_collection_ = false;
+  bool over_limit_ = false;  // the last collection left more than the limit
   bool bounded_ = false;
   bool made_large_ = false;
   size_t charged_ = 0;
@@ -109,7 +115,6 @@ class Interpreter {
   size_t longest_bytes_ = std::numeric_limits<size_t>::max();
   int instructions_between_ticks_ = 0;
   RunState* run_ = nullptr;
-  const char* stack_start_ = nullptr;
   Random48 random_;
   std::vector<std::string_view> args_;
   lua_State* lua_;

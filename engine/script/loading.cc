@@ -1,38 +1,32 @@
 #include "engine/script/loading.h"
 
 #include <lua5.1/lua.hpp>
+#include <utility>
 
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 
 namespace holdfast::script {
 namespace {
 
 constexpr std::string_view kBytecode = LUA_SIGNATURE;
 
-// Pieces of a script's text for lua_load. A blank before bytecode makes it a text, and a syntax
-// error.
+// Hands a script's text to lua_load. Lua's parser calls no hook and takes quadratic time for some
+// texts, so it gets small pieces with a tick between them.
 struct Source {
-  std::string_view piece;
+  std::string_view rest;  // what the parser has not got yet
   bool started = false;
-  bool withheld = false;
   bool ended = false;
 
-  const char* Next(std::string_view text, size_t* size) {
-    if (!started && !text.empty()) {
-      started = true;
-      if (text.front() == kBytecode.front()) {
-        piece = text;
-        withheld = true;
-        *size = 1;
-        return " ";
-      }
+  const char* Next(lua_State* lua, size_t* size) {
+    constexpr size_t kPieceBytes = 1024;
+    if (started && !rest.empty()) Interpreter::Of(lua).Tick(lua);
+    if (!std::exchange(started, true) && rest.starts_with(kBytecode.front())) {
+      *size = 1;
+      return " ";  // a blank before bytecode makes it a text, and a syntax error
     }
-    *size = text.size();
-    return text.data();
-  }
-  // What was withheld for the blank.
-  const char* Rest(size_t* size) {
-    withheld = false;
+    const std::string_view piece = rest.substr(0, kPieceBytes);
+    rest.remove_prefix(piece.size());
     *size = piece.size();
     return piece.data();
   }
@@ -57,7 +51,7 @@ int LoadString(lua_State* lua) {
 // third.
 const char* ReadFromFunction(lua_State* lua, void* data, size_t* size) {
   auto& source = *static_cast<Source*>(data);
-  if (source.withheld) return source.Rest(size);
+  if (!source.rest.empty()) return source.Next(lua, size);
   *size = 0;
   // Lua asks again after an end that came at once, when the name of the chunk can be collected
   // already.
@@ -73,10 +67,12 @@ const char* ReadFromFunction(lua_State* lua, void* data, size_t* size) {
   lua_replace(lua, 3);
   const char* text = lua_tolstring(lua, 3, size);
   source.ended = *size == 0;
-  return source.Next({text, *size}, size);
+  source.rest = {text, *size};
+  return source.Next(lua, size);
 }
 
 int Load(lua_State* lua) {
+  CheckThreadStack(lua);
   const char* name = luaL_optstring(lua, 2, "=(load)");
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   lua_settop(lua, 3);
@@ -84,18 +80,14 @@ int Load(lua_State* lua) {
   return Loaded(lua, lua_load(lua, ReadFromFunction, &source, name));
 }
 
-// Of a whole text, which is the piece.
-const char* ReadText(lua_State*, void* data, size_t* size) {
-  auto& source = *static_cast<Source*>(data);
-  if (source.withheld) return source.Rest(size);
-  *size = 0;
-  return source.started ? nullptr : source.Next(source.piece, size);
+const char* ReadText(lua_State* lua, void* data, size_t* size) {
+  return static_cast<Source*>(data)->Next(lua, size);
 }
 
 }  // namespace
 
 int CompileText(lua_State* lua, std::string_view text, const char* name) {
-  Source source{.piece = text};
+  Source source{.rest = text};
   return lua_load(lua, ReadText, &source, name);
 }
 

@@ -6,18 +6,43 @@
 
 #include "engine/script/catching.h"
 #include "engine/script/from_lua.h"
+#include "engine/script/libraries/guards.h"
 #include "engine/script/loading.h"
 #include "engine/script/registration.h"
 #include "engine/script/repetition.h"
 #include "engine/script/sandbox.h"
 #include "holdfast/check.h"
+#include "holdfast/plain_locale.h"
+#include "holdfast/thread_stack.h"
 
 namespace holdfast::script {
 namespace {
 
-constexpr size_t kShaDigits = 40;
 // More garbage than this is not left for the next run, which may come late.
 constexpr size_t kMostGarbageBytes = 16 << 20;
+
+// The stack with which a script starts at least. Deep nesting may then be an error of the script.
+constexpr size_t kScriptStackBytes = 2 * kStackReserveBytes;
+// A library must load in every replay if it has loaded once, so it gets enough stack for all the
+// nesting that Lua allows.
+constexpr size_t kLibraryStackBytes = kLargeStackBytes / 2;
+
+// Runs `call`, which is a protected call of Lua's, and returns its status. If this thread has less
+// than `stack_bytes` left, the call runs on a temporary thread while this one waits.
+template <typename Call>
+int WithStack(lua_State* lua, size_t stack_bytes, const Call& call) {
+  if (StackBytesLeft() >= stack_bytes) [[likely]]
+    return call();
+  int status = 0;
+  const Status started = RunOnLargeStack([&] {
+    const PlainLocale plain;
+    status = call();
+  });
+  if (started) return status;
+  Interpreter::Of(lua).SetBounded(false);
+  lua_pushstring(lua, started.error().message.c_str());
+  return LUA_ERRMEM;
+}
 
 std::string TopText(lua_State* lua) {
   size_t size = 0;
@@ -37,7 +62,10 @@ struct Compilation {
 int CompileOne(lua_State* lua) {
   auto& task = *static_cast<Compilation*>(lua_touserdata(lua, 1));
   Enter(lua, task.surroundings);
-  if (CompileText(lua, task.text, task.name) == 0) {
+  const auto compile = [&] { return CompileText(lua, task.text, task.name); };
+  const int status = WithStack(lua, kScriptStackBytes, compile);
+  Interpreter::Of(lua).SetBounded(false);
+  if (status == 0) {
     task.functions.Take();
   } else {
     task.error = TopText(lua);
@@ -72,7 +100,7 @@ int LoadLibrary(lua_State* lua) {
   auto& task = *static_cast<Loading*>(lua_touserdata(lua, 1));
   Enter(lua, Surroundings::kLibrary);
   task.code.Push(0);
-  const int status = lua_pcall(lua, 0, 0, 0);
+  const int status = WithStack(lua, kLibraryStackBytes, [lua] { return lua_pcall(lua, 0, 0, 0); });
   if (status != 0) task.error = ErrorText(lua);
   Enter(lua, Surroundings::kFunction);
   return 0;
@@ -84,8 +112,9 @@ int LoadLibrary(lua_State* lua) {
 struct Machine::Task {
   std::string_view name;
   Surroundings surroundings;
-  const References& callee;
-  size_t index;
+  const ScriptCache& cache;
+  const Script* script = nullptr;  // either this
+  const Callee* callee = nullptr;  // or this is called
   const Arguments& arguments;
   RunState run;
   ReplySink& reply;
@@ -114,48 +143,51 @@ void Machine::Task::ReplyError(lua_State* lua) {
   IsCountedError(lua) ? reply.Error(text) : ReplyOwnError(text);
 }
 
-Machine::Machine(const Options& options) : interpreter_(options) {
+Machine::Machine(const Options& options) : interpreter_(options), cache_(interpreter_.lua()) {
   HF_CHECK(interpreter_.Protected(BuildSandbox, nullptr));
   CollectGarbage(0);
 }
 
-std::expected<const Script*, std::string> Machine::Compile(std::string_view body) {
-  if (const auto known = by_text_.find(body); known != by_text_.end()) return known->second;
+std::expected<const Script*, std::string> Machine::Compile(std::string_view body,
+                                                           Retention retention, Host* host) {
+  if (const Script* known = cache_.UseText(body, retention); known != nullptr) return known;
   const std::string sha = interpreter_.Sha1Hex(body);
   if (const Script* known = Find(sha); known != nullptr) return known;
   const auto header = ReadScriptHeader(body);
   if (!header) return std::unexpected(header.error());
-  auto function = std::make_unique<References>(interpreter_.lua());
+  References function(interpreter_.lua());
   Compilation task{.text = body.substr(header->bytes),
                    .name = "@user_script",
                    .surroundings = Surroundings::kScript,
-                   .functions = *function,
+                   .functions = function,
                    .error = {}};
+  const size_t allocated_before = interpreter_.allocated_bytes();
+  std::optional<RunState> run;
+  if (host != nullptr) interpreter_.Begin(run.emplace(*host), 0);
   if (!interpreter_.Protected(CompileOne, &task)) task.error = "not enough memory";
+  if (run) interpreter_.End();
+  if (run && run->left) return std::unexpected(std::string(kKilledWhileCompilingText));
   if (!task.error.empty()) {
     return std::unexpected("ERR Error compiling script (new function): " + task.error);
   }
-  Script compiled{.sha = sha,
-                  .body = std::string(body),
-                  .flags = header->flags,
-                  .may_repeat = MayRepeat(body),
-                  .function = std::move(function)};
-  const Script& script = scripts_.emplace(sha, std::move(compiled)).first->second;
-  by_text_.emplace(script.body, &script);
-  text_bytes_ += script.body.size();
-  return &script;
+  Script compiled{
+      .sha = sha, .body = std::string(body), .flags = header->flags, .may_repeat = MayRepeat(body)};
+  function.Push(0);
+  return &cache_.Add(std::move(compiled), interpreter_.allocated_bytes() - allocated_before,
+                     retention);
 }
 
-const Script* Machine::Find(std::string_view sha) const {
-  if (sha.size() != kShaDigits) return nullptr;
-  const auto found = scripts_.find(InLowerCase(sha));
-  return found == scripts_.end() ? nullptr : &found->second;
+bool Machine::Trim(size_t share_bytes) {
+  HF_DCHECK(!IsBusy());
+  const size_t evicted_bytes = cache_.EvictTo(share_bytes);
+  collected_to_bytes_ -= std::min(collected_to_bytes_, evicted_bytes);
+  // A collection takes time in proportion to what is alive, so a large heap may keep more garbage.
+  const size_t kept_bytes = std::max(share_bytes / 2, collected_to_bytes_ / 4);
+  return CollectGarbage(std::min(kept_bytes, kMostGarbageBytes)) || evicted_bytes != 0;
 }
 
 void Machine::FlushScripts() {
-  by_text_.clear();
-  text_bytes_ = 0;
-  scripts_.clear();
+  cache_.Clear();
   DropArguments();
   CollectGarbage(0);
 }
@@ -169,8 +201,8 @@ Ending Machine::Run(const Script& script, const Arguments& arguments, Host& host
                     ReplySink& reply) {
   Task task{.name = script.sha,
             .surroundings = Surroundings::kScript,
-            .callee = *script.function,
-            .index = 0,
+            .cache = cache_,
+            .script = &script,
             .arguments = arguments,
             .run = RunState(host),
             .reply = reply};
@@ -181,8 +213,8 @@ Ending Machine::Run(const Callee& callee, const Arguments& arguments, Host& host
                     ReplySink& reply) {
   Task task{.name = callee.function().name,
             .surroundings = Surroundings::kFunction,
-            .callee = *callee.in.callbacks,
-            .index = callee.index,
+            .cache = cache_,
+            .callee = &callee,
             .arguments = arguments,
             .run = RunState(host),
             .reply = reply};
@@ -219,24 +251,27 @@ int Machine::RunTask(lua_State* lua) {
   lua_settop(lua, 0);
   Enter(lua, task.surroundings);
   PushErrorHandler(lua);
-  task.callee.Push(task.index);
   int arguments = 0;
   if (task.surroundings == Surroundings::kScript) {
+    task.cache.PushFunction(*task.script);
     SetArguments(lua, task.arguments.keys, task.arguments.args);
   } else {
+    task.callee->in.callbacks->Push(task.callee->index);
     PushTexts(lua, task.arguments.keys);
     PushTexts(lua, task.arguments.args);
     arguments = 2;
   }
-  const int status = lua_pcall(lua, arguments, 1, 1);
+  const int status =
+      WithStack(lua, kScriptStackBytes, [=] { return lua_pcall(lua, arguments, 1, 1); });
   Interpreter::Of(lua).SetBounded(false);  // nothing fails from here on
   if (task.run.left) {
     task.ending.left = true;
     task.ending.place = task.Place(task.run.left_at);
   } else if (status != 0) {
     task.ReplyError(lua);
-  } else {
-    ReplyValue(lua, task.run.protocol, task.reply, task.ending.uncounted_errors);
+  } else if (!ReplyValue(lua, task.run, task.reply, task.ending.uncounted_errors)) {
+    task.ending.left = true;
+    task.ending.place = task.Place("its reply");
   }
   return 0;
 }
@@ -309,10 +344,13 @@ std::expected<void, std::string> Machine::Restore(std::span<const std::string_vi
 }
 
 // Of all that was in use when garbage was last collected, `kept_bytes` more may be there.
-void Machine::CollectGarbage(size_t kept_bytes) {
-  if (interpreter_.used_bytes() < collected_to_bytes_ + kept_bytes) return;
-  lua_gc(interpreter_.lua(), LUA_GCCOLLECT, 0);
+bool Machine::CollectGarbage(size_t kept_bytes) {
+  if (kept_bytes != 0 && interpreter_.used_bytes() < collected_to_bytes_ + kept_bytes &&
+      !interpreter_.needs_collection())
+    return false;
+  interpreter_.Collect(interpreter_.lua());
   collected_to_bytes_ = interpreter_.used_bytes();
+  return true;
 }
 
 }  // namespace holdfast::script

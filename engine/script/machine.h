@@ -9,25 +9,19 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "engine/script/header_line.h"
 #include "engine/script/host.h"
 #include "engine/script/interpreter.h"
 #include "engine/script/library.h"
+#include "engine/script/script_cache.h"
 #include "holdfast/text.h"
 
 namespace holdfast::script {
 
-struct Script {
-  std::string sha;  // 40 hexadecimal digits, in lower case
-  std::string body;
-  Flags flags;
-  bool may_repeat = false;  // it has loops or functions: how long it takes depends on its input
-  mutable bool is_quick = false;  // as its last run was, by who ran it
-  std::unique_ptr<const References> function = nullptr;
-};
+inline constexpr std::string_view kKilledWhileCompilingText =
+    "ERR Script killed by user with SCRIPT KILL... It was being compiled.";
 
 struct Arguments {
   std::span<const std::string_view> keys;
@@ -50,13 +44,19 @@ class Machine {
  public:
   explicit Machine(const Options& options);
 
-  // SCRIPT LOAD, EVAL: compiles what is new. The script is there until FlushScripts.
-  std::expected<const Script*, std::string> Compile(std::string_view body);
-  const Script* Find(std::string_view sha) const;  // in any case
+  // SCRIPT LOAD, EVAL: compiles what is new. The script is there until FlushScripts or, if it is
+  // evictable, until Trim. A `host` gets ticks during a long compilation and may end it.
+  std::expected<const Script*, std::string> Compile(std::string_view body,
+                                                    Retention retention = Retention::kUntilFlush,
+                                                    Host* host = nullptr);
+  const Script* Find(std::string_view sha) const { return cache_.Find(sha); }
+  ScriptCache& cache() { return cache_; }
   Ending Run(const Script& script, const Arguments& arguments, Host& host, ReplySink& reply);
   void FlushScripts();
-  size_t scripts() const { return scripts_.size(); }
-  size_t text_bytes() const { return text_bytes_; }  // of these
+  size_t scripts() const { return cache_.size(); }
+  // Evicts scripts until the evictable ones take at most `share_bytes`, and collects garbage if
+  // there is more than half as much. Returns whether it did either. Nothing may be running.
+  bool Trim(size_t share_bytes);
 
   // FUNCTION LOAD. The library's name. The host is asked for ticks, and to log; the loading is
   // given up if a tick says so.
@@ -86,14 +86,10 @@ class Machine {
   // The error's text, or nothing.
   std::string Register(const References& lines, Registration& registration, Host& host);
   void DropArguments();
-  void CollectGarbage(size_t kept_bytes);
+  bool CollectGarbage(size_t kept_bytes);
 
   Interpreter interpreter_;
-  std::unordered_map<std::string, Script> scripts_;  // by name
-  // The same by their texts, which EVAL is given: to hash one for its name takes as long as to run
-  // it.
-  std::unordered_map<std::string_view, const Script*> by_text_;
-  size_t text_bytes_ = 0;
+  ScriptCache cache_;
   LibrarySet libraries_;
   size_t collected_to_bytes_ = 0;
 };

@@ -1,13 +1,16 @@
 #include "engine/script/redis_functions.h"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
 #include <limits>
 #include <lua5.1/lua.hpp>
+#include <span>
 #include <string>
 
 #include "engine/script/errors.h"
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 #include "engine/script/to_lua.h"
 #include "holdfast/check.h"
 #include "holdfast/double_text.h"
@@ -63,6 +66,12 @@ const std::vector<std::string_view>* ReadArguments(lua_State* lua) {
   return &args;
 }
 
+// An exception in the middle of a command ends the process, as it does outside of scripts. If Lua
+// caught it, the script would continue after half a command, and that would be logged.
+bool CallHost(Host& host, std::span<const std::string_view> args, ReplySink& reply) noexcept {
+  return host.Call(args, reply);
+}
+
 // The reply as a value on the stack. True: it is an error.
 bool CallCommand(lua_State* lua) {
   Interpreter& interpreter = Interpreter::Of(lua);
@@ -75,7 +84,7 @@ bool CallCommand(lua_State* lua) {
   lua_State* const stack = lua_gettop(lua) < kManyArguments ? lua : lua_newthread(lua);
   LuaReply reply(stack, run.protocol);
   interpreter.SetBounded(false);  // no error of Lua's may pass through the store
-  const bool goes_on = run.host.Call(*args, reply);
+  const bool goes_on = CallHost(run.host, *args, reply);
   interpreter.SetBounded(true);
   if (!goes_on) interpreter.Leave(lua);
   HF_CHECK(reply.whole());
@@ -131,13 +140,14 @@ int Log(lua_State* lua) {
   if (!(level >= 0 && level <= static_cast<double>(LogLevel::kWarning))) {
     return RaiseError(lua, "Invalid debug level.");
   }
+  constexpr size_t kMostLineBytes = 1 << 20;  // one long string may be passed thousands of times
   std::string line;
-  for (int index = 2; index <= count; ++index) {
+  for (int index = 2; index <= count && line.size() < kMostLineBytes; ++index) {
     size_t size = 0;
     const char* const text = lua_tolstring(lua, index, &size);
     if (text == nullptr) continue;
     if (index > 2) line += ' ';
-    line.append(text, size);
+    line.append(text, std::min(size, kMostLineBytes - line.size()));
   }
   RunOf(lua).host.Log(static_cast<LogLevel>(level), line);
   return 0;
@@ -209,14 +219,14 @@ int SeedRandom(lua_State* lua) {
 }
 
 constexpr luaL_Reg kFunctions[] = {
-    {"call", Call},
-    {"pcall", ProtectedCall},
-    {"sha1hex", Sha1},
-    {"error_reply", ErrorReply},
-    {"status_reply", StatusReply},
-    {"setresp", SetProtocol},
-    {"set_repl", SetReplication},
-    {"acl_check_cmd", CheckPermission},
+    {"call", Guarded<Call>},
+    {"pcall", Guarded<ProtectedCall>},
+    {"sha1hex", Guarded<Sha1>},
+    {"error_reply", Guarded<ErrorReply>},
+    {"status_reply", Guarded<StatusReply>},
+    {"setresp", Guarded<SetProtocol>},
+    {"set_repl", Guarded<SetReplication>},
+    {"acl_check_cmd", Guarded<CheckPermission>},
 };
 constexpr luaL_Reg kDebugging[] = {
     {"breakpoint", Breakpoint}, {"debug", Debug}, {"replicate_commands", ReplicateCommands}};
@@ -271,7 +281,7 @@ int VersionNumber(std::string_view version) {
 
 void PushRedisOfLoading(lua_State* lua) {
   lua_newtable(lua);
-  lua_pushcfunction(lua, Log);
+  lua_pushcfunction(lua, Guarded<Log>);
   lua_setfield(lua, -2, "log");
   Put(lua, kLogLevels);
   const std::string_view version = Interpreter::Of(lua).options().redis_version;

@@ -8,6 +8,7 @@
 #include "engine/script/command_registration.h"
 #include "engine/script/frozen.h"
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 #include "engine/script/libraries/libraries.h"
 #include "engine/script/loading.h"
 #include "engine/script/redis_functions.h"
@@ -170,7 +171,7 @@ void KeepLibraryTable(lua_State* lua) {
   lua_newtable(lua);
   PushRedisOfLoading(lua);
   const bool for_module = Interpreter::Of(lua).options().for_module;
-  lua_pushcfunction(lua, for_module ? RegisterCommand : RegisterFunction);
+  lua_pushcfunction(lua, for_module ? Guarded<RegisterCommand> : Guarded<RegisterFunction>);
   lua_setfield(lua, -2, for_module ? "register_command" : "register_function");
   MakeStrict(lua);
   Freeze(lua);

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "engine/script/interpreter.h"
+#include "engine/script/libraries/guards.h"
 #include "engine/script/pattern.h"
 #include "holdfast/text.h"
 
@@ -89,7 +90,7 @@ int MatchAll(lua_State* lua) {
   TextArgument(lua, 2);
   lua_settop(lua, 2);
   lua_pushinteger(lua, 0);
-  lua_pushcclosure(lua, NextMatch, 3);
+  lua_pushcclosure(lua, Guarded<NextMatch>, 3);
   return 1;
 }
 
@@ -138,6 +139,7 @@ void AddReplacement(lua_State* lua, luaL_Buffer& result, const PatternMatcher& m
 }
 
 int Substitute(lua_State* lua) {
+  CheckThreadStack(lua);
   const std::string_view text = TextArgument(lua, 1);
   std::string_view pattern = TextArgument(lua, 2);
   const int type = lua_type(lua, 3);
@@ -183,7 +185,9 @@ int Repeat(lua_State* lua) {
   }
   const auto count = static_cast<size_t>(times);
   // Once to make it, once as a string.
-  if (text.size() > Interpreter::Of(lua).free_bytes() / 2 / count) {
+  Interpreter& interpreter = Interpreter::Of(lua);
+  if (text.size() > interpreter.options().most_bytes / 2 / count ||
+      !interpreter.MakeRoom(lua, 2 * text.size() * count)) {
     return luaL_error(lua, "resulting string too large");
   }
   const size_t size = text.size() * count;
@@ -199,8 +203,8 @@ int Repeat(lua_State* lua) {
 }
 
 constexpr luaL_Reg kFunctions[] = {
-    {"find", Find},      {"match", Match},     {"gmatch", MatchAll},
-    {"gfind", MatchAll}, {"gsub", Substitute}, {"rep", Repeat},
+    {"find", Guarded<Find>}, {"match", Guarded<Match>},     {"gmatch", MatchAll},
+    {"gfind", MatchAll},     {"gsub", Guarded<Substitute>}, {"rep", Repeat},
 };
 
 }  // namespace

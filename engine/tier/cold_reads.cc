@@ -7,6 +7,7 @@
 
 #include "engine/keyspace/load.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -124,9 +125,9 @@ ColdReads::ColdReads(ColdReadsParts parts) : parts_(std::move(parts)) {
 
 void ColdReads::Start() {
   HF_CHECK(threads_.empty() && !stop_);
-  for (size_t i = 0; i < parts_.threads; ++i) threads_.emplace_back([this] { ReadLoop(); });
-  threads_.emplace_back([this] { LongLoop(UINT64_MAX); });
-  threads_.emplace_back([this] { LongLoop(kBriefBytes); });
+  for (size_t i = 0; i < parts_.threads; ++i) threads_.push_back(NewThread([this] { ReadLoop(); }));
+  threads_.push_back(NewThread([this] { LongLoop(UINT64_MAX); }));
+  threads_.push_back(NewThread([this] { LongLoop(kBriefBytes); }));
 }
 
 void ColdReads::Stop() {

@@ -89,6 +89,7 @@ class ColdReads {
   ColdReadsFigures Figures() const;
   uint64_t Waiting() const;
   uint64_t KeysRead() const { return reads_.load(std::memory_order_relaxed); }
+  uint64_t BytesRead() const { return bytes_.load(std::memory_order_relaxed); }
 
  private:
   using Clock = std::chrono::steady_clock;

@@ -10,7 +10,7 @@
 
 #include "engine/keyspace/cold_store.h"
 #include "holdfast/result.h"
-#include "snapshot/live_tier.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace holdfast {
 

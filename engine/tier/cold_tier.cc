@@ -7,8 +7,9 @@
 
 #include "engine/core/core.h"
 #include "engine/keyspace/load.h"
+#include "engine/stats/info_field.h"
 #include "holdfast/check.h"
-#include "snapshot/checkpoint.h"
+#include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
 
@@ -24,7 +25,6 @@ namespace {
 constexpr int64_t kReadThreads = 4;
 constexpr size_t kKeysPerRead = 32;
 constexpr size_t kValuesPerSweep = 64;
-constexpr size_t kValuesPerLongSweep = 512;  // nothing lands meanwhile
 constexpr uint64_t kMostWorkingBytes = uint64_t{16} << 20;
 constexpr uint64_t kWorkingPart = 16;
 
@@ -40,7 +40,8 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
       .landed = [&keyspace = core.keyspace()](
                     std::span<const keyspace::ColdLanded> items) { keyspace.Landed(items); },
       .damaged = [this](const Error& error) { Distrust(error); },
-      .logger = core.logger()});
+      .logger = core.logger(),
+      .loading = [&core] { return core.loading(); }});
   const int64_t threads = core.config().Integer("cold-read-threads");
   reads_ = std::make_unique<ColdReads>(ColdReadsParts{
       .rows = &rows_,
@@ -82,8 +83,8 @@ void ColdTier::Distrust(const Error& error) {
   if (damage_) return;
   damage_ = error.message;
   core_.Report(LogLevel::kWarning,
-               fmt::format("The cold tier cannot be trusted, no snapshots are made of it until a "
-                           "restart, which begins with the last one and the log since: {}",
+               fmt::format("The cold tier cannot be trusted, so snapshots are disabled until a "
+                           "restart, which recovers from the last snapshot and the log: {}",
                            *damage_));
 }
 
@@ -187,7 +188,8 @@ Result<std::vector<ColdHint>> ColdTier::DueHints(UnixMs now_ms, size_t at_most) 
   if (!due) return std::unexpected(due.error());
   for (const auto& hint : *due) {
     const auto key = snapshot::DecodeColdKey(hint.cold_key);
-    if (!key) return MakeError(ErrorCode::kCorruption, "an expiry hint that names no key");
+    if (!key)
+      return MakeError(ErrorCode::kCorruption, "an entry in the expiry index has an invalid key");
     hints.push_back({.expiry_ms = hint.expiry_ms,
                      .space = key->space,
                      .order = key->order,
@@ -219,45 +221,36 @@ void ColdTier::ForgetDeadSpaces() {
   }
 }
 
-Status ColdTier::ReclaimSpace() {
-  HF_TRY_STATUS(WaitUntilLanded());
-  uint64_t next = 0;
-  do {
-    next = HF_TRY(Sweep(next, kValuesPerLongSweep));
-  } while (next != 0);
-  return tier_->Compact();
-}
-
 void ColdTier::Add(commands::TierFields& fields) const {
-  const auto add = [&fields](std::string_view name, uint64_t value) {
-    fields.emplace_back(name, std::to_string(value));
-  };
+  using commands::kBytesCounter, commands::kBytesGauge, commands::kCountGauge,
+      commands::kEventCounter, commands::kMicrosecondsGauge, commands::kStatusGauge;
   const ColdWritesFigures writes = writes_->Figures();
-  add("cold_writes_queued", writes.queued_items);
-  add("cold_writes_queued_bytes", writes.queued_bytes);
-  add("cold_probes", writes.probed_items);
-  add("cold_writes_landed", writes.landed_items);
-  add("cold_writes_landed_bytes", writes.landed_bytes);
-  add("cold_landings", writes.landings);
-  add("cold_landings_failed", writes.failed_landings);
-  add("cold_landings_held_by_compaction", writes.waits_for_compaction);
-  fields.emplace_back("cold_last_landing_status", writes.failing ? "err" : "ok");
+  fields.emplace_back("cold_writes_queued", kCountGauge, writes.queued_items);
+  fields.emplace_back("cold_writes_queued_bytes", kBytesGauge, writes.queued_bytes);
+  fields.emplace_back("cold_probes", kEventCounter, writes.probed_items);
+  fields.emplace_back("cold_writes_landed", kEventCounter, writes.landed_items);
+  fields.emplace_back("cold_writes_landed_bytes", kBytesCounter, writes.landed_bytes);
+  fields.emplace_back("cold_landings", kEventCounter, writes.landings);
+  fields.emplace_back("cold_landings_failed", kEventCounter, writes.failed_landings);
+  fields.emplace_back("cold_landings_held_by_compaction", kEventCounter,
+                      writes.waits_for_compaction);
+  fields.emplace_back("cold_last_landing_status", kStatusGauge, !writes.failing);
   const ColdReadsFigures reads = reads_->Figures();
-  add("cold_read_batches", reads.batches);
-  add("cold_reads_absent", reads.absent);
-  add("cold_reads_failed", reads.errors);
-  add("cold_reads_waiting", reads.waiting);
-  add("cold_read_bytes", reads.bytes);
-  add("cold_long_values_read", reads.long_values);
-  add("cold_read_latency_p50_usec", reads.p50_us);
-  add("cold_read_latency_p99_usec", reads.p99_us);
+  fields.emplace_back("cold_read_batches", kEventCounter, reads.batches);
+  fields.emplace_back("cold_reads_absent", kEventCounter, reads.absent);
+  fields.emplace_back("cold_reads_failed", kEventCounter, reads.errors);
+  fields.emplace_back("cold_reads_waiting", kCountGauge, reads.waiting);
+  fields.emplace_back("cold_read_bytes", kBytesCounter, reads.bytes);
+  fields.emplace_back("cold_long_values_read", kEventCounter, reads.long_values);
+  fields.emplace_back("cold_read_latency_p50_usec", kMicrosecondsGauge, reads.p50_us);
+  fields.emplace_back("cold_read_latency_p99_usec", kMicrosecondsGauge, reads.p99_us);
   const snapshot::LiveTierFigures tier = tier_->Figures();
-  add("cold_memory_bytes", tier.memory_bytes);
-  add("cold_disk_bytes", tier.disk_bytes);
-  add("cold_compacted_bytes", tier.compacted_bytes);
-  add("cold_filter_stops", tier.filter_stops);
-  add("cold_filter_passes", tier.filter_passes);
-  add("cold_filter_true_passes", tier.filter_true_passes);
+  fields.emplace_back("cold_memory_bytes", kBytesGauge, tier.memory_bytes);
+  fields.emplace_back("cold_disk_bytes", kBytesGauge, tier.disk_bytes);
+  fields.emplace_back("cold_compacted_bytes", kBytesCounter, tier.compacted_bytes);
+  fields.emplace_back("cold_filter_stops", kEventCounter, tier.filter_stops);
+  fields.emplace_back("cold_filter_passes", kEventCounter, tier.filter_passes);
+  fields.emplace_back("cold_filter_true_passes", kEventCounter, tier.filter_true_passes);
 }
 
 uint64_t ColdTier::MemoryBytes() const {
@@ -272,10 +265,20 @@ uint64_t ColdTier::WorkingBytes() const {
   return budget.limited() ? std::min(kMostWorkingBytes, budget.limit() / kWorkingPart) : 0;
 }
 
-void ColdTier::Housekeep() {
-  const auto bytes = static_cast<int64_t>(tier_->Figures().memory_bytes + WorkingBytes() +
-                                          references_.MemoryBytes());
+void ColdTier::CountMemory() {
+  const std::lock_guard lock(count_mutex_);
+  const auto bytes = static_cast<int64_t>(held_bytes_.load() + WorkingBytes());
   core_.keyspace().budget().Add(bytes - counted_bytes_.exchange(bytes));
+}
+
+// This cannot wait for Housekeep: the share of the old limit may exceed the whole new one.
+void ColdTier::FollowMemoryLimit() {
+  if (MemoryIsCounted()) CountMemory();
+}
+
+void ColdTier::Housekeep() {
+  held_bytes_.store(tier_->Figures().memory_bytes + references_.MemoryBytes());
+  CountMemory();
   counted_.store(true, std::memory_order_release);
   SweepSome();
   const bool full = writes_->Failing() && writes_->LastError().code == ErrorCode::kNoSpace;

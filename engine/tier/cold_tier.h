@@ -17,7 +17,7 @@
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
 #include "holdfast/result.h"
-#include "snapshot/live_tier.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace holdfast {
 
@@ -78,6 +78,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // Of others than these: loads that wait, and keys that were read so far.
   uint64_t ReadsWaiting() const { return reads_->Waiting(); }
   uint64_t KeysRead() const { return reads_->KeysRead(); }
+  uint64_t BytesRead() const { return reads_->BytesRead(); }
 
   // ---- snapshots; no lock held
   // See ColdWrites.
@@ -94,16 +95,21 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
 
   // Rows of spaces that no database has any more: a crash may have come before they were removed.
   void ForgetDeadSpaces();
-  // What was deleted gives its room on the disk back, as far as no checkpoint holds it. May take as
-  // long as to write all there is, or until Stop or CancelReclaiming.
-  Status ReclaimSpace();
   void CancelReclaiming() { tier_->Cancel(); }
+  // Frees long values that nothing names; see LiveTier::SweepValues.
+  Result<uint64_t> Sweep(uint64_t from, size_t at_most);
+  snapshot::LiveTier& live_tier() { return *tier_; }
+  // While this is set, commands that add data wait for room on the disk. Any thread.
+  void HoldWriters(bool hold) { holds_writers_.store(hold, std::memory_order_relaxed); }
+  bool HoldsWriters() const { return holds_writers_.load(std::memory_order_relaxed); }
   // Moves every key out of memory, having checked what the tier has (spill_all.cc).
   Status SpillAll();
   // By a background thread, about once a second: what the tier holds in memory is counted in the
   // budget, some long values that nobody names any more are freed, and what is dead leaves the
   // disk.
   void Housekeep();
+  // Any thread, after the memory limit changed: adjusts the share that is set aside for the tier.
+  void FollowMemoryLimit();
 
   // What of the budget is its.
   uint64_t MemoryBytes() const;
@@ -117,8 +123,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
  private:
   ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier);
   uint64_t WorkingBytes() const;
+  void CountMemory();
   void SweepSome();
-  Result<uint64_t> Sweep(uint64_t from, size_t at_most);
   Status ReadRows(uint64_t longest, const TakeOrdered& take,
                   const std::function<Status(const snapshot::LiveTier::TakeOrdered&)>& read_rows);
   Status CheckClean(keyspace::Shard& shard, int database);
@@ -136,8 +142,11 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   ValueReferences references_;
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;
-  std::atomic<int64_t> counted_bytes_{0};  // changed by Housekeep alone
+  std::atomic<uint64_t> held_bytes_{0};    // as Housekeep last measured them
+  std::mutex count_mutex_;                 // serializes CountMemory
+  std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
   std::atomic<bool> counted_{false};
+  std::atomic<bool> holds_writers_{false};
   uint64_t next_value_id_ = 0;  // Housekeep's, like the next
   uint64_t values_given_ = 0;
 };

@@ -10,6 +10,7 @@
 #include "engine/keyspace/breather.h"
 #include "engine/tier/value_references.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -21,6 +22,8 @@ using std::chrono::milliseconds;
 // Under a memory limit the queue may hold so large a part of it; each of them is 1 to 2 MB at 256
 // MB, which is a batch of thousands of items.
 constexpr uint64_t kBytesPart = 128;
+// No client waits while the store loads, and larger batches make far fewer files to compact.
+constexpr uint64_t kLoadingPart = 8;
 constexpr uint64_t kBlockPart = 32;
 constexpr uint64_t kLeastBytes = uint64_t{128} << 10;
 constexpr uint64_t kMostBytes = uint64_t{16} << 20;
@@ -72,7 +75,7 @@ ColdWrites::ColdWrites(ColdWritesParts parts) : parts_(std::move(parts)) {
 void ColdWrites::Start() {
   HF_CHECK(!thread_.joinable() && !stop_);
   closed_.store(false, std::memory_order_release);
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = NewThread([this] { Loop(); });
 }
 
 void ColdWrites::Stop() {
@@ -110,7 +113,8 @@ void ColdWrites::Count(int64_t bytes) {
 
 uint64_t ColdWrites::ByteBound() const {
   if (!parts_.budget->limited()) return kMostBytes;
-  return std::clamp(parts_.budget->limit() / kBytesPart, kLeastBytes, kMostBytes);
+  const uint64_t part = parts_.loading && parts_.loading() ? kLoadingPart : kBytesPart;
+  return std::clamp(parts_.budget->limit() / part, kLeastBytes, kMostBytes);
 }
 
 uint64_t ColdWrites::BlockBound() const {
@@ -486,7 +490,7 @@ void ColdWrites::NoteFailure(const Error& error) {
   if (known || parts_.logger == nullptr) return;
   parts_.logger->Write(
       LogLevel::kWarning,
-      fmt::format("Writing to the cold tier failed, nothing is evicted until it works again: {}",
+      fmt::format("Writing to the cold tier failed; no keys are evicted until it works again: {}",
                   error.message));
 }
 

@@ -45,6 +45,8 @@ struct ColdWritesParts {
   std::function<void(std::span<const keyspace::ColdLanded>)> landed;
   std::function<void(const Error&)> damaged;  // a read met damage; may be called so as well
   Logger* logger = nullptr;                   // may be null
+  // Whether the store is still loading its data; may be null.
+  std::function<bool()> loading = nullptr;
   // A batch is gathered for so long, unless there is much of it or somebody is in a hurry.
   std::chrono::milliseconds gather{50};
   std::chrono::milliseconds first_retry{50};

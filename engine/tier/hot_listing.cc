@@ -10,8 +10,8 @@
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/warm_up.h"
 #include "holdfast/check.h"
-#include "snapshot/checkpoint.h"
-#include "snapshot/hot_list.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/hot_list.h"
 
 namespace holdfast {
 
@@ -50,7 +50,7 @@ Status HotListing::Put(const std::string& checkpoint, const std::string& previou
     reads_when_made_ = reads;
     return {};
   }
-  core_.Report(LogLevel::kWarning, fmt::format("The list of hot keys could not be written, the "
+  core_.Report(LogLevel::kWarning, fmt::format("The list of hot keys could not be written, so the "
                                                "next start will be slow to warm up: {}",
                                                written.error().message));
   Status removed = files.Unlink(path);

@@ -1,7 +1,7 @@
-// Which keys are hot, for the next start: puts a hot list (snapshot/hot_list.h) into each
-// checkpoint that is made. A new one at a clean stop and where the last is over ten minutes old;
-// else the one of the checkpoint before, and also while the store loads, or the warm-up has yet to
-// bring back what that names.
+// Which keys are hot, for the next start: puts a hot list (snapshot/checkpoint/hot_list.h) into
+// each checkpoint that is made. A new one at a clean stop and where the last is over ten minutes
+// old; else the one of the checkpoint before, and also while the store loads, or the warm-up has
+// yet to bring back what that names.
 //
 // The list is taken beside traffic, a few entries at a time under their shard's lock, and streamed
 // to the file. It is a hint: that it cannot be written is reported, and harms no checkpoint.

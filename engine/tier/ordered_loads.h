@@ -15,7 +15,7 @@
 
 #include "engine/keyspace/keyspace.h"
 #include "holdfast/result.h"
-#include "snapshot/hot_list.h"
+#include "snapshot/checkpoint/hot_list.h"
 
 namespace holdfast {
 

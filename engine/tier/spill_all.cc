@@ -128,7 +128,8 @@ Status ColdTier::CheckClean(Shard& shard, int database) {
         keyspace.space(database) == space && CopyOf(key, *entry, keyspace.seed()).SameAs(before);
   });
   if (!unchanged) return {};
-  return MakeError(ErrorCode::kCorruption, "ERR the tier has something else than memory");
+  return MakeError(ErrorCode::kCorruption,
+                   "ERR the tier has a value that differs from the value in memory");
 }
 
 // Every row of the tier whose key is not in memory is a cold key, and there are no others. What
@@ -150,7 +151,8 @@ Status ColdTier::CheckCounts() {
     }
     if (wrong == 0) return {};
   }
-  return MakeError(ErrorCode::kCorruption, "ERR the tier has other keys than were counted");
+  return MakeError(ErrorCode::kCorruption,
+                   "ERR the tier has keys that do not match the key counts");
 }
 
 // The same for entries that have a reference for their value.

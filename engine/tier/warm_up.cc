@@ -9,9 +9,11 @@
 
 #include "engine/core/core.h"
 #include "engine/keyspace/shard_residency.h"
+#include "engine/stats/info_field.h"
 #include "engine/tier/cold_tier.h"
 #include "eviction/access_rule.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
 namespace holdfast {
@@ -61,7 +63,7 @@ void WarmUp::Start(const std::string& path) {
   HF_CHECK(!thread_.joinable() && !stop_);
   if (!core_.config().Bool("warmup")) return;
   state_.store(State::kRunning, std::memory_order_release);
-  thread_ = std::thread([this, path] { Run(path); });
+  thread_ = NewThread([this, path] { Run(path); });
 }
 
 void WarmUp::Stop() {
@@ -101,14 +103,14 @@ void WarmUp::Report(const Result<End>& end, Clock::duration time) {
   const double seconds = Seconds(time);
   took_ms_.store(static_cast<int64_t>(seconds * 1000), std::memory_order_relaxed);
   const std::string done =
-      fmt::format("{} of {} keys, {:.1f} MB, came back in {:.2f} s ({:.0f} keys/s)", loaded,
+      fmt::format("{} of {} keys, {:.1f} MB, loaded in {:.2f} s ({:.0f} keys/s)", loaded,
                   listed_.load(std::memory_order_relaxed),
                   static_cast<double>(bytes_.load(std::memory_order_relaxed)) / (1 << 20), seconds,
                   static_cast<double>(loaded) / std::max(seconds, 1e-3));
   if (!end) {
     state_.store(State::kFailed, std::memory_order_release);
     core_.Report(LogLevel::kWarning,
-                 fmt::format("Warm-up ends: {}. {}; the others come when they are needed", done,
+                 fmt::format("Warm-up ended: {}. {}; the remaining keys are loaded on demand", done,
                              end.error().message));
     return;
   }
@@ -118,19 +120,19 @@ void WarmUp::Report(const Result<End>& end, Clock::duration time) {
     case End::kAll:
       break;
     case End::kFull:
-      why = "; memory is as full as it may be";
+      why = "; there is no memory for more keys";
       break;
     case End::kUnwanted:
-      why = "; it was turned off";
+      why = "; warmup was turned off";
       state = State::kIdle;
       break;
     case End::kStopped:
-      why = "; the store closes";
+      why = "; the store is closing";
       state = State::kStopped;
       break;
   }
   state_.store(state, std::memory_order_release);
-  core_.Report(LogLevel::kNotice, fmt::format("Warm-up ends: {}{}", done, why));
+  core_.Report(LogLevel::kNotice, fmt::format("Warm-up ended: {}{}", done, why));
 }
 
 // ---- the work, from the whole to the parts
@@ -243,19 +245,19 @@ Result<WarmUp::End> WarmUp::WarmPiece(Shard& shard, SpaceId space, std::span<con
 }
 
 void WarmUp::Add(commands::TierFields& fields) const {
+  using commands::kBytesGauge, commands::kCountGauge, commands::kMillisecondsGauge,
+      commands::kPlainText;
   constexpr const char* kNames[] = {"idle", "running", "done", "stopped", "failed"};
   const uint64_t loaded = loaded_.load(std::memory_order_relaxed);
   const uint64_t tried = tried_.load(std::memory_order_relaxed);
-  fields.emplace_back("tier_warmup_state",
+  fields.emplace_back("tier_warmup_state", kPlainText,
                       kNames[static_cast<size_t>(state_.load(std::memory_order_acquire))]);
-  const auto add = [&fields](std::string_view name, uint64_t value) {
-    fields.emplace_back(name, std::to_string(value));
-  };
-  add("tier_warmup_keys", listed_.load(std::memory_order_relaxed));
-  add("tier_warmup_loaded", loaded);
-  add("tier_warmup_skipped", tried - std::min(tried, loaded));
-  add("tier_warmup_bytes", bytes_.load(std::memory_order_relaxed));
-  add("tier_warmup_ms", static_cast<uint64_t>(took_ms_.load(std::memory_order_relaxed)));
+  fields.emplace_back("tier_warmup_keys", kCountGauge, listed_.load(std::memory_order_relaxed));
+  fields.emplace_back("tier_warmup_loaded", kCountGauge, loaded);
+  fields.emplace_back("tier_warmup_skipped", kCountGauge, tried - std::min(tried, loaded));
+  fields.emplace_back("tier_warmup_bytes", kBytesGauge, bytes_.load(std::memory_order_relaxed));
+  fields.emplace_back("tier_warmup_ms", kMillisecondsGauge,
+                      took_ms_.load(std::memory_order_relaxed));
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
 // Warm-up: after a start every key of the checkpoint is cold; a thread brings back those of its hot
-// list (snapshot/hot_list.h), hottest first, while the store serves.
+// list (snapshot/checkpoint/hot_list.h), hottest first, while the store serves.
 //
 // It stops where eviction would begin, so that it drives nothing out. It reads the tier in the
 // order of its keys, a few hundred at a time, gives way to reads that clients wait for, and
@@ -24,7 +24,7 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/tier/ordered_loads.h"
 #include "holdfast/result.h"
-#include "snapshot/hot_list.h"
+#include "snapshot/checkpoint/hot_list.h"
 
 namespace holdfast {
 

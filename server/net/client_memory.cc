@@ -6,9 +6,9 @@
 #include <bit>
 #include <string>
 
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/config/config.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
 #include "engine/store.h"
 
 namespace holdfast::server {
@@ -57,7 +57,8 @@ void ClientMemory::Evict(const std::function<bool(uint64_t id)>& at_hand,
                          const std::function<void(uint64_t id)>& disconnect) {
   std::vector<ClientBytes> clients;
   store_.clients().ForEach([&](const commands::Session& session) {
-    if (session.connection == nullptr) return;
+    // An embedded session has no connection, or one without a socket.
+    if (session.connection == nullptr || session.connection->FileDescriptor() < 0) return;
     clients.push_back({.id = session.id,
                        .bytes = commands::MemoryOf(session),
                        .stays = session.shared.no_evict.load(std::memory_order_relaxed),

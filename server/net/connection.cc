@@ -11,9 +11,9 @@
 
 #include "engine/execution/deferred_command.h"
 #include "engine/mail/mailbox.h"
+#include "engine/resp/stale_text.h"
 #include "holdfast/check.h"
-#include "server/net/io_thread.h"
-#include "server/session/stale_text.h"
+#include "server/net/connection_set.h"
 
 namespace holdfast::server {
 namespace {
@@ -25,24 +25,27 @@ constexpr size_t kKeptBufferBytes = 64 << 10;  // an idle connection keeps no mo
 
 }  // namespace
 
-Connection::Connection(IoThread& thread, int fd, ConnectionAddresses addresses,
+Connection::Connection(ConnectionSet& owner, int fd, ConnectionAddresses addresses,
                        std::unique_ptr<tls::Channel> channel)
-    : Subscriber(thread),
-      thread_(thread),
+    : Subscriber(owner.inbox()),
+      owner_(owner),
       fd_(fd),
       addresses_(std::move(addresses)),
       channel_(std::move(channel)),
       reply_(output_, session_) {
   session_.connection = this;
   session_.load_listener = this;
-  session_.mailbox = thread.mailbox();
+  session_.mailbox = owner.inbox().mailbox();
   session_.subscriber = this;
 }
 
 Connection::~Connection() {
-  thread_.CountBuffers(-static_cast<int64_t>(counted_bytes_),
-                       -static_cast<int64_t>(counted_shared_));
+  owner_.meter().CountBuffers(-static_cast<int64_t>(counted_bytes_),
+                              -static_cast<int64_t>(counted_shared_));
   channel_.reset();
+  // A child that the host program has forked may hold a copy of the socket, and then the client
+  // would not notice the close.
+  if (owner_.host() != nullptr) ::shutdown(fd_, SHUT_WR);
   ::close(fd_);
 }
 
@@ -71,7 +74,7 @@ bool Connection::Receive() {
   if (received < 0) return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
   input_size_ += static_cast<size_t>(received);
   has_moved = true;
-  thread_.CountInput(static_cast<uint64_t>(received));
+  owner_.meter().CountInput(static_cast<uint64_t>(received));
   PublishSizes();
   return true;
 }
@@ -159,7 +162,7 @@ bool Connection::Send(uint64_t covered) {
     }
     output_.MarkSent(static_cast<uint64_t>(sent));
     has_moved = true;
-    thread_.CountOutput(static_cast<uint64_t>(sent));
+    owner_.meter().CountOutput(static_cast<uint64_t>(sent));
   }
   const bool there = channel_ == nullptr || channel_->Flush();
   if (channel_ != nullptr) wants_write_ = channel_->UnsentBytes() > 0;
@@ -232,6 +235,11 @@ void Connection::Push(BlockRef bytes, uint64_t log_position) {
                           .text = std::move(bytes)});
 }
 
+Connection::Answer Connection::ReceiveShutdown() {
+  if (owner_.host() == nullptr) return Answer::kNotEmbedded;
+  return owner_.host()->RequestShutdown() ? Answer::kPassedOn : Answer::kRefused;
+}
+
 // Comes from whichever thread read the last key that the parked command waits for, or ran it.
 void Connection::OnLoaded() {
   session_.mailbox->Send({.kind = mail::Letter::Kind::kReady, .session = session_.id});
@@ -262,7 +270,7 @@ void Connection::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
     AppendPush(text->view());
   }
   session_.log_position = std::max(session_.log_position, log_position);
-  thread_.Touch(*this);
+  owner_.Touch(*this);
 }
 
 void Connection::PublishSizes() {
@@ -282,8 +290,8 @@ void Connection::PublishSizes() {
                          session_.shared.watch_bytes.load(std::memory_order_relaxed) +
                          session_.shared.prefix_bytes.load(std::memory_order_relaxed);
   if (bytes == counted_bytes_ && shared == counted_shared_) return;
-  thread_.CountBuffers(static_cast<int64_t>(bytes - counted_bytes_),
-                       static_cast<int64_t>(shared - counted_shared_));
+  owner_.meter().CountBuffers(static_cast<int64_t>(bytes - counted_bytes_),
+                              static_cast<int64_t>(shared - counted_shared_));
   counted_bytes_ = bytes;
   counted_shared_ = shared;
 }

@@ -1,10 +1,10 @@
 // One client's TCP or unix socket: bytes in, requests, replies, bytes out. It does no waiting of
-// its own: its IoThread tells it when the socket is readable or writable and when the log covers
+// its own: its EventLoop tells it when the socket is readable or writable and when the log covers
 // what its replies show.
 //
-// Owned by its IoThread; used by that thread only, except for the interfaces that it implements,
-// which any thread may call: they put letters into the thread's mailbox. Errors of the socket close
-// the connection; errors of the protocol are answered first.
+// Owned by a ConnectionSet; used by its I/O thread only, except for the interfaces that it
+// implements, which any thread may call: they put letters into the thread's mailbox. Errors of the
+// socket close the connection; errors of the protocol are answered first.
 #pragma once
 
 #include <algorithm>
@@ -16,18 +16,19 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/request_parser.h"
-#include "engine/commands/session.h"
+#include "aof/format/request_parser.h"
 #include "engine/mail/mailbox.h"
 #include "engine/pubsub/subscriber.h"
+#include "engine/resp/output_queue.h"
+#include "engine/resp/resp_reply.h"
+#include "engine/session/session.h"
+#include "engine/session/shutdown_receiver.h"
 #include "server/net/held_command.h"
-#include "server/session/output_queue.h"
-#include "server/session/resp_reply.h"
 #include "server/tls/channel.h"
 
 namespace holdfast::server {
 
-class IoThread;
+class ConnectionSet;
 
 struct ConnectionAddresses {
   std::string peer;
@@ -37,11 +38,12 @@ struct ConnectionAddresses {
 };
 
 class Connection final : public commands::ClientConnection,
+                         public commands::ShutdownReceiver,
                          private keyspace::LoadListener,
                          private pubsub::Subscriber {
  public:
   // `channel`: null if the socket carries plain bytes.
-  Connection(IoThread& thread, int fd, ConnectionAddresses addresses,
+  Connection(ConnectionSet& owner, int fd, ConnectionAddresses addresses,
              std::unique_ptr<tls::Channel> channel = nullptr);
   ~Connection() override;
   Connection(const Connection&) = delete;
@@ -132,24 +134,25 @@ class Connection final : public commands::ClientConnection,
   }
   void Close(bool after_reply) override;
   void Push(BlockRef bytes, uint64_t log_position) override;
+  // ShutdownReceiver
+  Answer ReceiveShutdown() override;
 
-  // State that the IoThread keeps per connection.
-  bool broken = false;            // the peer is gone, or the connection was killed
-  bool waiting = false;           // replies of it wait for the log
-  bool closing = false;           // no more requests; closes when the output has left
-  bool parked = false;            // a command waits for admission, a pause or the log
-  bool resumed = false;           // ... or did: its next requests are to be looked at
-  int64_t try_at_ns = INT64_MAX;  // when the IoThread tries that command again, if nobody tells it
-  HeldCommand held;               // that command, with all its tries
-  size_t looked_ahead = 0;        // requests from the next one on whose cold keys are being read
-  bool has_moved = false;         // bytes, in or out, since idle clients were last looked for
-  bool in_turn = false;           // touched in this turn: replies are to be sent at its end
-  bool reads_on = false;          // its channel has input for the next turn
-  bool has_read = false;          // in this turn
-  bool epoll_out = false;         // EPOLLOUT is armed
-  bool epoll_gone = false;        // EPOLLRDHUP is armed, for parked ones
-  bool reading = true;            // EPOLLIN is armed, for requests
-  bool looking = false;           // the same, while parked: for a goodbye in its channel
+  // State that the parts of the EventLoop keep per connection.
+  bool broken = false;      // the peer is gone, or the connection was killed
+  bool waiting = false;     // replies of it wait for the log
+  bool closing = false;     // no more requests; closes when the output has left
+  bool parked = false;      // a command waits for admission, a pause or the log
+  bool resumed = false;     // ... or did: its next requests are to be looked at
+  HeldCommand held;         // that command, with all its tries
+  size_t looked_ahead = 0;  // requests from the next one on whose cold keys are being read
+  bool has_moved = false;   // bytes, in or out, since idle clients were last looked for
+  bool in_turn = false;     // touched in this turn: replies are to be sent at its end
+  bool reads_on = false;    // its channel has input for the next turn
+  bool has_read = false;    // in this turn
+  bool epoll_out = false;   // EPOLLOUT is armed
+  bool epoll_gone = false;  // EPOLLRDHUP is armed, for parked ones
+  bool reading = true;      // EPOLLIN is armed, for requests
+  bool looking = false;     // the same, while parked: for a goodbye in its channel
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
 
  private:
@@ -168,7 +171,7 @@ class Connection final : public commands::ClientConnection,
   uint64_t counted_bytes_ = 0;
   uint64_t counted_shared_ = 0;
 
-  IoThread& thread_;
+  ConnectionSet& owner_;
   const int fd_;
   const ConnectionAddresses addresses_;
   std::unique_ptr<tls::Channel> channel_;

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/session/wait.h"
+
 namespace holdfast::server {
 
 class HeldCommand {
@@ -19,7 +21,11 @@ class HeldCommand {
     writes_ = writes;
   }
   bool holds() const { return since_ns_.has_value(); }
-  void HasRun() { since_ns_.reset(); }
+  void HasRun() {
+    since_ns_.reset();
+    has_begun = false;
+    probed_for = commands::WaitReason::kNone;
+  }
 
   void ClientEnded(int64_t now_ns) {
     if (!ended_ns_) ended_ns_ = now_ns;
@@ -35,6 +41,11 @@ class HeldCommand {
     return held_in_redis || *ended_ns_ - *since_ns_ >= kSaidAllNs ||
            (writes_ && now_ns - std::max(*ended_ns_, *since_ns_) >= kSurpriseNs);
   }
+
+  // Cold keys were read for the command, or it was handed to another thread.
+  bool has_begun = false;
+  // The current attempt is a probe for this reason. See RetrySchedule::Due.
+  commands::WaitReason probed_for = commands::WaitReason::kNone;
 
  private:
   static constexpr int64_t kSaidAllNs = 100'000'000;

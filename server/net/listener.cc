@@ -18,6 +18,8 @@
 #include <utility>
 #include <vector>
 
+#include "holdfast/check.h"
+
 namespace holdfast::server {
 namespace {
 
@@ -122,6 +124,8 @@ bool InTheWay(const Endpoint& a, const Endpoint& b) {
 struct Listener::Socket {
   explicit Socket(asio::io_context& context) : descriptor(context), pause(context) {}
   void Close() {
+    // A forked child may hold a copy of the socket, which would keep accepting connections.
+    if (descriptor.is_open()) ::shutdown(descriptor.native_handle(), SHUT_RDWR);
     asio::error_code ignored;
     descriptor.close(ignored);
     pause.cancel();
@@ -191,6 +195,47 @@ Status Listener::ListenTcp(const TcpAddresses& addresses) {
   return {};
 }
 
+// The port that is free on the first address may be taken on another, so there are several tries.
+Status Listener::ListenOnFreePort(TcpAddresses addresses) {
+  constexpr int kTries = 16;
+  Status listening;
+  for (int i = 0; i < kTries; ++i) {
+    addresses.port = HF_TRY(OpenFreePort(addresses));
+    listening = ListenTcp(addresses);
+    if (listening) break;
+    Close();
+  }
+  return listening;
+}
+
+// Listens on the first address that the machine has. The socket stays open, so that no other
+// process can take the port.
+Result<uint16_t> Listener::OpenFreePort(const TcpAddresses& addresses) {
+  constexpr uint16_t kPlaceholder = 1;  // Resolve returns nothing for port 0.
+  std::vector<Wanted> candidates = HF_TRY(Resolve(addresses.names, kPlaceholder));
+  const std::lock_guard lock(mutex_);
+  HF_CHECK(tcp_.empty() && unix_ == nullptr);
+  for (Wanted& wanted : candidates) {
+    wanted.endpoint.port(0);
+    HF_TRY_STATUS(OpenMissing({wanted}, addresses.backlog, {}, tcp_));
+    if (tcp_.empty()) continue;
+    Socket& socket = *tcp_.front();
+    auto size = static_cast<socklen_t>(socket.endpoint.capacity());
+    HF_CHECK(::getsockname(socket.descriptor.native_handle(), socket.endpoint.data(), &size) == 0);
+    Await(tcp_.front());
+    return socket.endpoint.port();
+  }
+  return MakeError(ErrorCode::kIoError, "could not listen: the machine has none of the addresses");
+}
+
+uint16_t Listener::port() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& socket : tcp_) {
+    if (socket->endpoint.port() != tls_port_) return socket->endpoint.port();
+  }
+  return 0;
+}
+
 // Who leaves is closed before only if it is in the way.
 Status Listener::OpenMissing(const std::vector<Wanted>& missing, int backlog,
                              const Sockets& leaving, Sockets& opened) {
@@ -254,6 +299,19 @@ bool Listener::ListensAnywhere() {
   return !tcp_.empty() || unix_ != nullptr;
 }
 
+void Listener::DeferAccepting() {
+  const std::lock_guard lock(mutex_);
+  HF_CHECK(tcp_.empty() && unix_ == nullptr);
+  deferred_ = true;
+}
+
+void Listener::StartAccepting() {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(deferred_, false)) return;
+  for (const auto& socket : tcp_) Await(socket);
+  if (unix_ != nullptr) Await(unix_);
+}
+
 void Listener::Close() {
   const std::lock_guard lock(mutex_);
   for (const auto& socket : tcp_) socket->Close();
@@ -265,6 +323,7 @@ void Listener::Close() {
 }
 
 void Listener::Await(const std::shared_ptr<Socket>& socket) {
+  if (deferred_) return;
   socket->descriptor.async_wait(asio::posix::stream_descriptor::wait_read,
                                 [this, socket](asio::error_code error) {
                                   if (!error) OnReady(socket);

@@ -51,9 +51,18 @@ class Listener {
   Listener& operator=(const Listener&) = delete;
 
   Status ListenTcp(const TcpAddresses& addresses);
+  // Like ListenTcp, but the system chooses a port that is free on all the addresses. It must be
+  // called before any socket is open.
+  Status ListenOnFreePort(TcpAddresses addresses);
+  // Returns the port for plain TCP, or 0 if there is none.
+  uint16_t port();
   // Once. It stays until Close.
   Status ListenUnix(const UnixAddress& address);
   bool ListensAnywhere();
+  // Called before listening. Clients can connect and send, but stay in the kernel's queue until
+  // StartAccepting, which any thread may call, also repeatedly. Close disconnects them.
+  void DeferAccepting();
+  void StartAccepting();
   void Close();
 
  private:
@@ -71,6 +80,7 @@ class Listener {
   };
 
   Result<std::vector<Wanted>> Resolve(const std::vector<std::string>& names, uint16_t port);
+  Result<uint16_t> OpenFreePort(const TcpAddresses& addresses);
   // These are called under the lock.
   Status OpenMissing(const std::vector<Wanted>& missing, int backlog, const Sockets& leaving,
                      Sockets& opened);
@@ -86,6 +96,7 @@ class Listener {
   Logger& logger_;
   const Accepted accepted_;
   std::mutex mutex_;  // guards the rest, and every use of a Socket
+  bool deferred_ = false;
   Sockets tcp_;
   uint16_t tls_port_ = 0;  // of these
   std::shared_ptr<Socket> unix_;

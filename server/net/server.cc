@@ -1,5 +1,6 @@
 #include "server/net/server.h"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -7,9 +8,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <utility>
 
 #include "engine/store.h"
-#include "server/net/file_limit.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "server/net/protected_mode.h"
 
 namespace holdfast::server {
@@ -18,9 +24,9 @@ namespace {
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
 constexpr std::string_view kNoPort = "Unable to listen on this port. Check server logs.";
 constexpr std::string_view kNoTls = "Unable to update TLS configuration. Check server logs.";
-constexpr std::string_view kNoOomScore = "Failed to set current oom_score_adj. Check server logs.";
 constexpr std::string_view kFewFilesLeft =
-    "clients are refused: log and cold tier need the open files that are left; raise 'ulimit -n'";
+    "new clients are refused because the log and the cold tier need the remaining file "
+    "descriptors; raise 'ulimit -n'";
 
 void SetKeepAlive(int fd, int seconds) {
   const int on = 1;
@@ -34,18 +40,22 @@ void SetKeepAlive(int fd, int seconds) {
 
 }  // namespace
 
-Server::Server(Store& store, config::Config& config, Logger& logger)
-    : store_(store), config_(config), logger_(logger), client_memory_(store, logger) {
-  const size_t count = IoThreadCount(config);
-  for (size_t i = 0; i < count; ++i)
-    threads_.push_back(std::make_unique<IoThread>(store, client_memory_));
+Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptions options)
+    : store_(store),
+      config_(config),
+      logger_(logger),
+      options_(std::move(options)),
+      client_memory_(store, logger) {
+  HF_CHECK(options_.io_threads > 0);
+  for (size_t i = 0; i < options_.io_threads; ++i)
+    threads_.push_back(std::make_unique<IoThread>(store, client_memory_, options_.host));
   listener_ = std::make_unique<Listener>(
       threads_[0]->context(), logger,
       [this](int fd, ConnectionAddresses addresses) { Accept(fd, std::move(addresses)); });
   tls_ = std::make_unique<TlsDoor>(threads_[0]->context(), config, logger);
 }
 
-// Threads are left only if Run could not start all of them.
+// Threads are left only if StartThreads could not start all of them.
 Server::~Server() {
   if (running_.empty()) return;
   Stop();
@@ -59,19 +69,42 @@ TcpAddresses Server::Addresses() const {
           .backlog = static_cast<int>(config_.Integer("tcp-backlog"))};
 }
 
+void Server::HoldClients(std::chrono::milliseconds longest) {
+  listener_->DeferAccepting();
+  hold_timer_.emplace(threads_[0]->context(), longest);
+  hold_timer_->async_wait([this](asio::error_code cancelled) {
+    if (!cancelled) ReleaseClients();
+  });
+}
+
+void Server::ReleaseClients() { listener_->StartAccepting(); }
+
 Status Server::Listen() {
-  HF_TRY_STATUS(tls_->Load());
-  HF_TRY_STATUS(listener_->ListenTcp(Addresses()));
-  if (const std::string path = config_.Path("unixsocket"); !path.empty()) {
+  if (options_.tcp) HF_TRY_STATUS(ListenTcp());
+  if (const std::string path = config_.Path("unixsocket"); options_.unix_socket && !path.empty()) {
     HF_TRY_STATUS(listener_->ListenUnix(
         {.path = path,
          .permissions = static_cast<uint32_t>(config_.Integer("unixsocketperm")),
          .group = config_.Text("unixsocketgroup"),
          .backlog = static_cast<int>(config_.Integer("tcp-backlog"))}));
   }
-  if (!listener_->ListensAnywhere())
-    return MakeError(ErrorCode::kInvalidArgument, "Configured to not listen anywhere, exiting.");
+  if (!options_.tcp) return {};
+  if (!listener_->ListensAnywhere()) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     options_.host == nullptr
+                         ? "Configured to not listen anywhere, exiting."
+                         : "could not listen: the machine has none of the addresses");
+  }
   FollowConfig();
+  return {};
+}
+
+Status Server::ListenTcp() {
+  HF_TRY_STATUS(tls_->Load());
+  if (!options_.any_port) return listener_->ListenTcp(Addresses());
+  HF_TRY_STATUS(listener_->ListenOnFreePort(Addresses()));
+  const std::string port[] = {std::to_string(listener_->port())};
+  HF_CHECK(config_.SetAtStart("port", port));
   return {};
 }
 
@@ -91,13 +124,6 @@ void Server::FollowConfig() {
        "tls-prefer-server-ciphers", "tls-dh-params-file", "tls-session-caching",
        "tls-session-cache-size", "tls-session-cache-timeout"},
       [this](const config::Config&) { return RefuseIfFailed(kNoTls, tls_->Load()); }));
-  subscriptions_.push_back(config_.OnChange(
-      {"maxclients"}, [](const config::Config& now) { return CheckClientsFit(now); }));
-  static_cast<void>(RefuseIfFailed(kNoOomScore, oom_score_.Follow(config_)));  // and goes on
-  subscriptions_.push_back(config_.OnChange(
-      {"oom-score-adj", "oom-score-adj-values"}, [this](const config::Config& now) {
-        return RefuseIfFailed(kNoOomScore, oom_score_.Follow(now));
-      }));
 }
 
 // The reason goes to the log, as clients know these texts.
@@ -112,16 +138,22 @@ Status Server::ListenAgain(std::string_view refusal) {
   HF_TRY_STATUS(RefuseIfFailed(kNoTls, tls_->Prepare()));
   HF_TRY_STATUS(RefuseIfFailed(refusal, listener_->ListenTcp(Addresses())));
   if (!listener_->ListensAnywhere())
-    logger_.Write(LogLevel::kWarning, "listening nowhere: only clients that are connected remain");
+    logger_.Write(LogLevel::kWarning,
+                  "the server no longer listens on any address; existing connections stay open");
   return {};
 }
 
-void Server::Run() {
-  const StopSignals signals(threads_[0]->context(), store_, logger_);
-  tls_->WatchFiles();
+void Server::StartThreads() {
+  started_ = true;
+  if (options_.tcp) tls_->WatchFiles();
+  running_.reserve(threads_.size());
   for (size_t i = 1; i < threads_.size(); ++i) {
-    running_.emplace_back([thread = threads_[i].get()] { thread->Run(); });
+    running_.push_back(NewThread([thread = threads_[i].get()] { thread->Run(); }));
   }
+}
+
+void Server::Run() {
+  if (!started_) StartThreads();
   threads_[0]->Run();
   for (std::thread& thread : running_) thread.join();
   running_.clear();
@@ -135,6 +167,48 @@ void Server::Stop() {
 
 void Server::StopListening() { listener_->Close(); }
 
+void Server::StartInBackground() {
+  HF_CHECK(!started_);
+  StartThreads();
+  running_.push_back(NewThread([thread = threads_[0].get()] { thread->Run(); }));
+}
+
+void Server::Drain(std::chrono::milliseconds timeout) {
+  HF_CHECK(running_.size() == threads_.size());
+  subscriptions_.clear();  // From now on CONFIG SET cannot open a port again.
+  listener_->Close();
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (const auto& thread : threads_) thread->Drain(deadline);
+  for (std::thread& thread : running_) thread.join();
+  running_.clear();
+}
+
+Result<int> Server::Connect() {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+    return MakeError(ErrorCode::kIoError,
+                     fmt::format("could not create a socket pair: {}", std::strerror(errno)));
+  }
+  const auto [ours, theirs] = ends;
+  const bool spare_file = options_.is_spare_file(std::max(ours, theirs));
+  if (spare_file || HasMaxClients()) {
+    ::close(ours);
+    ::close(theirs);
+    store_.statistics().rejected_connections.fetch_add(1, std::memory_order_relaxed);
+    return MakeError(ErrorCode::kUnavailable,
+                     std::string(spare_file ? kFewFilesLeft : "max number of clients reached"));
+  }
+  HF_CHECK(::fcntl(ours, F_SETFL, O_NONBLOCK) == 0);
+  LeastLoaded().Adopt(ours, {.peer = "socketpair:0", .local = "socketpair:0", .unix_socket = true});
+  return theirs;
+}
+
+bool Server::HasMaxClients() const {
+  size_t connections = 0;
+  for (const auto& thread : threads_) connections += thread->connections();
+  return connections >= static_cast<size_t>(config_.Integer("maxclients"));
+}
+
 IoThread& Server::LeastLoaded() {
   return **std::min_element(threads_.begin(), threads_.end(), [](const auto& a, const auto& b) {
     return a->connections() < b->connections();
@@ -143,11 +217,9 @@ IoThread& Server::LeastLoaded() {
 
 bool Server::RefusedAtTheDoor(int fd, const ConnectionAddresses& addresses) {
   std::string_view refusal;
-  size_t connections = 0;
-  for (const auto& thread : threads_) connections += thread->connections();
-  const bool spare_file = IsSpareFile(fd);
+  const bool spare_file = options_.is_spare_file(fd);
   if (spare_file && few_files_left_.Due()) logger_.Write(LogLevel::kWarning, kFewFilesLeft);
-  if (spare_file || connections >= static_cast<size_t>(config_.Integer("maxclients"))) {
+  if (spare_file || HasMaxClients()) {
     refusal = kTooManyClients;
   } else if (!addresses.tls && IsProtectedFrom(addresses, store_)) {
     refusal = kProtectedReply;

@@ -1,9 +1,17 @@
 // The server: a store, its I/O threads and listeners, from start to an orderly stop. main() owns
-// one; tests may run several in one process.
+// one, and so does each listener of an embedded store. It changes nothing that belongs to the whole
+// process, such as limits or signal handlers.
 #pragma once
 
+#include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
 #include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <thread>
 #include <vector>
@@ -12,25 +20,47 @@
 #include "holdfast/logger.h"
 #include "holdfast/result.h"
 #include "server/net/client_memory.h"
+#include "server/net/host_program.h"
 #include "server/net/io_thread.h"
 #include "server/net/listener.h"
-#include "server/net/oom_score.h"
 #include "server/net/reminder.h"
-#include "server/net/stop_signals.h"
 #include "server/net/tls_door.h"
 
 namespace holdfast::server {
 
+// What the owner of the process decides for a server.
+struct ServerOptions {
+  size_t io_threads = 1;
+  // Returns true if a new client's socket is one of the descriptors that are kept for the store.
+  std::function<bool(int fd)> is_spare_file = [](int) { return false; };
+  HostProgram* host = nullptr;  // This is null unless the store is embedded.
+  bool tcp = true;              // Whether it listens on `port` and `tls-port`.
+  bool any_port = false;        // Whether the system chooses the value of `port`.
+  bool unix_socket = true;      // Whether it listens on `unixsocket`.
+};
+
 class Server {
  public:
-  // All outlive the server, which outlives the store's Close: until then somebody may call Stop.
-  Server(Store& store, config::Config& config, Logger& logger);
+  // All of these outlive the server. In main(), the server outlives the store's Close, because the
+  // shutdown handler may call Stop until then.
+  Server(Store& store, config::Config& config, Logger& logger, ServerOptions options);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
+  // The context of the thread that calls Run.
+  asio::io_context& context() { return threads_[0]->context(); }
+
+  // Called before Listen. Clients are left waiting until ReleaseClients, but at most for `longest`,
+  // so that a store that loads quickly answers none of them with LOADING.
+  void HoldClients(std::chrono::milliseconds longest);
+  // Any thread.
+  void ReleaseClients();
   // Opens the listening sockets. Nothing is served yet.
   Status Listen();
+  // The first part of Run, for a caller that handles a failed start separately. It throws if the
+  // system has no threads or files left.
+  void StartThreads();
   // Serves on the calling thread and io-threads - 1 others until Stop. Whoever asked for that with
   // SHUTDOWN keeps the connection until the server is destroyed, and learns by its end that all is
   // done.
@@ -40,7 +70,22 @@ class Server {
   // Any thread. Nobody can connect any more, and the unix socket's file is gone.
   void StopListening();
 
+  // An embedded store uses the next two methods instead of Run and Stop.
+  // Serves on threads of its own. It throws as StartThreads does.
+  void StartInBackground();
+  // Closes the listening sockets, sends the remaining replies for at most `timeout`, disconnects
+  // the clients and joins the threads.
+  void Drain(std::chrono::milliseconds timeout);
+
+  // Any thread may call the remaining methods.
+  bool ListensAnywhere() { return listener_->ListensAnywhere(); }
+  uint16_t port() { return listener_->port(); }
+  // Serves one end of a new socket pair as a local client, and returns the other end.
+  Result<int> Connect();
+
  private:
+  Status ListenTcp();
+  bool HasMaxClients() const;
   void FollowConfig();
   Status RefuseIfFailed(std::string_view refusal, const Status& applied);
   Status ListenAgain(std::string_view refusal);
@@ -52,13 +97,15 @@ class Server {
   Store& store_;
   config::Config& config_;
   Logger& logger_;
+  const ServerOptions options_;
   ClientMemory client_memory_;
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::unique_ptr<TlsDoor> tls_;
   std::unique_ptr<Listener> listener_;
+  std::optional<asio::steady_timer> hold_timer_;
   Reminder few_files_left_;
-  OomScore oom_score_;
   std::vector<config::Subscription> subscriptions_;
+  bool started_ = false;
   std::vector<std::thread> running_;
 };
 

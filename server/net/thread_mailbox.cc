@@ -3,12 +3,15 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <system_error>
+
 #include "holdfast/check.h"
 
 namespace holdfast::server {
 
 ThreadMailbox::ThreadMailbox() : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  HF_CHECK(fd_ >= 0);
+  if (fd_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
 }
 
 ThreadMailbox::~ThreadMailbox() { ::close(fd_); }

@@ -12,6 +12,11 @@ namespace holdfast::server {
 Status TlsDoor::Load() {
   const std::lock_guard turn(loading_);
   if (config_.Integer("tls-port") == 0) {
+    if (!config_.Text("tls-cert-file").empty()) {
+      logger_.Write(LogLevel::kWarning,
+                    "tls-cert-file is set, but tls-port is 0: no connection uses TLS, and the "
+                    "tls-* parameters have no effect");
+    }
     Take(nullptr);
     return {};
   }
@@ -63,7 +68,8 @@ void TlsDoor::WatchFiles() {
       asio::post(timer_.get_executor(), [this] { WatchFiles(); });
     });
     if (started) return;
-    logger_.Write(LogLevel::kWarning, "TLS files are not looked at: " + started.error().message);
+    logger_.Write(LogLevel::kWarning,
+                  "the TLS files will not be reloaded automatically: " + started.error().message);
     WatchFiles();
   });
 }
@@ -79,7 +85,9 @@ void TlsDoor::LoadIfReplaced() {
   const Status loaded = Load();
   const std::string failure = loaded ? "" : loaded.error().message;
   if (!failure.empty() && failure != last_failure_) {
-    logger_.Write(LogLevel::kWarning, "new TLS files are not used, the old ones stay: " + failure);
+    logger_.Write(
+        LogLevel::kWarning,
+        "the changed TLS files could not be loaded, so the previous ones stay in use: " + failure);
   }
   last_failure_ = failure;
 }

@@ -42,7 +42,7 @@ Status UnixSocketFile::MakeRoom(const std::string& path) {
   struct stat there{};
   if (::lstat(path.c_str(), &there) != 0) return {};  // bind says what else is wrong
   if (!S_ISSOCK(there.st_mode))
-    return Refuse(ErrorCode::kBusy, path, "there is a file that is no socket");
+    return Refuse(ErrorCode::kBusy, path, "the file exists and is not a socket");
   switch (const int error = Connect(path)) {
     case 0:
       return Refuse(ErrorCode::kBusy, path, "another server answers there");

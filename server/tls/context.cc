@@ -10,9 +10,12 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
+#include <vector>
 
 #include "holdfast/check.h"
 #include "holdfast/text.h"
+#include "server/tls/authority_folder.h"
 
 namespace holdfast::server::tls {
 namespace {
@@ -48,13 +51,21 @@ Result<uint64_t> RefusedProtocols(std::string_view text) {
   return refused;
 }
 
-// How many of them are valid today. Of a folder all that are certificates count, whether somebody
-// has run c_rehash there or not.
-Result<size_t> Trust(X509_STORE* store, const std::string& path) {
+// Returns how many of the authorities are valid today. Adds a warning for each file of a folder
+// that is passed over.
+Result<size_t> Trust(X509_STORE* store, const std::string& path,
+                     std::vector<std::string>& warnings) {
   std::error_code failed;
   const bool folder = std::filesystem::is_directory(path, failed);
+  const AuthorityFiles files = folder ? ChooseAuthorityFiles(path) : AuthorityFiles{{path}, {}};
+  for (const std::string& file : files.passed_over) {
+    warnings.push_back(
+        fmt::format("{} is ignored: its directory uses hashed file names, so only certificates "
+                    "with a matching hashed name are trusted (see 'openssl rehash')",
+                    file));
+  }
   size_t valid = 0;
-  for (const std::string& file : folder ? MembersOf(path) : std::vector{path}) {
+  for (const std::string& file : files.trusted) {
     const auto pem = ReadPem(file);
     auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
     if (!found && folder) continue;  // a key, or somebody's notes
@@ -139,13 +150,19 @@ Status Context::SetRules(const Settings& settings) {
 Status Context::SetAuthorities(const Settings& settings) {
   size_t valid = 0;
   for (const std::string& path : settings.authorities) {
-    valid += HF_TRY(Trust(SSL_CTX_get_cert_store(context_), path));
+    valid += HF_TRY(Trust(SSL_CTX_get_cert_store(context_), path, without_effect_));
     std::error_code failed;
     // Where c_rehash has run, authorities that come later are found as well.
     if (std::filesystem::is_directory(path, failed))
       SSL_CTX_load_verify_dir(context_, path.c_str());
   }
-  if (settings.client_certificates == ClientCertificates::kNone) return {};
+  if (settings.client_certificates == ClientCertificates::kNone) {
+    if (settings.user_from != UserFrom::kNowhere) {
+      without_effect_.emplace_back(
+          "tls-auth-clients-user has no effect, because tls-auth-clients is no");
+    }
+    return {};
+  }
   if (settings.authorities.empty()) {
     return Refuse(
         "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-auth-clients is "
@@ -176,13 +193,14 @@ void Context::SetSessions(const Settings& settings) {
 
 // Each in a line of its own.
 std::vector<std::string> Context::Warnings() const {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = without_effect_;
   for (const Credentials& shown : credentials_) {
     if (const Status checked = shown.CheckTimes(); !checked)
       warnings.push_back(checked.error().message);
   }
   if (!has_authority_)
-    warnings.emplace_back("no authority for clients' certificates is valid today: all are refused");
+    warnings.emplace_back(
+        "no CA certificate is currently valid, so all client certificates are rejected");
   return warnings;
 }
 

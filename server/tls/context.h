@@ -28,7 +28,7 @@ class Context {
   ssl_st* NewSession() const;
   UserFrom user_from() const { return user_from_; }
   const std::vector<Credentials>& credentials() const { return credentials_; }
-  // What keeps clients away today.
+  // What keeps clients away today, and settings or files that have no effect.
   std::vector<std::string> Warnings() const;
 
  private:
@@ -43,6 +43,7 @@ class Context {
   std::vector<Credentials> credentials_;
   UserFrom user_from_ = UserFrom::kNowhere;
   bool has_authority_ = true;
+  std::vector<std::string> without_effect_;  // warnings
 };
 
 }  // namespace holdfast::server::tls

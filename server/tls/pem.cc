@@ -9,9 +9,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -69,12 +69,13 @@ Result<std::string> ReadPem(const std::string& path) {
   if (failed) return Refuse(path, failed.message());
   if (!regular) return Refuse(path, "is not a file");
   const auto size = std::filesystem::file_size(path, failed);
-  if (failed || size > kMostBytes) return Refuse(path, "more than 16 MB");
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return Refuse(path, std::strerror(errno));
+  if (failed || size > kMostBytes) return Refuse(path, "the file is larger than 16 MB");
   std::string text(static_cast<size_t>(size), '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<size_t>(file.gcount()));
+  // The "e" means close-on-exec: no program that the host starts may inherit a private key.
+  std::FILE* file = std::fopen(path.c_str(), "rbe");
+  if (file == nullptr) return Refuse(path, std::strerror(errno));
+  text.resize(std::fread(text.data(), 1, text.size(), file));
+  static_cast<void>(std::fclose(file));
   return AsAscii(text);
 }
 
@@ -97,7 +98,8 @@ Result<std::vector<Certificate>> CertificatesIn(const std::string& pem, const st
   const bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   const std::string reason = LastReason();
   if (!at_end) return Refuse(path, "a certificate is damaged: " + reason);
-  if (found.empty()) return Refuse(path, "no certificate in PEM format (BEGIN CERTIFICATE) in it");
+  if (found.empty())
+    return Refuse(path, "the file contains no certificate in PEM format (BEGIN CERTIFICATE)");
   return found;
 }
 
@@ -109,11 +111,12 @@ Result<Key> KeyIn(const std::string& pem, const std::string& path, const std::st
   if (key != nullptr) return key;
   const std::string reason = LastReason();
   if (pem.find("ENCRYPTED") != std::string::npos) {
-    return Refuse(path, password.empty() ? "the key is encrypted, and tls-key-file-pass is not set"
-                                         : "tls-key-file-pass does not open it: " + reason);
+    return Refuse(path, password.empty()
+                            ? "the key is encrypted, and tls-key-file-pass is not set"
+                            : "the key cannot be decrypted with tls-key-file-pass: " + reason);
   }
   if (pem.find("PRIVATE KEY") == std::string::npos)
-    return Refuse(path, "no private key in PEM format (BEGIN PRIVATE KEY) in it");
+    return Refuse(path, "the file contains no private key in PEM format (BEGIN PRIVATE KEY)");
   return Refuse(path, "the private key is damaged: " + reason);
 }
 
@@ -123,7 +126,7 @@ Result<Key> ParametersIn(const std::string& pem, const std::string& path) {
   Key parameters(PEM_read_bio_Parameters(reader.get(), nullptr));
   const int kind = parameters == nullptr ? 0 : EVP_PKEY_get_base_id(parameters.get());
   if (kind == EVP_PKEY_DH || kind == EVP_PKEY_DHX) return parameters;
-  return Refuse(path, "no Diffie-Hellman parameters in PEM format in it");
+  return Refuse(path, "the file contains no Diffie-Hellman parameters in PEM format");
 }
 
 }  // namespace holdfast::server::tls

@@ -13,7 +13,6 @@ changed.
 """
 
 import argparse
-import os
 import random
 import re
 import sys
@@ -21,7 +20,9 @@ import threading
 import time
 
 import family_grammars
+import newer_server
 import server_grammar
+import skips
 from command_grammar import KEYS, Vocabulary, mutate
 from resp import ReplyError, parse
 from server_process import REDIS_SERVER, ServerProcess, add_server_argument, server_under_test
@@ -178,7 +179,8 @@ class Campaign:
             if shown[0] != shown[1]:
                 return self.complain("users", name, shown)
         if self.newer:
-            lists = [[re.sub(rb" (skip-)?sanitize-payload", b"", line)
+            # Valkey 9.1 also lists database permissions (alldbs), which Redis 7.2 does not have.
+            lists = [[re.sub(rb" (skip-)?sanitize-payload|(?<=[ (])alldbs ", b"", line)
                       for line in client.must("ACL", "LIST")]
                      for client in (self.newer, self.clients[1])]
             for pair in zip(*lists):
@@ -312,7 +314,7 @@ def stays_with_its_keys(server, commands, seed):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
-    parser.add_argument("--reference", default=os.environ.get("HOLDFAST_VALKEY_SERVER"),
+    parser.add_argument("--reference", default=newer_server.valkey_server(),
                         help="a server of Redis 7.2 or later, for the texts of ACL LIST")
     parser.add_argument("--rules", type=int, default=20000)
     parser.add_argument("--checks", type=int, default=20000)
@@ -320,8 +322,10 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10 ** 6))
     arguments = parser.parse_args()
     newer = None
-    if arguments.reference and os.access(arguments.reference, os.X_OK):
+    if arguments.reference:
         newer = ServerProcess(arguments.reference, ["--save", ""])
+    else:
+        newer_server.skip_valkey()
     with ServerProcess(REDIS_SERVER, ["--save", ""]) as reference, \
             ServerProcess(server_under_test(arguments), SUBJECT_FLAGS) as subject:
         campaign = Campaign(reference, subject, newer)
@@ -331,7 +335,7 @@ def main():
     if newer:
         newer.stop()
     print("seed %d: %s" % (arguments.seed, "passed" if passed else "FAILED"))
-    return 0 if passed else 1
+    return skips.exit_status(not passed)
 
 
 if __name__ == "__main__":

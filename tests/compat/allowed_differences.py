@@ -23,13 +23,15 @@ RULES = [
          " compared as a set at the end of each section"),
     Rule(b"KEYS", b"", "same_set", "order is free"),
     Rule(b"CONFIG", b"GET", "same_pairs", "order is free"),
-    Rule(b"COMMAND", b"LIST", "listed_commands", "order is free, later families are not built yet"),
+    Rule(b"COMMAND", b"LIST", "listed_commands", "order is free; the cluster and replication"
+         " commands are absent, and commands newer than 7.0 are present"),
     Rule(b"COMMAND", b"INFO", "command_info", "order of subcommands and notes are free;"
          " command_table_test.py has the whole list"),
     Rule(b"COMMAND", b"DOCS", "command_docs", "texts; command_table_test.py compares the rest"),
     *(Rule(b"COMMAND", sub, "found_keys", "Redis leaves out keys of a STORE that is given again")
       for sub in (b"GETKEYS", b"GETKEYSANDFLAGS")),
-    Rule(b"COMMAND", b"COUNT", "same_type", "later families are not built yet"),
+    Rule(b"COMMAND", b"COUNT", "same_type", "the sets of commands differ, as for COMMAND LIST;"
+         " command_table_test.py checks the count"),
     Rule(b"COMMAND", b"", "same_type", "command_table_test.py compares every row"),
     Rule(b"FUNCTION", b"LIST", "same_libraries", "order is free"),
     Rule(b"HGETALL", b"", "same_pairs", "order, once Redis holds a hashtable"),

@@ -424,7 +424,7 @@ def checkpoints_gone_back_to():
         log = CheckpointLog(folder, random.Random(7))
         seconds = str(log.time_ms(9) // 1000)
         code, output = check("--truncate-to-timestamp", seconds, "--yes", folder)
-        if code != 2 or "before the oldest checkpoint" not in output:
+        if code != 2 or "earlier than the oldest checkpoint" not in output:
             raise Failed("a time before all of them: %d %s" % (code, output))
         redis_data_of_export(folder, log.states[30])
 

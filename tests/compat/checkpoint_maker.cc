@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "aof/posix_file_system.h"
-#include "snapshot/checkpoint.h"
-#include "snapshot/live_tier.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace {
 

@@ -2,8 +2,8 @@
 """Stock clients against the server, used as a new user would: redis-cli in its modes,
 redis-benchmark, python3-redis, and the two npm clients.
 
-npm packages are installed into a temp folder; without npm that part is skipped with a line that
-says so. --self-test runs everything against a proxy that alters replies: it must fail.
+npm packages are installed into a temp folder; without npm that part fails.
+--self-test runs everything against a proxy that alters replies: it must fail.
 """
 
 import argparse
@@ -14,6 +14,7 @@ import sys
 import tempfile
 
 from altering_proxy import AlteringProxy
+from cases import select_names
 from resp import Client, encode
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
                             server_under_test)
@@ -224,27 +225,19 @@ def python_transactions(port):
             expect("it is served", b"awaited" in waiting.read_reply())
             other.set("after", 1)
             expect("nothing twice", "after" in monitor.next_command()["command"])
-    python_lock(client, port)
+    python_lock(client)
 
 
-def python_lock(client, port):
+def python_lock(client):
     lock = client.lock("the-lock", timeout=10)
     expect("lock", lock.acquire(blocking=False))
     expect("second lock", not client.lock("the-lock", timeout=10).acquire(blocking=False))
-    with Client(port) as raw:
-        has_scripts = raw.must("COMMAND", "INFO", "evalsha")[0] is not None
-    if has_scripts:
-        lock.release()
-        expect("lock released", client.exists("the-lock") == 0)
-    else:
-        print("  note: Lock.release() is a script; this server has no EVALSHA yet")
-        client.delete("the-lock")
+    lock.release()
+    expect("lock released", client.exists("the-lock") == 0)
 
 
 def npm_clients(port, folder):
-    if not shutil.which("npm"):
-        print("  SKIPPED: npm is not installed")
-        return
+    expect("npm is not installed", shutil.which("npm"))
     command("npm", "install", "--prefix", folder, "--no-audit", "--no-fund", "--loglevel=error",
             "redis", "ioredis", timeout_s=300)
     script = os.path.join(folder, "clients.js")
@@ -261,8 +254,9 @@ def run_all(port, folder, only=None):
              ("redis-benchmark", benchmark, ()), ("python3-redis", python_client, ()),
              ("python3-redis transactions", python_transactions, ()),
              ("npm clients", npm_clients, (folder,))]
+    selected = select_names([name for name, _, _ in cases], only)
     for name, case, extra in cases:
-        if only and not any(word in name for word in only):
+        if name not in selected:
             continue
         try:
             case(port, *extra)
@@ -276,7 +270,7 @@ def run_all(port, folder, only=None):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
-    parser.add_argument("--only", nargs="*")
+    parser.add_argument("--only", nargs="+", help="cases whose names contain one of these")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
     path = REDIS_SERVER if arguments.self_test else server_under_test(arguments)

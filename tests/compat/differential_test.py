@@ -172,8 +172,8 @@ def main():
     parser.add_argument("--commands", type=int, default=60000)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--section", type=int, default=None, help="run only this section")
-    parser.add_argument("--families", nargs="*", choices=sorted(FAMILIES), default=None)
-    parser.add_argument("--skip", nargs="*", default=[], help="commands to leave out")
+    parser.add_argument("--families", nargs="+", choices=sorted(FAMILIES), default=None)
+    parser.add_argument("--skip", nargs="+", default=[], help="commands to leave out")
     parser.add_argument("--max-failures", type=int, default=25)
     parser.add_argument("--minimise-s", type=float, default=15,
                         help="seconds spent on shortening one mismatch")
@@ -184,6 +184,9 @@ def main():
     parser.add_argument("--abuse", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
+    for name in arguments.skip:
+        if not any(name.upper() in commands for commands in FAMILIES.values()):
+            parser.error("--skip: no family has the command %s" % name)
     if arguments.seed is None:
         arguments.seed = random.SystemRandom().randrange(1 << 32)
     print("seed %d" % arguments.seed)

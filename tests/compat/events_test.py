@@ -4,8 +4,8 @@
     python3 tests/compat/events_test.py [--commands N] [--seed N] [--spill-percent N]
 
 Both have notify-keyspace-events KEAmn, and a client that hears all. After each command, or
-transaction, what was heard must be the same, in the same order. Where $HOLDFAST_VALKEY_SERVER is a
-valkey-server of version 9.1, hashes whose fields expire are compared with that one.
+transaction, what was heard must be the same, in the same order. Streams and hashes whose fields
+expire are compared with Valkey 9.1 (see newer_server.py); without it, that part is skipped.
 """
 
 import argparse
@@ -14,8 +14,11 @@ import random
 import sys
 
 import family_grammars
+import newer_server
+import skips
 from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time,
                              without_near_expiry)
+from families.hash import lacks_fields_keyword
 from resp import Client, parse
 from server_grammar import unsafe
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis, memory_only,
@@ -73,7 +76,9 @@ def draw(v, table):
 
 
 def unlike_valkey(args):
-    """What a cursor is redis-server 7.0 decides."""
+    """Invalid cursors follow redis-server 7.0, and a missing keyword FIELDS is always an error."""
+    if lacks_fields_keyword(args):
+        return True
     return args[0].upper() == b"HSCAN" and not (len(args) > 2 and args[2].isdigit())
 
 
@@ -159,7 +164,7 @@ def compare(reference_path, subject_path, table, arguments):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
-    parser.add_argument("--reference", default=os.environ.get("HOLDFAST_VALKEY_SERVER"),
+    parser.add_argument("--reference", default=newer_server.valkey_server(),
                         help="a valkey-server, 9.1 or later, for streams and fields that expire")
     parser.add_argument("--commands", type=int, default=40000)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
@@ -172,7 +177,9 @@ def main():
     failures = compare(REDIS_SERVER, path, OLDER, arguments)
     if arguments.reference:
         failures += compare(arguments.reference, path, NEWER, arguments)
-    return 1 if failures else 0
+    else:
+        newer_server.skip_valkey()
+    return skips.exit_status(failures)
 
 
 if __name__ == "__main__":

@@ -317,7 +317,8 @@ def main():
     binary = server_under_test(arguments)
     compare_words(binary)
     load(binary, POLICIES + OURS, arguments.megabytes << 20, 0.01)
-    spill(binary, arguments.megabytes << 20, 0.03)
+    # This load reads cold keys in pipelines, which may take a sixteenth more than the limit.
+    spill(binary, arguments.megabytes << 20, 1 / 16 + 0.01)
     huge_pages(binary)
     compare_hits(binary, ["allkeys-random", "allkeys-lru", "allkeys-lfu"] + OURS, 100000)
     print("eviction: %d problems" % len(found))

@@ -19,6 +19,7 @@ import argument_abuse
 import family_grammars
 import newer_server
 from command_grammar import mutate
+from families.hash import lacks_fields_keyword
 from reply_rules import acceptable
 from resp import parse
 
@@ -64,9 +65,11 @@ def draw(v):
 
 
 def compared(args):
-    """Not: what holds a server up, a cursor that is none (redis-server 7.0 decides), and a key of
-    the name "fields", which Valkey takes for the word."""
+    """Commands are not compared if they stall a server, have an invalid cursor (redis-server 7.0
+    decides), lack the keyword FIELDS, or name a key "fields" (Valkey takes it for the keyword)."""
     name = args[0].upper()
+    if lacks_fields_keyword(args):
+        return False
     if family_grammars.unsafe(args) or (len(args) > 1 and args[1].lower() == b"fields"):
         return False
     return name != b"HSCAN" or (len(args) > 2 and args[2].isdigit())
@@ -98,6 +101,10 @@ def hostile_arguments(servers):
     """None, or the first command whose replies differ."""
     for template in argument_abuse.templates(family_grammars.NEWER_TEMPLATES):
         for args in argument_abuse.variants(template):
+            if lacks_fields_keyword(args):
+                reply = servers.clients[1].raw_command(*args)
+                if reply != b"-ERR syntax error\r\n":
+                    return "%r: %r instead of a syntax error" % (args, reply)
             if not compared(args):
                 continue
             servers.both("DEL", "h")

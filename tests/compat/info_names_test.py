@@ -27,6 +27,7 @@ OURS_ALONE = {
     "acl_access_denied_cmd": "Redis 7.2's",
     "acl_access_denied_key": "Redis 7.2's",
     "acl_access_denied_channel": "Redis 7.2's",
+    "evicted_scripts": "Valkey 9's",
     "expired_fields": "Valkey 9's",
     "pubsub_clients": "Valkey 9's",
     "aof_unsynced_bytes": "what a power cut could take, with everysec and no",

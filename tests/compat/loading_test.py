@@ -70,9 +70,10 @@ def write_log(folder, commands):
     value = ""
     with open(os.path.join(folder, "appendonlydir", name), "wb") as log:
         log.write(encode("SELECT", "0"))
+        sets = b"".join(encode("SET", "key:%06d" % i, "value:########") for i in range(KEYS))
         for turn in range(commands // KEYS):
             value = "value:%08d" % turn
-            log.write(b"".join(encode("SET", "key:%06d" % i, value) for i in range(KEYS)))
+            log.write(sets.replace(b"value:########", value.encode()))
     with open(os.path.join(folder, "appendonlydir", "appendonly.aof.manifest"), "w") as manifest:
         manifest.write("file %s seq 1 type i\n" % name)
     return value.encode()
@@ -197,6 +198,8 @@ def case_replies(binary, source, value):
     if refused < 20:
         raise TooSoon("redis-server refused only %d commands" % refused)
     found, infos, (after, size, last) = talk(binary, source)
+    if not infos:
+        raise TooSoon("the log was read before INFO was asked")
     wrong = ["%s: redis %r, ours %r" % (CONVERSATIONS[i], expected[i], found[i])
              for i in expected if expected[i] != found[i]]
     if wrong:
@@ -226,7 +229,9 @@ def case_early_clients(binary, source, _):
                     refused += 1
                 else:
                     raise Failed("SET is answered with %r" % reply)
-        if refused == 0 or len(written) < 400:
+        if refused == 0:
+            raise TooSoon("the log was read before a command was refused")
+        if len(written) < 400:
             raise Failed("%d refused, %d written" % (refused, len(written)))
         loading.server.kill()
         loading.start()

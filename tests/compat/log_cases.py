@@ -140,6 +140,9 @@ def listing(folder):
 
 def run_cases(cases, only=None):
     """Names and reasons of the failed cases."""
+    known = [name[5:] for name in dir(cases) if name.startswith("case_")]
+    for name in set(only or ()) - set(known):
+        raise SystemExit("no case is named %r; the cases are: %s" % (name, ", ".join(known)))
     failures = []
     for name in sorted(dir(cases)):
         if not name.startswith("case_") or only and name[5:] not in only:

@@ -137,9 +137,13 @@ class Clone:
         return said or f"exit status {status}" if status or refused else ""
 
 
-def check_page(name, server):
+def runnable_commands(name):
     with open(os.path.join(REPOSITORY, name), encoding="utf-8") as file:
-        commands = [line for line in commands_of(file.read()) if not line.startswith(LEFT_OUT)]
+        return [line for line in commands_of(file.read()) if not line.startswith(LEFT_OUT)]
+
+
+def check_page(name, server):
+    commands = runnable_commands(name)
     if not commands:
         return True
     with tempfile.TemporaryDirectory(prefix="holdfast-manual-") as folder:
@@ -159,8 +163,11 @@ def main():
     parser.add_argument("pages", nargs="*")
     arguments = parser.parse_args()
     server = server_under_test(arguments)
-    docs = sorted(os.listdir(os.path.join(REPOSITORY, "docs")))
+    docs = sorted(name for name in os.listdir(os.path.join(REPOSITORY, "docs"))
+                  if name.endswith(".md"))
     pages = arguments.pages or ["README.md"] + [f"docs/{name}" for name in docs]
+    if not any(map(runnable_commands, pages)):
+        sys.exit("there is no command to run in %s" % ", ".join(pages))
     return 0 if all([check_page(name, server) for name in pages]) else 1
 
 

@@ -1,16 +1,17 @@
 """Random commands beside a valkey-server of version 9.1, whose words and rules are ours where
 redis-server 7.0, with which the other suites compare, lacks them or has others.
 
-Its path is --reference or $HOLDFAST_VALKEY_SERVER. Without one a suite compares nothing, says so
-and exits with 77: skipped.
+Its path is --reference, $HOLDFAST_VALKEY_SERVER, or where tools/dev/install-valkey puts it. Without
+one, a suite reports the comparison as skipped and exits with 77.
 """
 
 import os
 import random
 
+import skips
 from command_grammar import Vocabulary
-from server_process import (SKIPPED, ServerProcess, add_server_argument, memory_only,
-                            server_under_test)
+from server_process import (REPOSITORY, ServerProcess, add_server_argument, first_program,
+                            memory_only, server_under_test)
 
 SECTION = 400
 # The policy is Redis's default, and not ours.
@@ -25,9 +26,20 @@ class Servers:
         return [client.raw_command(*args) for client in self.clients]
 
 
+def valkey_server():
+    """The default path of the reference, or None if there is none."""
+    return os.environ.get("HOLDFAST_VALKEY_SERVER") or first_program(
+        [os.path.join(REPOSITORY, "build", "valkey", "bin", "valkey-server")])
+
+
+def skip_valkey():
+    skips.skip("valkey", "no valkey-server was found; run tools/dev/install-valkey, or give "
+                         "--reference or $HOLDFAST_VALKEY_SERVER")
+
+
 def add_arguments(parser):
     add_server_argument(parser)
-    parser.add_argument("--reference", default=os.environ.get("HOLDFAST_VALKEY_SERVER"),
+    parser.add_argument("--reference", default=valkey_server(),
                         help="the valkey-server to compare with, 9.1 or later")
     parser.add_argument("--commands", type=int, default=40000)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
@@ -56,8 +68,8 @@ def compare(arguments, draw, same, checks=()):
     """Sections of commands that `draw` makes of a Vocabulary; then `checks`, which take the Servers
     and say what differs. Returns the exit status."""
     if not arguments.reference:
-        print("nothing compared: no valkey-server was given (--reference, $HOLDFAST_VALKEY_SERVER)")
-        return SKIPPED
+        skip_valkey()
+        return skips.exit_status()
     path = server_under_test(arguments)
     failures = 0
     with ServerProcess(arguments.reference, memory_only(None)) as reference, \

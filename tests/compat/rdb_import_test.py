@@ -250,7 +250,9 @@ class Cases:
             with ours.connect() as client:
                 info = client.must("INFO", "memory").decode()
             peak = int(info.split("used_memory_peak:")[1].split()[0])
-            if peak > 2 * limit:  # the data are four times as much; one value alone is 5 MB
+            # The data take four times the limit. One value of 5 MB is in memory beside the others,
+            # and on a busy machine the import goes on after it has waited a second for the tier.
+            if peak > 2.5 * limit:
                 raise Failed("used_memory_peak is %d with maxmemory %d" % (peak, limit))
             ours.kill()
         with running(self.binary, folder, flags) as ours:

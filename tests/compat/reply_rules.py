@@ -208,16 +208,18 @@ def _keyspace(text):
     return re.findall(rb"(db\d+:keys=\d+,expires=\d+)", text)
 
 
-def info(args, reference, subject):
+def _shared_sections(text):
+    """The headings of an INFO reply, without the one section that Redis does not have."""
+    return [name for name in re.findall(rb"^# (\w+)", text, re.M) if name != b"Tiering"]
+
+
+def info(_, reference, subject):
     if reference[:1] != subject[:1]:
         return False
     first, second = parse(reference), parse(subject)
     if _keyspace(first) != _keyspace(second):
         return False
-    wanted = {arg.lower() for arg in args[1:]}
-    if wanted & {b"all", b"everything", b"default"} or not wanted:
-        return True  # sections of later families may be absent; info_names_test.py compares them
-    return re.findall(rb"^# .*$", first, re.M) == re.findall(rb"^# .*$", second, re.M)
+    return _shared_sections(first) == _shared_sections(second)
 
 
 def help_text(_, reference, subject):

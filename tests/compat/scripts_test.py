@@ -211,6 +211,31 @@ def case_deep_replies(start):
         expect("too many are an error", is_error(client.command("EVAL", script, 0, 8000), "ERR"))
 
 
+def case_long_compilation(start):
+    """Other clients go on while a script is compiled, and SCRIPT KILL ends the compilation."""
+    server = start("--io-threads", "1")
+    text = "local a return " + "a or " * 1000000 + "a"  # takes many minutes
+    with server.connect() as loads, server.connect() as client:
+        for command in (("SCRIPT", "LOAD", text), ("EVAL", text, 0)):
+            loads.send(encode(*command))
+            eventually("it is killed", lambda: client.must("INCR", "k")
+                       and client.command("SCRIPT", "KILL") == "OK")
+            expect("its client is told", b"Script killed" in loads.read_reply())
+        expect("the next script runs", client.must("EVAL", "return 1", 0) == 1)
+
+
+def case_small_stack_limit(start):
+    """How deep a script may nest does not depend on `ulimit -s`."""
+    server = start("--io-threads", "2", wrapper=("sh", "-c", 'ulimit -s 512 && exec "$@"', "sh"))
+    script = ("local function f(n) if n == 0 then return 'end' end "
+              "return (string.gsub('a', 'a', function() return f(n - 1) end)) end "
+              "return f(tonumber(ARGV[1]))")
+    with server.connect() as first, server.connect() as second:
+        for client in (first, second):
+            for depth in (1, 1, 1, 190):
+                expect("depth %d" % depth, client.must("EVAL", script, 0, depth) == b"end")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
@@ -221,11 +246,11 @@ def main():
     def run(case, folder):
         servers = []
 
-        def start(*flags):
+        def start(*flags, wrapper=()):
             usual = {"--save": "", "--appendonly": "no", "--busy-reply-threshold": "50"}
             more = [part for flag in usual if flag not in flags for part in (flag, usual[flag])]
             flags = (*more, *flags)
-            servers.append(ServerProcess(binary, flags, folder=folder))
+            servers.append(ServerProcess(binary, flags, folder=folder, wrapper=wrapper))
             return servers[-1]
         try:
             case(start)

@@ -22,7 +22,7 @@ from resp import Client, ConnectionLost, Status, encode
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 REDIS_SERVER = shutil.which("redis-server") or "/usr/bin/redis-server"
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
-SKIPPED = 77  # the exit status of a suite that could test nothing, see suites.cmake
+SKIPPED = 77  # the exit status of a suite that could not test everything, see skips.py
 
 
 def build_folders():
@@ -88,7 +88,7 @@ class ServerProcess:
     """One server. `folder` is kept if it was given, else removed by stop(remove=True)."""
 
     def __init__(self, binary, flags=(), folder=None, wrapper=(), start=True, ready_timeout_s=60,
-                 password=None, tls=None):
+                 password=None, tls=None, config_file=None):
         self.binary = binary
         everywhere = os.environ.get("HOLDFAST_TLS") and "holdfast" in os.path.basename(binary)
         self.tls = everywhere if tls is None else tls
@@ -98,6 +98,7 @@ class ServerProcess:
         self.wrapper = list(wrapper)
         self.ready_timeout_s = ready_timeout_s
         self.password = password
+        self.config_file = config_file
         self.process = None
         self.port = None
         self.log_path = os.path.join(self.folder, "server-output.txt")
@@ -129,8 +130,8 @@ class ServerProcess:
         self._spawn()
 
     def _spawn(self):
-        command = self.wrapper + [self.binary, "--bind", "127.0.0.1",
-                                  "--dir", self.folder] + self._port_flags() + self.flags
+        command = self.wrapper + [self.binary] + ([self.config_file] if self.config_file else [])
+        command += ["--bind", "127.0.0.1", "--dir", self.folder] + self._port_flags() + self.flags
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,

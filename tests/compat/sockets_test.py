@@ -267,7 +267,7 @@ def case_stalled_log(binary, folder):
             eventually("who sent %s is dropped" % commands[0][0],
                        lambda: flags_of(admin, number) is None)
         eventually("the log says why writes wait",
-                   lambda: "Syncing the log takes long" in server.output())
+                   lambda: "Syncing the log is slow" in server.output())
         os.unlink(stalled)
         expect("replies", {filler.read_reply() for _ in range(200)} == {b"+OK\r\n"})
         expect("it ran", admin.must("GET", "session") == b"alice")

@@ -116,6 +116,41 @@ def case_authorities(setup, _):
                 expect(authority.certificate, client.must("PING") == "PONG")
 
 
+def case_hashed_folder(setup, _):
+    """In a folder with hash names only these count, and the log names the other files."""
+    kept, retired, misnamed = (Authority(setup.folder, name)
+                               for name in ("kept", "retired", "misnamed"))
+    folder = os.path.join(setup.folder, "authorities")
+    os.mkdir(folder)
+    shutil.copy(kept.certificate, folder)
+    openssl("rehash", folder)
+    shutil.copy(retired.certificate, folder)
+    shutil.copy(misnamed.certificate, os.path.join(folder, "0123abcd.0"))
+    clients = [authority.sign("of-%d" % number)
+               for number, authority in enumerate((kept, retired, misnamed))]
+    for parameter in ("tls-extra-ca-certs", "tls-ca-cert-dir"):
+        with setup.server("--" + parameter, folder) as server:
+            refused = [setup.is_refused(files) for files in clients]
+            expect("%s: refused: %s" % (parameter, refused), refused == [False, True, True])
+            named = [name + " is ignored" in server.output()
+                     for name in ("kept.crt", "retired.crt", "0123abcd.0")]
+            expect("named in the log: %s" % named, named == [False, True, True])
+    with setup.server("--tls-ca-cert-dir", folder) as server, server.connect() as admin:
+        os.rename(os.path.join(folder, "kept.crt"), os.path.join(folder, "kept.disabled"))
+        admin.must("CONFIG", "SET", "tls-ca-cert-dir", folder)
+        expect("the link leads nowhere", all(setup.is_refused(files) for files in clients))
+
+
+def case_without_effect(setup, _):
+    """The log names protective settings that other settings switch off."""
+    with setup.server("--tls-auth-clients", "no", "--tls-auth-clients-user", "CN") as server, \
+            server.connect() as admin:
+        expect("users by certificate", "tls-auth-clients-user has no effect" in server.output())
+        expect("a warning with a port", "no connection uses TLS" not in server.output())
+        admin.must("CONFIG", "SET", "tls-port", 0)
+        expect("no port", "no connection uses TLS" in server.output())
+
+
 def case_names(setup, _):
     """Whoever asks for a name gets the certificate that has it; exact names go first. Who asks for
     none gets one of the first's, of whichever kind of key it knows."""
@@ -216,7 +251,7 @@ def case_refusals(setup, _):
             (("--tls-cert-file", "/nowhere.crt"), "/nowhere.crt: No such file"),
             (("--tls-cert-file", setup.files[1]), "no certificate in PEM format"),
             (("--tls-key-file", locked), "tls-key-file-pass is not set"),
-            (("--tls-key-file", locked, "--tls-key-file-pass", "wrong"), "does not open it"),
+            (("--tls-key-file", locked, "--tls-key-file-pass", "wrong"), "cannot be decrypted"),
             (("--tls-ca-cert-file", ""), "Either tls-ca-cert-file or tls-ca-cert-dir"),
             (("--tls-protocols", "SSLv3"), "Invalid tls-protocols"),
             (("--tls-ciphers", "nothing"), "Failed to configure ciphers")):
@@ -364,7 +399,7 @@ def case_ports(setup, _):
 
 CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, case_refusals,
          case_saved_files, case_cut_records, case_half_open, case_silent_end,
-         case_waiting, case_ports]
+         case_waiting, case_ports, case_hashed_folder, case_without_effect]
 
 
 def main():

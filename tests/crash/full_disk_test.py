@@ -22,8 +22,9 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 from resp import ConnectionLost, ReplyError, encode, parse  # noqa: E402
-from server_process import (SKIPPED, ServerFailed, ServerProcess,  # noqa: E402
+from server_process import (ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, logged, server_under_test)
+from skips import exit_status, skip  # noqa: E402
 from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
 
 LIMIT_S = 5.0  # in which every request is answered
@@ -251,8 +252,6 @@ def failed_snapshot(case, _):
 
 def read_only(case, _):
     """The file system turns read-only: writes are refused with the reason, reads go on."""
-    if case.volume.kind != "ext4":
-        return
     client = case.client()
     for number in range(100):
         client.expect("OK", "SET", "key:%d" % number, "v")
@@ -544,31 +543,26 @@ def main():
     arguments = parser.parse_args()
     if arguments.seed is None:
         arguments.seed = random.SystemRandom().randrange(1 << 32)
+    if (arguments.only, arguments.volume) == ("read_only", "tmpfs"):
+        parser.error("the case read_only needs ext4")
     binary = server_under_test(arguments)
-    if os.geteuid() != 0:
-        print("skipped: only root may mount file systems")
-        return SKIPPED
     print("seed %d" % arguments.seed)
     problems = 0
-    volumes = 0
     for kind, megabytes in (("tmpfs", 48), ("ext4", 300)):
         if arguments.volume not in (None, kind):
             continue
         try:
             volume = Volume(kind, megabytes)
         except Skipped as skipped:
-            print("skipped: %s" % skipped)
+            skip(kind, str(skipped))
             continue
-        volumes += 1
         try:
             for name in CASES:
-                if arguments.only in (None, name):
+                if arguments.only in (None, name) and (name, kind) != ("read_only", "tmpfs"):
                     problems += run_case(name, binary, volume, arguments)
         finally:
             volume.close()
-    if volumes == 0:
-        return SKIPPED
-    return 1 if problems else 0
+    return exit_status(problems)
 
 
 if __name__ == "__main__":

@@ -129,6 +129,8 @@ def main():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--self-test", action="store_true")
     options = parser.parse_args()
+    if not set(options.policies.split(",")) <= {"always", "everysec", "no"}:
+        parser.error("--policies %s: choose from always, everysec and no" % options.policies)
     seed = random.SystemRandom().randrange(1 << 32) if options.seed is None else options.seed
     print("seed %d" % seed)
     if options.self_test:

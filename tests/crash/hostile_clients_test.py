@@ -358,7 +358,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--only", nargs="*")
+    parser.add_argument("--only", nargs="+", choices=[case.__name__ for case in CASES])
     parser.add_argument("--memory-factor", type=float, default=1.0,
                         help="of the memory bounds, for a server built with sanitizers")
     parser.add_argument("--self-test", action="store_true")

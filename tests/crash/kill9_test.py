@@ -208,7 +208,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--kills", type=int, default=20, help="per policy")
-    parser.add_argument("--policies", nargs="*", default=["always", "everysec", "no"])
+    policies = ["always", "everysec", "no"]
+    parser.add_argument("--policies", nargs="+", choices=policies, default=policies)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--tiered", action="store_true", help="with so little memory that most keys are cold")
     parser.add_argument("--plant", action="store_true", help="cut acknowledged bytes: must fail")

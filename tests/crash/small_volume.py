@@ -17,6 +17,8 @@ class Volume:
     """A file system of its own, mounted in a temporary folder."""
 
     def __init__(self, kind, megabytes):
+        if os.geteuid() != 0:
+            raise Skipped("only root may mount file systems")
         self.kind = kind
         self.megabytes = megabytes
         self.name = "%s of %d MB" % (kind, megabytes)

@@ -270,7 +270,8 @@ class Log(unittest.TestCase):
         log = LOG_FUNCTION(lambda context, level, line: heard.append((context, level, line)))
         settings = (ctypes.c_char_p * 2)(b"port", b"7000")
         db = HF.hf_open_with_log(None, settings, 1, log, 4711, None)
-        self.assertIn((4711, LOG_WARNING, b"set, but without effect here: 'port 7000'"), heard)
+        warning = b"These settings have no effect in an embedded store: 'port 7000'"
+        self.assertIn((4711, LOG_WARNING, warning), heard)
         close_store(db)
 
 

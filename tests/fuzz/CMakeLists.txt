@@ -7,14 +7,15 @@ endif()
 
 # Targets named script_* run scripts. The fuzz presets compile no more for them than scripts need:
 # with all that is instrumented there, the whole engine takes far longer.
-add_library(fuzz_scripts STATIC script_check.cc ../unit/script/script_fixture.cc)
+add_library(fuzz_scripts STATIC script_check.cc ../unit/engine/script/script_fixture.cc)
 target_include_directories(fuzz_scripts PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/engine/include)
 if(HOLDFAST_FUZZ)
   file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
                                      ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc)
-  list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/commands/double_text.cc
-                     ${PROJECT_SOURCE_DIR}/aof/quoted.cc
+  list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
+                     ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
+                     ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
                      ${PROJECT_SOURCE_DIR}/engine/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
   target_sources(fuzz_scripts PRIVATE ${needed})
   target_link_libraries(fuzz_scripts PRIVATE OpenSSL::Crypto ${LUA_LIBRARY})

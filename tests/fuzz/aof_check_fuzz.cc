@@ -1,7 +1,8 @@
 // Fuzzes aof-check as a whole. The input: arguments, one a line, up to an empty line, then the log
 // file. The tool ends with one of its exit codes, and a log that it fixed is sound.
-// Files under test: aof/checker.cc aof/check_options.cc aof/check_report.cc aof/checkpoint_check.cc
-// aof/log_export.cc aof/log_recovery.cc aof/log_target.cc aof/moving_log.cc
+// Files under test: aof/check/checker.cc aof/check/check_options.cc aof/check/check_report.cc
+// aof/check/checkpoint_check.cc aof/check/log_export.cc aof/read/log_recovery.cc
+// aof/check/log_target.cc aof/check/moving_log.cc
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -9,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/checker.h"
-#include "aof/log_recovery.h"
+#include "aof/check/checker.h"
+#include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
-#include "snapshot/rdb_preamble.h"
+#include "snapshot/rdb/rdb_preamble.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace {

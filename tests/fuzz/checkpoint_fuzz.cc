@@ -1,16 +1,16 @@
 // Fuzzes the metadata of a checkpoint: any bytes are read or refused with one line; what was read
 // keeps its rules and is written again the same. Input that begins with '!' gets a right checksum,
 // so that the fuzzer gets behind it.
-// Files under test: snapshot/checkpoint_format.cc snapshot/checkpoint.cc
+// Files under test: snapshot/checkpoint/checkpoint_format.cc snapshot/checkpoint/checkpoint.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
-#include "aof/crc32c.h"
-#include "aof/log_recovery.h"
+#include "aof/format/crc32c.h"
+#include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
-#include "snapshot/byte_coding.h"
-#include "snapshot/checkpoint.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/rocks/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

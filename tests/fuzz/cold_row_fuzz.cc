@@ -1,6 +1,6 @@
 // Rows of the live tier: the input as a whole one, and, behind a byte that chooses the type, as the
 // run of a small collection, for which a right row is made. What is not refused can be walked,
-// dumped and written again. Files under test: snapshot/cold_row.cc memtable/run.cc
+// dumped and written again. Files under test: snapshot/rocks/cold_row.cc memtable/run.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -9,9 +9,9 @@
 #include "engine/tier/cold_reads.h"
 #include "holdfast/check.h"
 #include "memtable/collection.h"
-#include "memtable/payload.h"
+#include "memtable/rdb/payload.h"
 #include "memtable/run.h"
-#include "snapshot/cold_row.h"
+#include "snapshot/rocks/cold_row.h"
 
 namespace {
 

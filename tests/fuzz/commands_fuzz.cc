@@ -16,14 +16,14 @@
 #include <utility>
 #include <vector>
 
-#include "aof/request_parser.h"
+#include "aof/format/request_parser.h"
 #include "engine/commands/arguments.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "holdfast/db.h"
-#include "memtable/stream_commands.h"
-#include "tests/unit/commands/handler_run.h"
+#include "memtable/rdb/stream_commands.h"
+#include "tests/unit/engine/commands/handler_run.h"
 
 namespace {
 

@@ -21,6 +21,7 @@ using namespace holdfast::config;
 
 bool Load(Config& config, std::string_view text) {
   sim::SimulatedFileSystem disk;
+  disk.SetContents("/etc/fuzz.conf", text);
   disk.SetContents("/etc/one.conf", "timeout 1\n");
   disk.SetContents("/etc/loop.conf", "include /etc/*.conf\n");
   const auto loaded = LoadText(config, disk, text, "fuzz.conf");

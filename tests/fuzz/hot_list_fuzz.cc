@@ -1,7 +1,7 @@
 // Fuzzes hot lists: any bytes are read or refused with one line; what was read keeps its rules and
 // is written again as the same keys. Input that begins with '!' gets its checksums from here, so
 // that the fuzzer gets behind them.
-// Files under test: snapshot/hot_list.cc
+// Files under test: snapshot/checkpoint/hot_list.cc
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "aof/crc32c.h"
+#include "aof/format/crc32c.h"
 #include "holdfast/check.h"
-#include "snapshot/byte_coding.h"
-#include "snapshot/hot_list.h"
+#include "snapshot/checkpoint/hot_list.h"
+#include "snapshot/rocks/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace {

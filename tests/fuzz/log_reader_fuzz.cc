@@ -1,18 +1,18 @@
 // Fuzzes the log reader and what recovery does to files. The input is a recipe for log files: runs
 // of raw bytes, zeros, frames with right checksums around any payload, several files. Whatever
 // comes of it: reading in pieces of any size gives the same, cutting leaves a sound log with the
-// same groups, and nothing crashes. Files under test: aof/log_reader.cc aof/log_verdict.cc
-// aof/group_parser.cc aof/frame.cc
+// same groups, and nothing crashes. Files under test: aof/read/log_reader.cc
+// aof/read/log_verdict.cc aof/read/group_parser.cc aof/format/frame.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "aof/crc32c.h"
-#include "aof/frame.h"
-#include "aof/log_reader.h"
-#include "aof/log_recovery.h"
+#include "aof/format/crc32c.h"
+#include "aof/format/frame.h"
+#include "aof/read/log_reader.h"
+#include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
 #include "tests/sim/simulated_file_system.h"
 

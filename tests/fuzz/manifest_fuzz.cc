@@ -1,14 +1,14 @@
 // Fuzzes the manifest: any text is read or refused with one line; what was read is written and read
 // again the same. Input that begins with '!' gets a right end line, so that the fuzzer gets behind
 // the checksum.
-// Files under test: aof/manifest.cc
+// Files under test: aof/format/manifest.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "aof/crc32c.h"
-#include "aof/manifest.h"
+#include "aof/format/crc32c.h"
+#include "aof/format/manifest.h"
 #include "holdfast/check.h"
 #include "tests/sim/simulated_file_system.h"
 

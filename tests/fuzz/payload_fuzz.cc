@@ -1,8 +1,8 @@
 // RESTORE's payload: as it comes, and with a right footer put on, so that the bytes behind the
 // checksum are reached. What decodes must survive a round trip, a collection in each form in which
 // it is written, and so must the input's first bytes as a length. Files under test:
-// memtable/payload.cc memtable/rdb_encoding.cc memtable/rdb_collection.cc memtable/listpack.cc
-// memtable/quicklist_writer.cc memtable/stream_rdb.cc
+// memtable/rdb/payload.cc memtable/codec/rdb_encoding.cc memtable/rdb/rdb_collection.cc
+// memtable/codec/listpack.cc memtable/rdb/quicklist_writer.cc memtable/rdb/stream_rdb.cc
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "memtable/payload.h"
-#include "memtable/rdb_collection.h"
-#include "memtable/rdb_encoding.h"
+#include "memtable/codec/rdb_encoding.h"
+#include "memtable/rdb/payload.h"
+#include "memtable/rdb/rdb_collection.h"
+#include "memtable/rdb/stream_rdb.h"
 #include "memtable/stream_items.h"
-#include "memtable/stream_rdb.h"
 
 namespace {
 

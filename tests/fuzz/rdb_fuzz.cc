@@ -1,21 +1,21 @@
 // RDB files: as they come, and with a right checksum put on, so that what stands behind the check
 // is reached; through the reader, and as the beginning of a log through recovery's reader and
 // aof-check. What is read says where it ends, what is refused says where and why, and no batch
-// outgrows its bounds. Files under test: snapshot/rdb_reader.cc snapshot/rdb_file_source.cc
-// snapshot/rdb_preamble.cc
+// outgrows its bounds. Files under test: snapshot/rdb/rdb_reader.cc snapshot/rdb/rdb_file_source.cc
+// snapshot/rdb/rdb_preamble.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "aof/checker.h"
-#include "aof/log_reader.h"
-#include "aof/preamble.h"
+#include "aof/check/checker.h"
+#include "aof/read/log_reader.h"
+#include "aof/read/preamble.h"
 #include "holdfast/check.h"
-#include "memtable/payload.h"
-#include "memtable/rdb_encoding.h"
-#include "snapshot/rdb_preamble.h"
-#include "snapshot/rdb_reader.h"
+#include "memtable/codec/rdb_encoding.h"
+#include "memtable/rdb/payload.h"
+#include "snapshot/rdb/rdb_preamble.h"
+#include "snapshot/rdb/rdb_reader.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace {

@@ -1,6 +1,6 @@
 // Fuzzes the RESP request parser: whatever the bytes are, parsing them whole and one byte at a time
 // gives the same requests or the same error, and a parsed request survives being encoded again.
-// Files under test: aof/request_parser.cc
+// Files under test: aof/format/request_parser.cc
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/request_parser.h"
+#include "aof/format/request_parser.h"
 #include "holdfast/check.h"
 
 namespace {

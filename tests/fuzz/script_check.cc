@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "holdfast/check.h"
-#include "tests/unit/script/script_fixture.h"
+#include "tests/unit/engine/script/script_fixture.h"
 
 namespace holdfast::script {
 namespace {

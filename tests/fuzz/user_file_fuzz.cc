@@ -1,7 +1,8 @@
-// A file of users of any bytes, in Redis's form and as records in YAML: it loads or is refused with
-// a reason, and then all users are as before. What loaded is saved, and loads back to the same
-// users. Files under test: engine/acl/record_rules.cc engine/acl/selector.cc engine/acl/user.cc
-// engine/acl/user_lines.cc engine/acl/user_records.cc engine/acl/yaml_document.cc
+// A file of users of any bytes, in Redis's form and as records in YAML or JSON: it loads or is
+// refused with a reason, and then all users are as before. What loaded is saved, and loads back to
+// the same users. Files under test: engine/acl/record_rules.cc engine/acl/selector.cc
+// engine/acl/user.cc engine/acl/user_lines.cc engine/acl/user_records.cc
+// engine/acl/yaml_document.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -49,5 +50,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   Check(kTable, text, "/users.acl");
   Check(kTable, text, "/users.yaml");
+  Check(kTable, text, "/users.json");
   return 0;
 }

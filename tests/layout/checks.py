@@ -2,6 +2,7 @@
 
 import re
 from collections import defaultdict
+from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
 import layers
@@ -35,7 +36,10 @@ def layer_of(path: str) -> str | None:
     if str(folder) in BY_NAME or f"{folder.parent}/*" in BY_NAME:
         return str(folder)
     top = path.split("/")[0]
-    # Tools, tests and benchmarks may have folders of their own; a layer of the library may not.
+    for layer in layers.LAYERS:
+        if folder.name in layer.parts and str(folder.parent) == layer.name:
+            return layer.name
+    # Tools, tests and benchmarks may have any folders. A layer of the library names its parts.
     return top if top in (*TEST_FOLDERS, "tools") else None
 
 
@@ -60,6 +64,8 @@ def allowed(source_layer: str, include: str) -> bool:
     target = layer_of(include)
     if row.anything or target == source_layer or names_layer(row.may_include, target):
         return True
+    if target == layers.SUPPORT:
+        return source_layer != layers.PUBLIC
     parts = [entry for entry in row.may_include if entry not in BY_NAME and not entry.endswith("*")]
     return any(include.startswith(part) for part in parts)
 
@@ -207,18 +213,31 @@ def check_names(sources: list[Source]):
                 yield f"{place(source, match)}: '{match.group(1)}' names nothing"
 
 
-def check_assertions(sources: list[Source]):
-    for folder in layers.ASSERTED_FOLDERS:
-        inside = [source for source in sources if layer_of(source.path) == folder]
+def matches(path: str, entry: str) -> bool:
+    """Whether the file lies in the folder `entry`, or has a name that fits it as a pattern."""
+    return path.startswith(entry + "/") or fnmatchcase(path, entry)
+
+
+def check_assertions(sources: list[Source], groups=layers.ASSERTED_GROUPS):
+    for group, entries in groups.items():
+        inside = [s for s in sources if any(matches(s.path, entry) for entry in entries)]
         lines = sum(1 for source in inside for line in source.code.splitlines() if line.strip())
         count = sum(len(re.findall(r"\bHF_D?CHECK\s*\(", source.code)) for source in inside)
         if lines < layers.ASSERTED_LINES_FROM:
             continue
         if count * 1000 < lines * layers.ASSERTIONS_PER_1000_LINES_MIN:
             yield (
-                f"{folder}: {count} assertions in {lines} lines of code; at least "
+                f"{group}: {count} assertions in {lines} lines of code; at least "
                 f"{layers.ASSERTIONS_PER_1000_LINES_MIN} per 1000 lines are wanted"
             )
+
+
+def check_asserted_files_exist(sources: list[Source], groups=layers.ASSERTED_GROUPS):
+    """A file that is moved or renamed must not leave the assertion rule unnoticed."""
+    for entries in groups.values():
+        for entry in entries:
+            if not any(matches(source.path, entry) for source in sources):
+                yield f"tests/layout/layers.py:1: {entry} in ASSERTED_GROUPS matches no file"
 
 
 def documented_rows() -> list[str]:
@@ -309,4 +328,5 @@ ALL = (
     check_marks,
     check_names,
     check_assertions,
+    check_asserted_files_exist,
 )

@@ -14,16 +14,18 @@ from pathlib import Path
 
 WRITABLE = re.compile(r"\s\.(data|bss|tbss|tdata)(\.(?!rel\.ro)\S*)?\s")
 # Guards of local statics, the reference to the exception handler, what the libraries keep.
-NOT_OURS = re.compile(r"guard variable for |DW\.ref\.|std::|__gnu_cxx::|asio::")
+NOT_OURS = re.compile(r"guard variable for |DW\.ref\.|std::|__gnu_cxx::|holdfast_asio::")
 
 # Demangled name (regular expression) -> why it may be there.
 ALLOWED: dict[str, str] = {
     # Only constants may be called so (.clang-tidy); one that needs code to initialize, or that is
     # per thread, lies in a writable section all the same.
     r"(.*::)?k[A-Z]\w*": "constants",
-    # aof/posix_file_system.cc, snapshot/timer_thread.cc
+    # aof/posix_file_system.cc, snapshot/rocks/timer_thread.cc
     r"holdfast::aof::.*OpenLocks::OfProcess\(\)::locks": "fork() is the process's",
     r"holdfast::snapshot::.*ThisProcess\(\)::process": "exit() and fork() are the process's",
+    # server/crash_report.cc
+    r"holdfast::server::.*InstalledReport\(\)::installed": "signal handlers belong to the process",
 }
 
 

@@ -62,7 +62,7 @@ def compile_alone(root: Path, path: str) -> str:
 
 
 def what_changed(root: Path, sources: list[Source]) -> list[str]:
-    command = [str(root / "tools/dev/changed-files"), "*.h", "*.cc"]
+    command = [str(root / "tools/dev/changed-files"), "--count-includes", "*.h", "*.cc"]
     listed = subprocess.run(command, capture_output=True, text=True, check=True)
     changed = listed.stdout.splitlines()
     headers = {path for path in changed if path.endswith(".h")}
@@ -118,7 +118,12 @@ def main() -> int:
     if not finds_a_planted_header():
         print("the check did not find a planted header that does not compile alone")
         return 1
-    only = sys.argv[2:] or what_changed(root, read_sources(root))
+    sources = read_sources(root)
+    unknown = set(sys.argv[2:]) - {source.path for source in sources}
+    if unknown and sys.argv[2:] != ["--all"]:
+        print(f"no such source: {', '.join(sorted(unknown))}")
+        return 2
+    only = sys.argv[2:] or what_changed(root, sources)
     broken = broken_files(root, cache, None if only == ["--all"] else only)
     for path, problem in broken.items():
         print(f"{path}:1: does not compile alone\n{problem}")

@@ -12,53 +12,72 @@ class Layer:
     """One row: a folder, and what its files may include besides the files of the same folder.
 
     An entry of `may_include` is a layer's name, "engine/*" for a folder with every layer below
-    it, or a path prefix ("aof/request_parser") for a part of a layer. A name that ends with "/*"
+    it, or a path prefix ("aof/format/request_parser") for a part of a layer. A name that ends with "/*"
     is the row of each folder in it that has none of its own.
     """
 
     name: str
     may_include: tuple[str, ...] = ()
     anything: bool = False
+    parts: tuple[str, ...] = ()  # folders in it that belong to this layer
 
 
 # The public include root is a layer of its own: it lies here and is included as holdfast/x.h.
 PUBLIC_ROOT = "engine/include/holdfast"
 PUBLIC = "holdfast"
 
+# Small utilities, and the implementations of the public ones. Every layer but the public headers
+# may include them.
+SUPPORT = "engine/support"
+
 ANY = "*"
+
+# Every layer that may include engine/commands may include these too.
+BELOW_COMMANDS = (
+    "engine/mail",
+    "engine/pubsub",
+    "engine/config",
+    "engine/commands/spec",
+    "engine/session",
+    "engine/stats",
+)
 
 LAYERS = (
     Layer(PUBLIC),
-    Layer("memtable", (PUBLIC,)),
+    Layer("memtable", (PUBLIC,), parts=("codec", "rdb")),
     Layer("eviction", (PUBLIC, "memtable")),
-    Layer("aof", (PUBLIC,)),
-    Layer("snapshot", (PUBLIC, "memtable", "aof")),
+    Layer("aof", (PUBLIC,), parts=("format", "write", "read", "check")),
+    Layer("snapshot", (PUBLIC, "memtable", "aof"), parts=("rdb", "checkpoint", "rocks")),
+    Layer(SUPPORT, (PUBLIC,)),
     # Letters from thread to thread: what waits in the keyspace is told by them as well.
     Layer("engine/mail", (PUBLIC,)),
     Layer("engine/keyspace", (PUBLIC, "memtable", "eviction", "engine/mail")),
     # Who hears what is published.
     Layer("engine/pubsub", (PUBLIC, "engine/mail")),
     Layer("engine/config", (PUBLIC,)),
-    # What a command is; a family of them has a folder of its own.
+    # Command definitions and the table that holds them.
+    Layer("engine/commands/spec", (PUBLIC, "memtable", "engine/keyspace")),
+    # The state of each client, and the list of clients.
     Layer(
-        "engine/commands",
-        (PUBLIC, "memtable", "engine/mail", "engine/pubsub", "engine/keyspace", "engine/config"),
+        "engine/session",
+        (PUBLIC, "engine/mail", "engine/pubsub", "engine/keyspace", "engine/commands/spec"),
     ),
+    Layer("engine/stats", (PUBLIC, "engine/commands/spec")),
+    # The interface of command handlers. Each family of commands has a folder of its own.
+    Layer("engine/commands", (PUBLIC, "memtable", "engine/keyspace", *BELOW_COMMANDS)),
     # What scripts have besides Lua's own libraries.
     Layer("engine/script/libraries", (PUBLIC,)),
     # Lua, its sandbox and its libraries: commands are run by a Host, which stands above.
     Layer("engine/script", (PUBLIC, "engine/script/libraries")),
     # Who may run which command: sessions have a user, commands say what they touch.
-    Layer("engine/acl", (PUBLIC, "engine/config", "engine/commands")),
+    Layer("engine/acl", (PUBLIC, *BELOW_COMMANDS, "engine/commands")),
     Layer(
         "engine/commands/*",
         (
             PUBLIC,
             "memtable",
-            "engine/mail",
-            "engine/pubsub",
             "engine/keyspace",
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/script",
             "engine/acl",
             "engine/commands/*",
@@ -72,10 +91,8 @@ LAYERS = (
             "memtable",
             "eviction",
             "aof",
-            "engine/mail",
-            "engine/pubsub",
             "engine/keyspace",
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/commands",
             "engine/acl",
         ),
@@ -87,11 +104,10 @@ LAYERS = (
             "memtable",
             "eviction",
             "snapshot",
-            "engine/mail",
-            "engine/pubsub",
             "engine/keyspace",
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/commands",
+            "engine/commands/shared",
             "engine/core",
         ),
     ),
@@ -102,23 +118,22 @@ LAYERS = (
             "memtable",
             "eviction",
             "aof",
-            "engine/mail",
-            "engine/pubsub",
             "engine/keyspace",
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/commands/*",
             "engine/acl",
             "engine/core",
             "engine/tier",
             "engine/script",
         ),
+        parts=("state",),
     ),
     # Shared objects that add commands.
     Layer(
         "engine/module",
         (
             PUBLIC,
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/commands",
             "engine/core",
             "engine/execution",
@@ -133,44 +148,45 @@ LAYERS = (
             "eviction",
             "aof",
             "snapshot",
-            "engine/mail",
-            "engine/pubsub",
             "engine/keyspace",
-            "engine/config",
+            *BELOW_COMMANDS,
             "engine/commands",
+            "engine/commands/shared",
             "engine/core",
             "engine/tier",
             "engine/execution",
         ),
     ),
+    # The encoding of replies, and the queue in which they wait to be sent.
+    Layer("engine/resp", (PUBLIC, "engine/mail", "engine/keyspace", "engine/session")),
     Layer("engine", (PUBLIC, "memtable", "eviction", "aof", "snapshot", "engine/*")),
+    # The C++ and C interfaces for programs that embed a store.
+    Layer("engine/embed", (PUBLIC, "aof", "engine/*")),
+    # Controls the process: signals, limits, the pid file and the server's log.
+    Layer("server/process", (PUBLIC, "engine/*")),
     # Of the log the server sees requests, and the watermark that replies wait for.
     Layer(
         "server/net",
         (
             PUBLIC,
             "engine/*",
-            "aof/request_parser",
-            "aof/watermark",
-            "server/session",
+            "aof/format/request_parser",
+            "aof/write/watermark",
             "server/tls",
         ),
     ),
+    # Lets an embedded store listen.
+    Layer("server/embed", (PUBLIC, "engine/*", "server/net")),
     # Knows sockets and parameters, neither commands nor the store.
     Layer("server/tls", (PUBLIC, "engine/config")),
-    Layer("server/session", (PUBLIC, "engine/*", "aof/request_parser")),
     # main() hands the machine's file system to the store.
     Layer(
         "server",
-        (
-            PUBLIC,
-            "engine/*",
-            "aof/posix_file_system",
-            "server/net",
-            "server/session",
-        ),
+        (PUBLIC, "engine/*", "aof/posix_file_system", "server/net", "server/process"),
     ),
     Layer("tools", (PUBLIC, "aof", "snapshot", "engine/*")),
+    # Programs as users write them.
+    Layer("docs/examples", (PUBLIC,)),
     Layer("tests", anything=True),
     Layer("bench", anything=True),
 )
@@ -205,15 +221,28 @@ THIRD_PARTY = (
     ThirdParty("LZF", r"liblzf/lzf\.h", ("memtable",), True),
     ThirdParty("the allocator", r"malloc\.h", ("memtable",), True),
     ThirdParty("fmt", r"fmt/.*", (ANY,), True),
+    # result.h includes this missing file to stop a compiler that runs with an older standard.
+    ThirdParty("the end of compilation", r"holdfast needs C\+\+23", (PUBLIC,)),
     ThirdParty("GoogleTest", r"(gtest|gmock)/.*", CHECKING),
     ThirdParty("Google Benchmark", r"benchmark/.*", CHECKING),
-    ThirdParty("the dynamic linker", r"dlfcn\.h", ("engine/module",), True),
+    ThirdParty("LMDB and SQLite", r"(lmdb|sqlite3)\.h", ("bench",)),
+    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "server"), True),
     ThirdParty(
         "POSIX",
         r"(unistd|fcntl|dirent|glob|poll|pthread|sched|semaphore|signal|sysexits|syslog|termios|"
         r"netdb|pwd|grp|strings|getopt|execinfo|ucontext|endian|byteswap)\.h|"
         r"(sys|net|netinet|arpa|linux|asm)/.*\.h",
-        ("aof", "snapshot", "engine/keyspace", "engine/persistence", "engine", "server/*", "tools"),
+        (
+            "aof",
+            "snapshot",
+            "engine/support",
+            "engine/keyspace",
+            "engine/persistence",
+            "engine",
+            "engine/embed",
+            "server/*",
+            "tools",
+        ),
         True,
     ),
     ThirdParty(
@@ -232,7 +261,7 @@ DISK_CALLS = (
 )  # fmt: skip
 DISK_CALL_USERS = ("aof", *CHECKING)
 # Single files with a reason of their own.
-DISK_CALL_FILES = {"server/net/server_log.cc": "the operator's text log: no data depends on it"}
+DISK_CALL_FILES = {"server/process/server_log.cc": "the operator's text log: no data depends on it"}
 
 FILE_LINES_MAX = 800
 TEST_FILE_LINES_MAX = 1200
@@ -240,10 +269,46 @@ FILE_LINES_GOAL_P95 = 450
 FUNCTION_LINES_MAX = 70
 
 # Assertions (HF_CHECK, HF_DCHECK) per 1000 lines of code, where a broken invariant would cost data.
-# A folder with less code than the second figure is declarations mostly: too little to measure.
+# A group with less code than the second figure is mostly declarations and is not measured.
 ASSERTIONS_PER_1000_LINES_MIN = 25
 ASSERTED_LINES_FROM = 400
-ASSERTED_FOLDERS = ("aof", "memtable", "snapshot", "engine/keyspace")
+# The files of each group are measured together. An entry is a folder, which includes its
+# subfolders, or a file pattern such as "engine/tier/cold_reads.*". Each entry must match a file.
+ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
+    "aof": ("aof",),
+    "memtable": ("memtable",),
+    "snapshot": ("snapshot",),
+    "engine/keyspace": ("engine/keyspace",),
+    # Only the listed files of these two folders are measured. Add the files of each new class here.
+    "engine/execution": (
+        "engine/execution/state",
+        "engine/execution/admission.*",
+        "engine/execution/blocked_clients.*",
+        "engine/execution/command_runner.*",
+        "engine/execution/committer.*",
+        "engine/execution/exec_runner.*",
+        "engine/execution/executor.*",
+        "engine/execution/invoke.*",
+        "engine/execution/key_remover.*",
+        "engine/execution/memory_admission.*",
+        "engine/execution/park.*",
+        "engine/execution/reject.*",
+        "engine/execution/replayer.*",
+        "engine/execution/script_runner.*",
+        "engine/execution/serve_overdue.*",
+        "engine/execution/transaction_keys.*",
+    ),
+    "engine/persistence": (
+        "engine/persistence/backup.*",
+        "engine/persistence/data_directory.*",
+        "engine/persistence/recovery.*",
+        "engine/persistence/save_policy.*",
+        "engine/persistence/save_runner.*",
+        "engine/persistence/save_scheduler.*",
+        "engine/persistence/shutdown.*",
+        "engine/persistence/store_persistence.*",
+    ),
+}
 
 # Words that name nothing. "Base" is Redis's word for the first file of a log, so it is refused only
 # as the tail of a type's or file's name.

@@ -10,6 +10,7 @@ from pathlib import Path
 import checks
 import layers
 import page_checks
+import shrinking_lists
 from source_tree import Source, read_pages, read_sources
 
 
@@ -41,6 +42,7 @@ def main() -> int:
         print(f"no C++ sources under {root}")
         return 1
     violations = [line for check in checks.ALL for line in check(sources)]
+    violations += shrinking_lists.check(root, sources)
     pages = read_pages(root)
     violations += checks.check_documented(pages["ARCHITECTURE.md"])
     violations += checks.check_cited_pages(sources, pages)

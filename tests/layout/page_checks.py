@@ -23,14 +23,21 @@ NAME = re.compile(r"(?<![\w./*<:$~-])[a-z][a-z0-9]*(?:[-_][a-z0-9]+)+(?![\w./*>(
 CONFIG_ROWS = "engine/config/config_rows.h"
 SERVERS = ("serve", "holdfast-server")
 # Made by a build, and where its options are read.
-BUILT = {"aof-check": "aof/check_options.cc"}
-FOR_DEVELOPERS = ("CONTRIBUTING.md", "ARCHITECTURE.md")  # they name code and examples of it
+BUILT = {"aof-check": "aof/check/check_options.cc"}
+# These pages name code and examples of it.
+FOR_DEVELOPERS = ("CONTRIBUTING.md", "ARCHITECTURE.md", "docs/testing.md")
 # Names in the other pages that no source has as they are, and why.
 NOT_IN_SOURCES = {
     "log-always": "made of `log-` and the policy",
     "log-everysec": "the same",
     "log-no": "the same",
     "admin-config": "an example",
+    "app-data": "an example",
+    "holdfast_shared": "a target of CMake",
+    **dict.fromkeys(
+        ("cache_config", "decode_responses", "max_connections", "socket_timeout"),
+        "an argument of redis-py",
+    ),
 }
 
 

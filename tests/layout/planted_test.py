@@ -6,13 +6,20 @@ import unittest
 import checks
 import layers
 import page_checks
+import shrinking_lists
+import thread_safety_test
+from classes import find_classes
 from source_tree import Source
 
 BODY = "  ++count;\n"
 
 
 def found(check, *files: tuple[str, str]) -> list[str]:
-    return list(check([Source(path, text) for path, text in files]))
+    return list(check(sources_of(*files)))
+
+
+def sources_of(*files: tuple[str, str]) -> list[Source]:
+    return [Source(path, text) for path, text in files]
 
 
 def function_of(lines: int, head: str) -> str:
@@ -37,9 +44,9 @@ class Layers(unittest.TestCase):
         self.assertFalse(found(checks.check_layers, user, (f"{layers.PUBLIC_ROOT}/db.h", "")))
 
     def test_part_of_a_layer(self):
-        files = (("aof/request_parser.h", ""), ("aof/writer.h", ""))
-        allowed = ("server/session/a.cc", '#include "aof/request_parser.h"\n')
-        refused = ("server/session/a.cc", '#include "aof/writer.h"\n')
+        files = (("aof/format/request_parser.h", ""), ("aof/writer.h", ""))
+        allowed = ("server/net/a.cc", '#include "aof/format/request_parser.h"\n')
+        refused = ("server/net/a.cc", '#include "aof/writer.h"\n')
         self.assertFalse(found(checks.check_layers, *files, allowed))
         self.assertTrue(found(checks.check_layers, *files, refused))
 
@@ -51,6 +58,34 @@ class Layers(unittest.TestCase):
     def test_folder_without_a_row(self):
         self.assertTrue(found(checks.check_layers, ("engine/extras/a.cc", "")))
         self.assertTrue(found(checks.check_layers, ("shared/a.cc", "")))
+
+    def test_the_parts_of_a_layer_share_its_row(self):
+        files = (("aof/format/frame.h", ""), ("memtable/codec/listpack.h", ""))
+        frame, listpack = (f'#include "{path}"\n' for path, _ in files)
+        self.assertFalse(found(checks.check_layers, *files, ("aof/read/a.cc", frame)))
+        self.assertFalse(found(checks.check_layers, *files, ("snapshot/rdb/a.cc", frame + listpack)))
+        self.assertTrue(found(checks.check_layers, *files, ("aof/read/a.cc", listpack)))
+        self.assertTrue(found(checks.check_layers, *files, ("memtable/rdb/a.cc", frame)))
+        rocksdb = "#include <rocksdb/db.h>\n"
+        self.assertFalse(found(checks.check_third_party, ("snapshot/rocks/a.cc", rocksdb)))
+        self.assertTrue(found(checks.check_third_party, ("memtable/rdb/a.cc", rocksdb)))
+
+    def test_a_part_must_be_named_by_its_layer(self):
+        for path in ("aof/extras/a.cc", "aof/rocks/a.cc", "aof/read/format/a.cc"):
+            with self.subTest(path):
+                self.assertTrue(found(checks.check_layers, (path, "")))
+
+    def test_support_is_below_every_layer_but_the_public_headers(self):
+        mutex = ("engine/support/mutex.h", "")
+        user = '#include "engine/support/mutex.h"\n'
+        for path in ("aof/write/a.h", "memtable/a.h", "engine/mail/a.h", "server/tls/a.h"):
+            with self.subTest(path):
+                self.assertFalse(found(checks.check_layers, mutex, (path, user)))
+        self.assertTrue(found(checks.check_layers, mutex, (f"{layers.PUBLIC_ROOT}/db.h", user)))
+        for path in ("aof/a.h", "engine/mail/a.h", "engine/store.h"):
+            with self.subTest(path):
+                upward = ("engine/support/a.cc", f'#include "{path}"\n')
+                self.assertTrue(found(checks.check_layers, (path, ""), upward))
 
     def test_wings_know_no_store(self):
         store = ("engine/store.h", "")
@@ -67,10 +102,10 @@ class Layers(unittest.TestCase):
         self.assertTrue(found(checks.check_layers, root, ("engine/commands/geo/table.h", "")))
 
     def test_folders_that_include_each_other(self):
-        one = ("server/net/a.h", '#include "server/session/b.h"\n')
-        other = ("server/session/b.h", '#include "server/net/a.h"\n')
+        one = ("server/net/a.h", '#include "server/tls/b.h"\n')
+        other = ("server/tls/b.h", '#include "server/net/a.h"\n')
         self.assertTrue(found(checks.check_folder_pairs, one, other))
-        self.assertFalse(found(checks.check_folder_pairs, one, ("server/session/b.h", "")))
+        self.assertFalse(found(checks.check_folder_pairs, one, ("server/tls/b.h", "")))
 
 
 class Libraries(unittest.TestCase):
@@ -279,10 +314,138 @@ class Style(unittest.TestCase):
             found(checks.check_assertions, ("aof/a.cc", sparse + "HF_CHECK(a);\n" * 11))
         )
 
+    def test_assertion_density_of_subfolders_and_patterns(self):
+        sparse = "Nothing();\n" * 300
+        groups = {"parts": ("engine/x/state", "engine/x/admission.*")}
+        part = ("engine/x/state/deep/a.h", sparse)
+
+        def too_sparse(*files: tuple[str, str]) -> bool:
+            return bool(list(checks.check_assertions(sources_of(*files), groups)))
+
+        self.assertTrue(too_sparse(part, ("engine/x/admission.cc", sparse)))
+        self.assertFalse(too_sparse(part, ("engine/x/state_of_old.cc", sparse)))
+        self.assertFalse(too_sparse(part, ("engine/x/admission.cc", sparse + "HF_CHECK(a);\n" * 16)))
+        self.assertEqual(1, len(list(checks.check_asserted_files_exist(sources_of(part), groups))))
+
     def test_table_is_documented(self):
         rows = checks.documented_rows()
         self.assertEqual([], list(checks.check_documented("\n".join(rows))))
         self.assertEqual(1, len(list(checks.check_documented("\n".join(rows[1:])))))
+
+
+def in_namespace(name: str, text: str) -> str:
+    return f"namespace {name} {{\n{text}\n}}\n"
+
+
+class Classes(unittest.TestCase):
+    HEADER = ("aof/log.h", in_namespace("hf::aof", "class Log { struct Tail; void Open(); };"))
+    FIRST = ("aof/log.cc", in_namespace("hf::aof", "void Log::Open() {}"))
+    SECOND = ("aof/more.cc", in_namespace("hf::aof", "void Log::Close() {}"))
+    LISTED = ["hf::aof::Log aof/log.cc", "hf::aof::Log aof/more.cc"]
+
+    def violations(self, *files: tuple[str, str], listed=()) -> list[str]:
+        sources = sources_of(self.HEADER, self.FIRST, *files)
+        return list(shrinking_lists.check_split_classes(sources, list(listed)))
+
+    def test_a_second_file_in_every_form(self):
+        self.assertEqual([], self.violations())
+        for namespace, text in (
+            ("hf::aof", "Log::Log(int n) : a_{n}, b_(n) {}"),
+            ("hf::aof", "Log::~Log() = default;"),
+            ("hf::aof", "Log::operator bool() const { return true; }"),
+            ("hf::aof", "bool Log::operator<(const Log& other) const { return true; }"),
+            ("hf::aof", "[[gnu::cold]] Result<std::function<void(int)>> Log::Get() { return {}; }"),
+            ("hf::aof", "template <typename T>\nauto Log::Get(T n) -> T { return n; }"),
+            ("hf::aof", "void Log::Flush() HF_REQUIRES(mutex_) {}"),
+            ("hf", "namespace aof { void Log::Close() {} }"),
+            ("hf", "void aof::Log::Close() {}"),
+        ):
+            with self.subTest(text):
+                second = ("aof/b.cc", in_namespace(namespace, text))
+                self.assertEqual(1, len(self.violations(second)))
+
+    def test_what_does_not_define_the_class(self):
+        for path, namespace, text in (
+            ("aof/b.cc", "hf::aof", "Log::Tail Make() { return Log::Create(); }"),
+            ("aof/b.cc", "hf::aof", "const int kSize = Log::Size();"),
+            ("aof/b.cc", "hf::aof", "struct Log::Tail { void Cut(); };\nvoid Log::Tail::Cut() {}"),
+            ("aof/b.h", "hf::aof", "inline void Log::Close() {}"),
+        ):
+            with self.subTest(text):
+                self.assertEqual([], self.violations((path, in_namespace(namespace, text))))
+
+    def test_classes_of_the_same_name(self):
+        other = ("server/log.h", in_namespace("hf::server", "class Log { void Open(); };"))
+        its_file = ("server/log.cc", in_namespace("hf::server", "void Log::Open() {}"))
+        self.assertEqual([], self.violations(other, its_file))
+        local = "namespace {\nclass Log { void Open(); };\nvoid Log::Open() {}\n}"
+        files = [(path, in_namespace("hf::aof", local)) for path in ("aof/b.cc", "aof/c.cc")]
+        self.assertEqual([], self.violations(*files))
+
+    def test_the_list_of_exceptions_may_only_shrink(self):
+        third = ("aof/third.cc", self.SECOND[1])
+        self.assertEqual([], self.violations(self.SECOND, listed=self.LISTED))
+        self.assertIn("aof/third.cc", self.violations(self.SECOND, third, listed=self.LISTED)[0])
+        self.assertEqual(2, len(self.violations(listed=self.LISTED)))
+        longer = [*self.LISTED, "hf::aof::Log aof/third.cc"]
+        self.assertIn("no longer needed", self.violations(self.SECOND, listed=longer)[0])
+        self.assertIn("sorted", self.violations(self.SECOND, listed=self.LISTED[::-1])[0])
+
+    def test_members_and_methods_are_counted(self):
+        text = """class HF_API Log final : public Sink<int> {
+         public:
+          using Done = std::function<void(int)>;
+          enum class Mode { kOne, kTwo };
+          struct Tail { int size; };
+          static constexpr int kLimit = Limit(3);
+          explicit Log(int n = 0) : size_{n} {}
+          Log& operator=(const Log&) = delete;
+          static Log Create();
+          bool operator==(const Log&) const = default;
+         private:
+          friend class Reader;
+          void Flush() HF_REQUIRES(mutex_);
+          std::function<void(int, int)> done_;
+          alignas(64) std::atomic<int> size_{0};
+          std::map<int, int> sizes_ HF_GUARDED_BY(mutex_) = Sizes(1, 2);
+        };"""
+        counts = {c.name: (c.members, c.methods) for c in find_classes([Source("a.h", text)])}
+        self.assertEqual({("Log",): (3, 4), ("Log", "Tail"): (1, 0)}, counts)
+
+
+class Mutexes(unittest.TestCase):
+    def violations(self, text: str, *listed: str) -> int:
+        sources = sources_of(("aof/a.h", text), (shrinking_lists.MUTEX_WRAPPER, "std::mutex m_;"))
+        return len(list(shrinking_lists.check_std_mutexes(sources, list(listed))))
+
+    def test_a_std_mutex_needs_an_entry(self):
+        for text in ("mutable std::mutex mutex_;", "std::array<std::mutex, 4> locks;"):
+            with self.subTest(text):
+                self.assertEqual(1, self.violations(text))
+                self.assertEqual(0, self.violations(text, "aof/a.h"))
+
+    def test_an_entry_needs_a_std_mutex(self):
+        for text in ("Mutex m_;  // std::mutex", "F(std::unique_lock<std::mutex>&, std::mutex&);"):
+            with self.subTest(text):
+                self.assertEqual(0, self.violations(text))
+                self.assertEqual(1, self.violations(text, "aof/a.h"))
+
+    def test_the_files_that_clang_analyzes(self):
+        wrapper = f'#include "{shrinking_lists.MUTEX_WRAPPER}"\n'
+        queue = '#include "aof/queue.h"\n'
+        sources = sources_of(
+            ("aof/queue.h", wrapper + "class Queue {\n};\n"),
+            ("aof/queue.cc", queue),
+            ("aof/queue_more.cc", queue + "void Queue::Pop() {}\n"),
+            ("aof/caller.cc", queue + "void Run() {\n  Queue::Create();\n}\n"),
+            ("aof/locker.cc", queue + "const MutexLock lock(queue.mutex);\n"),
+            ("aof/direct.cc", wrapper),
+            ("aof/inline.h", wrapper),
+        )
+        self.assertEqual(
+            ["aof/direct.cc", "aof/inline.h", "aof/locker.cc", "aof/queue.cc", "aof/queue_more.cc"],
+            thread_safety_test.files_to_check(sources),
+        )
 
 
 class Pages(unittest.TestCase):

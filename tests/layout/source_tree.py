@@ -2,7 +2,8 @@
 
 import re
 import subprocess
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 CXX_SUFFIXES = (".cc", ".h")
@@ -34,10 +35,10 @@ class Source:
 
     path: str
     text: str
-    code: str = field(init=False)
 
-    def __post_init__(self):
-        self.code = blank_preprocessor(blank_comments_and_literals(self.text))
+    @cached_property
+    def code(self) -> str:
+        return blank_preprocessor(blank_comments_and_literals(self.text))
 
     @property
     def lines(self) -> int:
@@ -185,10 +186,13 @@ class FunctionScanner:
             elif char == "}":
                 self.close(at)
             elif char == ";" and parens == 0 and self.outside_bodies():
-                self.head_start = at + 1
+                self.end_declaration(at)
         if self.scopes or parens != 0:
             raise ValueError("braces do not balance: functions cannot be counted")
         return self.found
+
+    def end_declaration(self, at: int):
+        self.head_start = at + 1
 
     def outside_bodies(self) -> bool:
         return not self.scopes or self.scopes[-1][0] == "open"

@@ -405,7 +405,7 @@ void CollectionModel::Residency() {
       return Spill(false);
     case 8:
       if (sweeps_) tier_->Sweep();
-      return QueueBuried();
+      return QueuePostponed();
     default:
       tier_->has_room = Below(4) != 0;
       now_ms_ += static_cast<UnixMs>(Below(20));
@@ -426,11 +426,11 @@ void CollectionModel::Spill(bool evict) {
   }
 }
 
-void CollectionModel::QueueBuried() {
+void CollectionModel::QueuePostponed() {
   for (keyspace::Shard& shard : keyspace_->shards()) {
     LockedShards locks(*keyspace_);
     locks.LockOne(shard);
-    keyspace_->QueueBuried(shard);
+    keyspace_->QueuePostponed(shard);
   }
 }
 

@@ -125,7 +125,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
 
   // ---- residency
   void Spill(bool evict);
-  void QueueBuried();
+  void QueuePostponed();
   void CheckKey(int database, const std::string& name);
   std::string Differs(Result<std::optional<snapshot::ColdValue>> row, const PlainValue* value);
   void CheckAll();

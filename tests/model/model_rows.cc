@@ -4,7 +4,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/run.h"
-#include "snapshot/pieces.h"
+#include "snapshot/rocks/pieces.h"
 
 namespace holdfast::model {
 

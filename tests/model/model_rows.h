@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "engine/tier/cold_rows.h"
-#include "snapshot/live_tier.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::model {
 

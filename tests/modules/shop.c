@@ -1,4 +1,4 @@
-/* The shop of tests/unit/commands/shop.h as a module in C. With the argument "fail" it does not
+/* The shop of tests/unit/engine/commands/shop.h as a module in C. With the argument "fail" it does not
  * want to be loaded, after it has added its commands. */
 #include <holdfast/module.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #!lua name=shop
--- The shop of tests/unit/commands/shop.h as a module in Lua.
+-- The shop of tests/unit/engine/commands/shop.h as a module in Lua.
 
 local function number_in(key)
   return tonumber(redis.call('GET', key) or 0)

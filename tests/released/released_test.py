@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """What an earlier version had, this one has: its data directories open with all that they held, and
-none of its commands, parameters, INFO fields, options of aof-check and C functions is gone.
+none of its commands, parameters, INFO fields, options of aof-check, C functions and module
+functions is gone.
 
     released_test.py [--server PATH] [--library libholdfast.so] [data | surface]...
 
 VERSION.tar.xz holds data directories as that version left them (stopped, killed, with and without a
-log, larger than memory), each beside a NAME.json: {database: {key in hex: [value, expiry in ms]}}.
+log, larger than memory), each beside a NAME.json. For 0.1.0, which had only strings, that file is
+{database: {key in hex: [value, expiry in ms]}}; described_case.py has the format of later versions.
 surface/ has a list a file, one name a line. A new release adds its archive and its new names; what
 stands here stays. Each run also plants losses and must find them.
 """
@@ -25,6 +27,7 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "compat"))
 
+import described_case  # noqa: E402
 from resp import parse  # noqa: E402
 from server_process import (REPOSITORY, ServerProcess, add_server_argument,  # noqa: E402
                             logged, server_under_test)
@@ -84,9 +87,12 @@ def run_aof_check(binary, argument):
 
 def check_directory(binary, folder, wanted, options):
     """None, or what is wrong."""
-    status, said = run_aof_check(binary, folder)
-    if status != 0:
-        return "aof-check says: " + said[-500:]
+    if wanted.get("aof_check", True):
+        status, said = run_aof_check(binary, folder)
+        if status != 0:
+            return "aof-check says: " + said[-500:]
+    if "keys" in wanted:
+        return described_case.check(binary, folder, wanted)
     for start in ("first", "second"):  # the second one reads what the first one left
         with ServerProcess(binary, options, folder=folder) as server, server.connect() as client:
             found = differences(client, wanted)
@@ -136,6 +142,7 @@ def present_names(binary, library):
         }
     names["aof-check-options"] = set(re.findall(r"--[a-z][a-z-]+",
                                                 run_aof_check(binary, "--help")[1]))
+    names["module-functions"] = module_functions()
     names["c-functions"] = declared_functions()
     if library:
         loaded = ctypes.CDLL(library)
@@ -150,6 +157,14 @@ def declared_functions():
         with open(header, encoding="utf-8") as file:
             text += re.sub(r"//.*", "", file.read())
     return set(re.findall(r"\bhf_[a-z_]+\(", text))
+
+
+def module_functions():
+    """The members of hf_module_api. programs_test.py checks that they keep their positions."""
+    with open(os.path.join(REPOSITORY, "engine/include/holdfast/module.h"),
+              encoding="utf-8") as file:
+        table = re.search(r"struct hf_module_api \{.*?\} hf_module_api;", file.read(), re.DOTALL)
+    return set(re.findall(r"\(\*(\w+)\)\(", table[0]))
 
 
 def gone(released, present):
@@ -180,6 +195,8 @@ def main():
                         help="the shared library, whose functions are looked up")
     add_server_argument(parser)
     arguments = parser.parse_args()
+    for name in set(arguments.checks) - set(CHECKS):
+        parser.error("there is no check named %s" % name)
     binary = server_under_test(arguments)
     problems = []
     for name in arguments.checks or CHECKS:

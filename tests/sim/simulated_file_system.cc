@@ -457,7 +457,8 @@ Status SimulatedFileSystem::Rename(const std::string& from_name, const std::stri
   const std::lock_guard lock(mutex_);
   if (auto error = Count(kRename, from)) return std::unexpected(*std::move(error));
   auto inode = HF_TRY(Find(from));
-  HF_CHECK(ParentOf(from) == ParentOf(to));  // a rename between directories is not modelled
+  // A rename between directories is atomic, and durable once the one that it leaves is synced.
+  HF_CHECK(IsDirectoryLocked(ParentOf(to)));
   if (from == to) return {};
   inodes_.erase(from);
   inodes_[to] = inode;

@@ -54,7 +54,7 @@ void PrintRow(size_t index) {
 void PrintLaterNames() {
   for (const LaterName& later : kLaterNames) {
     if (!later.known_as.empty()) continue;
-    fmt::print("\t{}\t\t\t\t\t\tRedis 8 or Valkey has added it\n", later.name);
+    fmt::print("\t{}\t\t\t\t\t\tThese parameters come from Redis 8 or Valkey.\n", later.name);
   }
 }
 

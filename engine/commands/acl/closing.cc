@@ -1,9 +1,9 @@
 #include "engine/commands/acl/closing.h"
 
 #include "engine/acl/sessions.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/context.h"
 #include "engine/pubsub/subscriber.h"
+#include "engine/session/clients.h"
 
 namespace holdfast::commands {
 

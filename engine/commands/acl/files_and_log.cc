@@ -97,8 +97,8 @@ void AclLoad(CommandContext& ctx) {
     }
   }
   const std::vector<acl::Users::UserRef> before = ctx.services.users->All();
-  const auto loaded =
-      acl::LoadUsers(*ctx.services.users, *ctx.services.config, *ctx.services.file_system, mode);
+  const auto loaded = acl::LoadUsers(*ctx.services.users, *ctx.services.config,
+                                     *ctx.services.file_system, mode, ctx.services.logger);
   if (!loaded) return ctx.reply.Error("ERR " + loaded.error());
   CloseSessions(ctx, [&](const Session& session, const std::string& user) {
     if (mode == acl::LoadMode::kAll && user != acl::kDefaultUser) return true;
@@ -112,8 +112,8 @@ void AclLoad(CommandContext& ctx) {
 
 void AclSave(CommandContext& ctx) {
   if (!HasFile(ctx)) return ctx.reply.Error(kNoFile);
-  const auto saved =
-      acl::SaveUsers(*ctx.services.users, *ctx.services.config, *ctx.services.file_system);
+  const auto saved = acl::SaveUsers(*ctx.services.users, *ctx.services.config,
+                                    *ctx.services.file_system, ctx.services.logger);
   if (saved) return ctx.reply.Ok();
   if (ctx.services.logger != nullptr)
     ctx.services.logger->Write(LogLevel::kWarning, "ACL SAVE: " + saved.error());

@@ -1,7 +1,7 @@
 // The rows of ACL.
 #include "engine/commands/acl/handlers.h"
-#include "engine/commands/families.h"
 #include "engine/commands/secrets.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -42,14 +42,15 @@ constexpr ArgumentSpec kSetUserArguments[] = {
     {.name = "username", .type = ArgumentType::kString},
     {.name = "rule", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 
-constexpr HistoryNote kGetUserHistory[] = {{"6.2.0", "Channels."},
-                                           {"7.0.0", "Selectors; keys and channels as rules."}};
+constexpr HistoryNote kGetUserHistory[] = {
+    {"6.2.0", "Channels."}, {"7.0.0", "Added selectors. Keys and channels are returned as rules."}};
 
 constexpr HistoryNote kLogHistory[] = {
-    {"7.2.0", "Fields entry-id, timestamp-created and timestamp-last-updated."}};
+    {"7.2.0", "Added the fields entry-id, timestamp-created and timestamp-last-updated."}};
 
 constexpr HistoryNote kSetUserHistory[] = {
-    {"6.2.0", "Channels."}, {"7.0.0", "Selectors; keys for reading or writing alone."}};
+    {"6.2.0", "Channels."},
+    {"7.0.0", "Added selectors, and read-only and write-only key permissions."}};
 
 constexpr std::string_view kAllNodesTips[] = {"request_policy:all_nodes",
                                               "response_policy:all_succeeded"};
@@ -60,7 +61,7 @@ constexpr CommandSpec kAclSubcommands[] = {
      .flags = kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclCat,
-     .summary = "Returns the categories of commands, or the commands of one.",
+     .summary = "Returns the ACL categories, or the commands in one category.",
      .since = "6.0.0",
      .complexity = "O(1)",
      .arguments = kCatArguments},
@@ -71,7 +72,7 @@ constexpr CommandSpec kAclSubcommands[] = {
      .handler = AclDelUser,
      .summary = "Removes users and closes their connections.",
      .since = "6.0.0",
-     .complexity = "O(N), N: connections",
+     .complexity = "O(N), where N is the number of connections.",
      .arguments = kUsersArgument,
      .tips = kAllNodesTips},
     {.name = "acl|dryrun",
@@ -79,7 +80,7 @@ constexpr CommandSpec kAclSubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclDryRun,
-     .summary = "Tells whether a user may run a command, without running it.",
+     .summary = "Checks whether a user has permission to run a command, without running it.",
      .since = "7.0.0",
      .complexity = "O(1)",
      .arguments = kDryRunArguments},
@@ -97,9 +98,9 @@ constexpr CommandSpec kAclSubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclGetUser,
-     .summary = "Returns what a user has and may do.",
+     .summary = "Returns the flags, password hashes and permissions of a user.",
      .since = "6.0.0",
-     .complexity = "O(N), N: passwords and rules of the user",
+     .complexity = "O(N), where N is the number of passwords and rules of the user.",
      .arguments = kUserArgument,
      .history = kGetUserHistory},
     {.name = "acl|help",
@@ -115,26 +116,26 @@ constexpr CommandSpec kAclSubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclList,
-     .summary = "Returns all users in the form of a file of users.",
+     .summary = "Returns all users and their rules in ACL file format.",
      .since = "6.0.0",
-     .complexity = "O(N), N: users"},
+     .complexity = "O(N), where N is the number of users."},
     {.name = "acl|load",
      .arity = -2,
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclLoad,
-     .summary = "Reads the users from the ACL file.",
+     .summary = "Loads the users from the ACL file.",
      .since = "6.0.0",
-     .complexity = "O(N), N: users",
+     .complexity = "O(N), where N is the number of users.",
      .arguments = kLoadArguments},
     {.name = "acl|log",
      .arity = -2,
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclLog,
-     .summary = "Returns what was refused to users, or forgets it.",
+     .summary = "Returns or clears the log of denied commands and failed logins.",
      .since = "6.0.0",
-     .complexity = "O(N), N: entries returned",
+     .complexity = "O(N), where N is the number of entries returned.",
      .arguments = kLogArguments,
      .history = kLogHistory},
     {.name = "acl|save",
@@ -144,16 +145,16 @@ constexpr CommandSpec kAclSubcommands[] = {
      .handler = AclSave,
      .summary = "Writes all users to the ACL file.",
      .since = "6.0.0",
-     .complexity = "O(N), N: users",
+     .complexity = "O(N), where N is the number of users.",
      .tips = kAllNodesTips},
     {.name = "acl|setuser",
      .arity = -3,
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclSetUser,
-     .summary = "Makes a user or changes one.",
+     .summary = "Creates a user or changes its rules.",
      .since = "6.0.0",
-     .complexity = "O(N), N: rules",
+     .complexity = "O(N), where N is the number of rules.",
      .secrets = SecretsOfAclSetUser,
      .arguments = kSetUserArguments,
      .tips = kAllNodesTips,
@@ -165,23 +166,24 @@ constexpr CommandSpec kAclSubcommands[] = {
      .handler = AclUsers,
      .summary = "Returns the names of all users.",
      .since = "6.0.0",
-     .complexity = "O(N), N: users"},
+     .complexity = "O(N), where N is the number of users."},
     {.name = "acl|whoami",
      .arity = 2,
      .flags = kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = AclWhoAmI,
-     .summary = "Returns the user of the connection.",
+     .summary = "Returns the name of the connection's user.",
      .since = "6.0.0",
      .complexity = "O(1)"}};
 
-constexpr CommandSpec kRows[] = {{.name = "acl",
-                                  .arity = -2,
-                                  .group = Group::kServer,
-                                  .summary = "Groups the commands about users and their rights.",
-                                  .since = "6.0.0",
-                                  .complexity = "Depends on the subcommand.",
-                                  .subcommands = kAclSubcommands}};
+constexpr CommandSpec kRows[] = {
+    {.name = "acl",
+     .arity = -2,
+     .group = Group::kServer,
+     .summary = "Groups the commands that manage users and permissions.",
+     .since = "6.0.0",
+     .complexity = "Depends on the subcommand.",
+     .subcommands = kAclSubcommands}};
 
 }  // namespace
 

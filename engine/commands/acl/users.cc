@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "engine/acl/sessions.h"
 #include "engine/acl/users.h"
@@ -48,9 +49,9 @@ void AclDelUser(CommandContext& ctx) {
     return ctx.reply.Error("ERR The 'default' user cannot be removed");
   const auto deleted = std::ranges::count_if(
       names, [&ctx](std::string_view name) { return ctx.services.users->Delete(name); });
-  CloseSessions(ctx, [names](const Session&, const std::string& user) {
-    return std::ranges::find(names, user) != names.end();
-  });
+  const std::set<std::string_view> gone(names.begin(), names.end());
+  CloseSessions(ctx,
+                [&gone](const Session&, const std::string& user) { return gone.contains(user); });
   ctx.reply.Integer(deleted);
 }
 
@@ -63,8 +64,9 @@ void AclGetUser(CommandContext& ctx) {
   ctx.reply.Set(flags.size());
   for (const std::string_view flag : flags) ctx.reply.BulkString(flag);
   ctx.reply.BulkString("passwords");
-  ctx.reply.Array(user->password_hashes().size());
-  for (const std::string& hash : user->password_hashes()) ctx.reply.BulkString(hash);
+  const std::vector<std::string> hashes = user->password_hashes();
+  ctx.reply.Array(hashes.size());
+  for (const std::string& hash : hashes) ctx.reply.BulkString(hash);
   ReplySelector(ctx.reply, user->selectors().front());
   ctx.reply.BulkString("selectors");
   const auto others = user->selectors().subspan(1);

@@ -1,7 +1,7 @@
 // The argument trees of the bitmap family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/command_spec.h"
+#include "engine/commands/spec/command_spec.h"
 
 namespace holdfast::commands::bitmap_arguments {
 

@@ -181,9 +181,12 @@ void RunSteps(CommandContext& ctx, std::span<const Step> steps, bool writes) {
   Entry* entry = writes ? ctx.access.ForWrite(ctx.keys[0]) : ctx.access.Read(ctx.keys[0]);
   if (!IsStringOrAbsent(ctx, entry)) return;
   BitString string(ctx, entry);
+  std::optional<uint64_t> last_written;
   for (const Step& step : steps) {
-    if (step.action != Action::kGet) string.GrowTo(LastBit(step));
+    if (step.action != Action::kGet)
+      last_written = std::max(last_written.value_or(0), LastBit(step));
   }
+  if (last_written && !string.GrowTo(*last_written)) return;
   const Effect least = string.changed() ? Effect::kWroteTheSame : Effect::kChanged;
   Effect most = Effect::kNone;
   ctx.reply.Array(steps.size());

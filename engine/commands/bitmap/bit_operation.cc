@@ -5,6 +5,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/bitmap/bits.h"
 #include "engine/commands/bitmap/handlers.h"
+#include "engine/commands/shared/long_value.h"
 #include "engine/commands/string/access.h"
 
 namespace holdfast::commands {
@@ -53,6 +54,7 @@ void BitOp(CommandContext& ctx) {
   std::vector<std::string_view> sources(keys.size());
   if (!ReadSources(ctx, keys, scratch, sources)) return;
   const size_t length = std::ranges::max(sources, {}, &std::string_view::size).size();
+  if (!RequireMemory(ctx, length)) return;
   BlockRef result;
   if (length > 0) {
     result = BlockRef::Adopt(CountedBlock::Create(length));

@@ -1,5 +1,8 @@
 #include "engine/commands/bitmap/bit_string.h"
 
+#include <algorithm>
+
+#include "engine/commands/shared/long_value.h"
 #include "engine/config/config.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
@@ -18,9 +21,11 @@ void BitString::Resize(size_t size) {
   bytes_ = {writable_, size};
 }
 
-void BitString::GrowTo(uint64_t offset) {
+bool BitString::GrowTo(uint64_t offset) {
   const size_t size = offset / kBitsPerByte + 1;
+  if (!RequireMemoryToChange(ctx_, entry_, std::max(size, bytes_.size()))) return false;
   if (size > bytes_.size()) Resize(size);
+  return true;
 }
 
 void BitString::Write(uint64_t offset, int count, uint64_t value) {

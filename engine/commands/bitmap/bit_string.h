@@ -22,8 +22,9 @@ class BitString {
   BitString& operator=(const BitString&) = delete;
 
   uint64_t Read(uint64_t offset, int count) const { return ReadBits(bytes_, offset, count); }
-  // Zeros are added until bit `offset` is there.
-  void GrowTo(uint64_t offset);
+  // Adds zeros until bit `offset` exists. It is called once, before any Write. Returns false after
+  // replying that there is no memory.
+  [[nodiscard]] bool GrowTo(uint64_t offset);
   // They are there.
   void Write(uint64_t offset, int count, uint64_t value);
   bool changed() const { return writable_ != nullptr; }

@@ -26,7 +26,7 @@ void SetBit(CommandContext& ctx) {
   if (!IsStringOrAbsent(ctx, entry)) return;
   BitString string(ctx, entry);
   const uint64_t before = string.Read(*offset, 1);
-  string.GrowTo(*offset);
+  if (!string.GrowTo(*offset)) return;
   string.Write(*offset, 1, static_cast<uint64_t>(*bit));
   if (string.changed()) ctx.Notify(EventClass::kString, "setbit", ctx.keys[0]);
   ctx.reply.Integer(static_cast<int64_t>(before));

@@ -1,8 +1,8 @@
 // The rows of the bitmap family.
 #include "engine/commands/bitmap/arguments.h"
 #include "engine/commands/bitmap/handlers.h"
-#include "engine/commands/families.h"
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -10,13 +10,13 @@ namespace {
 namespace arguments = bitmap_arguments;
 
 constexpr HistoryNote kBitcountHistory[] = {
-    {"7.0.0", "Offsets in bits: `BIT`."},
+    {"7.0.0", "Added the `BIT` option for offsets in bits."},
 };
 
 constexpr KeySpec kBitfieldKeys[] = {
     {.flags = kKeyRW | kKeyUpdate | kKeyAccess | kKeyVariableFlags,
      .need = Need::kValue,
-     .notes = "With nothing but `GET` it only reads",
+     .notes = "The key is only read if all subcommands are `GET`",
      .refine_flags = KeyUseOfBitField},
 };
 
@@ -33,9 +33,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kBitmap,
      .locking = Locking::kKeys,
      .handler = BitCount,
-     .summary = "Counts the ones among the bits of a string, or of a part of it.",
+     .summary = "Counts the set bits in a string, or in a range of it.",
      .since = "2.6.0",
-     .complexity = "O(N), N being the length of that part.",
+     .complexity = "O(N), where N is the length of the range.",
      .keys = row_parts::kReads,
      .arguments = arguments::kBitcountArguments,
      .history = kBitcountHistory},
@@ -47,7 +47,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = BitField,
-     .summary = "Reads, sets and adds to integers of any width anywhere in a string.",
+     .summary = "Reads, sets and increments integers of any width at any bit offset in a string.",
      .since = "3.2.0",
      .complexity = "O(1) for each subcommand specified.",
      .keys = kBitfieldKeys,
@@ -59,7 +59,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kBitmap,
      .locking = Locking::kKeys,
      .handler = BitFieldRo,
-     .summary = "Reads integers of any width anywhere in a string.",
+     .summary = "Reads integers of any width at any bit offset in a string.",
      .since = "6.0.0",
      .complexity = "O(1) for each subcommand specified.",
      .keys = row_parts::kReads,
@@ -72,9 +72,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = BitOp,
-     .summary = "Combines strings bit by bit and stores the result; an empty one deletes the key.",
+     .summary = "Combines strings with a bitwise operation and stores the result. An empty result "
+                "deletes the destination.",
      .since = "2.6.0",
-     .complexity = "O(N), N being the length of the strings together.",
+     .complexity = "O(N), where N is the total length of the strings.",
      .keys = kBitopKeys,
      .arguments = arguments::kBitopArguments},
     {.name = "bitpos",
@@ -84,9 +85,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kBitmap,
      .locking = Locking::kKeys,
      .handler = BitPos,
-     .summary = "Finds the first one or zero among the bits of a string, or of a part of it.",
+     .summary = "Finds the first set or clear bit in a string, or in a range of it.",
      .since = "2.8.7",
-     .complexity = "O(N), N being the length of that part.",
+     .complexity = "O(N), where N is the length of the range.",
      .keys = row_parts::kReads,
      .arguments = arguments::kBitposArguments,
      .history = kBitcountHistory},
@@ -97,7 +98,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kBitmap,
      .locking = Locking::kKeys,
      .handler = GetBit,
-     .summary = "Answers a bit of a string; behind its end are zeros.",
+     .summary = "Returns one bit of a string. Bits past the end are 0.",
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
@@ -110,7 +111,8 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SetBit,
-     .summary = "Sets a bit of a string, which grows as far as needed, and answers the one before.",
+     .summary =
+         "Sets one bit of a string, growing the string if needed, and returns the previous bit.",
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReadsAndUpdates,

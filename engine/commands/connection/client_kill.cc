@@ -5,10 +5,10 @@
 
 #include "engine/acl/users.h"
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/connection/client_filter.h"
 #include "engine/commands/connection/handlers.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
 #include "holdfast/bytes.h"
 
 namespace holdfast::commands {

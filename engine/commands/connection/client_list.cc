@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/connection/client_filter.h"
 #include "engine/commands/connection/handlers.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
 
 namespace holdfast::commands {
 namespace {
@@ -38,14 +38,6 @@ std::optional<bool> OnOffArgument(CommandContext& ctx) {
   if (IsToken(ctx.args[2], "off")) return false;
   ctx.reply.Error(errors::kSyntax);
   return std::nullopt;
-}
-
-bool EndTimedWait(Session& session, bool with_error) {
-  TimedWait waits = TimedWait::kWaits;
-  const TimedWait end = with_error ? TimedWait::kEndedWithError : TimedWait::kEnded;
-  if (!session.shared.timed_wait.compare_exchange_strong(waits, end)) return false;
-  if (session.load_listener != nullptr) session.load_listener->OnLoaded();
-  return true;
 }
 
 }  // namespace
@@ -144,7 +136,7 @@ void ClientUnblock(CommandContext& ctx) {
   bool ended = false;
   if (*id > 0) {
     ctx.services.clients->Visit(static_cast<uint64_t>(*id), [&](Session& session) {
-      ended = EndTimedWait(session, with_error);
+      ended = Clients::EndTimedWait(session, with_error);
       const std::lock_guard lock(session.shared.mutex);
       awaiting = session.shared.awaiting;
     });

@@ -5,14 +5,14 @@
 
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/connection/handlers.h"
 #include "engine/commands/module/handlers.h"
 #include "engine/commands/pubsub/handlers.h"
+#include "engine/commands/spec/version.h"
 #include "engine/commands/transaction/handlers.h"
-#include "engine/commands/version.h"
 #include "engine/config/config.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
 
 namespace holdfast::commands {
 namespace {

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/connection/handlers.h"
-#include "engine/commands/tracking.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
+#include "engine/session/tracking.h"
 
 namespace holdfast::commands {
 namespace {

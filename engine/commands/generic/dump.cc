@@ -5,17 +5,18 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/generic/handlers.h"
-#include "engine/commands/new_collection.h"
-#include "engine/commands/sources.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/long_value.h"
+#include "engine/commands/shared/new_collection.h"
+#include "engine/commands/shared/sources.h"
 #include "engine/config/config.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
-#include "memtable/payload.h"
-#include "memtable/rdb_collection.h"
+#include "memtable/rdb/payload.h"
+#include "memtable/rdb/rdb_collection.h"
 
 namespace holdfast::commands {
 namespace {
@@ -113,7 +114,7 @@ class RestoredValue : public PreparedWork {
         value_.rdb_type, decoder,
         [&](const memtable::CollectionItem& item) -> Status {
           if (collection_->Add(item)) return {};
-          return MakeError(ErrorCode::kInvalidArgument, "an item twice");
+          return MakeError(ErrorCode::kInvalidArgument, "duplicate element");
         },
         value_.of_valkey);
   }
@@ -204,6 +205,8 @@ void DumpString(CommandContext& ctx, const Entry& entry, bool compress) {
     return ctx.reply.BulkString(
         memtable::EncodeStringPayload(entry.StringBytes(scratch), compress));
   if (entry.Size() > kBriefBytes && ctx.LeaveToOthers()) return ctx.access.Uncount(ctx.keys[0]);
+  // The compressed copy and the payload exist together, and the payload doubles when it grows.
+  if (!RequireMemory(ctx, entry.Size(), 4)) return;
   const BlockRef block = BlockRef::Share(entry.block());
   ctx.ReleaseLocks();
   ctx.reply.BulkString(memtable::EncodeStringPayload(block->view(), compress));

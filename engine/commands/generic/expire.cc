@@ -2,8 +2,8 @@
 #include <string>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/expire_time.h"
 #include "engine/commands/generic/handlers.h"
+#include "engine/commands/shared/expire_time.h"
 
 namespace holdfast::commands {
 

@@ -1,6 +1,6 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/generic/handlers.h"
-#include "engine/commands/value_names.h"
+#include "engine/commands/shared/value_names.h"
 
 namespace holdfast::commands {
 

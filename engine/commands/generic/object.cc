@@ -1,7 +1,7 @@
 // OBJECT: how a value is kept.
 #include "engine/commands/arguments.h"
 #include "engine/commands/generic/handlers.h"
-#include "engine/commands/value_names.h"
+#include "engine/commands/shared/value_names.h"
 
 namespace holdfast::commands {
 
@@ -15,14 +15,14 @@ constexpr int64_t kSharedReferences = INT32_MAX;
 
 constexpr std::string_view kHelp[] = {
     "ENCODING <key>",
-    "    Answer the internal encoding of the value at <key>.",
+    "    Return the internal encoding of the value at <key>.",
     "FREQ <key>",
-    "    Answer the access frequency of <key>: a counter that grows with the logarithm of",
+    "    Return the access frequency of <key>: a counter that grows with the logarithm of",
     "    the number of recent accesses.",
     "IDLETIME <key>",
-    "    Answer the seconds since <key> was last accessed.",
+    "    Return the number of seconds since <key> was last accessed.",
     "REFCOUNT <key>",
-    "    Answer the number of references to the value at <key>.",
+    "    Return the number of references to the value at <key>.",
 };
 
 const Entry* FindOrReplyNull(CommandContext& ctx) {

@@ -10,9 +10,9 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/generic/handlers.h"
-#include "engine/commands/scan_arguments.h"
-#include "engine/commands/tier_error.h"
-#include "engine/commands/value_names.h"
+#include "engine/commands/shared/scan_arguments.h"
+#include "engine/commands/shared/tier_error.h"
+#include "engine/commands/shared/value_names.h"
 #include "engine/keyspace/names_walk.h"
 #include "holdfast/glob.h"
 #include "holdfast/number.h"

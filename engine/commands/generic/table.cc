@@ -1,7 +1,7 @@
 // The rows of the generic family.
-#include "engine/commands/families.h"
 #include "engine/commands/generic/arguments.h"
 #include "engine/commands/generic/handlers.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -69,37 +69,37 @@ constexpr std::string_view kSumOfShards[] = {"request_policy:multi_shard",
 constexpr std::string_view kVaryingOutput[] = {"nondeterministic_output"};
 
 constexpr HistoryNote kExistsHistory[] = {
-    {"3.0.3", "Takes several keys."},
+    {"3.0.3", "Accepts multiple keys."},
 };
 
 constexpr HistoryNote kExpireHistory[] = {
-    {"7.0.0", "The options `NX`, `XX`, `GT` and `LT`."},
+    {"7.0.0", "Added the options `NX`, `XX`, `GT` and `LT`."},
 };
 
 constexpr std::string_view kKeysTips[] = {"request_policy:all_shards",
                                           "nondeterministic_output_order"};
 
 constexpr HistoryNote kPttlHistory[] = {
-    {"2.8.0", "Answers -2 for an absent key."},
+    {"2.8.0", "Returns -2 for a missing key."},
 };
 
 constexpr std::string_view kRandomkeyTips[] = {"request_policy:all_shards",
                                                "nondeterministic_output"};
 
 constexpr HistoryNote kRenamenxHistory[] = {
-    {"3.2.0", "The same name twice is no longer an error."},
+    {"3.2.0", "Renaming a key to its own name is no longer an error."},
 };
 
 constexpr HistoryNote kRestoreHistory[] = {
-    {"3.0.0", "The option `REPLACE`."},
-    {"5.0.0", "The option `ABSTTL`."},
-    {"5.0.0", "The options `IDLETIME` and `FREQ`."},
+    {"3.0.0", "Added the option `REPLACE`."},
+    {"5.0.0", "Added the option `ABSTTL`."},
+    {"5.0.0", "Added the options `IDLETIME` and `FREQ`."},
 };
 
 constexpr std::string_view kScanTips[] = {"nondeterministic_output", "request_policy:special"};
 
 constexpr HistoryNote kScanHistory[] = {
-    {"6.0.0", "The option `TYPE`."},
+    {"6.0.0", "Added the option `TYPE`."},
 };
 
 constexpr CommandSpec kObjectSubcommands[] = {
@@ -110,7 +110,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = ObjectEncoding,
-     .summary = "Answers the internal encoding of a key's value.",
+     .summary = "Returns the internal encoding of a key's value.",
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectEncodingKeys,
@@ -123,7 +123,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = ObjectFreq,
-     .summary = "Answers how often a key is accessed, as a logarithmic counter.",
+     .summary = "Returns how often a key is accessed, as a logarithmic counter.",
      .since = "4.0.0",
      .complexity = "O(1)",
      .keys = kObjectFreqKeys,
@@ -135,7 +135,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .acl = kAclKeyspace,
      .group = Group::kGeneric,
      .handler = ObjectHelp,
-     .summary = "Explains the subcommands.",
+     .summary = "Returns a short description of the subcommands.",
      .since = "6.2.0",
      .complexity = "O(1)"},
     {.name = "object|idletime",
@@ -145,7 +145,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = ObjectIdleTime,
-     .summary = "Answers the seconds since a key was last accessed.",
+     .summary = "Returns the number of seconds since a key was last accessed.",
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectFreqKeys,
@@ -158,7 +158,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = ObjectRefCount,
-     .summary = "Answers the number of references to a key's value.",
+     .summary = "Returns the number of references to a key's value.",
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectEncodingKeys,
@@ -191,7 +191,8 @@ constexpr CommandSpec kCommands[] = {
      .handler = Del,
      .summary = "Deletes keys.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of keys, and O(M) for each collection of M elements.",
+     .complexity =
+         "O(N), where N is the number of keys, and O(M) for each collection of M elements.",
      .keys = kDelKeys,
      .arguments = arguments::kSeveralKeysArguments,
      .tips = kSumOfShards},
@@ -202,7 +203,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = Dump,
-     .summary = "Answers a key's value in a serialized form that RESTORE reads.",
+     .summary = "Returns a key's value in a serialized form that RESTORE reads.",
      .since = "2.6.0",
      .complexity = "O(1) to find the key and O(N*M) to serialize N elements of mean size M.",
      .keys = kDumpKeys,
@@ -217,7 +218,7 @@ constexpr CommandSpec kCommands[] = {
      .handler = Exists,
      .summary = "Counts how many of the given keys exist; a key given twice counts twice.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of keys.",
+     .complexity = "O(N), where N is the number of keys.",
      .keys = kExistsKeys,
      .arguments = arguments::kSeveralKeysArguments,
      .tips = kSumOfShards,
@@ -230,7 +231,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = Expire,
-     .summary = "Lets a key expire after a number of seconds.",
+     .summary = "Sets a key's time to live in seconds.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kExpireKeys,
@@ -244,7 +245,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = ExpireAt,
-     .summary = "Lets a key expire at a Unix time in seconds.",
+     .summary = "Sets a key's expiration to a Unix time in seconds.",
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = kExpireKeys,
@@ -257,7 +258,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = ExpireTime,
-     .summary = "Answers the Unix time in seconds at which a key expires.",
+     .summary = "Returns the Unix time in seconds at which a key expires.",
      .since = "7.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
@@ -271,7 +272,7 @@ constexpr CommandSpec kCommands[] = {
      .handler = Keys,
      .summary = "Lists the names of all keys that match a pattern.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of keys in the database.",
+     .complexity = "O(N), where N is the number of keys in the database.",
      .arguments = arguments::kKeysArguments,
      .tips = kKeysTips},
     {.name = "move",
@@ -291,7 +292,7 @@ constexpr CommandSpec kCommands[] = {
     {.name = "object",
      .arity = -2,
      .group = Group::kGeneric,
-     .summary = "A container for commands that tell how a value is kept.",
+     .summary = "Groups the commands that inspect how a value is stored.",
      .since = "2.2.3",
      .complexity = "Depends on the subcommand.",
      .subcommands = kObjectSubcommands},
@@ -316,7 +317,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = PExpire,
-     .summary = "Lets a key expire after a number of milliseconds.",
+     .summary = "Sets a key's time to live in milliseconds.",
      .since = "2.6.0",
      .complexity = "O(1)",
      .keys = kExpireKeys,
@@ -330,7 +331,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = PExpireAt,
-     .summary = "Lets a key expire at a Unix time in milliseconds.",
+     .summary = "Sets a key's expiration to a Unix time in milliseconds.",
      .since = "2.6.0",
      .complexity = "O(1)",
      .keys = kExpireKeys,
@@ -343,7 +344,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = PExpireTime,
-     .summary = "Answers the Unix time in milliseconds at which a key expires.",
+     .summary = "Returns the Unix time in milliseconds at which a key expires.",
      .since = "7.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
@@ -355,7 +356,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = PTtl,
-     .summary = "Answers the milliseconds that a key has left to live.",
+     .summary = "Returns a key's remaining time to live in milliseconds.",
      .since = "2.6.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
@@ -369,7 +370,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kEachShard,
      .handler = RandomKey,
-     .summary = "Answers the name of a random key.",
+     .summary = "Returns the name of a random key.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .tips = kRandomkeyTips},
@@ -381,7 +382,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = Rename,
-     .summary = "Gives a key another name, replacing a key of that name.",
+     .summary = "Renames a key, replacing any key that has the new name.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kRenameKeys,
@@ -394,7 +395,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = RenameNx,
-     .summary = "Gives a key another name unless a key of that name exists.",
+     .summary = "Renames a key unless a key with the new name exists.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kRenamenxKeys,
@@ -408,7 +409,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = Restore,
-     .summary = "Creates a key from what DUMP answered.",
+     .summary = "Creates a key from a payload returned by DUMP.",
      .since = "2.6.0",
      .complexity = "O(1) to create the key and O(N*M) to rebuild N elements of mean size M; "
                    "O(N*M*log(N)) for sorted sets.",
@@ -422,7 +423,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kEachShard,
      .handler = Scan,
-     .summary = "Lists the keys of the database in steps.",
+     .summary = "Iterates over the keys of the database with a cursor.",
      .since = "2.8.0",
      .complexity = "O(1) for each call, O(N) for a whole iteration over N keys.",
      .arguments = arguments::kScanArguments,
@@ -436,9 +437,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kGate,
      .log_rule = LogRule::kVerbatim,
      .handler = SwapDb,
-     .summary = "Exchanges two databases.",
+     .summary = "Swaps two databases.",
      .since = "4.0.0",
-     .complexity = "O(N), N being the number of clients that watch keys of the two.",
+     .complexity = "O(N), where N is the number of clients that watch keys in either database.",
      .arguments = arguments::kSwapdbArguments},
     {.name = "touch",
      .arity = -2,
@@ -447,9 +448,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = Touch,
-     .summary = "Counts how many of the given keys exist and renews their access time.",
+     .summary = "Updates the access time of the given keys and returns how many of them exist.",
      .since = "3.2.1",
-     .complexity = "O(N), N being the number of keys.",
+     .complexity = "O(N), where N is the number of keys.",
      .keys = kExistsKeys,
      .arguments = arguments::kSeveralKeysArguments,
      .tips = kSumOfShards},
@@ -460,7 +461,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = Ttl,
-     .summary = "Answers the seconds that a key has left to live.",
+     .summary = "Returns a key's remaining time to live in seconds.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
@@ -474,7 +475,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeneric,
      .locking = Locking::kKeys,
      .handler = Type,
-     .summary = "Answers the type of a key's value.",
+     .summary = "Returns the type of a key's value.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kTypeKeys,

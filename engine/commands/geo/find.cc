@@ -3,10 +3,10 @@
 // sines, which are not the same on every machine.
 #include <algorithm>
 
-#include "engine/commands/collections.h"
 #include "engine/commands/geo/handlers.h"
 #include "engine/commands/geo/place_arguments.h"
 #include "engine/commands/geo/search.h"
+#include "engine/commands/shared/collections.h"
 #include "engine/commands/sorted_set/members.h"
 #include "holdfast/check.h"
 

@@ -1,9 +1,9 @@
 // Where members are, and how far from each other.
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/geo/handlers.h"
 #include "engine/commands/geo/place_arguments.h"
 #include "engine/commands/geo/shape.h"
+#include "engine/commands/shared/collections.h"
 #include "memtable/sorted_items.h"
 
 namespace holdfast::commands {

@@ -1,8 +1,8 @@
 // The rows of the geo family.
-#include "engine/commands/families.h"
 #include "engine/commands/geo/arguments.h"
 #include "engine/commands/geo/handlers.h"
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -10,7 +10,7 @@ namespace {
 namespace arguments = geo_arguments;
 
 constexpr HistoryNote kGeoaddHistory[] = {
-    {"6.2.0", "The options `CH`, `NX` and `XX`."},
+    {"6.2.0", "Added the options `CH`, `NX` and `XX`."},
 };
 
 constexpr KeySpec kGeoradiusKeys[] = {
@@ -28,12 +28,12 @@ constexpr KeySpec kGeoradiusKeys[] = {
 };
 
 constexpr HistoryNote kGeoradiusHistory[] = {
-    {"6.2.0", "`COUNT` with `ANY`."},
-    {"7.0.0", "Names of units in upper case too."},
+    {"6.2.0", "Added the `ANY` option to `COUNT`."},
+    {"7.0.0", "Accepts unit names in uppercase."},
 };
 
 constexpr HistoryNote kGeoradiusRoHistory[] = {
-    {"6.2.0", "`COUNT` with `ANY`."},
+    {"6.2.0", "Added the `ANY` option to `COUNT`."},
 };
 
 constexpr KeySpec kGeoradiusbymemberKeys[] = {
@@ -51,7 +51,7 @@ constexpr KeySpec kGeoradiusbymemberKeys[] = {
 };
 
 constexpr HistoryNote kGeoradiusbymemberHistory[] = {
-    {"7.0.0", "Names of units in upper case too."},
+    {"7.0.0", "Accepts unit names in uppercase."},
 };
 
 constexpr KeySpec kGeosearchstoreKeys[] = {
@@ -70,7 +70,7 @@ constexpr CommandSpec kCommands[] = {
      .handler = GeoAdd,
      .summary = "Adds members with their positions to a sorted set.",
      .since = "3.2.0",
-     .complexity = "O(log(N)) for each member, N being the size of the sorted set.",
+     .complexity = "O(log(N)) for each member, where N is the size of the sorted set.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kGeoaddArguments,
      .history = kGeoaddHistory},
@@ -81,7 +81,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoDist,
-     .summary = "Answers the distance between two members.",
+     .summary = "Returns the distance between two members.",
      .since = "3.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
@@ -93,7 +93,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoHash,
-     .summary = "Answers the geohashes of members, as geohash.org knows them.",
+     .summary = "Returns the positions of members as standard geohash strings.",
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
      .keys = row_parts::kReads,
@@ -105,7 +105,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoPos,
-     .summary = "Answers the positions of members.",
+     .summary = "Returns the positions of members.",
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
      .keys = row_parts::kReads,
@@ -118,10 +118,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoRadius,
-     .summary = "Finds members within a distance from a position, and answers or stores them.",
+     .summary = "Finds the members within a radius of a position, and returns or stores them.",
      .since = "3.2.0",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = kGeoradiusKeys,
      .arguments = arguments::kGeoradiusArguments,
      .history = kGeoradiusHistory,
@@ -134,10 +134,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoRadiusRo,
-     .summary = "Answers members within a distance from a position.",
+     .summary = "Returns the members within a radius of a position.",
      .since = "3.2.10",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = row_parts::kReads,
      .arguments = arguments::kGeoradiusRoArguments,
      .history = kGeoradiusRoHistory,
@@ -151,10 +151,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoRadiusByMember,
-     .summary = "Finds members within a distance from another, and answers or stores them.",
+     .summary = "Finds the members within a radius of another member, and returns or stores them.",
      .since = "3.2.0",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = kGeoradiusbymemberKeys,
      .arguments = arguments::kGeoradiusbymemberArguments,
      .history = kGeoradiusbymemberHistory,
@@ -168,10 +168,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoRadiusByMemberRo,
-     .summary = "Answers members within a distance from another.",
+     .summary = "Returns the members within a radius of another member.",
      .since = "3.2.10",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = row_parts::kReads,
      .arguments = arguments::kGeoradiusbymemberRoArguments,
      .deprecated_since = "6.2.0",
@@ -183,10 +183,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoSearch,
-     .summary = "Answers members within a circle or a box.",
+     .summary = "Returns members within a circle or a box.",
      .since = "6.2.0",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = row_parts::kReads,
      .arguments = arguments::kGeosearchArguments,
      .history = kGeoradiusbymemberHistory},
@@ -200,8 +200,8 @@ constexpr CommandSpec kCommands[] = {
      .handler = GeoSearchStore,
      .summary = "Stores members within a circle or a box as a sorted set.",
      .since = "6.2.0",
-     .complexity = "O(N+log(M)), N being the number of members in the cells around the area, M "
-                   "that in the area.",
+     .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
+                   "area and M is the number inside the area.",
      .keys = kGeosearchstoreKeys,
      .arguments = arguments::kGeosearchstoreArguments,
      .history = kGeoradiusbymemberHistory},

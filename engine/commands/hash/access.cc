@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
 

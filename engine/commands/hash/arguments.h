@@ -1,7 +1,7 @@
 // The argument trees of the hash family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands::hash_arguments {
 

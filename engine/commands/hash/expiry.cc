@@ -1,13 +1,13 @@
 // When fields of a hash expire: set, taken away, answered. Replies and errors are those of Valkey
 // 9.1, which takes several conditions at once. Logged is the absolute time of those fields that got
 // it, or that they were deleted.
-#include "engine/commands/expire_time.h"
+#include "engine/commands/shared/expire_time.h"
 
 #include <algorithm>
 
-#include "engine/commands/collections.h"
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/shared/collections.h"
 
 namespace holdfast::commands {
 

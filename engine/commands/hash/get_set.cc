@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/expire_time.h"
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/expire_time.h"
 
 namespace holdfast::commands {
 

@@ -1,6 +1,6 @@
 // What hashes have, but for fields that are due.
-#include "engine/commands/collections.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/shared/collections.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"
 

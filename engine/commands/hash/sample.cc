@@ -3,11 +3,11 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/hash/handlers.h"
-#include "engine/commands/sampling.h"
-#include "engine/commands/scan_arguments.h"
-#include "engine/commands/sources.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/sampling.h"
+#include "engine/commands/shared/scan_arguments.h"
+#include "engine/commands/shared/sources.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"

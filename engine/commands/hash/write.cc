@@ -4,9 +4,9 @@
 #include <cmath>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/shared/collections.h"
 #include "holdfast/bytes.h"
 #include "holdfast/number.h"
 #include "memtable/hashed_items.h"

@@ -1,8 +1,8 @@
 // The rows of the HyperLogLog family.
-#include "engine/commands/families.h"
 #include "engine/commands/hyperloglog/arguments.h"
 #include "engine/commands/hyperloglog/handlers.h"
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -13,7 +13,7 @@ constexpr KeySpec kPfcountKeys[] = {
     {.flags = kKeyRW | kKeyAccess,
      .need = Need::kValue,
      .last = -1,
-     .notes = "RW as the count is kept in the value"},
+     .notes = "RW because the count is cached in the value"},
 };
 
 constexpr KeySpec kPfdebugKeys[] = {
@@ -34,8 +34,8 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = PfAdd,
-     .summary = "Shows elements to a HyperLogLog, which counts different ones in 12 KB; answers "
-                "whether that changed it.",
+     .summary = "Adds elements to a HyperLogLog, which estimates the number of distinct elements "
+                "in 12 KB. Returns whether it changed.",
      .since = "2.8.9",
      .complexity = "O(1) to add every element.",
      .keys = row_parts::kAddsTo,
@@ -48,10 +48,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = PfCount,
-     .summary = "Answers about how many different elements HyperLogLogs have seen together.",
+     .summary = "Returns the approximate number of distinct elements in the union of HyperLogLogs.",
      .since = "2.8.9",
-     .complexity =
-         "O(1) with one key, whose count is kept; O(N) with several, N being their number.",
+     .complexity = "O(1) for one key, whose count is cached; O(N) for N keys.",
      .keys = kPfcountKeys,
      .arguments = row_parts::kKeysArgument},
     {.name = "pfdebug",
@@ -75,9 +74,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = PfMerge,
-     .summary = "Makes a HyperLogLog of all that several have seen.",
+     .summary = "Merges several HyperLogLogs into one.",
      .since = "2.8.9",
-     .complexity = "O(N), N being their number.",
+     .complexity = "O(N), where N is the number of HyperLogLogs.",
      .keys = kPfmergeKeys,
      .arguments = arguments::kPfmergeArguments},
     {.name = "pfselftest",

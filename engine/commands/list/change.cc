@@ -1,10 +1,10 @@
 // Changes of a list anywhere.
-#include "engine/commands/collections.h"
-#include "engine/commands/index_range.h"
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
-#include "engine/commands/list_encoding.h"
-#include "engine/commands/long_change.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/index_range.h"
+#include "engine/commands/shared/list_encoding.h"
+#include "engine/commands/shared/long_change.h"
 
 namespace holdfast::commands {
 

@@ -2,10 +2,10 @@
 #include <string>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
-#include "engine/commands/list_encoding.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/list_encoding.h"
 
 namespace holdfast::commands {
 

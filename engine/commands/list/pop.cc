@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
-#include "engine/commands/list_encoding.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/list_encoding.h"
 #include "holdfast/number.h"
 
 namespace holdfast::commands {

@@ -1,8 +1,8 @@
 // Elements that come in at an end of a list.
-#include "engine/commands/collections.h"
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
-#include "engine/commands/list_encoding.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/list_encoding.h"
 
 namespace holdfast::commands {
 

@@ -1,10 +1,10 @@
 // What lists have, and where.
 #include <vector>
 
-#include "engine/commands/collections.h"
-#include "engine/commands/index_range.h"
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/index_range.h"
 
 namespace holdfast::commands {
 

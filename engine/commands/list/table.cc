@@ -1,8 +1,8 @@
 // The rows of the list family.
-#include "engine/commands/families.h"
 #include "engine/commands/list/arguments.h"
 #include "engine/commands/list/handlers.h"
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -15,15 +15,15 @@ constexpr KeySpec kLmoveKeys[] = {
 };
 
 constexpr HistoryNote kLpopHistory[] = {
-    {"6.2.0", "The argument `count`."},
+    {"6.2.0", "Added the `count` argument."},
 };
 
 constexpr HistoryNote kLpushHistory[] = {
-    {"2.4.0", "Several elements at once."},
+    {"2.4.0", "Accepts multiple elements."},
 };
 
 constexpr HistoryNote kLpushxHistory[] = {
-    {"4.0.0", "Several elements at once."},
+    {"4.0.0", "Accepts multiple elements."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -35,7 +35,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BLMove,
-     .summary = "Moves an element from one list to another, or waits for one.",
+     .summary = "Moves an element from one list to another. Blocks while the source is empty.",
      .since = "6.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
@@ -48,9 +48,11 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BLMPop,
-     .summary = "Takes elements from the first of several lists that has any, or waits for them.",
+     .summary =
+         "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
      .since = "7.0.0",
-     .complexity = "O(N+M), N being the number of keys given and M the number of elements taken.",
+     .complexity =
+         "O(N+M), where N is the number of keys given and M is the number of elements popped.",
      .keys = row_parts::kTimeoutThenTakesFromOneOf,
      .arguments = arguments::kBlmpopArguments},
     {.name = "blpop",
@@ -61,9 +63,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BLPop,
-     .summary = "Takes the first element of the first list that has any, or waits for one.",
+     .summary = "Pops the first element of the first non-empty list. Blocks while all the lists "
+                "are empty.",
      .since = "2.0.0",
-     .complexity = "O(N), N being the number of keys given.",
+     .complexity = "O(N), where N is the number of keys given.",
      .keys = row_parts::kTakesFromOneOfThenTimeout,
      .arguments = row_parts::kKeysAndTimeout,
      .history = row_parts::kTimeoutHistory},
@@ -75,9 +78,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BRPop,
-     .summary = "Takes the last element of the first list that has any, or waits for one.",
+     .summary =
+         "Pops the last element of the first non-empty list. Blocks while all the lists are empty.",
      .since = "2.0.0",
-     .complexity = "O(N), N being the number of keys given.",
+     .complexity = "O(N), where N is the number of keys given.",
      .keys = row_parts::kTakesFromOneOfThenTimeout,
      .arguments = row_parts::kKeysAndTimeout,
      .history = row_parts::kTimeoutHistory},
@@ -89,7 +93,8 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BRPopLPush,
-     .summary = "Moves the last element of a list to the front of another, or waits for one.",
+     .summary = "Moves the last element of a list to the head of another. Blocks while the source "
+                "is empty.",
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
@@ -104,9 +109,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kList,
      .locking = Locking::kKeys,
      .handler = LIndex,
-     .summary = "Answers the element at an index; negative ones count from the end.",
+     .summary = "Returns the element at an index. Negative indexes count from the end.",
      .since = "1.0.0",
-     .complexity = "O(log N), N being the length of the list.",
+     .complexity = "O(log N), where N is the length of the list.",
      .keys = row_parts::kReads,
      .arguments = arguments::kLindexArguments},
     {.name = "linsert",
@@ -117,9 +122,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LInsert,
-     .summary = "Inserts an element before or after the first one that is equal to the pivot.",
+     .summary = "Inserts an element before or after the first occurrence of the pivot.",
      .since = "2.2.0",
-     .complexity = "O(N), N being the number of elements up to the pivot.",
+     .complexity = "O(N), where N is the number of elements up to the pivot.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kLinsertArguments},
     {.name = "llen",
@@ -129,7 +134,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kList,
      .locking = Locking::kKeys,
      .handler = LLen,
-     .summary = "Answers how many elements a list has.",
+     .summary = "Returns the length of a list.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kMeasures,
@@ -142,8 +147,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LMove,
-     .summary =
-         "Takes an element from an end of one list, puts it at an end of another, and answers it.",
+     .summary = "Pops an element from one list, pushes it onto another, and returns it.",
      .since = "6.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
@@ -156,9 +160,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = LMPop,
-     .summary = "Takes elements from an end of the first of several lists that is not empty.",
+     .summary = "Pops elements from the first non-empty list.",
      .since = "7.0.0",
-     .complexity = "O(N+M), N being the number of keys given and M the number of elements taken.",
+     .complexity =
+         "O(N+M), where N is the number of keys given and M is the number of elements popped.",
      .keys = row_parts::kTakesFromOneOf,
      .arguments = arguments::kLmpopArguments},
     {.name = "lpop",
@@ -169,9 +174,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LPop,
-     .summary = "Takes elements from the left end of a list; the key goes with the last one.",
+     .summary = "Removes and returns elements from the head of a list. Removing the last element "
+                "deletes the key.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of elements taken.",
+     .complexity = "O(N), where N is the number of elements popped.",
      .keys = row_parts::kTakesFrom,
      .arguments = arguments::kLpopArguments,
      .history = kLpopHistory},
@@ -182,9 +188,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kList,
      .locking = Locking::kKeys,
      .handler = LPos,
-     .summary = "Answers where elements stand that are equal to the one given.",
+     .summary = "Returns the indexes of the elements that equal the given value.",
      .since = "6.0.6",
-     .complexity = "O(N), N being the number of elements that are looked at.",
+     .complexity = "O(N), where N is the number of elements examined.",
      .keys = row_parts::kReads,
      .arguments = arguments::kLposArguments},
     {.name = "lpush",
@@ -195,9 +201,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LPush,
-     .summary = "Puts elements at the left end of a list.",
+     .summary = "Inserts elements at the head of a list.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of elements given.",
+     .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kLpushArguments,
      .history = kLpushHistory},
@@ -209,9 +215,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LPushX,
-     .summary = "Puts elements at the left end of a list that exists.",
+     .summary = "Inserts elements at the head of a list, only if the list exists.",
      .since = "2.2.0",
-     .complexity = "O(N), N being the number of elements given.",
+     .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kLpushArguments,
      .history = kLpushxHistory},
@@ -222,10 +228,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kList,
      .locking = Locking::kKeys,
      .handler = LRange,
-     .summary = "Answers the elements from one index to another.",
+     .summary = "Returns the elements in a range of indexes.",
      .since = "1.0.0",
-     .complexity =
-         "O(log N + M), N being the length of the list and M the number of elements answered.",
+     .complexity = "O(log N + M), where N is the length of the list and M is the number of "
+                   "elements returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kLrangeArguments},
     {.name = "lrem",
@@ -236,9 +242,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LRem,
-     .summary = "Removes elements that are equal to the one given.",
+     .summary = "Removes elements that equal the given value.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the length of the list.",
+     .complexity = "O(N), where N is the length of the list.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kLremArguments},
     {.name = "lset",
@@ -251,7 +257,7 @@ constexpr CommandSpec kCommands[] = {
      .handler = LSet,
      .summary = "Replaces the element at an index.",
      .since = "1.0.0",
-     .complexity = "O(log N), N being the length of the list.",
+     .complexity = "O(log N), where N is the length of the list.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kLsetArguments},
     {.name = "ltrim",
@@ -262,9 +268,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = LTrim,
-     .summary = "Removes all elements but those from one index to another.",
+     .summary = "Trims a list to a range of indexes.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of elements removed.",
+     .complexity = "O(N), where N is the number of elements removed.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kLrangeArguments},
     {.name = "rpop",
@@ -275,9 +281,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = RPop,
-     .summary = "Takes elements from the right end of a list; the key goes with the last one.",
+     .summary = "Removes and returns elements from the tail of a list. Removing the last element "
+                "deletes the key.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of elements taken.",
+     .complexity = "O(N), where N is the number of elements popped.",
      .keys = row_parts::kTakesFrom,
      .arguments = arguments::kLpopArguments,
      .history = kLpopHistory},
@@ -289,8 +296,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = RPopLPush,
-     .summary =
-         "Takes the last element of one list, puts it at the left end of another, and answers it.",
+     .summary = "Moves the last element of a list to the head of another, and returns it.",
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
@@ -305,9 +311,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = RPush,
-     .summary = "Puts elements at the right end of a list.",
+     .summary = "Appends elements to the tail of a list.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of elements given.",
+     .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kLpushArguments,
      .history = kLpushHistory},
@@ -319,9 +325,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = RPushX,
-     .summary = "Puts elements at the right end of a list that exists.",
+     .summary = "Appends elements to the tail of a list, only if the list exists.",
      .since = "2.2.0",
-     .complexity = "O(N), N being the number of elements given.",
+     .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kLpushArguments,
      .history = kLpushxHistory},

@@ -3,11 +3,11 @@
 #include <fmt/core.h>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
 #include "engine/commands/module/handlers.h"
 #include "engine/commands/modules.h"
 #include "engine/commands/scripts.h"
 #include "engine/config/config.h"
+#include "engine/session/client_state.h"
 #include "holdfast/check.h"
 #include "holdfast/logger.h"
 
@@ -99,13 +99,13 @@ void ModuleList(CommandContext& ctx) {
 void ModuleHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "LIST",
-      "    The modules that are loaded.",
+      "    List the loaded modules.",
       "LOAD <path> [<arg> ...]",
-      "    Loads a module, which gets the arguments.",
+      "    Load a module and pass it the arguments.",
       "LOADEX <path> [CONFIG <name> <value> ...] [ARGS <arg> ...]",
-      "    The same with settings.",
+      "    Load a module and pass it the settings and arguments.",
       "UNLOAD <name>",
-      "    Removes the commands of a module."};
+      "    Unload a module and remove its commands."};
   ReplyHelp(ctx, kLines);
 }
 

@@ -1,6 +1,6 @@
 // The rows of the module family.
-#include "engine/commands/families.h"
 #include "engine/commands/module/handlers.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -42,7 +42,7 @@ constexpr CommandSpec kModuleSubcommands[] = {
      .handler = ModuleList,
      .summary = "Returns the modules that are loaded.",
      .since = "4.0.0",
-     .complexity = "O(N), N: modules",
+     .complexity = "O(N), where N is the number of modules.",
      .tips = kAnyOrder},
     {.name = "module|load",
      .arity = -3,
@@ -50,7 +50,7 @@ constexpr CommandSpec kModuleSubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kScript,
      .handler = ModuleLoad,
-     .summary = "Loads a module from the folder that the configuration names.",
+     .summary = "Loads a module from `module-directory`.",
      .since = "4.0.0",
      .complexity = "O(1)",
      .arguments = kLoadArguments},
@@ -70,7 +70,7 @@ constexpr CommandSpec kModuleSubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kScript,
      .handler = ModuleUnload,
-     .summary = "Removes the commands of a module.",
+     .summary = "Unloads a module and removes its commands.",
      .since = "4.0.0",
      .complexity = "O(1)",
      .arguments = kName},
@@ -80,7 +80,7 @@ constexpr CommandSpec kCommands[] = {
     {.name = "module",
      .arity = -2,
      .group = Group::kServer,
-     .summary = "Commands for modules, which add commands of their own.",
+     .summary = "Groups the commands that manage modules.",
      .since = "4.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kModuleSubcommands},

@@ -6,6 +6,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/context.h"
 #include "engine/commands/pubsub/handlers.h"
+#include "engine/commands/shared/long_value.h"
 #include "engine/pubsub/outbox.h"
 
 namespace holdfast::commands {
@@ -15,6 +16,8 @@ using pubsub::Kind;
 
 void Tell(CommandContext& ctx, Kind kind) {
   pubsub::Registry& registry = *ctx.services.pubsub;
+  // The message is encoded once, and each receiving thread makes a copy of its own.
+  if (!RequireMemory(ctx, ctx.args[2].size(), 2)) return;
   size_t receivers = 0;
   if (ctx.outbox != nullptr) {
     receivers = registry.CountReceivers(kind, ctx.args[1]);
@@ -60,15 +63,16 @@ void PubSubNumPat(CommandContext& ctx) {
 void PubSubHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "CHANNELS [<pattern>]",
-      "    The channels that have subscribers, or those among them that match.",
+      "    List the channels that have subscribers, optionally only those matching a pattern.",
       "NUMPAT",
-      "    How many patterns have subscribers.",
+      "    Return the number of patterns that have subscribers.",
       "NUMSUB [<channel> ...]",
-      "    How many subscribers each channel has, those by pattern left out.",
+      "    Return the number of subscribers of each channel, not counting pattern subscribers.",
       "SHARDCHANNELS [<pattern>]",
-      "    The shard channels that have subscribers, or those among them that match.",
+      ("    List the shard channels that have subscribers, optionally only those matching a "
+       "pattern."),
       "SHARDNUMSUB [<shardchannel> ...]",
-      "    How many subscribers each shard channel has."};
+      "    Return the number of subscribers of each shard channel."};
   ReplyHelp(ctx, kLines);
 }
 

@@ -24,32 +24,46 @@ std::optional<int64_t> TimeoutArgument(CommandContext& ctx, size_t index) {
   return std::nullopt;
 }
 
-// What its last try left in the session, and whether CLIENT UNBLOCK has ended the wait since.
-struct LastTry {
-  std::optional<Blocking> begun;
-  bool ended;
+// One attempt of WAIT or WAITAOF. The wait ends with the attempt, unless Continue says otherwise.
+// Other threads see the session as waiting all the while, so they can end the wait at any moment.
+class WaitAttempt {
+ public:
+  explicit WaitAttempt(CommandContext& ctx)
+      : ctx_(ctx),
+        begun_(std::exchange(ctx.session.blocking, std::nullopt)),
+        state_(begun_ ? ctx.session.shared.timed_wait.load() : TimedWait::kNone) {}
+  ~WaitAttempt() {
+    if (!ctx_.session.blocking) ctx_.session.shared.timed_wait.store(TimedWait::kNone);
+  }
+  WaitAttempt(const WaitAttempt&) = delete;
+  WaitAttempt& operator=(const WaitAttempt&) = delete;
+
+  bool EndedWithError() const { return state_ == TimedWait::kEndedWithError; }
+
+  // Returns true if the command is parked and runs again later.
+  bool Continue(int64_t timeout_ms, bool on_log) {
+    if (!MayPark(on_log) || state_ == TimedWait::kEnded) return false;
+    const int64_t now_ns = ctx_.services.clock->MonotonicNs();
+    const int64_t until_ns = begun_ ? begun_->until_ns : Blocking::EndOf(timeout_ms, now_ns);
+    if (now_ns >= until_ns) return false;
+    ctx_.session.blocking = Blocking{.until_ns = until_ns, .on_log = on_log};
+    if (!begun_) ctx_.session.shared.timed_wait.store(TimedWait::kWaits);
+    return true;
+  }
+
+ private:
+  // As in Redis, a command inside a transaction or a script never waits. An embedded session waits
+  // for the local sync, but not for replicas, because an embedded store cannot have any.
+  bool MayPark(bool on_log) const {
+    if (ctx_.session.in_script) return false;
+    const bool has_event_loop = !ctx_.may_wait;
+    return has_event_loop || (on_log && ctx_.may_block && !ctx_.in_exec);
+  }
+
+  CommandContext& ctx_;
+  const std::optional<Blocking> begun_;
+  const TimedWait state_;
 };
-
-// Nothing: it was ended with an error, which was answered.
-std::optional<LastTry> TakeLastTry(CommandContext& ctx) {
-  const std::optional<Blocking> begun = std::exchange(ctx.session.blocking, std::nullopt);
-  const TimedWait wait = ctx.session.shared.timed_wait.exchange(TimedWait::kNone);
-  if (wait != TimedWait::kEndedWithError) return LastTry{begun, wait == TimedWait::kEnded};
-  ctx.reply.Error(errors::kUnblocked);
-  return std::nullopt;
-}
-
-// True: the command waits on, and runs again. As in Redis nobody waits who cannot be parked: a
-// command inside EXEC, an embedded caller.
-bool Blocks(CommandContext& ctx, const LastTry& last, int64_t timeout_ms, bool on_log) {
-  if (ctx.may_wait || ctx.session.in_script || last.ended) return false;
-  const int64_t now_ns = ctx.services.clock->MonotonicNs();
-  const int64_t until_ns = last.begun ? last.begun->until_ns : Blocking::EndOf(timeout_ms, now_ns);
-  if (now_ns >= until_ns) return false;
-  ctx.session.blocking = Blocking{.until_ns = until_ns, .on_log = on_log};
-  ctx.session.shared.timed_wait.store(TimedWait::kWaits);
-  return true;
-}
 
 }  // namespace
 
@@ -86,6 +100,7 @@ void ReplicaOf(CommandContext& ctx) {
 }
 
 void Wait(CommandContext& ctx) {
+  WaitAttempt attempt(ctx);
   if (!ctx.services.config->Text("replicaof").empty()) {
     return ctx.reply.Error(
         "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if "
@@ -93,25 +108,24 @@ void Wait(CommandContext& ctx) {
         "replica is configured to be writable (which is not the default) writes to replicas are "
         "just local and are not propagated.");
   }
-  const std::optional<LastTry> last = TakeLastTry(ctx);
-  if (!last) return;
+  if (attempt.EndedWithError()) return ctx.reply.Error(errors::kUnblocked);
   const auto replicas = IntegerArgument(ctx, 1);
   if (!replicas) return;
   const auto timeout_ms = TimeoutArgument(ctx, 2);
   if (!timeout_ms) return;
-  if (*replicas > 0 && Blocks(ctx, *last, *timeout_ms, false)) return;
+  if (*replicas > 0 && attempt.Continue(*timeout_ms, false)) return;
   ctx.reply.Integer(0);
 }
 
 // Inside EXEC it tells of what the client wrote before.
 void WaitAof(CommandContext& ctx) {
+  WaitAttempt attempt(ctx);
   if (!ctx.services.config->Text("replicaof").empty()) {
     return ctx.reply.Error(
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
         "replicas are just local and are not propagated.");
   }
-  const std::optional<LastTry> last = TakeLastTry(ctx);
-  if (!last) return;
+  if (attempt.EndedWithError()) return ctx.reply.Error(errors::kUnblocked);
   const auto local = RangedIntegerArgument(ctx, 1, 0, 1);
   if (!local) return;
   const auto replicas = PositiveArgument(ctx, 2);
@@ -125,7 +139,7 @@ void WaitAof(CommandContext& ctx) {
   const std::optional<uint64_t> synced = ctx.services.persistence->SyncedPosition();
   const bool is_synced = synced && *synced >= ctx.session.written_position;
   const bool awaits_log = *local == 1 && !is_synced;
-  if ((awaits_log || *replicas > 0) && Blocks(ctx, *last, *timeout_ms, awaits_log)) return;
+  if ((awaits_log || *replicas > 0) && attempt.Continue(*timeout_ms, awaits_log)) return;
   ctx.reply.Array(2);
   ctx.reply.Integer(is_synced ? 1 : 0);
   ctx.reply.Integer(0);

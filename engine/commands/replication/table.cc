@@ -1,6 +1,6 @@
 // The rows of the replication family.
-#include "engine/commands/families.h"
 #include "engine/commands/replication/handlers.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -36,7 +36,7 @@ constexpr CommandSpec kRows[] = {
      .flags = kAdmin | kNoScript | kStale | kNoAsyncLoading,
      .group = Group::kServer,
      .handler = ReplicaOf,
-     .summary = "Makes the server a replica, or, with NO ONE, a primary: what it is.",
+     .summary = "Makes the server a replica, or with NO ONE a primary.",
      .since = "5.0.0",
      .complexity = "O(1)",
      .arguments = kReplicaOfArguments},
@@ -65,7 +65,7 @@ constexpr CommandSpec kRows[] = {
      .acl = kAclConnection,
      .group = Group::kGeneric,
      .handler = Wait,
-     .summary = "Waits until so many replicas have the client's writes.",
+     .summary = "Blocks until the given number of replicas have the client's writes.",
      .since = "3.0.0",
      .complexity = "O(1)",
      .arguments = kWaitArguments,
@@ -75,7 +75,7 @@ constexpr CommandSpec kRows[] = {
      .acl = kAclConnection,
      .group = Group::kGeneric,
      .handler = WaitAof,
-     .summary = "Waits until the client's writes are synced to the log, here and on replicas.",
+     .summary = "Blocks until the client's writes are synced to the AOF, locally or on replicas.",
      .since = "7.2.0",
      .complexity = "O(1)",
      .arguments = kWaitAofArguments,

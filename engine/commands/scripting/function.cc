@@ -9,7 +9,7 @@
 #include "engine/script/library.h"
 #include "holdfast/check.h"
 #include "holdfast/glob.h"
-#include "memtable/payload.h"
+#include "memtable/rdb/payload.h"
 
 namespace holdfast::commands {
 namespace {
@@ -197,22 +197,22 @@ void FunctionStats(CommandContext& ctx) {
 void FunctionHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "DELETE <library>",
-      "    Deletes a library and its functions.",
+      "    Delete a library and its functions.",
       "DUMP",
-      "    Returns all libraries as one payload, for RESTORE.",
+      "    Return all libraries as one payload for RESTORE.",
       "FLUSH [ASYNC|SYNC]",
-      "    Deletes all libraries.",
+      "    Delete all libraries.",
       "KILL",
-      "    Ends the function that runs, unless it has written something.",
+      "    Stop the running function, unless it has already written data.",
       "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-      "    Returns the libraries with their functions, and their code if asked for.",
+      "    List the libraries and their functions. WITHCODE includes the source code.",
       "LOAD [REPLACE] <code>",
-      "    Keeps a library and returns its name.",
+      "    Load a library and return its name.",
       "RESTORE <payload> [FLUSH|APPEND|REPLACE]",
-      "    Adds the libraries of a payload (APPEND), in the place of others of the same names",
-      "    (REPLACE), or of all (FLUSH).",
+      "    Restore the libraries in a payload. APPEND adds them, REPLACE also overwrites libraries",
+      "    with the same names, and FLUSH deletes all existing libraries first.",
       "STATS",
-      "    Returns which function runs for longer than it should, and how many there are."};
+      "    Return the function that is running too long, if any, and the number of functions."};
   ReplyHelp(ctx, kLines);
 }
 

@@ -37,19 +37,19 @@ void ScriptDebug(CommandContext& ctx) {
   if (IsToken(ctx.args[2], "no")) return ctx.reply.Ok();
   if (!IsToken(ctx.args[2], "yes") && !IsToken(ctx.args[2], "sync"))
     return ctx.reply.Error("ERR Use SCRIPT DEBUG YES/SYNC/NO");
-  ctx.reply.Error("ERR there is no debugger for scripts here");
+  ctx.reply.Error("ERR the script debugger is not supported");
 }
 
 void ScriptHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "EXISTS <sha1> [<sha1> ...]",
-      "    Whether scripts of these names are kept.",
+      "    Check whether scripts with these SHA1 digests are in the script cache.",
       "FLUSH [ASYNC|SYNC]",
-      "    Forgets all scripts.",
+      "    Remove all scripts from the script cache.",
       "KILL",
-      "    Ends the script that runs, unless it has written something.",
+      "    Stop the running script, unless it has already written data.",
       "LOAD <script>",
-      "    Keeps a script for EVALSHA and returns its name."};
+      "    Add a script to the cache for EVALSHA and return its SHA1 digest."};
   ReplyHelp(ctx, kLines);
 }
 

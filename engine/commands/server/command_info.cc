@@ -180,19 +180,19 @@ void CommandGetKeysAndFlags(CommandContext& ctx) {
 void CommandHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "(without a subcommand)",
-      "    The rows of all commands.",
+      "    Return the details of all commands.",
       "COUNT",
-      "    Number of commands.",
+      "    Return the number of commands.",
       "DOCS [<command> ...]",
-      "    Documentation of the named commands, or of all.",
+      "    Return the documentation of the given commands, or of all commands.",
       "GETKEYS <command line>",
-      "    The keys of a command line.",
+      "    Return the keys in a command line.",
       "GETKEYSANDFLAGS <command line>",
-      "    The keys of a command line, and how each is used.",
+      "    Return the keys in a command line, and how each is accessed.",
       "INFO [<command> ...]",
-      "    The rows of the named commands, or of all.",
+      "    Return the details of the given commands, or of all commands.",
       "LIST [FILTERBY (MODULE <name> | ACLCAT <category> | PATTERN <pattern>)]",
-      "    Names of commands.",
+      "    List the names of commands.",
   };
   ReplyHelp(ctx, kLines);
 }

@@ -1,13 +1,13 @@
 // CONFIG.
-#include "engine/acl/user_file.h"
+#include "engine/acl/conf_users.h"
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/clients.h"
 #include "engine/commands/persistence.h"
+#include "engine/commands/scripts.h"
 #include "engine/commands/server/handlers.h"
-#include "engine/commands/statistics.h"
-#include "engine/config/conf_rewrite.h"
 #include "engine/config/config.h"
+#include "engine/session/client_state.h"
+#include "engine/session/clients.h"
+#include "engine/stats/statistics.h"
 
 namespace holdfast::commands {
 void ConfigGet(CommandContext& ctx) {
@@ -37,9 +37,8 @@ void ConfigSet(CommandContext& ctx) {
 void ConfigRewrite(CommandContext& ctx) {
   if (ctx.services.file_system == nullptr)
     return ctx.reply.Error("ERR The server is running without a config file");
-  const Status done =
-      config::RewriteConfFile(*ctx.services.config, *ctx.services.file_system,
-                              acl::ConfLines(*ctx.services.users, *ctx.services.config));
+  const Status done = acl::RewriteConfWithUsers(*ctx.services.users, *ctx.services.config,
+                                                *ctx.services.file_system);
   if (!done) return ctx.reply.Error(done.error().message);
   ctx.reply.Ok();
 }
@@ -47,6 +46,7 @@ void ConfigRewrite(CommandContext& ctx) {
 void ConfigResetStat(CommandContext& ctx) {
   ctx.services.statistics->Reset();
   ctx.services.clients->ResetTotal();
+  if (ctx.services.script_control != nullptr) ctx.services.script_control->ResetCounters();
   ctx.services.users->denials().ResetCounts();
   ctx.services.keyspace->ResetCounters(ctx.locks);
   ctx.reply.Ok();
@@ -55,13 +55,13 @@ void ConfigResetStat(CommandContext& ctx) {
 void ConfigHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "GET <pattern> [<pattern> ...]",
-      "    Parameters whose names match, with their values.",
+      "    Return the parameters that match the patterns, with their values.",
       "RESETSTAT",
-      "    Set the statistics of INFO to zero.",
+      "    Reset the statistics in INFO.",
       "REWRITE",
-      "    Write the present configuration to the conf file.",
+      "    Write the current configuration to the configuration file.",
       "SET <parameter> <value> [<parameter> <value> ...]",
-      "    Change parameters: all of them or none.",
+      "    Change parameters atomically: if one cannot be set, none is changed.",
   };
   ReplyHelp(ctx, kLines);
 }

@@ -7,17 +7,17 @@
 #include <thread>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/client_state.h"
-#include "engine/commands/digest.h"
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"
 #include "engine/commands/server/handlers.h"
+#include "engine/commands/shared/digest.h"
+#include "engine/commands/shared/tier_error.h"
+#include "engine/commands/shared/value_names.h"
 #include "engine/commands/string/access.h"
-#include "engine/commands/tier_error.h"
-#include "engine/commands/value_names.h"
 #include "engine/config/config.h"
 #include "engine/config/value_text.h"
-#include "memtable/payload.h"
+#include "engine/session/client_state.h"
+#include "memtable/rdb/payload.h"
 
 namespace holdfast::commands {
 namespace {
@@ -102,7 +102,7 @@ void DebugObject(CommandContext& ctx) {
 // checkpoint then.
 void Reload(CommandContext& ctx, bool save) {
   if (ctx.InExec())
-    return ctx.reply.Error("ERR DEBUG RELOAD and LOADAOF are not possible inside a transaction");
+    return ctx.reply.Error("ERR DEBUG RELOAD and LOADAOF are not allowed inside a transaction");
   if (!ctx.may_wait && ctx.services.keyspace->cold_store() != nullptr) {
     ctx.must_wait = true;
     return;
@@ -122,7 +122,8 @@ void DebugReload(CommandContext& ctx) {
       continue;
     }
     if (IsToken(option, "merge") || IsToken(option, "noflush"))
-      return ctx.reply.Error("ERR DEBUG RELOAD reads everything back: it cannot merge");
+      return ctx.reply.Error(
+          "ERR DEBUG RELOAD always replaces the whole data set and cannot merge");
     return ctx.reply.Error("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
   }
   Reload(ctx, save);
@@ -145,7 +146,7 @@ void DebugReplyBuffer(CommandContext& ctx) {
 
 // For tests: what comes next finds every key cold.
 void DebugSpill(CommandContext& ctx) {
-  if (ctx.InExec()) return ctx.reply.Error("ERR DEBUG SPILL is not possible inside a transaction");
+  if (ctx.InExec()) return ctx.reply.Error("ERR DEBUG SPILL is not allowed inside a transaction");
   if (!ctx.may_wait) {
     ctx.must_wait = true;
     return;
@@ -162,7 +163,7 @@ void DebugPopulate(CommandContext& ctx) {
   const auto value_bytes = ctx.args.size() > 4 ? PositiveArgument(ctx, 4) : 0;
   if (!value_bytes || !LengthAllowed(ctx, 0, static_cast<uint64_t>(*value_bytes))) return;
   if (ctx.InExec())
-    return ctx.reply.Error("ERR DEBUG POPULATE is not possible inside a transaction");
+    return ctx.reply.Error("ERR DEBUG POPULATE is not allowed inside a transaction");
   if (!ctx.may_wait) {
     ctx.must_wait = true;
     return;
@@ -184,9 +185,9 @@ void DebugApply(CommandContext& ctx) {
   if (!now_ms) return;
   const auto seed = IntegerArgument(ctx, 3);
   if (!seed) return;
-  if (ctx.InExec()) return ctx.reply.Error("ERR DEBUG APPLY is not possible inside a transaction");
+  if (ctx.InExec()) return ctx.reply.Error("ERR DEBUG APPLY is not allowed inside a transaction");
   if (ctx.args.size() > 5 && IsToken(ctx.args[4], "debug") && IsToken(ctx.args[5], "apply"))
-    return ctx.reply.Error("ERR DEBUG APPLY is not possible inside itself");
+    return ctx.reply.Error("ERR DEBUG APPLY cannot be nested");
   if (!ctx.may_wait) {
     ctx.must_wait = true;
     return;
@@ -206,38 +207,40 @@ void DebugError(CommandContext& ctx) {
 void DebugHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "APPLY <unix-time-ms> <seed> <command> [<argument> ...]",
-      "    Run a command as of that time, with randomness from that seed.",
+      "    Run a command with the given clock time and random seed.",
       "DIGEST",
-      "    A hash of the whole data set, equal to redis-server's for equal data.",
+      "    Return a hash of the whole data set. It matches redis-server's for the same data.",
       "DIGEST-VALUE <key> [<key> ...]",
-      "    A hash of each value.",
+      "    Return a hash of the value of each key.",
       "ERROR <text>",
-      "    Answers this error, for tests of clients.",
+      "    Reply with this error, for testing clients.",
       "LOADAOF",
-      "    Empty memory: everything is read back from the log, or from the cold tier as it is",
-      "    asked for.",
+      "    Discard the data in memory and reload it from the log, or from the cold tier on",
+      "    demand.",
       "OBJECT <key>",
-      "    How a value is held.",
+      "    Show how a value is stored.",
       "PAUSE-CRON <0|1>",
-      "    Accepted for Redis's tests; changes nothing.",
+      "    Has no effect. Accepted for compatibility with Redis's tests.",
       "POPULATE <count> [<prefix>] [<size>]",
-      "    Create <count> keys <prefix>:<number> (key:<number>), values filled up to <size> bytes.",
+      "    Create <count> keys named <prefix>:<number> (default key:<number>), padded to <size> "
+      "bytes.",
       "PROTOCOL <type>",
-      "    A reply of that type: string, integer, double, bignum, null, array, set, map, attrib,",
+      "    Reply with the given type: string, integer, double, bignum, null, array, set, map, "
+      "attrib,",
       "    push, verbatim, true or false.",
       "QUICKLIST-PACKED-THRESHOLD <size>",
-      "    Accepted for Redis's tests; changes nothing.",
+      "    Has no effect. Accepted for compatibility with Redis's tests.",
       "RELOAD [NOSAVE]",
-      "    The same as LOADAOF. With a cold tier a checkpoint is made before, unless NOSAVE",
+      "    Same as LOADAOF, but with a cold tier it first takes a checkpoint, unless NOSAVE",
       "    is given.",
       "REPLYBUFFER (RESIZING|PEAK-RESET-TIME) <value>",
-      "    Accepted for Redis's tests; changes nothing.",
+      "    Has no effect. Accepted for compatibility with Redis's tests.",
       "SET-ACTIVE-EXPIRE <0|1>",
-      "    Whether expired keys are deleted in the background.",
+      "    Enable or disable the background deletion of expired keys.",
       "SET-DISABLE-DENY-SCRIPTS <0|1>",
-      "    Whether scripts may call CLIENT and its kin, and DEBUG PROTOCOL.",
+      "    Allow or forbid calling CLIENT, similar commands and DEBUG PROTOCOL from scripts.",
       "SLEEP <seconds>",
-      "    Hold up the connection's thread.",
+      "    Block the connection's thread for the given time.",
       "SPILL",
       "    Move every key from memory to the cold tier.",
   };

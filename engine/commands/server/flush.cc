@@ -1,7 +1,7 @@
 // DBSIZE, FLUSHDB, FLUSHALL.
 #include "engine/commands/arguments.h"
 #include "engine/commands/server/handlers.h"
-#include "engine/commands/tier_error.h"
+#include "engine/commands/shared/tier_error.h"
 #include "engine/config/config.h"
 
 namespace holdfast::commands {
@@ -27,7 +27,7 @@ void DbSize(CommandContext& ctx) {
       return;
     }
     if (ctx.in_transaction) {  // EXEC has seen to it, or could not
-      return ReplyTierError(ctx, {ErrorCode::kUnavailable, "what it holds is not counted"});
+      return ReplyTierError(ctx, {ErrorCode::kUnavailable, "its keys have not been counted"});
     }
     auto settled = keyspace.SettleSize(ctx.locks, ctx.session.database);
     if (!settled) return ReplyTierError(ctx, settled.error());

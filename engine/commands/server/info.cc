@@ -1,36 +1,42 @@
 // INFO: which sections, in which order.
+#include "engine/commands/server/info.h"
+
 #include <algorithm>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/server/handlers.h"
 #include "engine/commands/server/info_sections.h"
+#include "engine/stats/info_field.h"
 
 namespace holdfast::commands {
 namespace {
 
-constexpr InfoField kClusterFields[] = {{"cluster_enabled", nullptr, "0"}};
+struct InfoSectionSpec {
+  std::string_view name;
+  bool by_default;  // INFO without arguments includes the section.
+  void (*fill)(const InfoView&, InfoSection&);
+};
 
-std::span<const InfoSection> Sections() {
-  static const InfoSection kSections[] = {
-      {"Server", true, ServerFields(), AppendListenerLines},
-      {"Clients", true, ClientsFields()},
-      {"Memory", true, MemoryFields()},
-      {"Persistence", true, PersistenceFields(), AppendPersistenceLines},
-      {"Tiering", true, TieringFields(), AppendTierLines},
-      {"Stats", true, StatsFields()},
-      {"Replication", true, {}, AppendReplicationLines},
-      {"CPU", true, CpuFields()},
-      {"Modules", true, {}, AppendModuleLines},
-      {"Commandstats", false, {}, AppendCommandLines},
-      {"Errorstats", true, {}, AppendErrorLines},
-      {"Latencystats", false, {}, AppendLatencyLines},
-      {"Cluster", true, kClusterFields},
-      {"Keyspace", true, {}, AppendKeyspaceLines},
-  };
-  return kSections;
+void FillClusterSection(const InfoView& /*view*/, InfoSection& section) {
+  section.fields.emplace_back("cluster_enabled", kFlagGauge, false);
 }
 
-bool Wanted(const InfoSection& section, std::span<const std::string_view> names) {
+constexpr InfoSectionSpec kInfoSections[] = {
+    {"Server", true, FillServerSection},           {"Clients", true, FillClientsSection},
+    {"Memory", true, FillMemorySection},           {"Persistence", true, FillPersistenceSection},
+    {"Tiering", true, FillTieringSection},         {"Stats", true, FillStatsSection},
+    {"Replication", true, FillReplicationSection}, {"CPU", true, FillCpuSection},
+    {"Modules", true, FillModulesSection},         {"Commandstats", false, FillCommandstatsSection},
+    {"Errorstats", true, FillErrorstatsSection},   {"Latencystats", false, FillLatencystatsSection},
+    {"Cluster", true, FillClusterSection},         {"Keyspace", true, FillKeyspaceSection},
+};
+
+bool Wanted(const InfoSectionSpec& section, std::span<const std::string_view> names) {
   if (names.empty()) return section.by_default;
   for (const std::string_view name : names) {
     if (IsToken(name, "all") || IsToken(name, "everything")) return true;
@@ -40,13 +46,6 @@ bool Wanted(const InfoSection& section, std::span<const std::string_view> names)
     if (IsToken(name, lower)) return true;
   }
   return false;
-}
-
-void AppendSection(const InfoSection& section, const InfoView& view, std::string& out) {
-  if (!out.empty()) out += "\r\n";
-  out.append("# ").append(section.name).append("\r\n");
-  AppendFields(section.fields, view, out);
-  if (section.lines != nullptr) section.lines(view, out);
 }
 
 // Exact counts of keys, unless the tier cannot give them now. False: not on this thread.
@@ -63,23 +62,36 @@ bool SettleKeyCounts(CommandContext& ctx, InfoView& view) {
 
 }  // namespace
 
+void AddInfoFields(std::span<const InfoFieldSpec> specs, const InfoView& view,
+                   InfoSection& section) {
+  section.fields.reserve(section.fields.size() + specs.size());
+  for (const InfoFieldSpec& spec : specs) section.fields.push_back(spec.Read(view));
+}
+
+std::vector<InfoSection> ReadInfoSections(InfoView& view, keyspace::LockedShards& locks,
+                                          std::span<const std::string_view> names) {
+  std::vector<InfoSection> sections;
+  for (const InfoSectionSpec& spec : kInfoSections) {
+    if (!Wanted(spec, names)) continue;
+    if (spec.fill == FillKeyspaceSection) CollectAverageTtls(locks, view);
+    InfoSection section{spec.name};
+    spec.fill(view, section);
+    sections.push_back(std::move(section));
+  }
+  return sections;
+}
+
 void Info(CommandContext& ctx) {
   const auto names = ctx.args.subspan(1);
-  const bool wants_keys = std::ranges::any_of(Sections(), [&](const InfoSection& section) {
-    return section.lines == AppendKeyspaceLines && Wanted(section, names);
+  const bool wants_keys = std::ranges::any_of(kInfoSections, [&](const InfoSectionSpec& spec) {
+    return spec.fill == FillKeyspaceSection && Wanted(spec, names);
   });
   InfoView view = CollectInfo(ctx);
   if (wants_keys && !SettleKeyCounts(ctx, view)) {
     ctx.must_wait = true;
     return;
   }
-  std::string text;
-  for (const InfoSection& section : Sections()) {
-    if (!Wanted(section, names)) continue;
-    if (section.lines == AppendKeyspaceLines) CollectAverageTtls(ctx, view);
-    AppendSection(section, view, text);
-  }
-  ctx.reply.Verbatim("txt", text);
+  ctx.reply.Verbatim("txt", FormatInfo(ReadInfoSections(view, ctx.locks, names)));
 }
 
 }  // namespace holdfast::commands

@@ -1,12 +1,17 @@
-// INFO's sections of changing length: Commandstats, Errorstats, Latencystats, Keyspace.
-#include <fmt/format.h>
-
-#include <iterator>
+// INFO's sections that have one record for each module, command, error code or database.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/modules.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/config/config.h"
+#include "engine/stats/info_field.h"
+#include "holdfast/check.h"
 
 namespace holdfast::commands {
 namespace {
@@ -31,85 +36,66 @@ double PercentileUs(const Statistics::CommandTotals& totals, double percentile) 
 
 }  // namespace
 
-void AppendFields(std::span<const InfoField> fields, const InfoView& view, std::string& out) {
-  for (const InfoField& field : fields) {
-    out.append(field.name).append(":");
-    if (field.value != nullptr) {
-      out += field.value(view);
-    } else {
-      out += field.constant;
-    }
-    out += "\r\n";
-  }
-}
-
-void AppendModuleLines(const InfoView& view, std::string& out) {
+void FillModulesSection(const InfoView& view, InfoSection& section) {
   if (view.services->modules == nullptr) return;
   for (const ModuleState& module : view.services->modules->List()) {
-    fmt::format_to(std::back_inserter(out),
-                   "module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]\r\n",
-                   module.name, module.version);
+    std::vector<InfoField> fields = {
+        {"name", kPlainText, module.name}, {"ver", kPlainNumber, module.version},
+        {"api", kPlainNumber, 1},          {"filters", kPlainNumber, 0},
+        {"usedby", kPlainText, "[]"},      {"using", kPlainText, "[]"},
+        {"options", kPlainText, "[]"},
+    };
+    section.records.push_back({"module", "", std::move(fields)});
   }
 }
 
-void AppendErrorLines(const InfoView& view, std::string& out) {
+void FillErrorstatsSection(const InfoView& view, InfoSection& section) {
   for (const auto& [code, count] : view.services->statistics->Errors())
-    fmt::format_to(std::back_inserter(out), "errorstat_{}:count={}\r\n", code, count);
+    section.records.push_back({"errorstat_", code, {{"count", kEventCounter, count}}});
 }
 
-void AppendCommandLines(const InfoView& view, std::string& out) {
+void FillCommandstatsSection(const InfoView& view, InfoSection& section) {
   ForEachCommand(view, [&](std::string_view name, const Statistics::CommandTotals& totals) {
     if (totals.calls == 0 && totals.rejected == 0 && totals.failed == 0) return;
     const double usec = static_cast<double>(totals.nanoseconds) / 1000;
-    fmt::format_to(
-        std::back_inserter(out),
-        "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
-        name, totals.calls, totals.nanoseconds / 1000,
-        totals.calls == 0 ? 0.0 : usec / static_cast<double>(totals.calls), totals.rejected,
-        totals.failed);
+    const double usec_per_call = totals.calls == 0 ? 0.0 : usec / static_cast<double>(totals.calls);
+    std::vector<InfoField> fields = {
+        {"calls", kEventCounter, totals.calls},
+        {"usec", kMicrosecondsCounter, totals.nanoseconds / 1000},
+        {"usec_per_call", kMicrosecondsGauge.WithDecimals(2), usec_per_call},
+        {"rejected_calls", kEventCounter, totals.rejected},
+        {"failed_calls", kEventCounter, totals.failed},
+    };
+    section.records.push_back({"cmdstat_", std::string(name), std::move(fields)});
   });
 }
 
-void AppendLatencyLines(const InfoView& view, std::string& out) {
+void FillLatencystatsSection(const InfoView& view, InfoSection& section) {
   if (!view.services->config->Bool("latency-tracking")) return;
   const std::vector<std::string> percentiles =
       view.services->config->Words("latency-tracking-info-percentiles");
   ForEachCommand(view, [&](std::string_view name, const Statistics::CommandTotals& totals) {
     if (totals.tracked() == 0) return;
-    fmt::format_to(std::back_inserter(out), "latency_percentiles_usec_{}:", name);
-    std::string_view separator;
+    std::vector<InfoField> fields;
     for (const std::string& percentile : percentiles) {
-      fmt::format_to(std::back_inserter(out), "{}p{}={:.3f}", separator, percentile,
-                     PercentileUs(totals, LeadingDouble(percentile)));
-      separator = ",";
+      fields.emplace_back("p" + percentile, kMicrosecondsGauge.WithDecimals(3),
+                          PercentileUs(totals, LeadingDouble(percentile)));
     }
-    out += "\r\n";
+    section.records.push_back({"latency_percentiles_usec_", std::string(name), std::move(fields)});
   });
 }
 
-// Since Redis 7.2.
-void AppendListenerLines(const InfoView& view, std::string& out) {
-  const config::Config& config = *view.services->config;
-  int number = 0;
-  const auto append = [&](std::string_view kind, std::string_view addresses, int64_t port) {
-    fmt::format_to(std::back_inserter(out), "listener{}:name={}{}", number++, kind, addresses);
-    if (port != 0) fmt::format_to(std::back_inserter(out), ",port={}", port);
-    out += "\r\n";
-  };
-  std::string addresses;
-  for (const std::string& address : config.Words("bind")) addresses += ",bind=" + address;
-  if (const int64_t port = config.Integer("port"); port != 0) append("tcp", addresses, port);
-  if (const std::string path = config.Path("unixsocket"); !path.empty())
-    append("unix", ",bind=" + path, 0);
-  if (const int64_t port = config.Integer("tls-port"); port != 0) append("tls", addresses, port);
-}
-
-void AppendKeyspaceLines(const InfoView& view, std::string& out) {
+void FillKeyspaceSection(const InfoView& view, InfoSection& section) {
+  HF_CHECK(view.average_ttls_ms.size() == view.databases.size());
   for (size_t i = 0; i < view.databases.size(); ++i) {
     const auto& database = view.databases[i];
     if (database.keys == 0 && database.expiring == 0) continue;
-    fmt::format_to(std::back_inserter(out), "db{}:keys={},expires={},avg_ttl={}\r\n", i,
-                   database.keys, database.expiring, view.average_ttls_ms[i]);
+    std::vector<InfoField> fields = {
+        {"keys", kCountGauge, database.keys},
+        {"expires", kCountGauge, database.expiring},
+        {"avg_ttl", kMillisecondsGauge, view.average_ttls_ms[i]},
+    };
+    section.records.push_back({"db", std::to_string(i), std::move(fields)});
   }
 }
 

@@ -1,45 +1,63 @@
-// INFO as data: a section is a name and its fields, a field a name and how its value is made.
+// The functions that fill INFO's sections, and the table rows that define most of their fields.
 #pragma once
 
+#include <concepts>
+#include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
 
-#include "engine/commands/info_view.h"
+#include "engine/commands/shared/info_view.h"
+#include "engine/stats/info_field.h"
 
 namespace holdfast::commands {
 
-struct InfoField {
-  std::string_view name;
-  std::string (*value)(const InfoView&) = nullptr;
-  std::string_view constant = {};  // where `value` is null
+// Defines a field by its name, its type, and either a constant or a lambda that reads the value.
+class InfoFieldSpec {
+ public:
+  constexpr InfoFieldSpec(std::string_view name, InfoType type, int64_t constant)
+      : name_(name), type_(type), number_(constant) {}
+  constexpr InfoFieldSpec(std::string_view name, InfoType type, std::string_view constant)
+      : name_(name), type_(type), text_(constant) {}
+  // `Reader` is a lambda without captures that returns a number, a bool or a string.
+  template <std::invocable<const InfoView&> Reader>
+  constexpr InfoFieldSpec(std::string_view name, InfoType type, Reader /*reader*/)
+      : name_(name), type_(type), read_(&Call<Reader>) {}
+
+  InfoField Read(const InfoView& view) const {
+    if (read_ != nullptr) return {name_, type_, read_(view)};
+    if (!text_.empty()) return {name_, type_, text_};
+    return {name_, type_, number_};
+  }
+
+ private:
+  template <typename Reader>
+  static InfoValue Call(const InfoView& view) {
+    return ToInfoValue(Reader()(view));
+  }
+
+  std::string_view name_;
+  InfoType type_;
+  InfoValue (*read_)(const InfoView&) = nullptr;
+  std::string_view text_;
+  int64_t number_ = 0;
 };
 
-struct InfoSection {
-  std::string_view name;  // as in the heading
-  bool by_default = true;
-  std::span<const InfoField> fields = {};
-  // Lines that depend on what there is: one per database, command, error.
-  void (*lines)(const InfoView&, std::string& out) = nullptr;
-};
+void AddInfoFields(std::span<const InfoFieldSpec> specs, const InfoView& view,
+                   InfoSection& section);
 
-// In the order of Redis's output.
-std::span<const InfoField> ServerFields();
-std::span<const InfoField> ClientsFields();
-std::span<const InfoField> MemoryFields();
-std::span<const InfoField> PersistenceFields();
-std::span<const InfoField> StatsFields();
-std::span<const InfoField> CpuFields();
-std::span<const InfoField> TieringFields();
-void AppendFields(std::span<const InfoField> fields, const InfoView& view, std::string& out);
-void AppendListenerLines(const InfoView& view, std::string& out);
-void AppendPersistenceLines(const InfoView& view, std::string& out);
-void AppendReplicationLines(const InfoView& view, std::string& out);
-void AppendTierLines(const InfoView& view, std::string& out);
-void AppendModuleLines(const InfoView& view, std::string& out);
-void AppendErrorLines(const InfoView& view, std::string& out);
-void AppendCommandLines(const InfoView& view, std::string& out);
-void AppendLatencyLines(const InfoView& view, std::string& out);
-void AppendKeyspaceLines(const InfoView& view, std::string& out);
+// Each function adds the fields and records of one section, in the order of Redis's output.
+void FillServerSection(const InfoView& view, InfoSection& section);
+void FillClientsSection(const InfoView& view, InfoSection& section);
+void FillMemorySection(const InfoView& view, InfoSection& section);
+void FillPersistenceSection(const InfoView& view, InfoSection& section);
+void FillTieringSection(const InfoView& view, InfoSection& section);
+void FillStatsSection(const InfoView& view, InfoSection& section);
+void FillReplicationSection(const InfoView& view, InfoSection& section);
+void FillCpuSection(const InfoView& view, InfoSection& section);
+void FillModulesSection(const InfoView& view, InfoSection& section);
+void FillCommandstatsSection(const InfoView& view, InfoSection& section);
+void FillErrorstatsSection(const InfoView& view, InfoSection& section);
+void FillLatencystatsSection(const InfoView& view, InfoSection& section);
+void FillKeyspaceSection(const InfoView& view, InfoSection& section);
 
 }  // namespace holdfast::commands

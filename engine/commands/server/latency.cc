@@ -6,8 +6,8 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/server/handlers.h"
-#include "engine/commands/statistics.h"
 #include "engine/config/config.h"
+#include "engine/stats/statistics.h"
 
 namespace holdfast::commands {
 namespace {
@@ -157,10 +157,10 @@ void LatencyDoctor(CommandContext& ctx) {
   const auto all = ctx.services.statistics->Latency();
   if (ctx.services.config->Integer("latency-monitor-threshold") == 0 && all.empty()) {
     text =
-        "Latency monitoring is off. CONFIG SET latency-monitor-threshold <milliseconds> switches "
-        "it on.\n";
+        "Latency monitoring is off. Use CONFIG SET latency-monitor-threshold <milliseconds> to "
+        "enable it.\n";
   } else if (all.empty()) {
-    text = "No event took longer than latency-monitor-threshold so far.\n";
+    text = "No event has taken longer than latency-monitor-threshold so far.\n";
   }
   for (const auto& [event, series] : all) {
     const SeriesSummary summary = Summarize(series, ctx.now_ms / 1000);
@@ -172,8 +172,8 @@ void LatencyDoctor(CommandContext& ctx) {
   }
   if (!all.empty()) {
     text +=
-        "SLOWLOG GET names slow commands. aof-* events tell of a slow disk: see appendfsync. A "
-        "machine that swaps or whose CPU is shared shows in all events.\n";
+        "Use SLOWLOG GET to find slow commands. aof-* events indicate a slow disk: see "
+        "appendfsync. Swapping or a shared CPU increases the latency of all events.\n";
   }
   ctx.reply.Verbatim("txt", text);
 }
@@ -181,17 +181,17 @@ void LatencyDoctor(CommandContext& ctx) {
 void LatencyHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "DOCTOR",
-      "    A report for a person.",
+      "    Return a human-readable latency report.",
       "GRAPH <event>",
-      "    The samples of an event as a drawing.",
+      "    Draw a text graph of the samples of an event.",
       "HISTOGRAM [<command> ...]",
-      "    How the run times of commands are distributed.",
+      "    Return the distribution of command latencies.",
       "HISTORY <event>",
-      "    The samples of an event: unix time and milliseconds.",
+      "    Return the samples of an event as pairs of Unix time and milliseconds.",
       "LATEST",
-      "    The latest and the worst sample of each event.",
+      "    Return the latest and the worst sample of each event.",
       "RESET [<event> ...]",
-      "    Forget the samples of these events, or of all.",
+      "    Delete the samples of the given events, or of all events.",
   };
   ReplyHelp(ctx, kLines);
 }

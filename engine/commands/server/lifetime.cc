@@ -3,6 +3,7 @@
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"
 #include "engine/commands/server/handlers.h"
+#include "engine/session/shutdown_receiver.h"
 #include "holdfast/number.h"
 
 namespace holdfast::commands {
@@ -35,6 +36,19 @@ bool ParseShutdown(CommandContext& ctx, ShutdownOptions& options) {
   valid &= !(request.nosave && request.save) && !(options.abort && any);
   if (!valid) ctx.reply.Error(errors::kSyntax);
   return valid;
+}
+
+// Returns true if the client came through the listener of an embedded store. Then the store is not
+// touched, because the host program may decide to keep running.
+bool LeftToHostProgram(CommandContext& ctx) {
+  auto* receiver = dynamic_cast<ShutdownReceiver*>(ctx.session.connection);
+  if (receiver == nullptr) return false;
+  const ShutdownReceiver::Answer answer = receiver->ReceiveShutdown();
+  if (answer == ShutdownReceiver::Answer::kPassedOn) ctx.session.close_after_reply = true;
+  if (answer == ShutdownReceiver::Answer::kRefused)
+    ctx.reply.Error(
+        "ERR SHUTDOWN is refused: the store is embedded in a program that has not enabled it");
+  return answer != ShutdownReceiver::Answer::kNotEmbedded;
 }
 
 }  // namespace
@@ -91,6 +105,7 @@ void Shutdown(CommandContext& ctx) {
   }
   if (!options.request.nosave && ctx.services.script_control->Busy())
     return ctx.reply.Error(ctx.services.script_control->BusyText());
+  if (LeftToHostProgram(ctx)) return;
   ctx.session.asked_to_stop = true;
   if (!ctx.may_wait && ctx.services.persistence->ShutdownSaves(options.request)) {
     ctx.must_wait = true;

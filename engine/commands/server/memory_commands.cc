@@ -6,8 +6,8 @@
 #include <iterator>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/info_view.h"
 #include "engine/commands/server/handlers.h"
+#include "engine/commands/shared/info_view.h"
 #include "engine/config/config.h"
 
 namespace holdfast::commands {
@@ -59,21 +59,22 @@ std::vector<std::string> Findings(const InfoView& v) {
   std::vector<std::string> findings;
   const uint64_t limit = MemoryLimit(*v.services);
   if (Ratio(v.peak_bytes, v.used_bytes) > 1.5) {
-    findings.push_back(fmt::format(
-        "Peak: {} were in use once, {} are now. The allocator may hold the difference for reuse; "
-        "MEMORY PURGE gives it back.",
-        HumanBytes(v.peak_bytes), HumanBytes(v.used_bytes)));
+    findings.push_back(
+        fmt::format("Peak: memory use peaked at {} and is now {}. The allocator may keep the "
+                    "difference for reuse; MEMORY PURGE returns it to the operating system.",
+                    HumanBytes(v.peak_bytes), HumanBytes(v.used_bytes)));
   }
   if (Ratio(v.allocator.active, v.allocator.allocated) > 1.4 &&
       v.allocator.active - v.allocator.allocated > 10u << 20) {
-    findings.push_back("Fragmentation: the allocator's pages are not well filled.");
+    findings.push_back("Fragmentation: much of the space in the allocator's pages is unused.");
   }
   if (v.clients > 0 && v.store_memory.clients / v.clients > 200'000) {
     findings.push_back(
-        "Clients: their buffers are large (over 200 kB on average). CLIENT LIST shows whose.");
+        "Clients: client buffers are large (over 200 kB on average). Use CLIENT LIST to find the "
+        "clients with large buffers.");
   }
   if (limit > 0 && v.used_bytes > limit / 10 * 9) {
-    findings.push_back(fmt::format("Budget: {} of maxmemory's {} are in use.",
+    findings.push_back(fmt::format("Budget: {} of the {} allowed by maxmemory are in use.",
                                    HumanBytes(v.used_bytes), HumanBytes(limit)));
   }
   return findings;
@@ -120,10 +121,10 @@ void MemoryDoctor(CommandContext& ctx) {
   const InfoView view = CollectInfo(ctx);
   if (view.used_bytes < 5u << 20) {
     return ctx.reply.Verbatim(
-        "txt", "Less than 5 MB are in use: too little to tell anything about memory.\n");
+        "txt", "Less than 5 MB are in use, which is too little for a memory analysis.\n");
   }
   const std::vector<std::string> findings = Findings(view);
-  if (findings.empty()) return ctx.reply.Verbatim("txt", "Nothing stands out.\n");
+  if (findings.empty()) return ctx.reply.Verbatim("txt", "No memory problems were found.\n");
   std::string text;
   for (const std::string& finding : findings)
     fmt::format_to(std::back_inserter(text), "* {}\n", finding);
@@ -145,16 +146,16 @@ void MemoryPurge(CommandContext& ctx) {
 void MemoryHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "DOCTOR",
-      "    A report for a person.",
+      "    Return a human-readable memory report.",
       "MALLOC-STATS",
-      "    The allocator's own report.",
+      "    Return the allocator's own statistics.",
       "PURGE",
-      "    Give free pages of the allocator back to the system.",
+      "    Release the allocator's free pages to the operating system.",
       "STATS",
-      "    Figures of memory use.",
+      "    Return memory usage statistics.",
       "USAGE <key> [SAMPLES <count>]",
-      "    Bytes that a key and its value occupy. A collection is estimated from <count> elements",
-      "    (0: all).",
+      "    Return the bytes used by a key and its value. A collection is estimated from <count>",
+      "    elements (0 means all).",
   };
   ReplyHelp(ctx, kLines);
 }

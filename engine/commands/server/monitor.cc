@@ -1,7 +1,7 @@
 // MONITOR.
-#include "engine/commands/clients.h"
 #include "engine/commands/context.h"
 #include "engine/commands/server/handlers.h"
+#include "engine/session/clients.h"
 
 namespace holdfast::commands {
 

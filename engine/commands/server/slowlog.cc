@@ -3,7 +3,7 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/server/handlers.h"
-#include "engine/commands/statistics.h"
+#include "engine/stats/statistics.h"
 
 namespace holdfast::commands {
 
@@ -42,10 +42,10 @@ void SlowlogReset(CommandContext& ctx) {
 void SlowlogHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {
       "GET [<count>]",
-      "    The newest entries (10; -1: all): id, unix time, microseconds, arguments, address and",
-      "    name of the client.",
+      "    Return the newest entries (default 10, -1 for all). Each has an ID, Unix time, duration",
+      "    in microseconds, arguments, client address and client name.",
       "LEN",
-      "    Number of entries.",
+      "    Return the number of entries.",
       "RESET",
       "    Remove all entries.",
   };

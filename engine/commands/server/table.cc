@@ -1,7 +1,7 @@
 // The rows of the server family.
-#include "engine/commands/families.h"
 #include "engine/commands/secrets.h"
 #include "engine/commands/server/handlers.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -11,7 +11,8 @@ constexpr ArgumentSpec kCommandDocsArguments[] = {
 
 constexpr std::string_view kUnorderedTips[] = {"nondeterministic_output_order"};
 
-constexpr HistoryNote kCommandInfoHistory[] = {{"7.0.0", "Without a name: all commands."}};
+constexpr HistoryNote kCommandInfoHistory[] = {
+    {"7.0.0", "Returns all commands if no name is given."}};
 
 constexpr ArgumentSpec kCommandListFilterbyArguments[] = {
     {.name = "module-name", .type = ArgumentType::kString, .token = "MODULE"},
@@ -42,7 +43,7 @@ constexpr CommandSpec kCommandSubcommands[] = {
      .handler = CommandDocs,
      .summary = "Returns the documentation of commands.",
      .since = "7.0.0",
-     .complexity = "O(N), N: names given",
+     .complexity = "O(N), where N is the number of names given.",
      .arguments = kCommandDocsArguments,
      .tips = kUnorderedTips},
     {.name = "command|getkeys",
@@ -51,18 +52,18 @@ constexpr CommandSpec kCommandSubcommands[] = {
      .acl = kAclConnection,
      .group = Group::kServer,
      .handler = CommandGetKeys,
-     .summary = "Returns the keys of a command line.",
+     .summary = "Returns the keys in a command line.",
      .since = "2.8.13",
-     .complexity = "O(N), N: arguments"},
+     .complexity = "O(N), where N is the number of arguments."},
     {.name = "command|getkeysandflags",
      .arity = -4,
      .flags = kLoading | kStale,
      .acl = kAclConnection,
      .group = Group::kServer,
      .handler = CommandGetKeysAndFlags,
-     .summary = "Returns the keys of a command line and how each is used.",
+     .summary = "Returns the keys in a command line and how each is accessed.",
      .since = "7.0.0",
-     .complexity = "O(N), N: arguments"},
+     .complexity = "O(N), where N is the number of arguments."},
     {.name = "command|help",
      .arity = 2,
      .flags = kLoading | kStale,
@@ -78,9 +79,9 @@ constexpr CommandSpec kCommandSubcommands[] = {
      .acl = kAclConnection,
      .group = Group::kServer,
      .handler = CommandInfo,
-     .summary = "Returns the rows of the named commands, or of all.",
+     .summary = "Returns the details of the given commands, or of all commands.",
      .since = "2.8.13",
-     .complexity = "O(N), N: names given",
+     .complexity = "O(N), where N is the number of names given.",
      .arguments = kCommandDocsArguments,
      .tips = kUnorderedTips,
      .history = kCommandInfoHistory},
@@ -92,7 +93,7 @@ constexpr CommandSpec kCommandSubcommands[] = {
      .handler = CommandList,
      .summary = "Returns the names of commands.",
      .since = "7.0.0",
-     .complexity = "O(N), N: commands",
+     .complexity = "O(N), where N is the number of commands.",
      .arguments = kCommandListArguments,
      .tips = kUnorderedTips}};
 
@@ -104,7 +105,7 @@ constexpr ArgumentSpec kConfigGetArguments[] = {{.name = "parameter",
                                                  .flags = kMultiple,
                                                  .arguments = kConfigGetParameterArguments}};
 
-constexpr HistoryNote kConfigGetHistory[] = {{"7.0.0", "Takes several patterns."}};
+constexpr HistoryNote kConfigGetHistory[] = {{"7.0.0", "Accepts multiple patterns."}};
 
 constexpr ArgumentSpec kConfigSetParameterValueArguments[] = {
     {.name = "parameter", .type = ArgumentType::kString},
@@ -118,7 +119,7 @@ constexpr ArgumentSpec kConfigSetArguments[] = {{.name = "parameter_value",
 constexpr std::string_view kAllNodesTips[] = {"request_policy:all_nodes",
                                               "response_policy:all_succeeded"};
 
-constexpr HistoryNote kConfigSetHistory[] = {{"7.0.0", "Takes several parameters."}};
+constexpr HistoryNote kConfigSetHistory[] = {{"7.0.0", "Accepts multiple parameters."}};
 
 constexpr CommandSpec kConfigSubcommands[] = {
     {.name = "config|get",
@@ -128,7 +129,7 @@ constexpr CommandSpec kConfigSubcommands[] = {
      .handler = ConfigGet,
      .summary = "Returns the values of parameters.",
      .since = "2.0.0",
-     .complexity = "O(N), N: parameters given",
+     .complexity = "O(N), where N is the number of parameters given.",
      .arguments = kConfigGetArguments,
      .history = kConfigGetHistory},
     {.name = "config|help",
@@ -145,7 +146,7 @@ constexpr CommandSpec kConfigSubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kEachShard,
      .handler = ConfigResetStat,
-     .summary = "Sets the statistics of INFO to zero.",
+     .summary = "Resets the statistics in INFO.",
      .since = "2.0.0",
      .complexity = "O(1)"},
     {.name = "config|rewrite",
@@ -153,7 +154,7 @@ constexpr CommandSpec kConfigSubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = ConfigRewrite,
-     .summary = "Writes the present configuration to the conf file.",
+     .summary = "Writes the current configuration to the configuration file.",
      .since = "2.8.0",
      .complexity = "O(1)"},
     {.name = "config|set",
@@ -163,7 +164,7 @@ constexpr CommandSpec kConfigSubcommands[] = {
      .handler = ConfigSet,
      .summary = "Changes parameters at run time.",
      .since = "2.0.0",
-     .complexity = "O(N), N: parameters given",
+     .complexity = "O(N), where N is the number of parameters given.",
      .secrets = SecretsOfConfigSet,
      .arguments = kConfigSetArguments,
      .tips = kAllNodesTips,
@@ -191,7 +192,7 @@ constexpr ArgumentSpec kInfoArguments[] = {
 constexpr std::string_view kShardReportTips[] = {
     "nondeterministic_output", "request_policy:all_shards", "response_policy:special"};
 
-constexpr HistoryNote kInfoHistory[] = {{"7.0.0", "Takes several sections."}};
+constexpr HistoryNote kInfoHistory[] = {{"7.0.0", "Accepts multiple sections."}};
 
 constexpr std::string_view kChangingTips[] = {"nondeterministic_output"};
 
@@ -213,7 +214,7 @@ constexpr CommandSpec kLatencySubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = LatencyDoctor,
-     .summary = "Returns a report on latency for a person.",
+     .summary = "Returns a human-readable latency report.",
      .since = "2.8.13",
      .complexity = "O(1)",
      .tips = kNodeReportTips},
@@ -222,7 +223,7 @@ constexpr CommandSpec kLatencySubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = LatencyGraph,
-     .summary = "Draws the latency samples of an event.",
+     .summary = "Draws a text graph of the latency samples of an event.",
      .since = "2.8.13",
      .complexity = "O(1)",
      .arguments = kLatencyGraphArguments,
@@ -240,9 +241,9 @@ constexpr CommandSpec kLatencySubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = LatencyHistogram,
-     .summary = "Returns how the run times of commands are distributed.",
+     .summary = "Returns the distribution of command latencies.",
      .since = "7.0.0",
-     .complexity = "O(N), N: commands with samples",
+     .complexity = "O(N), where N is the number of commands with samples.",
      .arguments = kLatencyHistogramArguments,
      .tips = kNodeReportTips},
     {.name = "latency|history",
@@ -269,7 +270,7 @@ constexpr CommandSpec kLatencySubcommands[] = {
      .flags = kAdmin | kNoScript | kLoading | kStale,
      .group = Group::kServer,
      .handler = LatencyReset,
-     .summary = "Forgets the latency samples of events.",
+     .summary = "Deletes the latency samples of events.",
      .since = "2.8.13",
      .complexity = "O(1)",
      .arguments = kLatencyResetArguments,
@@ -288,7 +289,7 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kEachShard,
      .handler = MemoryDoctor,
-     .summary = "Returns a report on memory for a person.",
+     .summary = "Returns a human-readable memory report.",
      .since = "4.0.0",
      .complexity = "O(1)",
      .tips = kShardReportTips},
@@ -304,7 +305,7 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .arity = 2,
      .group = Group::kServer,
      .handler = MemoryMallocStats,
-     .summary = "Returns the allocator's own report.",
+     .summary = "Returns the allocator's own statistics.",
      .since = "4.0.0",
      .complexity = "Depends on the memory in use.",
      .tips = kShardReportTips},
@@ -321,7 +322,7 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kEachShard,
      .handler = MemoryStats,
-     .summary = "Returns the figures of memory use.",
+     .summary = "Returns memory usage statistics.",
      .since = "4.0.0",
      .complexity = "O(1)",
      .tips = kShardReportTips},
@@ -331,9 +332,9 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .group = Group::kServer,
      .locking = Locking::kKeys,
      .handler = MemoryUsage,
-     .summary = "Returns the bytes that a key occupies.",
+     .summary = "Returns the number of bytes used by a key and its value.",
      .since = "4.0.0",
-     .complexity = "O(N), N: samples",
+     .complexity = "O(N), where N is the number of samples.",
      .keys = kMemoryUsageKeys,
      .arguments = kMemoryUsageArguments}};
 
@@ -372,7 +373,8 @@ constexpr ArgumentSpec kShutdownArguments[] = {{.name = "nosave_save",
                                                 .token = "ABORT",
                                                 .since = "7.0.0"}};
 
-constexpr HistoryNote kShutdownHistory[] = {{"7.0.0", "NOW, FORCE and ABORT."}};
+constexpr HistoryNote kShutdownHistory[] = {
+    {"7.0.0", "Added the options `NOW`, `FORCE` and `ABORT`."}};
 
 constexpr ArgumentSpec kSlowlogGetArguments[] = {
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional}};
@@ -380,7 +382,8 @@ constexpr ArgumentSpec kSlowlogGetArguments[] = {
 constexpr std::string_view kSlowlogGetTips[] = {"request_policy:all_nodes",
                                                 "nondeterministic_output"};
 
-constexpr HistoryNote kSlowlogGetHistory[] = {{"4.0.0", "The client's address and name."}};
+constexpr HistoryNote kSlowlogGetHistory[] = {
+    {"4.0.0", "Added the client's address and name to the reply."}};
 
 constexpr std::string_view kSlowlogLenTips[] = {
     "request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"};
@@ -393,7 +396,7 @@ constexpr CommandSpec kSlowlogSubcommands[] = {
      .handler = SlowlogGet,
      .summary = "Returns entries of the slow log.",
      .since = "2.2.12",
-     .complexity = "O(N), N: entries returned",
+     .complexity = "O(N), where N is the number of entries returned.",
      .arguments = kSlowlogGetArguments,
      .tips = kSlowlogGetTips,
      .history = kSlowlogGetHistory},
@@ -421,7 +424,7 @@ constexpr CommandSpec kSlowlogSubcommands[] = {
      .handler = SlowlogReset,
      .summary = "Empties the slow log.",
      .since = "2.2.12",
-     .complexity = "O(N), N: entries",
+     .complexity = "O(N), where N is the number of entries.",
      .tips = kAllNodesTips}};
 
 constexpr CommandSpec kRows[] = {
@@ -430,16 +433,18 @@ constexpr CommandSpec kRows[] = {
      .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti,
      .group = Group::kServer,
      .handler = Backup,
-     .summary = "Makes a snapshot and copies it to a directory that opens as a store.",
+     .summary =
+         "Takes a snapshot and copies it to a directory that can be used as a data directory.",
      .since = "0.1.0",
-     .complexity = "O(N), N: bytes of the data set, which are read and verified",
+     .complexity =
+         "O(N), where N is the size of the data set in bytes, all of which is read and verified.",
      .arguments = kBackupArguments},
     {.name = "bgrewriteaof",
      .arity = 1,
      .flags = kAdmin | kNoScript | kNoAsyncLoading,
      .group = Group::kServer,
      .handler = BgRewriteAof,
-     .summary = "Starts to rewrite the append-only log in the background.",
+     .summary = "Starts rewriting the append-only log in the background.",
      .since = "1.0.0",
      .complexity = "O(1)"},
     {.name = "bgsave",
@@ -458,15 +463,15 @@ constexpr CommandSpec kRows[] = {
      .acl = kAclConnection,
      .group = Group::kServer,
      .handler = CommandAll,
-     .summary = "Returns the rows of all commands.",
+     .summary = "Returns the details of all commands.",
      .since = "2.8.13",
-     .complexity = "O(N), N: commands",
+     .complexity = "O(N), where N is the number of commands.",
      .subcommands = kCommandSubcommands,
      .tips = kUnorderedTips},
     {.name = "config",
      .arity = -2,
      .group = Group::kServer,
-     .summary = "Groups the commands about the configuration.",
+     .summary = "Groups the commands that read and change the configuration.",
      .since = "2.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kConfigSubcommands},
@@ -500,9 +505,9 @@ constexpr CommandSpec kRows[] = {
      .locking = Locking::kGate,
      .log_rule = LogRule::kVerbatim,
      .handler = FlushAll,
-     .summary = "Removes all keys of all databases.",
+     .summary = "Removes all keys from all databases.",
      .since = "1.0.0",
-     .complexity = "O(N), N: keys in all databases",
+     .complexity = "O(N), where N is the number of keys in all databases.",
      .arguments = kFlushArguments,
      .tips = kAllShardsTips,
      .history = kFlushHistory},
@@ -514,9 +519,9 @@ constexpr CommandSpec kRows[] = {
      .locking = Locking::kGate,
      .log_rule = LogRule::kVerbatim,
      .handler = FlushDb,
-     .summary = "Removes all keys of the database.",
+     .summary = "Removes all keys from the selected database.",
      .since = "1.0.0",
-     .complexity = "O(N), N: keys in the database",
+     .complexity = "O(N), where N is the number of keys in the database.",
      .arguments = kFlushArguments,
      .tips = kAllShardsTips,
      .history = kFlushHistory},
@@ -527,7 +532,7 @@ constexpr CommandSpec kRows[] = {
      .group = Group::kServer,
      .locking = Locking::kEachShard,
      .handler = Info,
-     .summary = "Returns figures about the server, in sections.",
+     .summary = "Returns information and statistics about the server, in sections.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .arguments = kInfoArguments,
@@ -546,14 +551,14 @@ constexpr CommandSpec kRows[] = {
     {.name = "latency",
      .arity = -2,
      .group = Group::kServer,
-     .summary = "Groups the commands about latency.",
+     .summary = "Groups the latency monitoring commands.",
      .since = "2.8.13",
      .complexity = "Depends on the subcommand.",
      .subcommands = kLatencySubcommands},
     {.name = "memory",
      .arity = -2,
      .group = Group::kServer,
-     .summary = "Groups the commands about memory.",
+     .summary = "Groups the memory diagnostics commands.",
      .since = "4.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kMemorySubcommands},
@@ -569,9 +574,9 @@ constexpr CommandSpec kRows[] = {
      .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti,
      .group = Group::kServer,
      .handler = Save,
-     .summary = "Makes a snapshot of the data set and waits for it.",
+     .summary = "Takes a snapshot of the data set and waits until it is complete.",
      .since = "1.0.0",
-     .complexity = "O(N) where N is the number of keys that changed since the last one."},
+     .complexity = "O(N), where N is the number of keys that changed since the last snapshot."},
     {.name = "shutdown",
      .arity = -1,
      .flags = kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy,
@@ -579,13 +584,14 @@ constexpr CommandSpec kRows[] = {
      .handler = Shutdown,
      .summary = "Stops the server once all data is safe.",
      .since = "1.0.0",
-     .complexity = "O(N) when saving, N: keys in all databases; else O(1)",
+     .complexity =
+         "O(N) when saving, where N is the number of keys in all databases; otherwise O(1).",
      .arguments = kShutdownArguments,
      .history = kShutdownHistory},
     {.name = "slowlog",
      .arity = -2,
      .group = Group::kServer,
-     .summary = "Groups the commands about the slow log.",
+     .summary = "Groups the slow log commands.",
      .since = "2.2.12",
      .complexity = "Depends on the subcommand.",
      .subcommands = kSlowlogSubcommands},

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
 #include "engine/commands/set/encoding.h"
 #include "engine/commands/set/handlers.h"
-#include "engine/commands/sources.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/sources.h"
 #include "memtable/member_list.h"
 #include "memtable/set_algebra.h"
 

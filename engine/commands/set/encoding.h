@@ -9,8 +9,8 @@
 #include <span>
 #include <string_view>
 
-#include "engine/commands/collections.h"
 #include "engine/commands/context.h"
+#include "engine/commands/shared/collections.h"
 #include "memtable/member_list.h"
 
 namespace holdfast::commands {

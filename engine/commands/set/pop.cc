@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/sampling.h"
 #include "engine/commands/set/encoding.h"
 #include "engine/commands/set/handlers.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/sampling.h"
 #include "holdfast/check.h"
 #include "memtable/hashed_items.h"
 

@@ -1,10 +1,10 @@
 // What sets have.
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/sampling.h"
-#include "engine/commands/scan_arguments.h"
 #include "engine/commands/set/handlers.h"
-#include "engine/commands/sources.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/sampling.h"
+#include "engine/commands/shared/scan_arguments.h"
+#include "engine/commands/shared/sources.h"
 #include "memtable/hashed_items.h"
 
 namespace holdfast::commands {

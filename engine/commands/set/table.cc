@@ -1,8 +1,8 @@
 // The rows of the set family.
-#include "engine/commands/families.h"
-#include "engine/commands/row_parts.h"
 #include "engine/commands/set/arguments.h"
 #include "engine/commands/set/handlers.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -10,7 +10,7 @@ namespace {
 namespace arguments = set_arguments;
 
 constexpr HistoryNote kSaddHistory[] = {
-    {"2.4.0", "Several members at once."},
+    {"2.4.0", "Accepts multiple members."},
 };
 
 constexpr KeySpec kSdiffKeys[] = {
@@ -50,11 +50,11 @@ constexpr std::string_view kSpopTips[] = {
 };
 
 constexpr HistoryNote kSpopHistory[] = {
-    {"3.2.0", "The count."},
+    {"3.2.0", "Added the `count` argument."},
 };
 
 constexpr HistoryNote kSrandmemberHistory[] = {
-    {"2.6.0", "The count."},
+    {"2.6.0", "Added the `count` argument."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -66,9 +66,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SAdd,
-     .summary = "Adds members to a set; answers how many are new.",
+     .summary = "Adds members to a set and returns the number of new members.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members given.",
+     .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kAddsTo,
      .arguments = arguments::kSaddArguments,
      .history = kSaddHistory},
@@ -79,7 +79,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SCard,
-     .summary = "Answers how many members a set has.",
+     .summary = "Returns the number of members in a set.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kMeasures,
@@ -91,9 +91,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SDiff,
-     .summary = "Answers the members of the first set that no other has.",
+     .summary = "Returns the difference between the first set and the other sets.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members of all sets.",
+     .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffKeys,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
@@ -105,9 +105,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SDiffStore,
-     .summary = "Stores the members of the first set that no other has.",
+     .summary = "Stores the difference between the first set and the other sets.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members of all sets.",
+     .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffstoreKeys,
      .arguments = arguments::kSdiffstoreArguments},
     {.name = "sinter",
@@ -117,9 +117,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SInter,
-     .summary = "Answers the members that all sets have.",
+     .summary = "Returns the intersection of sets.",
      .since = "1.0.0",
-     .complexity = "O(N*M), N being the size of the smallest set, M the number of sets.",
+     .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
      .keys = kSdiffKeys,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
@@ -130,9 +130,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SInterCard,
-     .summary = "Answers how many members all sets have in common.",
+     .summary = "Returns the number of members in the intersection of sets.",
      .since = "7.0.0",
-     .complexity = "O(N*M), N being the size of the smallest set, M the number of sets.",
+     .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
      .keys = kSintercardKeys,
      .arguments = arguments::kSintercardArguments},
     {.name = "sinterstore",
@@ -143,9 +143,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SInterStore,
-     .summary = "Stores the members that all sets have.",
+     .summary = "Stores the intersection of sets.",
      .since = "1.0.0",
-     .complexity = "O(N*M), N being the size of the smallest set, M the number of sets.",
+     .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
      .keys = kSinterstoreKeys,
      .arguments = arguments::kSdiffstoreArguments},
     {.name = "sismember",
@@ -155,7 +155,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SIsMember,
-     .summary = "Answers whether a set has a member.",
+     .summary = "Returns whether a set has a member.",
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kAsks,
@@ -167,9 +167,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SMembers,
-     .summary = "Answers all members of a set.",
+     .summary = "Returns all members of a set.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the size of the set.",
+     .complexity = "O(N), where N is the size of the set.",
      .keys = row_parts::kReads,
      .arguments = row_parts::kKeyArgument,
      .tips = kSdiffTips},
@@ -180,9 +180,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SMIsMember,
-     .summary = "Answers for several members whether a set has them.",
+     .summary = "Returns whether each of the given members is in a set.",
      .since = "6.2.0",
-     .complexity = "O(N), N being the number of members given.",
+     .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
      .arguments = arguments::kSaddArguments},
     {.name = "smove",
@@ -207,9 +207,9 @@ constexpr CommandSpec kCommands[] = {
      .log_rule = LogRule::kEffects,
      .handler = SPop,
      .summary =
-         "Removes random members from a set and answers them; the key goes with the last one.",
+         "Removes and returns random members of a set. Removing the last member deletes the key.",
      .since = "1.0.0",
-     .complexity = "O(1) without a count; O(N), N being the count.",
+     .complexity = "O(1) without a count; otherwise O(N), where N is the count.",
      .keys = row_parts::kTakesFrom,
      .arguments = arguments::kSpopArguments,
      .tips = kSpopTips,
@@ -221,9 +221,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SRandMember,
-     .summary = "Answers random members of a set.",
+     .summary = "Returns random members of a set.",
      .since = "1.0.0",
-     .complexity = "O(1) without a count; O(N), N being the members answered.",
+     .complexity =
+         "O(1) without a count; otherwise O(N), where N is the number of members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kSrandmemberArguments,
      .tips = kSpopTips,
@@ -236,9 +237,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SRem,
-     .summary = "Removes members from a set; the key goes with the last one.",
+     .summary = "Removes members from a set. Removing the last member deletes the key.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members given.",
+     .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kSaddArguments,
      .history = kSaddHistory},
@@ -249,9 +250,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SScan,
-     .summary = "Goes through the members of a set, some at a time.",
+     .summary = "Iterates over the members of a set with a cursor.",
      .since = "2.8.0",
-     .complexity = "O(1) for a call with a COUNT of its own; O(N) for all of them.",
+     .complexity = "O(1) for each call with a fixed COUNT, O(N) for a complete iteration.",
      .keys = row_parts::kReads,
      .arguments = row_parts::kScanArguments,
      .tips = kSpopTips},
@@ -262,9 +263,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SUnion,
-     .summary = "Answers the members that any of the sets has.",
+     .summary = "Returns the union of sets.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members of all sets.",
+     .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffKeys,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
@@ -276,9 +277,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SUnionStore,
-     .summary = "Stores the members that any of the sets has.",
+     .summary = "Stores the union of sets.",
      .since = "1.0.0",
-     .complexity = "O(N), N being the number of members of all sets.",
+     .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffstoreKeys,
      .arguments = arguments::kSdiffstoreArguments},
 };

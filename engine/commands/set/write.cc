@@ -1,9 +1,9 @@
 // Members that come, go and change places.
 #include <algorithm>
 
-#include "engine/commands/collections.h"
 #include "engine/commands/set/encoding.h"
 #include "engine/commands/set/handlers.h"
+#include "engine/commands/shared/collections.h"
 #include "memtable/hashed_items.h"
 
 namespace holdfast::commands {

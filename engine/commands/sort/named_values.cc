@@ -1,6 +1,6 @@
 #include "engine/commands/sort/named_values.h"
 
-#include "engine/commands/tier_error.h"
+#include "engine/commands/shared/tier_error.h"
 #include "engine/keyspace/load.h"
 #include "memtable/hashed_items.h"
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/new_collection.h"
-#include "engine/commands/shared_items.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/new_collection.h"
+#include "engine/commands/shared/shared_items.h"
 #include "engine/commands/sort/handlers.h"
 #include "engine/commands/sort/named_values.h"
 #include "engine/commands/sort/request.h"

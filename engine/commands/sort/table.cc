@@ -1,7 +1,7 @@
 // The rows of the sort family.
-#include "engine/commands/families.h"
 #include "engine/commands/sort/arguments.h"
 #include "engine/commands/sort/handlers.h"
+#include "engine/commands/spec/families.h"
 
 namespace holdfast::commands {
 namespace {
@@ -14,12 +14,12 @@ constexpr KeySpec kSortKeys[] = {
      .need = Need::kValue,
      .begin = KeySpec::Begin::kUnknown,
      .find = KeySpec::Find::kUnknown,
-     .notes = "For BY and GET: the names of keys that come of the elements."},
+     .notes = "For BY and GET, whose key names are derived from the elements."},
     {.flags = kKeyOW | kKeyUpdate,
      .need = Need::kExistence,
      .begin = KeySpec::Begin::kUnknown,
      .find = KeySpec::Find::kUnknown,
-     .notes = "For STORE, which may stand anywhere among the options.",
+     .notes = "For STORE, which may appear anywhere among the options.",
      .locate = TargetOfSort},
 };
 
@@ -29,7 +29,7 @@ constexpr KeySpec kSortRoKeys[] = {
      .need = Need::kValue,
      .begin = KeySpec::Begin::kUnknown,
      .find = KeySpec::Find::kUnknown,
-     .notes = "For BY and GET: the names of keys that come of the elements."},
+     .notes = "For BY and GET, whose key names are derived from the elements."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -42,10 +42,10 @@ constexpr CommandSpec kCommands[] = {
      .refine_locking = LockingOfSort,
      .log_rule = LogRule::kEffects,
      .handler = Sort,
-     .summary = "Answers or stores the elements of a list, set or sorted set in order.",
+     .summary = "Sorts the elements of a list, set or sorted set, and returns or stores them.",
      .since = "1.0.0",
-     .complexity = "O(N+M*log(M)), N being the size of the collection, M the number of elements "
-                   "answered. O(N) if they are not sorted.",
+     .complexity = "O(N+M*log(M)), where N is the size of the collection and M is the number of "
+                   "elements returned. O(N) if they are not sorted.",
      .keys = kSortKeys,
      .arguments = arguments::kSortArguments},
     {.name = "sort_ro",
@@ -56,10 +56,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .refine_locking = LockingOfSort,
      .handler = SortRo,
-     .summary = "Answers the elements of a list, set or sorted set in order.",
+     .summary = "Sorts the elements of a list, set or sorted set, and returns them.",
      .since = "7.0.0",
-     .complexity = "O(N+M*log(M)), N being the size of the collection, M the number of elements "
-                   "answered. O(N) if they are not sorted.",
+     .complexity = "O(N+M*log(M)), where N is the size of the collection and M is the number of "
+                   "elements returned. O(N) if they are not sorted.",
      .keys = kSortRoKeys,
      .arguments = arguments::kSortRoArguments},
 };

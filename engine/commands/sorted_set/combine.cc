@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/sources.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
-#include "engine/commands/sources.h"
 #include "memtable/hashed_items.h"
 
 namespace holdfast::commands {

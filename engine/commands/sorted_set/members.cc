@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
 
 namespace holdfast::commands {
 

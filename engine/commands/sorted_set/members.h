@@ -9,7 +9,7 @@
 #include <span>
 
 #include "engine/commands/context.h"
-#include "engine/commands/sources.h"
+#include "engine/commands/shared/sources.h"
 #include "memtable/sorted_items.h"
 
 namespace holdfast::commands {

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/long_change.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/long_change.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/number.h"
 #include "memtable/sorted_items.h"

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/index_range.h"
-#include "engine/commands/long_change.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/index_range.h"
+#include "engine/commands/shared/long_change.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
 

@@ -1,6 +1,6 @@
 // What sorted sets say of single members.
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "memtable/sorted_items.h"
 

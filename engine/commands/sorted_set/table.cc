@@ -1,8 +1,8 @@
 // The rows of the sorted set family.
-#include "engine/commands/families.h"
-#include "engine/commands/row_parts.h"
 #include "engine/commands/sorted_set/arguments.h"
 #include "engine/commands/sorted_set/handlers.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -10,9 +10,9 @@ namespace {
 namespace arguments = sorted_set_arguments;
 
 constexpr HistoryNote kZaddHistory[] = {
-    {"2.4.0", "Several members at once."},
-    {"3.0.2", "The options `XX`, `NX`, `CH` and `INCR`."},
-    {"6.2.0", "The options `GT` and `LT`."},
+    {"2.4.0", "Accepts multiple members."},
+    {"3.0.2", "Added the options `XX`, `NX`, `CH` and `INCR`."},
+    {"6.2.0", "Added the options `GT` and `LT`."},
 };
 
 constexpr KeySpec kZdiffKeys[] = {
@@ -40,11 +40,11 @@ constexpr std::string_view kZrandmemberTips[] = {
 };
 
 constexpr HistoryNote kZrangeHistory[] = {
-    {"6.2.0", "The options `REV`, `BYSCORE`, `BYLEX` and `LIMIT`."},
+    {"6.2.0", "Added the options `REV`, `BYSCORE`, `BYLEX` and `LIMIT`."},
 };
 
 constexpr HistoryNote kZrangebyscoreHistory[] = {
-    {"2.0.0", "The option `WITHSCORES`."},
+    {"2.0.0", "Added the option `WITHSCORES`."},
 };
 
 constexpr KeySpec kZrangestoreKeys[] = {
@@ -53,15 +53,15 @@ constexpr KeySpec kZrangestoreKeys[] = {
 };
 
 constexpr HistoryNote kZrankHistory[] = {
-    {"7.2.0", "The option `WITHSCORE`."},
+    {"7.2.0", "Added the option `WITHSCORE`."},
 };
 
 constexpr HistoryNote kZremHistory[] = {
-    {"2.4.0", "Several members at once."},
+    {"2.4.0", "Accepts multiple members."},
 };
 
 constexpr HistoryNote kZrevrangebyscoreHistory[] = {
-    {"2.1.6", "The option `WITHSCORES`."},
+    {"2.1.6", "Added the option `WITHSCORES`."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -73,10 +73,11 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BZMPop,
-     .summary = "Removes members of the first sorted set that has any, or waits for them.",
+     .summary =
+         "Pops members from the first non-empty sorted set. Blocks while all of them are empty.",
      .since = "7.0.0",
-     .complexity = "O(K) + O(M*log(N)), K being the number of keys given, N the size of the sorted "
-                   "set, M the number of members removed.",
+     .complexity = "O(K) + O(M*log(N)), where K is the number of keys given, N is the size of the "
+                   "sorted set and M is the number of members removed.",
      .keys = row_parts::kTimeoutThenTakesFromOneOf,
      .arguments = arguments::kBzmpopArguments},
     {.name = "bzpopmax",
@@ -87,10 +88,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BZPopMax,
-     .summary =
-         "Removes the highest member of the first sorted set that has any, or waits for one.",
+     .summary = "Pops the member with the highest score from the first non-empty sorted set. "
+                "Blocks while all of them are empty.",
      .since = "5.0.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kTakesFromOneOfThenTimeout,
      .arguments = row_parts::kKeysAndTimeout,
      .history = row_parts::kTimeoutHistory},
@@ -102,9 +103,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BZPopMin,
-     .summary = "Removes the lowest member of the first sorted set that has any, or waits for one.",
+     .summary = "Pops the member with the lowest score from the first non-empty sorted set. Blocks "
+                "while all of them are empty.",
      .since = "5.0.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kTakesFromOneOfThenTimeout,
      .arguments = row_parts::kKeysAndTimeout,
      .history = row_parts::kTimeoutHistory},
@@ -116,9 +118,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZAdd,
-     .summary = "Adds members to a sorted set, or gives them other scores.",
+     .summary = "Adds members to a sorted set, or updates their scores.",
      .since = "1.2.0",
-     .complexity = "O(log(N)) for each member, N being the size of the sorted set.",
+     .complexity = "O(log(N)) for each member, where N is the size of the sorted set.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kZaddArguments,
      .history = kZaddHistory},
@@ -129,7 +131,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZCard,
-     .summary = "Answers how many members a sorted set has.",
+     .summary = "Returns the number of members in a sorted set.",
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kMeasures,
@@ -143,7 +145,7 @@ constexpr CommandSpec kCommands[] = {
      .handler = ZCount,
      .summary = "Counts the members whose scores are in a range.",
      .since = "2.0.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZcountArguments},
     {.name = "zdiff",
@@ -153,10 +155,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZDiff,
-     .summary = "Answers the members of the first sorted set that are in none of the others.",
+     .summary = "Returns the difference between the first sorted set and the others.",
      .since = "6.2.0",
-     .complexity = "O(L + (N-K)log(N)) at worst, L being the number of members in all sources, N "
-                   "the size of the first, K that of the result.",
+     .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
+                   "N is the size of the first and K is the size of the result.",
      .keys = kZdiffKeys,
      .arguments = arguments::kZdiffArguments},
     {.name = "zdiffstore",
@@ -167,10 +169,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZDiffStore,
-     .summary = "Stores the members of the first sorted set that are in none of the others.",
+     .summary = "Stores the difference between the first sorted set and the others.",
      .since = "6.2.0",
-     .complexity = "O(L + (N-K)log(N)) at worst, L being the number of members in all sources, N "
-                   "the size of the first, K that of the result.",
+     .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
+                   "N is the size of the first and K is the size of the result.",
      .keys = kZdiffstoreKeys,
      .arguments = arguments::kZdiffstoreArguments},
     {.name = "zincrby",
@@ -181,9 +183,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZIncrBy,
-     .summary = "Adds to a member's score; an absent one counts as 0.",
+     .summary = "Increments the score of a member. A missing member counts as 0.",
      .since = "1.2.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kZincrbyArguments},
     {.name = "zinter",
@@ -193,10 +195,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZInter,
-     .summary = "Answers the members that all of the sorted sets have.",
+     .summary = "Returns the intersection of sorted sets.",
      .since = "6.2.0",
-     .complexity = "O(N*K)+O(M*log(M)), N being the size of the smallest source, K the number of "
-                   "sources, M the size of the result.",
+     .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
+                   "number of sources and M is the size of the result.",
      .keys = kZdiffKeys,
      .arguments = arguments::kZinterArguments},
     {.name = "zintercard",
@@ -206,9 +208,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZInterCard,
-     .summary = "Counts the members that all of the sorted sets have.",
+     .summary = "Counts the members in the intersection of sorted sets.",
      .since = "7.0.0",
-     .complexity = "O(N*K), N being the size of the smallest source, K the number of sources.",
+     .complexity =
+         "O(N*K), where N is the size of the smallest source and K is the number of sources.",
      .keys = kZdiffKeys,
      .arguments = arguments::kZintercardArguments},
     {.name = "zinterstore",
@@ -219,10 +222,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZInterStore,
-     .summary = "Stores the members that all of the sorted sets have.",
+     .summary = "Stores the intersection of sorted sets.",
      .since = "2.0.0",
-     .complexity = "O(N*K)+O(M*log(M)), N being the size of the smallest source, K the number of "
-                   "sources, M the size of the result.",
+     .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
+                   "number of sources and M is the size of the result.",
      .keys = kZdiffstoreKeys,
      .arguments = arguments::kZinterstoreArguments},
     {.name = "zlexcount",
@@ -232,9 +235,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZLexCount,
-     .summary = "Counts the members in a range of texts, where all have one score.",
+     .summary =
+         "Counts the members in a lexicographic range. All members must have the same score.",
      .since = "2.8.9",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZlexcountArguments},
     {.name = "zmpop",
@@ -245,11 +249,11 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = ZMPop,
-     .summary = "Removes the lowest or highest members of the first sorted set that has any, and "
-                "answers them.",
+     .summary = "Removes and returns the members with the lowest or highest scores from the first "
+                "non-empty sorted set.",
      .since = "7.0.0",
-     .complexity = "O(K) + O(M*log(N)), K being the number of keys given, N the size of the sorted "
-                   "set, M the number of members removed.",
+     .complexity = "O(K) + O(M*log(N)), where K is the number of keys given, N is the size of the "
+                   "sorted set and M is the number of members removed.",
      .keys = row_parts::kTakesFromOneOf,
      .arguments = arguments::kZmpopArguments},
     {.name = "zmscore",
@@ -259,9 +263,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZMScore,
-     .summary = "Answers the scores of several members.",
+     .summary = "Returns the scores of several members.",
      .since = "6.2.0",
-     .complexity = "O(N), N being the number of members given.",
+     .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZmscoreArguments},
     {.name = "zpopmax",
@@ -272,10 +276,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZPopMax,
-     .summary = "Removes the members with the highest scores, and answers them.",
+     .summary = "Removes the members with the highest scores, and returns them.",
      .since = "5.0.0",
-     .complexity =
-         "O(log(N)*M), N being the size of the sorted set, M the number of members removed.",
+     .complexity = "O(log(N)*M), where N is the size of the sorted set and M is the number of "
+                   "members removed.",
      .keys = row_parts::kTakesFrom,
      .arguments = arguments::kZpopmaxArguments},
     {.name = "zpopmin",
@@ -286,10 +290,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZPopMin,
-     .summary = "Removes the members with the lowest scores, and answers them.",
+     .summary = "Removes the members with the lowest scores, and returns them.",
      .since = "5.0.0",
-     .complexity =
-         "O(log(N)*M), N being the size of the sorted set, M the number of members removed.",
+     .complexity = "O(log(N)*M), where N is the size of the sorted set and M is the number of "
+                   "members removed.",
      .keys = row_parts::kTakesFrom,
      .arguments = arguments::kZpopmaxArguments},
     {.name = "zrandmember",
@@ -299,9 +303,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRandMember,
-     .summary = "Answers random members of a sorted set.",
+     .summary = "Returns random members of a sorted set.",
      .since = "6.2.0",
-     .complexity = "O(N), N being the number of members answered.",
+     .complexity = "O(N), where N is the number of members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrandmemberArguments,
      .tips = kZrandmemberTips},
@@ -312,10 +316,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRange,
-     .summary = "Answers the members in a range of positions, scores or texts.",
+     .summary = "Returns the members in a range of ranks or scores, or in a lexicographic range.",
      .since = "1.2.0",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrangeArguments,
      .history = kZrangeHistory},
@@ -326,10 +330,11 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRangeByLex,
-     .summary = "Answers the members in a range of texts, where all have one score.",
+     .summary =
+         "Returns the members in a lexicographic range. All members must have the same score.",
      .since = "2.8.9",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrangebylexArguments,
      .deprecated_since = "6.2.0",
@@ -341,10 +346,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRangeByScore,
-     .summary = "Answers the members whose scores are in a range.",
+     .summary = "Returns the members whose scores are in a range.",
      .since = "1.0.5",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrangebyscoreArguments,
      .history = kZrangebyscoreHistory,
@@ -358,10 +363,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZRangeStore,
-     .summary = "Stores the members in a range of positions, scores or texts.",
+     .summary = "Stores the members in a range of ranks or scores, or in a lexicographic range.",
      .since = "6.2.0",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members stored.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members stored.",
      .keys = kZrangestoreKeys,
      .arguments = arguments::kZrangestoreArguments},
     {.name = "zrank",
@@ -371,9 +376,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRank,
-     .summary = "Answers how many members stand before one, from the lowest score up.",
+     .summary = "Returns the rank of a member, counted from the lowest score.",
      .since = "2.0.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrankArguments,
      .history = kZrankHistory},
@@ -385,10 +390,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZRem,
-     .summary = "Removes members from a sorted set; the key goes with the last one.",
+     .summary = "Removes members from a sorted set. Removing the last member deletes the key.",
      .since = "1.2.0",
      .complexity =
-         "O(M*log(N)), N being the size of the sorted set, M the number of members given.",
+         "O(M*log(N)), where N is the size of the sorted set and M is the number of members given.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kZmscoreArguments,
      .history = kZremHistory},
@@ -400,10 +405,11 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZRemRangeByLex,
-     .summary = "Removes the members in a range of texts, where all have one score.",
+     .summary =
+         "Removes the members in a lexicographic range. All members must have the same score.",
      .since = "2.8.9",
-     .complexity =
-         "O(log(N)+M), N being the size of the sorted set, M the number of members removed.",
+     .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
+                   "members removed.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kZlexcountArguments},
     {.name = "zremrangebyrank",
@@ -414,10 +420,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZRemRangeByRank,
-     .summary = "Removes the members in a range of positions.",
+     .summary = "Removes the members in a range of ranks.",
      .since = "2.0.0",
-     .complexity =
-         "O(log(N)+M), N being the size of the sorted set, M the number of members removed.",
+     .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
+                   "members removed.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kZremrangebyrankArguments},
     {.name = "zremrangebyscore",
@@ -430,8 +436,8 @@ constexpr CommandSpec kCommands[] = {
      .handler = ZRemRangeByScore,
      .summary = "Removes the members whose scores are in a range.",
      .since = "1.2.0",
-     .complexity =
-         "O(log(N)+M), N being the size of the sorted set, M the number of members removed.",
+     .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
+                   "members removed.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kZcountArguments},
     {.name = "zrevrange",
@@ -441,10 +447,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRevRange,
-     .summary = "Answers the members in a range of positions, from the highest score down.",
+     .summary = "Returns the members in a range of ranks, from the highest score to the lowest.",
      .since = "1.2.0",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrevrangeArguments,
      .deprecated_since = "6.2.0",
@@ -456,11 +462,11 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRevRangeByLex,
-     .summary = "Answers the members in a range of texts from the last to the first, where all "
-                "have one score.",
+     .summary = "Returns the members in a lexicographic range, in reverse order. All members must "
+                "have the same score.",
      .since = "2.8.9",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrevrangebylexArguments,
      .deprecated_since = "6.2.0",
@@ -472,10 +478,11 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRevRangeByScore,
-     .summary = "Answers the members whose scores are in a range, from the highest down.",
+     .summary =
+         "Returns the members whose scores are in a range, from the highest score to the lowest.",
      .since = "2.2.0",
-     .complexity =
-         "O(log(N) + M), N being the size of the sorted set, M the number of members answered.",
+     .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
+                   "members returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrevrangebyscoreArguments,
      .history = kZrevrangebyscoreHistory,
@@ -488,9 +495,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZRevRank,
-     .summary = "Answers how many members stand before one, from the highest score down.",
+     .summary = "Returns the rank of a member, counted from the highest score.",
      .since = "2.0.0",
-     .complexity = "O(log(N)), N being the size of the sorted set.",
+     .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
      .arguments = arguments::kZrankArguments,
      .history = kZrankHistory},
@@ -501,9 +508,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZScan,
-     .summary = "Goes through the members of a sorted set, some at a time.",
+     .summary = "Iterates over the members of a sorted set with a cursor.",
      .since = "2.8.0",
-     .complexity = "O(1) for a call with a COUNT of its own; O(N) for all of them.",
+     .complexity = "O(1) for each call with a fixed COUNT, O(N) for a complete iteration.",
      .keys = row_parts::kReads,
      .arguments = row_parts::kScanArguments,
      .tips = kZrandmemberTips},
@@ -514,7 +521,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZScore,
-     .summary = "Answers the score of a member.",
+     .summary = "Returns the score of a member.",
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
@@ -526,10 +533,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZUnion,
-     .summary = "Answers the members that any of the sorted sets has.",
+     .summary = "Returns the union of sorted sets.",
      .since = "6.2.0",
-     .complexity = "O(N)+O(M*log(M)), N being the number of members in all sources, M the size of "
-                   "the result.",
+     .complexity = "O(N)+O(M*log(M)), where N is the number of members in all sources and M is the "
+                   "size of the result.",
      .keys = kZdiffKeys,
      .arguments = arguments::kZinterArguments},
     {.name = "zunionstore",
@@ -540,10 +547,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZUnionStore,
-     .summary = "Stores the members that any of the sorted sets has.",
+     .summary = "Stores the union of sorted sets.",
      .since = "2.0.0",
-     .complexity = "O(N)+O(M log(M)), N being the number of members in all sources, M the size of "
-                   "the result.",
+     .complexity = "O(N)+O(M log(M)), where N is the number of members in all sources and M is the "
+                   "size of the result.",
      .keys = kZdiffstoreKeys,
      .arguments = arguments::kZinterstoreArguments},
 };

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/config/config.h"
 #include "holdfast/number.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
+#include "engine/commands/shared/collections.h"
 #include "engine/commands/stream/group_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"

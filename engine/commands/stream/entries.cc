@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/collections.h"
-#include "engine/commands/long_change.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/long_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/trim_arguments.h"

@@ -1,6 +1,6 @@
 // The rows of the stream family.
-#include "engine/commands/families.h"
-#include "engine/commands/row_parts.h"
+#include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 #include "engine/commands/stream/arguments.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/read_arguments.h"
@@ -11,7 +11,7 @@ namespace {
 namespace arguments = stream_arguments;
 
 constexpr KeySpec kXaddKeys[] = {
-    {.flags = kKeyRW | kKeyUpdate, .need = Need::kValue, .notes = "Trimming takes entries away"},
+    {.flags = kKeyRW | kKeyUpdate, .need = Need::kValue, .notes = "Trimming removes entries"},
 };
 
 constexpr std::string_view kXaddTips[] = {
@@ -19,13 +19,14 @@ constexpr std::string_view kXaddTips[] = {
 };
 
 constexpr HistoryNote kXaddHistory[] = {
-    {"6.2.0", "The options `NOMKSTREAM`, `MINID` and `LIMIT`."},
-    {"7.0.0", "Ids of the form `<ms>-*`."},
+    {"6.2.0", "Added the options `NOMKSTREAM`, `MINID` and `LIMIT`."},
+    {"7.0.0", "Accepts IDs of the form `<ms>-*`."},
 };
 
 constexpr HistoryNote kXautoclaimHistory[] = {
     {"7.0.0",
-     "A third element of the reply: the ids of deleted entries, which are no longer pending."},
+     "Added a third element to the reply: the IDs of deleted entries, which are no longer "
+     "pending."},
 };
 
 constexpr KeySpec kXgroupCreateKeys[] = {
@@ -33,7 +34,7 @@ constexpr KeySpec kXgroupCreateKeys[] = {
 };
 
 constexpr HistoryNote kXgroupCreateHistory[] = {
-    {"7.0.0", "The option `ENTRIESREAD`."},
+    {"7.0.0", "Added the option `ENTRIESREAD`."},
 };
 
 constexpr KeySpec kXgroupDelconsumerKeys[] = {
@@ -80,9 +81,9 @@ constexpr CommandSpec kXgroupSubcommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = XGroupDelConsumer,
-     .summary = "Removes a consumer from a group, with what he has pending.",
+     .summary = "Removes a consumer and its pending entries from a group.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of pending entries in the group.",
+     .complexity = "O(N), where N is the number of pending entries in the group.",
      .keys = kXgroupDelconsumerKeys,
      .arguments = arguments::kXgroupCreateconsumerArguments},
     {.name = "xgroup|destroy",
@@ -95,7 +96,7 @@ constexpr CommandSpec kXgroupSubcommands[] = {
      .handler = XGroupDestroy,
      .summary = "Removes a consumer group.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of pages that its pending entries take.",
+     .complexity = "O(N), where N is the number of pages that hold the group's pending entries.",
      .keys = kXgroupDelconsumerKeys,
      .arguments = arguments::kXgroupDestroyArguments},
     {.name = "xgroup|help",
@@ -104,7 +105,7 @@ constexpr CommandSpec kXgroupSubcommands[] = {
      .acl = kAclStream,
      .group = Group::kStream,
      .handler = XGroupHelp,
-     .summary = "Explains the subcommands.",
+     .summary = "Returns a short description of the subcommands.",
      .since = "5.0.0",
      .complexity = "O(1)"},
     {.name = "xgroup|setid",
@@ -115,7 +116,7 @@ constexpr CommandSpec kXgroupSubcommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = XGroupSetId,
-     .summary = "Sets the id up to which a group has been given entries.",
+     .summary = "Sets the last delivered ID of a consumer group.",
      .since = "5.0.0",
      .complexity = "O(1)",
      .keys = kXgroupSetidKeys,
@@ -128,19 +129,19 @@ constexpr KeySpec kXinfoConsumersKeys[] = {
 };
 
 constexpr HistoryNote kXinfoConsumersHistory[] = {
-    {"7.2.0", "The field `inactive`."},
+    {"7.2.0", "Added the field `inactive`."},
 };
 
 constexpr HistoryNote kXinfoGroupsHistory[] = {
-    {"7.0.0", "The fields `entries-read` and `lag`."},
+    {"7.0.0", "Added the fields `entries-read` and `lag`."},
 };
 
 constexpr HistoryNote kXinfoStreamHistory[] = {
-    {"6.0.0", "The option `FULL`."},
+    {"6.0.0", "Added the option `FULL`."},
     {"7.0.0",
-     "The fields `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, "
+     "Added the fields `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, "
      "`entries-read` and `lag`."},
-    {"7.2.0", "The field `active-time`, and another meaning of `seen-time`."},
+    {"7.2.0", "Added the field `active-time` and changed the meaning of `seen-time`."},
 };
 
 constexpr CommandSpec kXinfoSubcommands[] = {
@@ -153,7 +154,7 @@ constexpr CommandSpec kXinfoSubcommands[] = {
      .handler = XInfoConsumers,
      .summary = "Describes the consumers of a group.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of consumers.",
+     .complexity = "O(N), where N is the number of consumers.",
      .keys = kXinfoConsumersKeys,
      .arguments = arguments::kXgroupDestroyArguments,
      .tips = kXaddTips,
@@ -167,7 +168,7 @@ constexpr CommandSpec kXinfoSubcommands[] = {
      .handler = XInfoGroups,
      .summary = "Describes the consumer groups of a stream.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of groups.",
+     .complexity = "O(N), where N is the number of groups.",
      .keys = kXinfoConsumersKeys,
      .arguments = row_parts::kKeyArgument,
      .history = kXinfoGroupsHistory},
@@ -177,7 +178,7 @@ constexpr CommandSpec kXinfoSubcommands[] = {
      .acl = kAclStream,
      .group = Group::kStream,
      .handler = XInfoHelp,
-     .summary = "Explains the subcommands.",
+     .summary = "Returns a short description of the subcommands.",
      .since = "5.0.0",
      .complexity = "O(1)"},
     {.name = "xinfo|stream",
@@ -189,19 +190,19 @@ constexpr CommandSpec kXinfoSubcommands[] = {
      .handler = XInfoStream,
      .summary = "Describes a stream.",
      .since = "5.0.0",
-     .complexity =
-         "O(1); with FULL O(N), N being what is answered, and the pending entries of its groups.",
+     .complexity = "O(1). With FULL it is O(N), where N is the size of the reply plus the number "
+                   "of pending entries in the stream's groups.",
      .keys = kXinfoConsumersKeys,
      .arguments = arguments::kXinfoStreamArguments,
      .history = kXinfoStreamHistory},
 };
 
 constexpr HistoryNote kXpendingHistory[] = {
-    {"6.2.0", "The option `IDLE`, and ranges without their ends."},
+    {"6.2.0", "Added the option `IDLE` and exclusive ranges."},
 };
 
 constexpr HistoryNote kXrangeHistory[] = {
-    {"6.2.0", "Ranges without their ends."},
+    {"6.2.0", "Added exclusive ranges."},
 };
 
 constexpr KeySpec kXreadKeys[] = {
@@ -227,11 +228,11 @@ constexpr KeySpec kXreadgroupKeys[] = {
 };
 
 constexpr HistoryNote kXsetidHistory[] = {
-    {"7.0.0", "The options `ENTRIESADDED` and `MAXDELETEDID`."},
+    {"7.0.0", "Added the options `ENTRIESADDED` and `MAXDELETEDID`."},
 };
 
 constexpr HistoryNote kXtrimHistory[] = {
-    {"6.2.0", "The options `MINID` and `LIMIT`."},
+    {"6.2.0", "Added the options `MINID` and `LIMIT`."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -243,9 +244,9 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = XAck,
-     .summary = "Acknowledges entries: their consumers no longer have them pending.",
+     .summary = "Acknowledges entries, which removes them from the group's pending entries.",
      .since = "5.0.0",
-     .complexity = "O(1) for each entry named.",
+     .complexity = "O(1) for each entry given.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kXackArguments},
     {.name = "xadd",
@@ -256,7 +257,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = XAdd,
-     .summary = "Appends an entry to a stream, which is created if it is absent.",
+     .summary = "Appends an entry to a stream, creating the stream if it does not exist.",
      .since = "5.0.0",
      .complexity = "O(1), and O(N) for the N entries that are trimmed.",
      .keys = kXaddKeys,
@@ -271,7 +272,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = XAutoClaim,
-     .summary = "Gives a consumer entries that others have left pending for a while.",
+     .summary = "Transfers to a consumer the pending entries that have been idle for a given time.",
      .since = "6.2.0",
      .complexity = "O(1) if COUNT is small.",
      .keys = row_parts::kDeletesFrom,
@@ -286,10 +287,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = XClaim,
-     .summary = "Gives a consumer entries that are pending.",
+     .summary = "Transfers the given pending entries to a consumer.",
      .since = "5.0.0",
      .complexity =
-         "O(log N) for each entry named, N being the number of pending ones in the group.",
+         "O(log N) for each entry given, where N is the number of pending entries in the group.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kXclaimArguments,
      .tips = kXaddTips},
@@ -303,20 +304,20 @@ constexpr CommandSpec kCommands[] = {
      .handler = XDel,
      .summary = "Removes entries from a stream.",
      .since = "5.0.0",
-     .complexity = "O(1) for each entry named.",
+     .complexity = "O(1) for each entry given.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kXdelArguments},
     {.name = "xgroup",
      .arity = -2,
      .group = Group::kStream,
-     .summary = "Commands for consumer groups.",
+     .summary = "Groups the commands that manage consumer groups.",
      .since = "5.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kXgroupSubcommands},
     {.name = "xinfo",
      .arity = -2,
      .group = Group::kStream,
-     .summary = "Commands that describe a stream.",
+     .summary = "Groups the commands that inspect a stream.",
      .since = "5.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kXinfoSubcommands},
@@ -327,7 +328,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kStream,
      .locking = Locking::kKeys,
      .handler = XLen,
-     .summary = "Answers how many entries a stream has.",
+     .summary = "Returns the number of entries in a stream.",
      .since = "5.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kMeasures,
@@ -339,10 +340,11 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kStream,
      .locking = Locking::kKeys,
      .handler = XPending,
-     .summary = "Answers what a group has pending: how much, or which entries.",
+     .summary = "Returns a summary or a list of the pending entries of a consumer group.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of entries answered, or, without a range, of "
-                   "consumers; with a consumer or IDLE, of pending entries that are looked at.",
+     .complexity =
+         "O(N), where N is the number of entries returned. Without a range, N is the number of "
+         "consumers. With a consumer or IDLE, N is the number of pending entries examined.",
      .keys = row_parts::kReads,
      .arguments = arguments::kXpendingArguments,
      .tips = kXaddTips,
@@ -354,9 +356,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kStream,
      .locking = Locking::kKeys,
      .handler = XRange,
-     .summary = "Answers the entries in a range of ids.",
+     .summary = "Returns the entries in a range of IDs.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of entries answered.",
+     .complexity = "O(N), where N is the number of entries returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kXrangeArguments,
      .history = kXrangeHistory},
@@ -367,10 +369,10 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kStream,
      .locking = Locking::kKeys,
      .handler = XRead,
-     .summary = "Answers the entries behind given ids, of one or several streams; waits for some "
-                "if it is to.",
+     .summary = "Returns the entries after the given IDs from one or more streams. With BLOCK, "
+                "waits for new entries.",
      .since = "5.0.0",
-     .complexity = "O(N) for each stream, N being the number of entries answered.",
+     .complexity = "O(N) for each stream, where N is the number of entries returned.",
      .keys = kXreadKeys,
      .ready = HasForReader,
      .arguments = arguments::kXreadArguments},
@@ -382,10 +384,10 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = XReadGroup,
-     .summary = "Answers new entries to a consumer of a group, or those that he has pending; waits "
-                "for some if it is to.",
+     .summary = "Returns new entries, or its own pending entries, to a consumer in a group. With "
+                "BLOCK, waits for new entries.",
      .since = "5.0.0",
-     .complexity = "O(M) for each stream, M being the number of entries answered.",
+     .complexity = "O(M) for each stream, where M is the number of entries returned.",
      .keys = kXreadgroupKeys,
      .ready = HasForGroup,
      .arguments = arguments::kXreadgroupArguments},
@@ -396,9 +398,9 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kStream,
      .locking = Locking::kKeys,
      .handler = XRevRange,
-     .summary = "Answers the entries in a range of ids, the last first.",
+     .summary = "Returns the entries in a range of IDs, in reverse order.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of entries answered.",
+     .complexity = "O(N), where N is the number of entries returned.",
      .keys = row_parts::kReads,
      .arguments = arguments::kXrevrangeArguments,
      .history = kXrangeHistory},
@@ -410,7 +412,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = XSetId,
-     .summary = "Sets what a stream remembers of its entries; for a rewritten log.",
+     .summary = "Sets the last ID and the counters of a stream. It is used in rewritten logs.",
      .since = "5.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kUpdates,
@@ -426,7 +428,8 @@ constexpr CommandSpec kCommands[] = {
      .handler = XTrim,
      .summary = "Removes the oldest entries of a stream.",
      .since = "5.0.0",
-     .complexity = "O(N), N being the number of entries removed; whole nodes go at once.",
+     .complexity =
+         "O(N), where N is the number of entries removed. Whole nodes are removed in one step.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kXtrimArguments,
      .tips = kXaddTips,

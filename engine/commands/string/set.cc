@@ -1,7 +1,7 @@
 // SET and its forms, and GETEX, which shares their expiration options. What has a relative
 // expiration is logged with the absolute one.
 #include "engine/commands/arguments.h"
-#include "engine/commands/expire_time.h"
+#include "engine/commands/shared/expire_time.h"
 #include "engine/commands/string/access.h"
 #include "engine/commands/string/handlers.h"
 #include "holdfast/number.h"

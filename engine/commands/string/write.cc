@@ -2,6 +2,7 @@
 #include <cstring>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/shared/long_value.h"
 #include "engine/commands/string/access.h"
 #include "engine/commands/string/handlers.h"
 
@@ -21,6 +22,7 @@ void Append(CommandContext& ctx) {
   }
   const size_t length = entry->StringLength();
   if (!LengthAllowed(ctx, length, added.size())) return;
+  if (!RequireMemoryToChange(ctx, entry, length + added.size())) return;
   const auto writable = ctx.access.ResizeString(ctx.keys[0], entry, length + added.size());
   if (!added.empty()) std::memcpy(writable.bytes + length, added.data(), added.size());
   ctx.Notify(EventClass::kString, "append", ctx.keys[0]);
@@ -39,6 +41,7 @@ void SetRange(CommandContext& ctx) {
   if (value.empty()) return ctx.reply.Integer(static_cast<int64_t>(length));
   if (!LengthAllowed(ctx, offset, value.size())) return;
   const size_t new_length = std::max(length, offset + value.size());
+  if (!RequireMemoryToChange(ctx, entry, new_length)) return;
   const auto writable = ctx.access.ResizeString(ctx.keys[0], entry, new_length);
   std::memcpy(writable.bytes + offset, value.data(), value.size());
   ctx.Notify(EventClass::kString, "setrange", ctx.keys[0]);

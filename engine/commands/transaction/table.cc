@@ -1,5 +1,5 @@
 // The rows of the transaction family.
-#include "engine/commands/families.h"
+#include "engine/commands/spec/families.h"
 #include "engine/commands/transaction/arguments.h"
 #include "engine/commands/transaction/handlers.h"
 
@@ -20,18 +20,18 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kTransactions,
      .locking = Locking::kEachShard,
      .handler = Discard,
-     .summary = "Drops the queued commands and forgets the watched keys.",
+     .summary = "Discards the queued commands and unwatches all keys.",
      .since = "2.0.0",
-     .complexity = "O(N), N being the number of queued commands."},
+     .complexity = "O(N), where N is the number of queued commands."},
     {.name = "exec",
      .arity = 1,
      .flags = kNoScript | kLoading | kStale | kSkipSlowlog,
      .acl = kAclTransaction,
      .group = Group::kTransactions,
      .locking = Locking::kExec,
-     .summary = "Executes the queued commands as one unit, unless a watched key changed.",
+     .summary = "Executes the queued commands atomically, unless a watched key has changed.",
      .since = "1.2.0",
-     .complexity = "The sum of the queued commands."},
+     .complexity = "The sum of the complexities of the queued commands."},
     {.name = "multi",
      .arity = 1,
      .flags = kNoScript | kLoading | kStale | kFast | kAllowBusy,
@@ -48,7 +48,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kTransactions,
      .locking = Locking::kEachShard,
      .handler = UnwatchKeys,
-     .summary = "Forgets the watched keys.",
+     .summary = "Unwatches all keys.",
      .since = "2.2.0",
      .complexity = "O(1)"},
     {.name = "watch",
@@ -58,7 +58,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kTransactions,
      .locking = Locking::kKeys,
      .handler = WatchKeys,
-     .summary = "Makes the next transaction depend on these keys staying as they are.",
+     .summary = "Watches keys, so that the next transaction is aborted if any of them changes.",
      .since = "2.2.0",
      .complexity = "O(1) for each key.",
      .keys = kWatchKeys,

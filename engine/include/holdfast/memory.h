@@ -19,6 +19,9 @@ namespace holdfast {
 size_t UsableSize(const void* block, size_t bytes);
 // Never null: an allocation failure ends the process (HF_CHECK), as in Redis.
 void* Allocate(size_t bytes);
+// Returns true if the allocator could supply so many bytes just now. This may cost two system
+// calls.
+bool CanAllocate(size_t bytes);
 // `bytes` is what Allocate was asked for, or what FitsInPlace has allowed since.
 void Free(void* block, size_t bytes);
 // Whether the block, of which `bytes` are in use, can hold `wanted` bytes without being moved and
@@ -46,6 +49,8 @@ struct CountedBlock {
 
   // A block with one reference, size 0 and room for `capacity` bytes.
   static CountedBlock* Create(uint64_t capacity);
+  // The same, but returns null if there is no memory.
+  static CountedBlock* TryCreate(uint64_t capacity);
   bool Shared() const { return references.load(std::memory_order_acquire) > 1; }
 };
 

@@ -16,7 +16,7 @@ namespace holdfast {
 class ReplyRecording;
 
 // One reply at a time per sink; an aggregate is announced with its length, then its elements
-// follow. Owned by the caller of Db::Execute, used only by the thread inside that call.
+// follow. The code that runs a command owns the sink, and only one thread uses it at a time.
 class ReplySink {
  public:
   virtual ~ReplySink() = default;

@@ -10,6 +10,12 @@
 // on which file, at which offset.
 #pragma once
 
+#if __cplusplus <= 202002L
+#error "Holdfast's C++ headers need C++23 (-std=c++23). With an older standard, use holdfast/c.h."
+// The compiler stops at a missing file, and so reports no further errors.
+#include <holdfast needs C++23>
+#endif
+
 #include <expected>
 #include <string>
 #include <utility>
@@ -25,6 +31,7 @@ enum class ErrorCode {
   kUnsupported,      // a newer format, a feature not built
   kBusy,             // someone else holds it (data directory lock)
   kUnavailable,      // refused for now; may work later
+  kDenied,           // the session's user lacks the permission
 };
 
 struct Error {

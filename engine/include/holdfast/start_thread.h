@@ -2,6 +2,7 @@
 // processes. std::thread throws then, which ends a process where nobody catches it. Any thread.
 #pragma once
 
+#include <csignal>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -16,11 +17,32 @@ inline std::unexpected<Error> NoThread(const std::system_error& thrown) {
                    std::string("cannot start another thread: ") + thrown.code().message());
 }
 
+// Blocks all asynchronous signals in the calling thread while it exists. A thread that is started
+// meanwhile inherits the mask, so the host program's handlers never run on it. The signals of a
+// crash are not blocked, because the kernel would then end the process without calling a handler.
+class BlockedSignals {
+ public:
+  BlockedSignals();
+  ~BlockedSignals();
+  BlockedSignals(const BlockedSignals&) = delete;
+  BlockedSignals& operator=(const BlockedSignals&) = delete;
+
+ private:
+  sigset_t previous_;
+};
+
+// Every thread of the library starts here. It throws as the constructor of std::thread does.
+template <typename Thread = std::thread, typename Run>
+Thread NewThread(Run&& run) {
+  const BlockedSignals blocked;
+  return Thread(std::forward<Run>(run));
+}
+
 // `thread` runs `run`, or is as it was.
 template <typename Thread, typename Run>
 Status StartThread(Thread& thread, Run&& run) {
   try {
-    thread = Thread(std::forward<Run>(run));
+    thread = NewThread<Thread>(std::forward<Run>(run));
     return {};
   } catch (const std::system_error& thrown) {
     return NoThread(thrown);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/script/libraries/guards.h"
 #include "engine/script/libraries/json_reader.h"
 #include "engine/script/libraries/json_settings.h"
 #include "engine/script/libraries/json_writer.h"
@@ -137,8 +138,8 @@ int New(lua_State* lua);
 
 constexpr int kAny = std::numeric_limits<int>::max();
 constexpr luaL_Reg kJsonFunctions[] = {
-    {"encode", Encode},
-    {"decode", Decode},
+    {"encode", Guarded<Encode>},
+    {"decode", Guarded<Decode>},
     {"encode_sparse_array", SetSparseArray},
     {"encode_max_depth", SetInteger<&JsonSettings::max_write_depth, kAny>},
     {"decode_max_depth", SetInteger<&JsonSettings::max_read_depth, kAny>},

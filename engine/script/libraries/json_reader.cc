@@ -2,6 +2,8 @@
 
 #include <lua5.1/lua.hpp>
 
+#include "engine/script/libraries/guards.h"
+
 namespace holdfast::script {
 
 using Kind = JsonToken::Kind;
@@ -32,6 +34,7 @@ void JsonReader::Push(const JsonToken& token) {
 }
 
 void JsonReader::Enter(int slots) {
+  CheckThreadStack(lua_);
   if (++depth_ > max_depth_ || lua_checkstack(lua_, slots) == 0) {
     luaL_error(lua_, "Found too many nested data structures (%d) at character %d", depth_,
                static_cast<int>(scanner_.position()));

@@ -7,6 +7,8 @@
 #include <limits>
 #include <lua5.1/lua.hpp>
 
+#include "engine/script/libraries/guards.h"
+
 namespace holdfast::script {
 
 namespace {
@@ -91,6 +93,7 @@ void JsonWriter::WriteNumber(int index) {
 }
 
 void JsonWriter::WriteTable(int depth) {
+  CheckThreadStack(lua_);
   // A key, its value and the text of an error.
   if (depth > settings_.max_write_depth || lua_checkstack(lua_, 3) == 0) {
     luaL_error(lua_, "Cannot serialise, excessive nesting (%d)", depth);

@@ -5,7 +5,7 @@
 //
 // Called by the owner of the state, once for each state, in protected mode: an error is Lua's. What
 // a script hands in, however large, deep or damaged, ends in a result or in an error of the script.
-// Deep values take up to 1 MB of the thread's stack.
+// A value that is too deep for the thread's stack is an error too (guards.h).
 #pragma once
 
 struct lua_State;

@@ -3,6 +3,7 @@
 #include <limits>
 #include <lua5.1/lua.hpp>
 
+#include "engine/script/libraries/guards.h"
 #include "engine/script/libraries/libraries.h"
 #include "engine/script/libraries/msgpack_reader.h"
 #include "engine/script/libraries/msgpack_writer.h"
@@ -78,7 +79,7 @@ int UnpackLimit(lua_State* lua) {
   return UnpackSome(lua, limit, luaL_optinteger(lua, 3, 0));
 }
 
-constexpr luaL_Reg kMsgpackFunctions[] = {{"pack", PackAll},
+constexpr luaL_Reg kMsgpackFunctions[] = {{"pack", Guarded<PackAll>},
                                           {"unpack", UnpackAll},
                                           {"unpack_one", UnpackOne},
                                           {"unpack_limit", UnpackLimit},

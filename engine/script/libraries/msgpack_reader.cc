@@ -3,6 +3,8 @@
 #include <bit>
 #include <lua5.1/lua.hpp>
 
+#include "engine/script/libraries/guards.h"
+
 namespace holdfast::script {
 
 std::string_view MsgpackReader::Take(uint64_t size) {
@@ -123,6 +125,7 @@ void MsgpackReader::PushText(uint64_t size) {
 
 // The tables grow with what is read: a length is believed only as far as there are bytes.
 void MsgpackReader::PushArray(uint64_t size) {
+  CheckThreadStack(lua_);
   lua_newtable(lua_);
   luaL_checkstack(lua_, 1, "in function mp_decode_to_lua_array");
   for (uint64_t i = 1; i <= size; ++i) {
@@ -133,6 +136,7 @@ void MsgpackReader::PushArray(uint64_t size) {
 }
 
 void MsgpackReader::PushMap(uint64_t size) {
+  CheckThreadStack(lua_);
   lua_newtable(lua_);
   for (uint64_t i = 0; i < size; ++i) {
     Push();

@@ -4,6 +4,7 @@
 #include <lua5.1/lua.hpp>
 #include <string_view>
 
+#include "engine/script/libraries/guards.h"
 #include "engine/script/libraries/integers.h"
 #include "engine/script/libraries/libraries.h"
 #include "engine/script/libraries/output.h"
@@ -217,7 +218,7 @@ int Size(lua_State* lua) {
 }
 
 constexpr luaL_Reg kStructFunctions[] = {
-    {"pack", Pack}, {"unpack", Unpack}, {"size", Size}, {nullptr, nullptr}};
+    {"pack", Guarded<Pack>}, {"unpack", Unpack}, {"size", Size}, {nullptr, nullptr}};
 
 }  // namespace
 

@@ -38,6 +38,8 @@ NO_TIMES = [b"-1", b"x", b"", b"1.5", b" 1", b"9223372036854775807", b"922337203
 def _span(v, unit_ms):
     """What lies far ahead, or is over at once: no reply depends on the time it takes."""
     span_ms = v.rng.choice([0, 10 ** 8, 2 * 10 ** 8, 10 ** 9])
+    if span_ms:  # with two equal spans, GT would depend on whether a millisecond has passed
+        span_ms += 10 ** 4 * v.rng.randrange(10 ** 5)
     return v.pick(NO_TIMES) if v.chance(0.05) else b"%d" % (span_ms // unit_ms)
 
 
@@ -69,6 +71,13 @@ def _set_expiring(v):
 
 def unsafe(args):
     return family_grammars.asks_for_many(args, (b"HRANDFIELD",))
+
+
+def lacks_fields_keyword(args):
+    """Whether the keyword FIELDS is missing in a command where Valkey 9.1.0 does not check it. That
+    version accepts any word in its place, while we reply with a syntax error."""
+    unchecked = (b"HEXPIRETIME", b"HGETDEL", b"HPERSIST", b"HPEXPIRETIME", b"HPTTL", b"HTTL")
+    return args[0].upper() in unchecked and len(args) > 4 and args[2].upper() != b"FIELDS"
 
 
 WEIGHT = 24

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "aof/crc32c.h"
-#include "aof/frame.h"
-#include "aof/log_writer.h"
+#include "aof/format/crc32c.h"
+#include "aof/format/frame.h"
+#include "aof/write/log_writer.h"
 #include "holdfast/clock.h"
 #include "holdfast/random.h"
 #include "tests/sim/simulated_file_system.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "aof/log_recovery.h"
+#include "aof/read/log_recovery.h"
 #include "tests/unit/aof/log_fixture.h"
 
 namespace holdfast::aof {

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "engine/commands/session.h"
 #include "engine/config/config.h"
 #include "engine/execution/executor.h"
+#include "engine/session/session.h"
 #include "engine/store.h"
 #include "holdfast/random.h"
 #include "tests/sim/simulated_file_system.h"

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/commands/session.h"
 #include "engine/config/config.h"
 #include "engine/execution/executor.h"
+#include "engine/session/session.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"
 #include "holdfast/db.h"

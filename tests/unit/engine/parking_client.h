@@ -11,10 +11,10 @@
 #include <thread>
 #include <vector>
 
-#include "engine/commands/session.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/keyspace/load.h"
+#include "engine/session/session.h"
 #include "tests/unit/engine/engine_fixture.h"
 
 namespace holdfast::engine_test {

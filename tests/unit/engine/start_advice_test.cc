@@ -25,9 +25,9 @@ TEST(StartAdvice, FitsTheError) {
   EXPECT_THAT(Advised(ErrorCode::kCorruption, "damage in /srv/old/a.aof"),
               HasSubstr("'aof-check --fix /srv/old'"));
   EXPECT_THAT(Advised(ErrorCode::kBusy, "/srv/data/lock is locked, held by process 7"),
-              HasSubstr("; end that process"));
+              HasSubstr("; stop that process"));
   EXPECT_THAT(Advised(ErrorCode::kNoSpace, "cannot write x: No space left on device"),
-              HasSubstr("; make room"));
+              HasSubstr("; free some space"));
   EXPECT_THAT(Advised(ErrorCode::kUnsupported, "log format version 9 is newer than 1"),
               HasSubstr("; start the version that wrote it"));
   EXPECT_THAT(Advised(ErrorCode::kIoError, "cannot open x: Permission denied"), HasSubstr("chown"));

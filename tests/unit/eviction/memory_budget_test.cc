@@ -46,11 +46,13 @@ TEST(MemoryBudgetTest, WhatWasThereBeforeTheLimitWasLoweredMayOnlyBecomeLess) {
   budget.SetLimit(100 * kMegabyte);
   EXPECT_TRUE(budget.AboveLimit(0));
   EXPECT_FALSE(budget.FarAboveLimit());
-  add(1);
+  add(20);
+  EXPECT_FALSE(budget.FarAboveLimit()) << "queued writes take memory before they free any";
+  add(10);
   EXPECT_TRUE(budget.FarAboveLimit());
-  add(-101);
+  add(-150);
   EXPECT_FALSE(budget.FarAboveLimit());
-  add(1);
+  add(21);
   EXPECT_TRUE(budget.FarAboveLimit()) << "it has grown again";
   budget.SetLimit(100 * kMegabyte);  // to set it again allows no more
   EXPECT_TRUE(budget.FarAboveLimit());
@@ -58,6 +60,21 @@ TEST(MemoryBudgetTest, WhatWasThereBeforeTheLimitWasLoweredMayOnlyBecomeLess) {
   EXPECT_FALSE(budget.FarAboveLimit());
   add(3);
   EXPECT_TRUE(budget.FarAboveLimit()) << "below the limit it is a limit like any other";
+}
+
+TEST(MemoryBudgetTest, WritersCannotKeepMemoryAboveALoweredLimit) {
+  MemoryBudget budget(256);
+  constexpr auto kStep = static_cast<int64_t>(kMegabyte);
+  budget.Add(500 * kStep);
+  budget.SetLimit(100 * kMegabyte);
+  int written = 0;
+  for (int victims = 0; victims < 1000; ++victims) {
+    for (; !budget.FarAboveLimit(); ++written) budget.Add(kStep);
+    budget.Add(-kStep);
+    budget.NoteVictim(kMegabyte);
+  }
+  EXPECT_LE(budget.used(), 101 * kMegabyte);
+  EXPECT_GE(written, 500);
 }
 
 TEST(MemoryBudgetTest, LimitsOfAnySizeKeepTheirOrder) {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/listpack.h"
+#include "memtable/codec/listpack.h"
 #include "memtable/listpack_size.h"
 
 namespace holdfast::memtable {

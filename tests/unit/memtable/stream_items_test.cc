@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/listpack.h"
+#include "memtable/codec/listpack.h"
 #include "memtable/stream_groups.h"
 
 namespace holdfast::memtable {

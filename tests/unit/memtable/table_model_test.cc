@@ -232,7 +232,7 @@ TEST_P(TableModel, RandomOperationsAgreeWithAMap) {
     }
     ASSERT_EQ(fixture.table().size(), 0u);
     ASSERT_EQ(fixture.table().expiring(), 0u);
-    ASSERT_EQ(fixture.table().FirstFrom(0), nullptr);
+    fixture.table().Scan(0, 1, [](const Entry& entry) { ADD_FAILURE() << entry.key(); });
   }
 }
 

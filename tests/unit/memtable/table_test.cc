@@ -209,22 +209,6 @@ TEST(Table, ScanKeepsEqualOrdersTogether) {
   EXPECT_EQ(table.size(), 3000u);
 }
 
-TEST(Table, FirstFromGoesToTheNextKey) {
-  Table table({0, nullptr});
-  std::vector<KeyOrder> orders;
-  for (uint64_t i = 0; i < 1000; ++i) {
-    Set(table, Name(i), "x");
-    orders.push_back(Key(Name(i)).order());
-  }
-  std::sort(orders.begin(), orders.end());
-  for (size_t i = 0; i + 1 < orders.size(); ++i) {
-    const Entry* next = table.FirstFrom(orders[i] + 1);
-    ASSERT_NE(next, nullptr);
-    EXPECT_EQ(Key(std::string(next->key())).order(), orders[i + 1]);
-  }
-  EXPECT_EQ(table.FirstFrom(orders.back() + 1), nullptr);
-}
-
 // A million keys of one hash tag: 14 equal order bits in a table that shares none, 6 in a shard's.
 TEST(Table, OneHashTagMayHoldAMillionKeys) {
   for (const uint32_t shared : {0u, 8u}) {
@@ -262,7 +246,7 @@ TEST(Table, DeletingMostKeysGivesTheMemoryBack) {
   }
 }
 
-TEST(Table, SwapAndDetachMoveEverything) {
+TEST(Table, SwapMovesEverything) {
   Reclaimer reclaimer;
   Table one({0, &reclaimer});
   Table two({0, &reclaimer});
@@ -274,11 +258,12 @@ TEST(Table, SwapAndDetachMoveEverything) {
   EXPECT_EQ(two.size(), 2000u);
   EXPECT_EQ(two.expiring(), 2000u);
   EXPECT_EQ(two.allocated_bytes(), bytes);
-  const std::unique_ptr<Table> gone = two.Detach();
+  Table gone({0, &reclaimer});
+  gone.Swap(two);
   EXPECT_EQ(two.size(), 0u);
   EXPECT_EQ(two.Find(Key(Name(1))), nullptr);
-  EXPECT_EQ(gone->size(), 2000u);
-  EXPECT_NE(gone->Find(Key(Name(1))), nullptr);
+  EXPECT_EQ(gone.size(), 2000u);
+  EXPECT_NE(gone.Find(Key(Name(1))), nullptr);
   Set(two, Name(1), "new");
   EXPECT_EQ(two.size(), 1u);
 }
@@ -388,7 +373,7 @@ TEST(TablePrefetch, RunsBesideAWriter) {
       if (Entry* entry = table.Find(Key(name))) table.Erase(Key(name), entry);
     }
     table.Swap(spare);
-    table.Detach();
+    Table({0, &reclaimer}).Swap(table);  // The temporary frees the old entries.
   }
   stop = true;
   for (std::thread& reader : readers) reader.join();

@@ -1,0 +1,89 @@
+#include <fmt/core.h>
+
+#include "aof/check/checker.h"
+#include "holdfast/number.h"
+
+namespace holdfast::aof {
+
+std::string_view CheckUsage() {
+  return R"(usage: aof-check [options] PATH
+       aof-check --version
+
+Verifies a Holdfast or Redis append-only log: its structure, checksums, sequence numbers and
+manifest, and that the server supports every command in it. Also verifies RDB files and checkpoints
+(every block, and the order and number of the keys). PATH is a data directory, a manifest, a log
+file, a checkpoint or a dump.rdb. Stop the server before using --fix or --truncate-to-timestamp;
+the other options work while it is running. Before --truncate-to-timestamp, stop it with
+SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you need.
+
+  --fix                      Repair the data, after asking for confirmation. Truncates the log after
+                             its last valid command or transaction, and saves the removed bytes in
+                             side files. Replaces a damaged checkpoint with an older one and the log
+                             written after it, if both were kept; this loses no data. Removes the
+                             damaged parts of older checkpoints that the current data set does not
+                             need. Rebuilds a lost or damaged manifest from the other files.
+  --yes                      Do not ask for confirmation.
+  --truncate-to-timestamp T  Point-in-time recovery: remove everything written after Unix time T (in
+                             seconds), after asking for confirmation. T can be any time since the
+                             oldest checkpoint that was kept.
+  --export FILE              Write the data to one plain RESP file that Redis can load.
+  --stats                    Print the contents of each file, the count of each command and the
+                             biggest writes. For the checkpoint, base file or RDB file that the log
+                             starts from, also print keys and bytes by type, and the biggest keys.
+  --json                     Print the result as one JSON object.
+  --help                     Print this text.
+
+exit code: 0 sound (or repaired), 1 damaged or not supported, 2 usage or I/O error)";
+}
+
+Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args) {
+  CheckOptions options;
+  const auto wrong = [](std::string text) {
+    return MakeError(ErrorCode::kInvalidArgument, std::move(text));
+  };
+  bool only_paths = false;
+  for (size_t i = 0; i < args.size(); ++i) {
+    const std::string_view arg = args[i];
+    if (only_paths || arg.empty() || arg[0] != '-' || arg == "-") {
+      if (arg.empty()) return wrong("the path is empty");
+      if (!options.path.empty())
+        return wrong(fmt::format("only one path is allowed, but a second path was given: {}", arg));
+      options.path = arg;
+    } else if (arg == "--") {
+      only_paths = true;
+    } else if (arg == "--fix") {
+      options.fix = true;
+    } else if (arg == "--yes") {
+      options.yes = true;
+    } else if (arg == "--stats") {
+      options.stats = true;
+    } else if (arg == "--json") {
+      options.json = true;
+    } else if (arg == "--help" || arg == "-h") {
+      options.help = true;
+    } else if (arg == "--truncate-to-timestamp") {
+      if (++i == args.size()) return wrong("--truncate-to-timestamp needs a Unix time in seconds");
+      const auto seconds = ParseInteger(args[i]);
+      if (!seconds || *seconds <= 0 || *seconds > INT64_MAX / 1000 - 1) {
+        return wrong(fmt::format("not a unix time in seconds: {}", args[i]));
+      }
+      options.truncate_to_timestamp = *seconds;
+    } else if (arg == "--export") {
+      if (++i == args.size() || args[i].empty()) return wrong("--export needs a file name");
+      options.export_path = args[i];
+    } else {
+      return wrong(fmt::format("unknown option: {}", arg));
+    }
+  }
+  if (options.help) return options;
+  if (options.path.empty()) return wrong("no file or directory was given");
+  if (options.fix && options.truncate_to_timestamp) {
+    return wrong("--fix and --truncate-to-timestamp cannot be used together");
+  }
+  if (!options.export_path.empty() && (options.fix || options.truncate_to_timestamp)) {
+    return wrong("--export cannot be used together with --fix or --truncate-to-timestamp");
+  }
+  return options;
+}
+
+}  // namespace holdfast::aof

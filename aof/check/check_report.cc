@@ -1,0 +1,361 @@
+#include "aof/check/check_report.h"
+
+#include <fmt/core.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "holdfast/check.h"
+#include "holdfast/number.h"
+
+namespace holdfast::aof {
+namespace {
+
+// A log of damage or malice may hold any number of names.
+constexpr size_t kMaxNames = 512;
+constexpr size_t kMaxNameBytes = 64;
+constexpr uint32_t kDefaultDatabases = 16;
+
+// What a data set as of a cut makes its collections with, and of which type these are.
+constexpr std::pair<std::string_view, std::string_view> kFilling[] = {
+    {"HSET", "hash"}, {"RPUSH", "list"}, {"SADD", "set"}, {"ZADD", "zset"}};
+
+std::string JsonString(std::string_view text) {
+  std::string out = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\') {
+      (out += '\\') += c;
+    } else if (byte < 0x20 || byte >= 0x7f) {
+      out += fmt::format("\\u{:04x}", byte);
+    } else {
+      out += c;
+    }
+  }
+  return out += '"';
+}
+
+std::string_view KindName(LogVerdict::Kind kind) {
+  switch (kind) {
+    case LogVerdict::Kind::kSound:
+      return "sound";
+    case LogVerdict::Kind::kTorn:
+      return "torn";
+    case LogVerdict::Kind::kDamage:
+      return "damaged";
+    case LogVerdict::Kind::kReachedTime:
+      return "later";
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string Printable(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (c >= ' ' && c <= '~') {
+      out += c;
+    } else {
+      out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    }
+  }
+  return out;
+}
+
+void CheckReport::Count(const LogBatch& batch, bool holds_keys) {
+  groups_ += batch.groups.size();
+  commands_ += batch.commands.size();
+  for (const LogFrame& frame : batch.frames) {
+    if (frame.unix_ms == 0) continue;
+    oldest_ms_ = oldest_ms_ == 0 ? frame.unix_ms : std::min(oldest_ms_, frame.unix_ms);
+    newest_ms_ = std::max(newest_ms_, frame.unix_ms);
+  }
+  for (const LogCommand& command : batch.commands)
+    highest_database_ = std::max(highest_database_, command.database);
+  if (!per_command_) return;
+  std::string name;
+  for (const LogCommand& command : batch.commands) {
+    const std::span<const std::string_view> args = batch.Args(command);
+    name = args[0].substr(0, kMaxNameBytes);
+    for (char& c : name) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    if (holds_keys && args.size() > 2 && CountKey(name, command.database, args)) {
+      // It is no write since.
+    } else if (args.size() > 1) {
+      uint64_t bytes = 0;
+      for (const std::string_view arg : args.subspan(1)) bytes += arg.size();
+      written_.Add(bytes, command.database, args[1], name);
+    }
+    if (const auto found = names_.find(name); found != names_.end()) {
+      ++found->second;
+    } else if (names_.size() < kMaxNames) {
+      names_.emplace(name, 1);
+    } else {
+      ++other_names_;
+    }
+  }
+}
+
+// SET key value [PXAT ms], or one of those that fill a collection and give it its expiry. False: it
+// is something else.
+bool CheckReport::CountKey(std::string_view name, uint32_t database,
+                           std::span<const std::string_view> args) {
+  const bool same = filled_.database == database && filled_.key == args[1];
+  if (name == "PEXPIREAT" && same && !filled_.type.empty()) {
+    filled_.expiry_ms = ParseInteger(args[2]);
+    return true;
+  }
+  const auto type =
+      std::ranges::find(kFilling, name, &std::pair<std::string_view, std::string_view>::first);
+  if (type != std::end(kFilling)) {
+    if (!same || filled_.type != type->second) {
+      CountFilled();
+      filled_ = {.database = database, .key = std::string(args[1]), .type = type->second};
+    }
+    for (const std::string_view arg : args.subspan(2)) filled_.bytes += arg.size();
+    return true;
+  }
+  if (name != "SET") return false;
+  const Status counted =
+      rows_.Row({.database = database,
+                 .key = args[1],
+                 .type = "string",
+                 .expiry_ms = args.size() > 4 ? ParseInteger(args[4]) : std::nullopt,
+                 .size = args[2].size(),
+                 .payload_bytes = args[2].size()});
+  HF_CHECK(counted.has_value());
+  return true;
+}
+
+void CheckReport::CountFilled() {
+  if (filled_.type.empty()) return;
+  const Status counted = rows_.Row({.database = filled_.database,
+                                    .key = filled_.key,
+                                    .type = filled_.type,
+                                    .expiry_ms = filled_.expiry_ms,
+                                    .size = 0,
+                                    .payload_bytes = filled_.bytes});
+  HF_CHECK(counted.has_value());
+  filled_ = {};
+}
+
+std::vector<std::pair<std::string, uint64_t>> CheckReport::ByCount() const {
+  std::vector<std::pair<std::string, uint64_t>> list(names_.begin(), names_.end());
+  std::ranges::sort(list, [](const auto& a, const auto& b) {
+    return a.second != b.second ? a.second > b.second : a.first < b.first;
+  });
+  if (other_names_ > 0) list.emplace_back("(others)", other_names_);
+  return list;
+}
+
+std::string CheckReport::FileLine(const LogSource& source, const LogSourceState& state) {
+  const std::string path = Printable(source.path);
+  if (!state.present) return fmt::format("{}: not read", path);
+  return fmt::format("{}: {} of {} bytes, {} frames, {} groups, {} commands{}{}{}", path, state.end,
+                     state.size, state.frames, state.groups, state.commands,
+                     source.base ? ", base" : "", source.listed ? "" : ", not in the manifest",
+                     !state.preamble.empty() ? ", " + Printable(state.preamble)
+                     : state.framed          ? ""
+                                             : ", without checksums");
+}
+
+void CheckReport::AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, RowStatistics rows) {
+  HF_CHECK(checkpoints_.empty() && !checkpoints.empty());
+  checkpoints_ = std::move(checkpoints);
+  rows_ = std::move(rows);
+  if (!rows_.keys_by_database().empty())
+    highest_database_ = rows_.keys_by_database().rbegin()->first;
+}
+
+std::vector<std::string> CheckReport::CheckpointLines() const {
+  constexpr std::string_view kNotNeeded =
+      "; the current data set does not need it (--fix removes it)";
+  std::vector<std::string> lines;
+  for (const CheckedCheckpoint& checkpoint : checkpoints_) {
+    if (!checkpoint.damage.empty()) {
+      lines.push_back(Printable(checkpoint.damage));
+      if (checkpoint.older) lines.back() += kNotNeeded;
+      continue;
+    }
+    const std::string path = Printable(checkpoint.path);
+    lines.push_back(fmt::format(
+        "{}: sound checkpoint, {} keys{}, taken after frame {} at unix time {}.{:03}", path,
+        checkpoint.keys, checkpoint.hot_keys ? fmt::format(", {} hot", *checkpoint.hot_keys) : "",
+        checkpoint.cut_frame, checkpoint.cut_ms / 1000, checkpoint.cut_ms % 1000));
+    if (!checkpoint.damaged_hint.empty()) {
+      lines.push_back(
+          fmt::format("{}: {}; no data is lost, but the next start will be slow to warm up", path,
+                      Printable(checkpoint.damaged_hint)));
+    }
+    if (!checkpoint.damaged_log.empty()) {
+      lines.push_back(fmt::format("{}: in the log that follows this checkpoint: {}{}", path,
+                                  Printable(checkpoint.damaged_log), kNotNeeded));
+    }
+  }
+  return lines;
+}
+
+std::vector<std::string> CheckReport::KeyLines() const {
+  std::vector<std::string> lines;
+  const auto add_biggest = [&](const std::vector<BiggestKeys::Key>& keys) {
+    for (const BiggestKeys::Key& key : keys) {
+      lines.push_back(fmt::format("{:>12}  bytes: {} {} in database {}", key.bytes,
+                                  Printable(key.type), Printable(key.key), key.database));
+    }
+  };
+  if (!rows_.types().empty())
+    lines.emplace_back(checkpoints_.empty() ? "keys in the base file:"
+                                            : "keys in the newest sound checkpoint:");
+  for (const auto& [database, keys] : rows_.keys_by_database())
+    lines.push_back(fmt::format("{:>12}  keys in database {}", keys, database));
+  for (const auto& [type, of] : rows_.types()) {
+    lines.push_back(fmt::format(
+        "{:>12}  {} keys, {} of them with a time to live; {} bytes of keys, {} of values", of.keys,
+        Printable(type), of.expiring, of.key_bytes, of.value_bytes));
+  }
+  add_biggest(rows_.Biggest());
+  const std::vector<BiggestKeys::Key> written = written_.Sorted();
+  if (!written.empty()) lines.emplace_back("the biggest writes in the log:");
+  add_biggest(written);
+  return lines;
+}
+
+std::string CheckReport::CheckpointJson() const {
+  if (checkpoints_.empty()) return "";
+  const auto optional = [](std::string_view name, const std::string& text) {
+    return text.empty() ? "" : fmt::format(R"(,"{}":{})", name, JsonString(text));
+  };
+  std::vector<std::string> items;
+  for (const CheckedCheckpoint& checkpoint : checkpoints_) {
+    std::string item =
+        fmt::format(R"("path":{},"id":"{:016x}")", JsonString(checkpoint.path), checkpoint.id);
+    if (checkpoint.damage.empty()) {
+      item += fmt::format(R"(,"cut_frame":{},"cut_ms":{},"keys":{})", checkpoint.cut_frame,
+                          checkpoint.cut_ms, checkpoint.keys);
+    }
+    if (checkpoint.hot_keys) item += fmt::format(R"(,"hot_keys":{})", *checkpoint.hot_keys);
+    item += optional("damaged_hint", checkpoint.damaged_hint);
+    item += optional("damage", checkpoint.damage);
+    item += optional("damaged_log", checkpoint.damaged_log);
+    items.push_back(fmt::format("{{{}}}", item));
+  }
+  return fmt::format(R"(,"checkpoints":[{}])", fmt::join(items, ","));
+}
+
+std::string CheckReport::KeyJson() const {
+  std::vector<std::string> items;
+  for (const auto& [database, keys] : rows_.keys_by_database())
+    items.push_back(fmt::format(R"("{}":{})", database, keys));
+  std::string out = fmt::format(R"(,"databases":{{{}}})", fmt::join(items, ","));
+  items.clear();
+  for (const auto& [type, of] : rows_.types()) {
+    items.push_back(fmt::format(R"({}:{{"keys":{},"expiring":{},"key_bytes":{},"value_bytes":{}}})",
+                                JsonString(type), of.keys, of.expiring, of.key_bytes,
+                                of.value_bytes));
+  }
+  out += fmt::format(R"(,"types":{{{}}})", fmt::join(items, ","));
+  const auto add_biggest = [&](std::string_view name, std::string_view type_name,
+                               const std::vector<BiggestKeys::Key>& keys) {
+    items.clear();
+    for (const BiggestKeys::Key& key : keys) {
+      items.push_back(fmt::format(R"({{"database":{},"key":{},"{}":{},"bytes":{}}})", key.database,
+                                  JsonString(key.key), type_name, JsonString(key.type), key.bytes));
+    }
+    out += fmt::format(R"(,"{}":[{}])", name, fmt::join(items, ","));
+  };
+  add_biggest("biggest", "type", rows_.Biggest());
+  add_biggest("biggest_writes", "command", written_.Sorted());
+  return out;
+}
+
+std::vector<std::string> CheckReport::Lines(const LogReader& reader, bool stats) const {
+  HF_CHECK(reader.sources().size() == reader.states().size());
+  std::vector<std::string> lines = CheckpointLines();
+  if (stats) {
+    std::ranges::copy(KeyLines(), std::back_inserter(lines));
+    for (size_t i = 0; i < reader.sources().size(); ++i) {
+      lines.push_back(FileLine(reader.sources()[i], reader.states()[i]));
+    }
+    for (const auto& [name, count] : ByCount()) {
+      lines.push_back(fmt::format("{:>12}  {}", count, Printable(name)));
+    }
+    if (newest_ms_ > 0) {
+      lines.push_back(fmt::format("written between unix times {}.{:03} and {}.{:03}",
+                                  oldest_ms_ / 1000, oldest_ms_ % 1000, newest_ms_ / 1000,
+                                  newest_ms_ % 1000));
+    }
+  }
+  for (size_t i = 0; i < reader.states().size(); ++i) {
+    const LogSourceState& state = reader.states()[i];
+    const bool stopped_here =
+        reader.verdict().kind != LogVerdict::Kind::kSound && i >= reader.verdict().source;
+    if (stopped_here || state.end == state.size) continue;
+    lines.push_back(fmt::format(
+        "{}: ends with {} zero bytes, which redis-server cannot load (--fix removes them)",
+        Printable(reader.sources()[i].path), state.size - state.end));
+  }
+  if (highest_database_ >= kDefaultDatabases) {
+    lines.push_back(fmt::format(
+        "database {} is in use: set 'databases' to a higher number than that to load this data",
+        highest_database_));
+  }
+  if (reader.sources().empty() && !checkpoints_.empty()) {
+    // No log: the checkpoint is all there is.
+  } else if (reader.verdict().kind == LogVerdict::Kind::kSound) {
+    lines.push_back(fmt::format("sound: {} files, {} groups, {} commands, next frame {}",
+                                reader.sources().size(), groups_, commands_, reader.next_frame()));
+  } else {
+    lines.push_back(Printable(reader.verdict().Text()));
+    lines.push_back(fmt::format("{} groups, {} commands before it are good", groups_, commands_));
+  }
+  return lines;
+}
+
+std::string CheckReport::Json(const LogReader& reader, bool stats, const Outcome& outcome) const {
+  const LogVerdict& verdict = reader.verdict();
+  std::string out = fmt::format(R"({{"path":{},"verdict":"{}","exit_code":{},"fixed":{})",
+                                JsonString(outcome.path),
+                                verdict.unsupported ? "unsupported" : KindName(verdict.kind),
+                                outcome.exit_code, outcome.fixed);
+  if (verdict.kind != LogVerdict::Kind::kSound) {
+    out += fmt::format(R"(,"file":{},"offset":{},"bytes":{},"reason":{})", JsonString(verdict.file),
+                       verdict.offset, verdict.bytes, JsonString(verdict.reason));
+  }
+  out += fmt::format(R"(,"groups":{},"commands":{},"next_frame":{},"side_files":[)", groups_,
+                     commands_, reader.next_frame());
+  std::vector<std::string> items;
+  for (const std::string& path : outcome.side_files) items.push_back(JsonString(path));
+  out += fmt::format("{}],\"files\":[", fmt::join(items, ","));
+  items.clear();
+  for (size_t i = 0; i < reader.sources().size(); ++i) {
+    const LogSource& source = reader.sources()[i];
+    const LogSourceState& state = reader.states()[i];
+    items.push_back(fmt::format(
+        R"({{"path":{},"base":{},"listed":{},"framed":{},"size":{},"end":{},"frames":{},)"
+        R"("groups":{},"commands":{},"preamble":{}}})",
+        JsonString(source.path), source.base, source.listed, state.framed, state.size, state.end,
+        state.frames, state.groups, state.commands, JsonString(state.preamble)));
+  }
+  out += fmt::format("{}]", fmt::join(items, ","));
+  out += CheckpointJson();
+  if (stats) {
+    out += KeyJson();
+    items.clear();
+    for (const auto& [name, count] : ByCount()) {
+      items.push_back(fmt::format("{}:{}", JsonString(name), count));
+    }
+    out += fmt::format(R"(,"oldest_ms":{},"newest_ms":{},"counts":{{{}}})", oldest_ms_, newest_ms_,
+                       fmt::join(items, ","));
+  }
+  return out += "}";
+}
+
+std::string CheckReport::JsonError(const std::string& path, std::string_view message,
+                                   int exit_code) {
+  return fmt::format(R"({{"path":{},"verdict":"error","exit_code":{},"reason":{}}})",
+                     JsonString(path), exit_code, JsonString(message));
+}
+
+}  // namespace holdfast::aof

@@ -1,0 +1,75 @@
+// What aof-check counts while it reads, and how it says what it found: lines for a person, or one
+// JSON object. Owned by the checker, one thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "aof/check/checkpoint_check.h"
+#include "aof/read/log_reader.h"
+
+namespace holdfast::aof {
+
+// Text from a file, safe on a terminal: bytes that are not printable ASCII as \xHH.
+std::string Printable(std::string_view text);
+
+class CheckReport {
+ public:
+  explicit CheckReport(bool per_command) : per_command_(per_command) {}
+
+  // `holds_keys`: the batch is of a data set as of a cut, as in a base: each SET is a key, and the
+  // commands in a row that fill one collection are one.
+  void Count(const LogBatch& batch, bool holds_keys);
+  void EndOfBatches() { CountFilled(); }
+  // `checkpoints`, oldest first; `rows` is what the newest sound one holds.
+  void AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, RowStatistics rows);
+
+  // The verdict, and what was counted if `stats`.
+  std::vector<std::string> Lines(const LogReader& reader, bool stats) const;
+  struct Outcome {
+    std::string path;
+    bool fixed = false;
+    std::vector<std::string> side_files;
+    int exit_code = 0;
+  };
+  std::string Json(const LogReader& reader, bool stats, const Outcome& outcome) const;
+  static std::string JsonError(const std::string& path, std::string_view message, int exit_code);
+
+ private:
+  bool CountKey(std::string_view name, uint32_t database, std::span<const std::string_view> args);
+  void CountFilled();
+  std::vector<std::string> CheckpointLines() const;
+  std::vector<std::string> KeyLines() const;
+  std::string CheckpointJson() const;
+  std::string KeyJson() const;
+  static std::string FileLine(const LogSource& source, const LogSourceState& state);
+  std::vector<std::pair<std::string, uint64_t>> ByCount() const;
+
+  const bool per_command_;
+  uint64_t groups_ = 0;
+  uint64_t commands_ = 0;
+  uint32_t highest_database_ = 0;
+  UnixMs oldest_ms_ = 0;
+  UnixMs newest_ms_ = 0;
+  std::map<std::string, uint64_t, std::less<>> names_;  // at most kMaxNames
+  uint64_t other_names_ = 0;
+  std::vector<CheckedCheckpoint> checkpoints_;
+  // The collection that the last commands filled; no type: none.
+  struct Filled {
+    uint32_t database = 0;
+    std::string key;
+    std::string_view type;
+    std::optional<UnixMs> expiry_ms = std::nullopt;
+    uint64_t bytes = 0;
+  };
+  Filled filled_;
+  RowStatistics rows_;   // of the newest sound checkpoint, or of the base
+  BiggestKeys written_;  // by the log since
+};
+
+}  // namespace holdfast::aof

@@ -1,0 +1,431 @@
+#include "aof/check/checker.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "aof/check/check_report.h"
+#include "aof/check/checkpoint_check.h"
+#include "aof/check/layout_repair.h"
+#include "aof/check/log_export.h"
+#include "aof/check/log_target.h"
+#include "aof/check/moving_log.h"
+#include "aof/read/log_recovery.h"
+#include "holdfast/check.h"
+
+namespace holdfast::aof {
+namespace {
+
+constexpr int kMostReadings = 10;
+
+// The parts of the check that come from other layers.
+struct CheckTools {
+  const PreambleOpener& preambles;
+  const CheckpointOpener& checkpoints;
+  const CommandScreen& screen;
+};
+
+// Rows of the checkpoint that the log goes on from, counted and, if there is an exporter, exported.
+class RowTaker final : public CheckpointVisitor {
+ public:
+  explicit RowTaker(LogExporter* exporter) : exporter_(exporter) {}
+
+  Status Row(const CheckpointRow& row) override {
+    HF_TRY_STATUS(statistics_.Row(row));
+    database_ = row.database;
+    if (exporter_ == nullptr || row.type != "string") return {};
+    return exporter_->AddString(row.database, row.key, row.payload_bytes, row.expiry_ms);
+  }
+  Status Piece(std::string_view piece) override {
+    return exporter_ == nullptr ? Status() : exporter_->AddPiece(piece);
+  }
+  Status Command(std::span<const std::string_view> args) override {
+    return exporter_ == nullptr ? Status() : exporter_->AddCommand(database_, args);
+  }
+  RowStatistics TakeStatistics() && { return std::move(statistics_); }
+
+ private:
+  LogExporter* exporter_;
+  uint32_t database_ = 0;  // of the row
+  RowStatistics statistics_;
+};
+
+class Checker {
+ public:
+  Checker(FileSystem& fs, CheckOptions options, CheckConsole& console, const CheckTools& tools,
+          const LayoutRepair& layout)
+      : fs_(fs),
+        options_(std::move(options)),
+        console_(console),
+        tools_(tools),
+        checkpoints_(fs, tools.checkpoints,
+                     [this](uint64_t done, uint64_t all) {
+                       console_.Progress(done, all);
+                       return Status();
+                     }),
+        report_(options_.stats) {
+    outcome_.fixed = layout.changed();
+    outcome_.side_files = layout.side_files();
+  }
+
+  // Takes in everything, changes and prints nothing.
+  Status Read() {
+    target_ = HF_TRY(FindLog(fs_, options_.path));
+    if (Changes()) {
+      if (!target_.checkpoint.empty())
+        return MakeError(ErrorCode::kInvalidArgument,
+                         "a checkpoint cannot be repaired or truncated; give the path of the data "
+                         "directory instead");
+      locks_ = HF_TRY(LockAround(fs_, target_.location.directory));
+      target_ = HF_TRY(FindLog(fs_, options_.path));  // a server may have ended meanwhile
+    }
+    HF_TRY_STATUS(BeginExport());
+    HF_TRY_STATUS(ReadCheckpoints());
+    LogReadOptions read{.first_frame = target_.first_frame, .open_preamble = tools_.preambles};
+    // Another server may well load an export with commands that this one does not have.
+    if (exporter_ == nullptr && !options_.truncate_to_timestamp) read.screen = tools_.screen;
+    if (options_.truncate_to_timestamp) read.until_ms = UntilMs();
+    reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
+    return ReadAll(*reader_);
+  }
+
+  // What Read found wrong, in words; empty: nothing.
+  std::string Wrong(const Status& read) const {
+    std::string text = read ? "" : read.error().message;
+    if (read && !Sound(*reader_)) text = reader_->verdict().Text();
+    for (const CheckedCheckpoint& checked : checkpoints_.checked())
+      text += checked.damage + checked.damaged_log + checked.damaged_hint;
+    return text;
+  }
+
+  // A server may have done that which goes on writing meanwhile.
+  Result<bool> LogMovedOn() const {
+    if (Changes() || target_.location.directory.empty()) return false;
+    return LogMoved(fs_, target_.location, reader_.get());
+  }
+
+  // After Read: prints, changes, exports. The exit code.
+  Result<int> Conclude() {
+    const LogReader& reader = *reader_;
+    if (!options_.json) Print(report_.Lines(reader, options_.stats));
+    outcome_.path = options_.path;
+    outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
+    if (!Changes()) SayWhatFixDoes(reader);
+    if (options_.fix) HF_TRY_STATUS(RemoveDamagedOlder());
+    if (Changes()) HF_TRY_STATUS(Change(reader));
+    // Nothing is lost by it, but it is damage.
+    if (!std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
+      outcome_.exit_code = kCheckDamaged;
+    if (exporter_ != nullptr) HF_TRY_STATUS(FinishExport(reader));
+    if (options_.json) console_.Print(report_.Json(reader, options_.stats, outcome_));
+    return outcome_.exit_code;
+  }
+
+ private:
+  bool Changes() const { return options_.fix || options_.truncate_to_timestamp; }
+  UnixMs UntilMs() const { return *options_.truncate_to_timestamp * 1000 + 999; }
+
+  Status BeginExport() {
+    exporter_.reset();  // removes what it has written
+    if (!options_.export_path.empty())
+      exporter_ = HF_TRY(LogExporter::Create(fs_, options_.export_path));
+    return {};
+  }
+
+  // What stands before the log: verified, exported, counted.
+  Status ReadCheckpoints() {
+    RowTaker rows(exporter_.get());
+    if (!target_.checkpoint.empty()) {
+      HF_TRY_STATUS(checkpoints_.ReadAlone(target_.checkpoint, rows));
+    } else if (target_.location.checkpoint) {
+      if (options_.truncate_to_timestamp)
+        HF_TRY_STATUS(checkpoints_.GoBackTo(UntilMs(), target_.location));
+      HF_TRY_STATUS(ReadNewestSound(rows));
+      HF_TRY_STATUS(checkpoints_.ReadOlder(target_.location));
+      target_.first_frame = checkpoints_.first_frame();
+    } else {
+      return {};
+    }
+    report_.AddCheckpoints(checkpoints_.checked(), std::move(rows).TakeStatistics());
+    return {};
+  }
+
+  // A damaged checkpoint loses nothing while there is an older one and the log since: the data set
+  // begins there then.
+  Status ReadNewestSound(RowTaker& rows) {
+    std::optional<Error> first;
+    while (true) {
+      Status read = checkpoints_.Read(target_.location, rows);
+      if (read || read.error().code != ErrorCode::kCorruption) return read;
+      if (!first) first = read.error();
+      if (!HF_TRY(checkpoints_.GoBack(target_.location))) return NoWayBack(*std::move(first));
+      HF_TRY_STATUS(BeginExport());
+      rows = RowTaker(exporter_.get());
+    }
+  }
+
+  std::unexpected<Error> NoWayBack(Error error) const {
+    const std::vector<CheckpointEntry>& all = target_.location.manifest.checkpoints;
+    const auto tried = std::ranges::find(all, *target_.location.checkpoint);
+    HF_CHECK(tried != all.end());
+    if (tried != all.begin()) {
+      error.message +=
+          fmt::format("; the older checkpoint {} exists, but the log written after it was not kept",
+                      std::prev(tried)->name);
+    }
+    error.message += "; a damaged checkpoint cannot be repaired: restore a backup";
+    return std::unexpected(std::move(error));
+  }
+
+  bool WentBack() const {
+    const LogLocation& location = target_.location;
+    return location.checkpoint && *location.checkpoint != location.manifest.checkpoints.back();
+  }
+
+  void SayWhatFixDoes(const LogReader& reader) {
+    if (reader.verdict().unsupported) {
+      Say("the file is intact: load it in the server that wrote it and import a dump.rdb from "
+          "there, or use --fix to truncate the log before this command");
+    }
+    if (!WentBack()) return;
+    const bool whole = reader.verdict().kind != LogVerdict::Kind::kDamage;
+    Say(fmt::format("{}--fix goes back to {} and the log written after it{}",
+                    whole ? "nothing is lost: " : "", Printable(target_.location.checkpoint->name),
+                    whole ? ", which are sound" : ", up to the point where that log is damaged"));
+  }
+
+  // For a restore to an earlier time alone; the data set does without.
+  Status RemoveDamagedOlder() {
+    const std::string damaged = Printable(checkpoints_.DamagedOlder());
+    if (damaged.empty()) return {};
+    if (!options_.yes &&
+        !console_.Confirm(fmt::format("Remove these damaged parts of older checkpoints: {}? The "
+                                      "current data set does not need them.",
+                                      damaged))) {
+      Say("the damaged parts were not removed");
+      return {};
+    }
+    HF_TRY_STATUS(checkpoints_.RemoveDamagedOlder(target_.location));
+    outcome_.fixed = true;
+    std::ranges::copy(checkpoints_.side_files(), std::back_inserter(outcome_.side_files));
+    Say("removed: " + damaged);
+    for (const std::string& path : checkpoints_.side_files()) Say("kept: " + Printable(path));
+    return {};
+  }
+
+  static bool Sound(const LogReader& reader) {
+    return reader.verdict().kind == LogVerdict::Kind::kSound ||
+           reader.verdict().kind == LogVerdict::Kind::kReachedTime;
+  }
+
+  void Print(const std::vector<std::string>& lines) {
+    for (const std::string& line : lines) console_.Print(line);
+  }
+  void Say(const std::string& line) {
+    if (!options_.json) console_.Print(line);
+  }
+
+  // 0 if there is no such file: the reader says so.
+  Result<uint64_t> SizeOf(const std::string& path) {
+    auto file = fs_.Open(path, {});
+    if (file) return (*file)->Size();
+    if (file.error().code == ErrorCode::kNotFound) return uint64_t{0};
+    return std::unexpected(std::move(file).error());
+  }
+
+  Status ReadAll(LogReader& reader) {
+    uint64_t all_bytes = 0;
+    for (const LogSource& source : reader.sources()) {
+      all_bytes += HF_TRY(SizeOf(source.path));
+    }
+    LogBatch batch;
+    while (HF_TRY(reader.Next(batch))) {
+      report_.Count(batch, HoldsKeys(reader, batch.source));
+      if (exporter_ != nullptr) {
+        HF_TRY_STATUS(CheckExportable(batch));
+        HF_TRY_STATUS(exporter_->Add(batch));
+      }
+      console_.Progress(reader.bytes_read(), all_bytes);
+    }
+    report_.EndOfBatches();
+    console_.Progress(all_bytes, all_bytes);
+    return {};
+  }
+
+  // A base, or the RDB file that the log begins with.
+  static bool HoldsKeys(const LogReader& reader, size_t source) {
+    const LogSourceState& state = reader.states()[source];
+    return reader.sources()[source].base || (!state.preamble.empty() && !state.plain_commands);
+  }
+
+  // The log of a raft node holds requests, not effects.
+  static Status CheckExportable(const LogBatch& batch) {
+    const bool raft =
+        std::ranges::any_of(batch.frames, [](const LogFrame& f) { return f.term > 0; });
+    if (!raft) return {};
+    return MakeError(ErrorCode::kUnsupported,
+                     "this is the log of a cluster node, which only a server can export");
+  }
+
+  Status FinishExport(const LogReader& reader) {
+    if (reader.verdict().kind == LogVerdict::Kind::kDamage) {
+      Say("nothing was exported");
+      exporter_.reset();
+      return {};
+    }
+    HF_TRY_STATUS(exporter_->Finish());
+    Say(fmt::format("exported to {}", Printable(options_.export_path)));
+    return {};
+  }
+
+  // Bytes that a cut removes, the later files included.
+  Result<uint64_t> BytesBehind(const LogReader& reader) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < reader.sources().size(); ++i) {
+      const LogSourceState& state = reader.states()[i];
+      if (state.present) {
+        bytes += state.size - state.end;
+      } else {
+        bytes += HF_TRY(SizeOf(reader.sources()[i].path));
+      }
+    }
+    return bytes;
+  }
+
+  // Whether the files already are what a cut would leave.
+  bool NothingToChange(const LogReader& reader) const {
+    if (WentBack()) return false;
+    if (reader.verdict().kind != LogVerdict::Kind::kSound || reader.written_again()) return false;
+    for (size_t i = 0; i < reader.sources().size(); ++i) {
+      const LogSourceState& state = reader.states()[i];
+      if (!reader.sources()[i].listed || state.end != state.size) return false;
+    }
+    return true;
+  }
+
+  Result<std::string> Question(const LogReader& reader) {
+    const LogVerdict& verdict = reader.verdict();
+    const uint64_t bytes = HF_TRY(BytesBehind(reader));
+    std::string question = verdict.kind == LogVerdict::Kind::kSound
+                               ? fmt::format(
+                                     "Truncate {} trailing zero bytes, and add to the manifest or "
+                                     "remove the files that it does not list?",
+                                     bytes)
+                               : fmt::format(
+                                     "Truncate the log at offset {} of {}? {} bytes in {} file(s) "
+                                     "will be removed from the log and saved in side files.",
+                                     verdict.offset, Printable(verdict.file), bytes,
+                                     reader.sources().size() - verdict.source);
+    if (WentBack()) {
+      question += fmt::format(" The checkpoints that are newer than {} will be removed.",
+                              Printable(target_.location.checkpoint->name));
+    }
+    return question;
+  }
+
+  Status Change(const LogReader& reader) {
+    const LogVerdict& verdict = reader.verdict();
+    const bool in_base =
+        verdict.kind == LogVerdict::Kind::kReachedTime && reader.sources()[verdict.source].base;
+    if (in_base) {
+      return MakeError(ErrorCode::kInvalidArgument,
+                       "the requested time is earlier than the base file: nothing was changed");
+    }
+    if (options_.truncate_to_timestamp && !Sound(reader)) {
+      Say("not cut: the log is damaged; use --fix first");
+      return {};
+    }
+    HF_TRY_STATUS(CheckCuttable(reader));
+    if (NothingToChange(reader)) {
+      if (!outcome_.fixed) Say("nothing to cut");
+      return {};
+    }
+    if (!options_.yes && !console_.Confirm(HF_TRY(Question(reader)))) {
+      Say("nothing was changed");
+      return {};
+    }
+    const LogEnd end = HF_TRY(CutBack(fs_, reader, target_.location));
+    if (target_.location.has_manifest)
+      checkpoints_.KeepListed(HF_TRY(ReadManifest(fs_, target_.location.manifest_path)));
+    outcome_.fixed = true;
+    outcome_.exit_code = kCheckSound;
+    std::ranges::copy(end.side_files, std::back_inserter(outcome_.side_files));
+    for (const std::string& path : end.side_files) Say("kept: " + Printable(path));
+    Say(fmt::format("fixed: {} bytes are left", end.log_bytes));
+    return {};
+  }
+
+  FileSystem& fs_;
+  const CheckOptions options_;
+  CheckConsole& console_;
+  const CheckTools& tools_;
+  CheckpointCheck checkpoints_;
+  LogTarget target_;
+  std::vector<std::unique_ptr<FileLock>> locks_;
+  CheckReport report_;
+  CheckReport::Outcome outcome_;
+  std::unique_ptr<LogExporter> exporter_;
+  std::unique_ptr<LogReader> reader_;
+};
+
+// What is wrong in the same way twice is not the doing of a server that writes meanwhile.
+Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
+                            const CheckTools& tools) {
+  LayoutRepair layout(fs, options, console, tools.checkpoints);
+  HF_TRY_STATUS(layout.Run());
+  if (layout.left_no_log()) {
+    const CheckReport::Outcome outcome{
+        .path = options.path, .fixed = true, .side_files = layout.side_files()};
+    if (options.json) console.Print(CheckReport(false).Json(LogReader(fs, {}), false, outcome));
+    return kCheckSound;
+  }
+  std::string wrong_before;
+  for (int readings = 0; readings < kMostReadings; ++readings) {
+    Checker checker(fs, options, console, tools, layout);
+    Status read = checker.Read();
+    std::string wrong = checker.Wrong(read);
+    if (wrong == wrong_before || !HF_TRY(checker.LogMovedOn())) {
+      HF_TRY_STATUS(std::move(read));
+      return checker.Conclude();
+    }
+    wrong_before = std::move(wrong);
+  }
+  return MakeError(ErrorCode::kBusy,
+                   fmt::format("the log changed during each of {} attempts to read it: stop the "
+                               "server, or make a backup and check the backup",
+                               kMostReadings));
+}
+
+int CodeOf(const Error& error) {
+  return error.code == ErrorCode::kCorruption ? kCheckDamaged : kCheckFailed;
+}
+
+}  // namespace
+
+int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckConsole& console,
+                const PreambleOpener& preambles, const CheckpointOpener& checkpoints,
+                const CommandScreen& screen) {
+  auto options = ParseCheckArguments(args);
+  if (!options) {
+    console.PrintError(fmt::format("aof-check: {}", Printable(options.error().message)));
+    console.PrintError(CheckUsage());
+    return kCheckFailed;
+  }
+  if (options->help) {
+    console.Print(CheckUsage());
+    return kCheckSound;
+  }
+  const bool json = options->json;
+  const std::string path = options->path;
+  const auto code = ReadAndConclude(fs, *options, console, {preambles, checkpoints, screen});
+  if (code) return *code;
+  const int exit_code = CodeOf(code.error());
+  if (json) console.Print(CheckReport::JsonError(path, code.error().message, exit_code));
+  console.PrintError(fmt::format("aof-check: {}", Printable(code.error().message)));
+  return exit_code;
+}
+
+}  // namespace holdfast::aof

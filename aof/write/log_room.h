@@ -1,0 +1,92 @@
+// How far the log's file is filled with zeros ahead of its end, and whether a write still has its
+// place there when the disk is small or nearly full.
+//
+// What is filled follows what is written: as much again as the file got since it was opened, or
+// twice what the ring had to hold, between kilobytes and the bound of the ring. Of that a reserve
+// is kept for commands that free space. While much is free on the disk nobody needs to ask; with
+// less, a write is admitted only if it, the reserve and all that the ring retains fit into the
+// zeros: so what was accepted has its place, whatever other programs do to the disk.
+//
+// Owner: LogFiles. Look, Target and NoteFilled: the fill thread. Anything else: any thread. Nothing
+// here waits or fails.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+
+namespace holdfast::aof {
+
+// What a write finds ahead of the log.
+enum class Place {
+  kThere,
+  kSoon,  // once what is retained is synced, and the log is filled further
+  kNone,
+};
+
+class LogRoom {
+ public:
+  // `most_retained`: what the ring may hold. `most_reserve`: for commands that free space.
+  LogRoom(uint64_t most_retained, uint64_t most_reserve);
+
+  // The ring may have been resized. Called by the thread that calls Look.
+  void SetMostRetained(uint64_t most_retained);
+
+  // A frame was written: `file_bytes` since the file was opened; the ring retains `retained`; the
+  // whole log is `log_bytes` long.
+  void NoteWritten(uint64_t file_bytes, uint64_t retained, uint64_t log_bytes);
+  // The log goes on in a new file.
+  void NoteRotation(uint64_t retained);
+
+  void Look(uint64_t free_bytes) { free_.store(free_bytes, std::memory_order_relaxed); }
+  // How much is to be filled ahead now that `ahead` is.
+  uint64_t Target(uint64_t ahead) const;
+  // So much was there for a moment, or filling up to it failed.
+  void NoteFilled(uint64_t target, bool failed);
+  // A frame found no space.
+  void NoteNoSpace() { exhausted_.store(true, std::memory_order_relaxed); }
+
+  // A file with less ahead of it than this refuses writes before long.
+  uint64_t Least() const { return reserve() + kSmallestRoom; }
+  // Below it the fill thread has work: a quarter of what was there is used.
+  uint64_t LowMark() const { return low_mark_.load(std::memory_order_relaxed); }
+  // Each write has to ask for its place.
+  bool Scarce() const { return exhausted() || free_.load(std::memory_order_relaxed) < plenty(); }
+  // The disk gives no more: only what is filled already can be had.
+  bool exhausted() const { return exhausted_.load(std::memory_order_relaxed); }
+  // For a record of `bytes`; one that `frees` space may use the reserve.
+  Place PlaceFor(uint64_t bytes, bool frees, uint64_t ahead, uint64_t retained) const;
+  // A write waits for that: the next Target is at least as much.
+  void Want(uint64_t bytes, bool frees);
+
+ private:
+  // Snapshots need room to make room, beside that of the next file: the log leaves them this much.
+  static constexpr uint64_t kForSnapshots = uint64_t{1} << 20;
+  static constexpr uint64_t kPlenty = uint64_t{1} << 30;
+  static constexpr uint64_t kLeastReserve = uint64_t{64} << 10;
+  static constexpr uint64_t kSmallestRoom = uint64_t{64} << 10;
+  // Ordinary commands count as one page, with the header of their frame: what one is told holds for
+  // the next, however short it is.
+  static constexpr uint64_t kPage = uint64_t{4} << 10;
+  static constexpr uint64_t kHeader = uint64_t{1} << 10;
+
+  uint64_t reserve() const { return reserve_.load(std::memory_order_relaxed); }
+  uint64_t most_ahead() const { return most_ahead_.load(std::memory_order_relaxed); }
+  uint64_t plenty() const { return std::max(kPlenty, 2 * most_ahead()); }
+  uint64_t Growth() const;
+  uint64_t Needed(uint64_t bytes, bool frees) const {
+    return (bytes + kHeader + kPage - 1) / kPage * kPage + (frees ? 0 : reserve());
+  }
+
+  const uint64_t most_reserve_;
+  std::atomic<uint64_t> most_ahead_{0};
+  std::atomic<uint64_t> free_{UINT64_MAX};
+  std::atomic<uint64_t> reserve_;
+  std::atomic<uint64_t> goal_;
+  std::atomic<uint64_t> low_mark_{0};
+  std::atomic<uint64_t> peak_{0};  // most that was retained lately
+  std::atomic<uint64_t> wanted_{0};
+  std::atomic<bool> exhausted_{false};
+};
+
+}  // namespace holdfast::aof

@@ -1,0 +1,201 @@
+// Package holdfast embeds a Holdfast store in a Go program. It has no commands of its own: a Redis
+// client such as go-redis sends them through the connections that Store.Dial returns.
+//
+//	store, err := holdfast.Open("app-data", nil)
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer store.Close()
+//	client := redis.NewClient(&redis.Options{Dialer: store.Dial})
+//	defer client.Close()
+//
+// All types are safe for use by several goroutines at once.
+package holdfast
+
+/*
+#cgo pkg-config: holdfast
+#include <stdlib.h>
+
+#include "holdfast/c.h"
+
+extern void holdfastOnLog(void* context, int level, char* line);
+*/
+import "C"
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"unsafe"
+)
+
+// ErrClosed is the error of Dial and Listen on a store that has been closed.
+var ErrClosed = errors.New("holdfast: the store is closed")
+
+var errNoMemory = errors.New("holdfast: out of memory")
+
+// LogLevel is the severity of a log message.
+type LogLevel int
+
+// These are the levels of the server log.
+const (
+	LogDebug LogLevel = iota
+	LogVerbose
+	LogNotice
+	LogWarning
+)
+
+// Options says how a store is opened. All fields are optional.
+type Options struct {
+	// Settings holds configuration parameters by name, such as "appendfsync": "always".
+	Settings map[string]string
+	// Log receives the messages that a server would write to its log. It is called concurrently
+	// and under the store's locks, so it must return quickly and must not use the store.
+	Log func(level LogLevel, message string)
+}
+
+// Store is an open store. The garbage collector does not close it: call Close.
+type Store struct {
+	db  *C.hf_db
+	log callback
+
+	mu     sync.Mutex
+	closed bool
+	// users holds the connections and listeners that use db, which is freed after the last one.
+	users    map[io.Closer]struct{}
+	released sync.WaitGroup
+
+	closeOnce sync.Once
+	closeErr  error
+}
+
+// Open opens the store in directory, which is created if it does not exist, and recovers its data.
+// If directory is empty, nothing is persisted. The options may be nil.
+func Open(directory string, options *Options) (*Store, error) {
+	if options == nil {
+		options = &Options{}
+	}
+	texts := []string{directory}
+	for name, value := range options.Settings {
+		texts = append(texts, name, value)
+	}
+	array, err := newStringArray(texts)
+	if err != nil {
+		return nil, err
+	}
+	defer array.free()
+
+	s := &Store{users: map[io.Closer]struct{}{}}
+	var onLog C.hf_log_function
+	if options.Log != nil {
+		onLog = C.hf_log_function(C.holdfastOnLog)
+		s.log = newCallback(options.Log)
+	}
+	var message *C.char
+	s.db = C.hf_open_with_log(array[0], &array[1], C.size_t(len(options.Settings)), onLog,
+		s.log.context, &message)
+	if s.db == nil {
+		s.log.free()
+		return nil, takeError(message)
+	}
+	return s, nil
+}
+
+// Dial returns a new connection to the store, which speaks RESP without using a socket. It has the
+// signature of the Dialer option of go-redis, and ignores the network and the address.
+func (s *Store) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return nil, ErrClosed
+	}
+	session := C.hf_session_new(s.db)
+	if session == nil {
+		return nil, errNoMemory
+	}
+	c := newConn(session)
+	s.addUser(c)
+	go func() {
+		c.serve()
+		s.removeUser(c)
+	}()
+	return c, nil
+}
+
+// Close closes the store's listeners and connections, waits for running commands, and then writes
+// and syncs the append-only file. Later calls return the result of the first one.
+func (s *Store) Close() error {
+	s.closeOnce.Do(func() {
+		s.mu.Lock()
+		s.closed = true
+		users := s.users
+		s.users = nil
+		s.mu.Unlock()
+		for user := range users {
+			_ = user.Close() // It fails only if its owner has closed it already.
+		}
+		s.released.Wait()
+
+		var message *C.char
+		if C.hf_close(s.db, &message) != 0 {
+			s.closeErr = takeError(message)
+		}
+		s.log.free()
+	})
+	return s.closeErr
+}
+
+// addUser keeps the store from being freed until removeUser is called. The caller holds s.mu.
+func (s *Store) addUser(user io.Closer) {
+	s.users[user] = struct{}{}
+	s.released.Add(1)
+}
+
+func (s *Store) removeUser(user io.Closer) {
+	s.mu.Lock()
+	delete(s.users, user)
+	s.mu.Unlock()
+	s.released.Done()
+}
+
+// takeError converts an error message of the C library, and frees it.
+func takeError(message *C.char) error {
+	defer C.hf_text_free(message)
+	return errors.New("holdfast: " + C.GoString(message))
+}
+
+// stringArray is a NULL-terminated array of C strings. It is in C memory, because cgo does not let
+// a struct that is passed to C point to Go memory.
+type stringArray []*C.char
+
+func newStringArray(texts []string) (stringArray, error) {
+	for _, text := range texts {
+		if strings.ContainsRune(text, 0) {
+			return nil, fmt.Errorf("holdfast: %q contains a NUL byte", text)
+		}
+	}
+	size := len(texts) + 1
+	memory := C.calloc(C.size_t(size), C.size_t(unsafe.Sizeof((*C.char)(nil))))
+	if memory == nil {
+		return nil, errNoMemory
+	}
+	array := unsafe.Slice((**C.char)(memory), size)
+	for i, text := range texts {
+		array[i] = C.CString(text)
+	}
+	return array, nil
+}
+
+func (a stringArray) free() {
+	for _, text := range a {
+		C.free(unsafe.Pointer(text))
+	}
+	C.free(unsafe.Pointer(&a[0]))
+}

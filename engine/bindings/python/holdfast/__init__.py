@@ -1,0 +1,28 @@
+"""Holdfast as an embedded store, with the interface of redis-py.
+
+    import holdfast
+
+    with holdfast.Redis("app-data") as client:
+        client.set("greeting", "hello")
+
+`holdfast.asyncio.Redis` is the counterpart of `redis.asyncio.Redis`.
+"""
+
+from . import asyncio as asyncio  # noqa: F401
+from ._client import Connection, Redis
+from ._errors import ForkedError, StoreClosedError, StoreError
+from ._library import library as _c_library
+from ._listener import Listener
+from ._store import Store
+
+__version__: str = _c_library.hf_version().decode()
+
+__all__ = [
+    "Connection",
+    "ForkedError",
+    "Listener",
+    "Redis",
+    "Store",
+    "StoreClosedError",
+    "StoreError",
+]

@@ -1,0 +1,141 @@
+"""The synchronous client: redis-py with a session of the store in place of each socket."""
+
+import logging
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, NoReturn, TypeVar
+
+import redis
+import redis.connection
+
+from ._listener import Listener
+from ._options import NO_URL, pool_options, store_of_pool
+from ._session import Session
+from ._store import Location, Settings, Store
+
+_BATCH_BYTES = 1 << 20
+_Client = TypeVar("_Client", bound="Redis")
+
+
+def _batches(chunks: Iterable[bytes | memoryview]) -> Iterator[bytes]:
+    """Joins the small chunks that redis-py makes, because each batch waits once for the AOF."""
+    batch: list[bytes | memoryview] = []
+    size = 0
+    for chunk in chunks:
+        if batch and size + len(chunk) > _BATCH_BYTES:
+            yield b"".join(batch)
+            batch, size = [], 0
+        batch.append(chunk)
+        size += len(chunk)
+    yield b"".join(batch)
+
+
+class Connection(redis.connection.UnixDomainSocketConnection):
+    """A connection that runs its commands in `store`, on the calling thread.
+
+    The base class tells redis-py that there is no host to resolve or to be redirected from.
+    """
+
+    _sock: Any
+
+    def __init__(self, *, store: Store, socket_timeout: float | None = None,
+                 **options: Any) -> None:
+        super().__init__(  # type: ignore[no-untyped-call]
+            store.directory or "memory", socket_timeout, **options)
+        self.store = store
+        # redis-py reads these two when it reports an error.
+        self.host = self.path
+        self.port = None
+
+    def _connect(self) -> Session:
+        session = self.store._new_session()
+        session.settimeout(self.socket_timeout)
+        return session
+
+    def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        if isinstance(command, (bytes, str)):
+            command = [command.encode() if isinstance(command, str) else command]
+        super().send_packed_command(  # type: ignore[no-untyped-call]
+            _batches(command), check_health)
+
+    def can_read(self, timeout: float | None = 0) -> bool:
+        """Replaces the parser's method, which needs a file descriptor if hiredis is installed."""
+        if self._sock is None:
+            self.connect()  # type: ignore[no-untyped-call]
+        session, parser = self._sock, self._parser
+        source = parser._reader if hasattr(parser, "_reader") else parser._buffer
+        try:
+            if session is None or source is None:  # Another thread has disconnected.
+                raise EOFError
+            unread = source.has_data() if hasattr(parser, "_reader") else source.unread_bytes()
+            return bool(unread or session.poll(timeout))
+        except EOFError:
+            raise redis.ConnectionError("Connection closed by server.") from None
+
+
+class _Pool(redis.ConnectionPool):
+    def get_connection(self, *args: Any, **kwargs: Any) -> Any:
+        # After fork(), a lock of redis-py may be held by a thread that is gone.
+        self.connection_kwargs["store"]._database.check_process()
+        return super().get_connection(*args, **kwargs)
+
+
+class Redis(redis.Redis):
+    """A redis.Redis whose commands run in an embedded store.
+
+    `directory`, `settings` and `logger` are the arguments of Store. The others are those of
+    redis.Redis, except for the ones that describe a network connection.
+    """
+
+    store: Store
+
+    def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
+                 logger: logging.Logger | None = None,
+                 connection_pool: redis.ConnectionPool | None = None,
+                 single_connection_client: bool = False, **options: Any) -> None:
+        self._owns_store = connection_pool is None
+        if connection_pool is not None:
+            others = [directory, settings, logger, options]
+            self.store = store_of_pool(connection_pool, Connection, others)
+            super().__init__(connection_pool=connection_pool,
+                             single_connection_client=single_connection_client)
+            return
+        options = pool_options(options, redis.connection.AbstractConnection)
+        self.store = Store(directory, settings=settings, logger=logger)
+        try:
+            pool = _Pool(connection_class=Connection, store=self.store, **options)
+            super().__init__(connection_pool=pool,
+                             single_connection_client=single_connection_client,
+                             credential_provider=options.get("credential_provider"),
+                             event_dispatcher=options.get("event_dispatcher"))
+        except BaseException:
+            self.store.close()
+            raise
+
+    @classmethod
+    def from_url(cls, url: str, **kwargs: Any) -> NoReturn:
+        """Raises TypeError, because a URL names a server."""
+        raise TypeError(NO_URL)
+
+    def listen(self, port: int | None = 6379, *, addresses: str | Sequence[str] = "127.0.0.1",
+               threads: int = 1, on_shutdown: Callable[[], object] | None = None) -> Listener:
+        """Serves the store to network clients. See Store.listen."""
+        return self.store.listen(port, addresses=addresses, threads=threads,
+                                 on_shutdown=on_shutdown)
+
+    def close(self) -> None:
+        """Closes this client, and the store unless another client has it open."""
+        try:
+            if self._owns_store:
+                self.store.close()
+        finally:
+            super().close()
+
+    def __enter__(self: _Client) -> _Client:
+        """Adds the annotation that the method of redis-py lacks."""
+        return self
+
+    def __del__(self) -> None:
+        # A pipeline or a subscription may outlive the client. The Store closes itself when the
+        # last of them is gone.
+        self._owns_store = False
+        super().__del__()  # type: ignore[no-untyped-call]

@@ -1,0 +1,186 @@
+"""Owns an hf_db, which all users of one directory in this process share.
+
+Each Store, session and listener holds a reference, and the last one to release its reference closes
+the hf_db. The order in which they are closed or collected therefore does not matter.
+
+The locks of this package are reentrant, because a signal handler or the garbage collector may call
+close() on a thread that already holds them.
+"""
+
+import _thread
+import logging
+import os
+import threading
+import weakref
+from collections.abc import Callable
+from ctypes import byref, c_void_p
+
+from ._callbacks import CallbackThread
+from ._errors import ForkedError, StoreClosedError, StoreError
+from ._library import LogFunction, c_string, c_strings, library, take_error
+
+_LOCK_FILE = "holdfast.lock"
+_FORK_CHECK_SECONDS = 0.5
+
+
+def _lock_file_identity(directory: str | None) -> tuple[int, int] | None:
+    """An open store keeps this file open, so no other file can get its inode number."""
+    if directory is None:
+        return None
+    try:
+        status = os.stat(os.path.join(directory, _LOCK_FILE))
+    except OSError:
+        return None
+    return status.st_dev, status.st_ino
+
+
+class Database:
+    def __init__(self, directory: str | None, settings: dict[str, str],
+                 logger: logging.Logger | None, reference: object) -> None:
+        self.directory = directory
+        self.name = "an in-memory store" if directory is None else f"the store in {directory}"
+        self.forked = False
+        self._settings = settings
+        self._logger = logger or logging.getLogger("holdfast")
+        self._lock = threading.RLock()
+        self._references = {reference}
+        path = c_string(directory or "")
+        words = c_strings([word for pair in settings.items() for word in pair])
+        self.callbacks = CallbackThread(self._logger)
+        self._log = LogFunction(self.callbacks.on_log)
+        error = c_void_p()
+        self.handle: int | None = None
+
+        def load() -> None:
+            self.handle = library.hf_open_with_log(
+                path, words, len(settings), self._log, None, byref(error))
+
+        _open.add(self)
+        try:
+            self._run_without_signals(load)
+        except BaseException:
+            self.release(reference)
+            raise
+        finally:
+            if self.handle is None:
+                _open.discard(self)
+                self.callbacks.stop()
+        if self.handle is None:
+            raise take_error(error, f"open {self.name}")
+        self._lock_file: tuple[int, int] | None = _lock_file_identity(directory)
+
+    def _run_without_signals(self, function: Callable[[], None]) -> None:
+        """Runs `function` to its end, and then raises what a signal handler raised meanwhile.
+
+        Signal handlers run on the main thread. If the library's log function ran there, ctypes
+        would discard their exceptions, such as KeyboardInterrupt. An exception could also come
+        between the return of the library and the assignment of its result.
+        """
+        done = threading.Event()
+
+        def run() -> None:
+            try:
+                function()
+            finally:
+                done.set()
+
+        if threading.current_thread() is not threading.main_thread():
+            return function()
+        raised: list[BaseException] = []
+        try:
+            _thread.start_new_thread(run, ())
+        except RuntimeError:  # The process has too many threads.
+            return function()
+        except BaseException as error:
+            raised.append(error)
+        while not done.is_set() and not self.forked:
+            try:
+                done.wait(_FORK_CHECK_SECONDS)
+            except BaseException as error:
+                raised.append(error)
+        if raised:
+            raise raised.pop()
+        self.check_process()
+
+    def check_process(self) -> None:
+        if self.forked:
+            raise ForkedError(
+                f"{self.name} was opened before fork() and belongs to the parent process; call "
+                "listen() in the parent and connect to it with redis.Redis")
+
+    def check_options(self, settings: dict[str, str], logger: logging.Logger | None) -> None:
+        """Refuses options that differ from those with which the store was opened."""
+        different = [name for name, value in settings.items() if self._settings.get(name) != value]
+        if logger not in (None, self._logger):
+            different.append("the logger")
+        if different:
+            raise StoreError(
+                f"{self.name} is already open with another value of {', '.join(different)}")
+
+    def check_directory(self) -> None:
+        """Refuses a new user if the store's files are gone, because its writes would be lost."""
+        if self.handle is not None and _lock_file_identity(self.directory) != self._lock_file:
+            raise StoreError(f"{self.name} is still open, but its directory has been deleted, "
+                             "moved or replaced; close its clients first")
+
+    def acquire(self, reference: object) -> None:
+        """Keeps `handle` valid until release() is called with the same object."""
+        self.check_process()
+        with self._lock:
+            self._references.add(reference)
+            if self.handle is None:
+                raise StoreClosedError(f"{self.name} is closed")
+
+    def release(self, reference: object) -> None:
+        if self.forked:
+            return
+        error = c_void_p()
+        handle = None
+        try:
+            with self._lock:
+                self._references.discard(reference)
+                if self._references or self.handle is None:
+                    return
+                handle, self.handle = self.handle, None
+                failed = library.hf_close(handle, byref(error))
+        finally:
+            if handle is not None:  # Ctrl-C may have raised an exception when hf_close returned.
+                _open.discard(self)
+                self.callbacks.stop()
+        if failed:
+            raise take_error(error, f"close {self.name}")
+
+
+# This set keeps the log function alive for as long as the library may call it.
+_open: set[Database] = set()
+_by_directory: "weakref.WeakValueDictionary[str, Database]" = weakref.WeakValueDictionary()
+_opening = threading.RLock()
+
+
+def open_database(directory: str | None, settings: dict[str, str], logger: logging.Logger | None,
+                  reference: object) -> Database:
+    """Opens the directory unless this process has it open, and acquires a reference."""
+    if directory is None:
+        return Database(None, settings, logger, reference)
+    with _opening:
+        database = _by_directory.get(directory)
+        if database is not None:
+            database.check_directory()
+            try:
+                database.acquire(reference)
+                return database
+            except StoreClosedError:
+                pass
+        database = _by_directory[directory] = Database(directory, settings, logger, reference)
+        return database
+
+
+def _after_fork_in_child() -> None:
+    global _opening
+    _opening = threading.RLock()
+    _by_directory.clear()
+    for database in _open:
+        database.forked = True
+
+
+os.register_at_fork(after_in_child=_after_fork_in_child)

@@ -1,0 +1,29 @@
+"""The errors that an embedded store adds to those of redis-py.
+
+None of them is a ConnectionError, because redis-py and the libraries on top of it retry after
+those, and a retry cannot help here.
+"""
+
+from redis.exceptions import RedisError
+
+
+class StoreError(RedisError):
+    """The store could not be opened or closed, or could not listen."""
+
+    __module__ = "holdfast"
+
+    def __repr__(self) -> str:
+        """Includes the message, which the method of redis-py omits."""
+        return Exception.__repr__(self)
+
+
+class StoreClosedError(StoreError):
+    """The client or its store was used after it had been closed."""
+
+    __module__ = "holdfast"
+
+
+class ForkedError(StoreError):
+    """A child process used a store that its parent had opened before fork()."""
+
+    __module__ = "holdfast"

@@ -1,0 +1,206 @@
+"""A program's handle to an embedded store, which owns the sessions and listeners made from it."""
+
+import atexit
+import contextlib
+import logging
+import math
+import os
+import socket
+import threading
+import time
+import weakref
+from collections.abc import Callable, Mapping, Sequence
+from typing import NoReturn, TypeAlias
+
+from ._callbacks import called_by_library
+from ._database import Database, open_database
+from ._errors import StoreClosedError, StoreError
+from ._library import NO_TCP_PORT, ListenOptions, c_strings
+from ._listener import Listener
+from ._session import Session
+
+Location: TypeAlias = "str | os.PathLike[str] | Store | None"
+Settings: TypeAlias = "Mapping[str, str | int | float | bool | os.PathLike[str]]"
+
+_EXIT_SECONDS = 5.0
+_MOST_THREADS = 128
+
+
+def _resolve(directory: "str | os.PathLike[str]") -> str:
+    path = os.fsdecode(directory)
+    if not path:
+        raise ValueError("the directory is empty; pass None for a store that persists nothing")
+    if path == ":memory:":  # SQLite and DuckDB use this name for a database in memory.
+        raise ValueError('":memory:" is not special here; pass None for a store that persists '
+                         'nothing, or "./:memory:" for a directory of that name')
+    if "://" in path:
+        raise ValueError("an embedded store takes a directory, not a URL")
+    return os.path.realpath(path)
+
+
+def _setting_text(name: str, value: object) -> str:
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if isinstance(value, (str, int, float, os.PathLike)):
+        return os.fsdecode(value) if isinstance(value, os.PathLike) else str(value)
+    raise TypeError(f"the setting {name} must be a string, a number, a bool or a path")
+
+
+class Store:
+    """Opens the store in `directory`, or an in-memory store if that is None.
+
+    `settings` are configuration parameters, such as {"appendfsync": "always"}. `logger` receives
+    the store's messages, and defaults to the logger named "holdfast".
+
+    If this process already has the directory open, or if `directory` is another Store, both
+    objects refer to the same store. It stays open until all of them are closed.
+    """
+
+    _database: Database
+
+    def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
+                 logger: logging.Logger | None = None) -> None:
+        texts = {name.lower(): _setting_text(name, value)
+                 for name, value in (settings or {}).items()}
+        if directory is None and ("dir" in texts or texts.get("appendonly", "").lower() == "yes"):
+            raise ValueError("a store without `directory` persists nothing, so it cannot take the "
+                             "setting dir or appendonly yes; pass the path as `directory`")
+        self._lock = threading.RLock()
+        self._reference = object()
+        self._closed = False
+        self._exiting = False
+        self._sessions: "weakref.WeakSet[Session]" = weakref.WeakSet()
+        self._listeners: list[Listener] = []
+        self._private_listener: Listener | None = None
+        if isinstance(directory, Store):
+            directory._check_open()
+            directory._database.acquire(self._reference)
+            self._database = directory._database
+        else:
+            path = None if directory is None else _resolve(directory)
+            self._database = open_database(path, texts, logger, self._reference)
+        try:
+            self._database.check_options(texts, logger)
+        except StoreError:
+            self.close()
+            raise
+        _stores[self._reference] = self
+
+    @property
+    def directory(self) -> str | None:
+        """The absolute path of the data directory, or None for an in-memory store."""
+        return self._database.directory
+
+    @property
+    def closed(self) -> bool:
+        return self._closed
+
+    def listen(self, port: int | None = 6379, *, addresses: str | Sequence[str] = "127.0.0.1",
+               threads: int = 1, on_shutdown: Callable[[], object] | None = None) -> Listener:
+        """Serves network clients until the result or this object is closed.
+
+        Port 0 selects a free port. With None, only the settings tls-port and unixsocket apply. If a
+        client sends SHUTDOWN, `on_shutdown` is called on another thread. Without that function the
+        command is refused.
+        """
+        if port is not None and not 0 <= port <= 65535:
+            raise ValueError("the port must be between 0 and 65535, or None")
+        if not 1 <= threads <= _MOST_THREADS:
+            raise ValueError(f"the number of threads must be between 1 and {_MOST_THREADS}")
+        names = [addresses] if isinstance(addresses, str) else list(addresses)
+        options = ListenOptions(addresses=c_strings(names), address_count=len(names),
+                                port=NO_TCP_PORT if port is None or not names else port,
+                                threads=threads)
+        self._check_open()
+        with self._lock:
+            self._check_open()
+            listener = Listener(self._database, options, on_shutdown, owner=self)
+            self._listeners = [old for old in self._listeners if not old.closed] + [listener]
+        return listener
+
+    def close(self) -> None:
+        """Ends the connections and listeners of this object, after their running commands.
+
+        If no other object has the store open, this also syncs its files and unlocks its directory.
+        """
+        self._close(math.inf)
+
+    def __enter__(self) -> "Store":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __del__(self) -> None:
+        if hasattr(self, "_database") and not self._exiting:
+            self.close()
+
+    def __repr__(self) -> str:
+        return f"holdfast.Store({self.directory!r})"
+
+    def __copy__(self) -> "Store":
+        return self
+
+    def __deepcopy__(self, _memo: object) -> "Store":
+        """Libraries copy the options of a connection pool, which include this object."""
+        return self
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("an embedded store cannot be passed to another process; call listen() and "
+                        "connect to it with redis.Redis")
+
+    def _check_open(self) -> None:
+        if self._database.forked:
+            self._database.check_process()
+        if self._closed:
+            if self._exiting and threading.current_thread() is not threading.main_thread():
+                raise SystemExit  # This ends a daemon thread without a traceback.
+            raise StoreClosedError(f"this handle to {self._database.name} is closed")
+
+    def _new_session(self) -> Session:
+        self._check_open()  # After fork(), the lock may be held by a thread that is gone.
+        with self._lock:
+            self._check_open()
+            session = Session(self._database, self._check_open)
+            self._sessions.add(session)
+        return session
+
+    def _new_socket(self) -> socket.socket:
+        self._check_open()
+        with self._lock:
+            self._check_open()
+            if self._private_listener is None:
+                options = ListenOptions(port=NO_TCP_PORT, socket_pairs_only=True)
+                self._private_listener = Listener(self._database, options)
+                self._listeners.append(self._private_listener)
+            return self._private_listener.connect()
+
+    def _close(self, deadline: float) -> None:
+        self._closed = True
+        if self._database.forked:
+            return
+        if called_by_library():
+            self._database.callbacks.post(self.close)
+            return
+        with self._lock:
+            sessions, listeners = list(self._sessions), list(self._listeners)
+        for listener in listeners:
+            listener.close()
+        for session in sessions:
+            session.close(deadline)
+        self._database.release(self._reference)
+
+
+_stores: "weakref.WeakValueDictionary[object, Store]" = weakref.WeakValueDictionary()
+
+
+@atexit.register
+def _close_all() -> None:
+    """Closes the stores while the interpreter can still run their callbacks."""
+    stores = [store for entry in _stores.valuerefs() if (store := entry()) is not None]
+    for store in stores:
+        store._exiting = True
+    deadline = time.monotonic() + _EXIT_SECONDS
+    with contextlib.ExitStack() as stack:  # It continues with the others if one of them fails.
+        for store in stores:
+            stack.callback(store._close, deadline)

@@ -1,0 +1,164 @@
+"""The asynchronous client: redis.asyncio on socket pairs that a thread of the store serves.
+
+Commands do not run on the event loop's thread, so the loop never waits for the disk.
+"""
+
+import asyncio
+import contextlib
+import ctypes
+import logging
+import os
+import socket
+import threading
+import weakref
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from typing import Any, NoReturn
+
+import redis.asyncio
+import redis.asyncio.connection
+
+from ._listener import Listener
+from ._options import NO_URL, pool_options, store_of_pool
+from ._store import Location, Settings, Store
+
+__all__ = ["Connection", "Redis"]
+
+_connections: "weakref.WeakSet[Connection]" = weakref.WeakSet()
+
+
+def _leak_connections() -> None:
+    """Keeps a forked child from finalizing its parent's connections, even when it exits.
+
+    Both processes share the epoll instance of the event loop. A stream's finalizer would remove its
+    socket from that instance, and the parent would never see another reply.
+    """
+    for connection in _connections:
+        ctypes.pythonapi.Py_IncRef(ctypes.py_object(connection))
+
+
+os.register_at_fork(after_in_child=_leak_connections)
+
+
+async def _close_on_a_thread(store: Store) -> None:
+    """Avoids the loop's executor, which accepts no work at exit.
+
+    Its threads may also all be in blocking commands that only this close would end.
+    """
+    closed: Future[None] = Future()
+    closed.set_running_or_notify_cancel()
+
+    def close() -> None:
+        try:
+            store.close()
+            closed.set_result(None)
+        except BaseException as error:
+            closed.set_exception(error)
+
+    try:
+        threading.Thread(target=close, name="holdfast-close").start()
+    except RuntimeError:  # The interpreter is exiting, or the process has too many threads.
+        close()
+    await asyncio.wrap_future(closed)
+
+
+class Connection(redis.asyncio.connection.UnixDomainSocketConnection):
+    """A connection to `store` through a socket pair.
+
+    Each operation checks the store first. After fork(), the child would otherwise share the socket
+    with its parent and could take the parent's replies.
+    """
+
+    def __init__(self, *, store: Store, socket_timeout: float | None = None,
+                 **options: Any) -> None:
+        self.store = store
+        self._socket: socket.socket | None = None
+        super().__init__(path=store.directory or "memory", socket_timeout=socket_timeout, **options)
+        _connections.add(self)
+
+    async def _connect(self) -> None:
+        self._socket = pair_end = self.store._new_socket()
+        try:
+            self._reader, self._writer = await asyncio.open_unix_connection(sock=pair_end)
+        except BaseException:
+            pair_end.close()
+            raise
+
+    async def connect_check_health(self, *args: Any, **kwargs: Any) -> None:
+        self.store._check_open()
+        await super().connect_check_health(*args, **kwargs)
+
+    async def send_packed_command(self, *args: Any, **kwargs: Any) -> None:
+        self.store._check_open()
+        await super().send_packed_command(*args, **kwargs)
+
+    async def read_response(self, *args: Any, **kwargs: Any) -> Any:
+        self.store._database.check_process()
+        try:
+            return await super().read_response(*args, **kwargs)
+        except redis.ConnectionError:
+            self.store._check_open()
+            raise
+
+    async def disconnect(self, *args: Any, **kwargs: Any) -> None:
+        if self.store._database.forked:
+            return  # See _leak_connections.
+        # The transport closes the socket later, and a forked child may keep it open. The store must
+        # learn now that a cancelled blocking command has no reader.
+        if self._socket is not None and self.is_connected:
+            with contextlib.suppress(OSError):
+                self._socket.shutdown(socket.SHUT_RDWR)
+        await super().disconnect(*args, **kwargs)
+
+
+class Redis(redis.asyncio.Redis):
+    """A redis.asyncio.Redis whose commands run in an embedded store.
+
+    It takes the arguments of holdfast.Redis. The constructor blocks while the store is opened.
+    """
+
+    store: Store
+
+    def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
+                 logger: logging.Logger | None = None,
+                 connection_pool: redis.asyncio.ConnectionPool | None = None,
+                 single_connection_client: bool = False, **options: Any) -> None:
+        self._owns_store = connection_pool is None
+        if connection_pool is not None:
+            others = [directory, settings, logger, options]
+            self.store = store_of_pool(connection_pool, Connection, others)
+            super().__init__(connection_pool=connection_pool,
+                             single_connection_client=single_connection_client)
+            return
+        options = pool_options(options, redis.asyncio.connection.AbstractConnection)
+        self.store = Store(directory, settings=settings, logger=logger)
+        try:
+            pool = redis.asyncio.ConnectionPool(
+                connection_class=Connection, store=self.store, **options)
+            super().__init__(connection_pool=pool,
+                             single_connection_client=single_connection_client,
+                             credential_provider=options.get("credential_provider"),
+                             event_dispatcher=options.get("event_dispatcher"))
+        except BaseException:
+            self.store.close()
+            raise
+        self.auto_close_connection_pool = True
+
+    @classmethod
+    def from_url(cls, url: str, *args: Any, **kwargs: Any) -> NoReturn:
+        """Raises TypeError, because a URL names a server."""
+        raise TypeError(NO_URL)
+
+    def listen(self, port: int | None = 6379, *, addresses: str | Sequence[str] = "127.0.0.1",
+               threads: int = 1, on_shutdown: Callable[[], object] | None = None) -> Listener:
+        """Serves the store to network clients. See holdfast.Store.listen."""
+        return self.store.listen(port, addresses=addresses, threads=threads,
+                                 on_shutdown=on_shutdown)
+
+    async def aclose(self, close_connection_pool: bool | None = None) -> None:
+        """Closes this client, and the store unless another client has it open."""
+        try:
+            if self._owns_store:
+                await _close_on_a_thread(self.store)
+        finally:
+            await super().aclose(close_connection_pool)

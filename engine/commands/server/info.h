@@ -1,0 +1,24 @@
+// INFO in two steps: reading the typed fields, and formatting them as text. Code that needs the
+// numbers takes only the first step.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/commands/shared/info_view.h"
+#include "engine/stats/info_field.h"
+
+namespace holdfast::commands {
+
+// Returns the sections that `names` selects, in INFO's order. The names are INFO's arguments:
+// section names, "default", "all" or "everything". `view` comes from CollectInfo. For the Keyspace
+// section, this locks each shard in turn, unless `locks` already holds it.
+std::vector<InfoSection> ReadInfoSections(InfoView& view, keyspace::LockedShards& locks,
+                                          std::span<const std::string_view> names);
+
+// Returns the text of INFO's reply.
+std::string FormatInfo(std::span<const InfoSection> sections);
+
+}  // namespace holdfast::commands

@@ -1,0 +1,257 @@
+#include "engine/commands/shared/digest.h"
+
+#include <fmt/format.h>
+
+#include <span>
+#include <vector>
+
+#include "engine/keyspace/names_walk.h"
+#include "memtable/field_expiry.h"
+#include "memtable/stream_items.h"
+
+namespace holdfast::commands {
+namespace {
+
+constexpr size_t kEntriesPerStep = 64;  // some 100 us under the lock
+constexpr size_t kNamesPerStep = 256;   // of the tier
+constexpr uint64_t kBytesPerStep = uint64_t{1} << 20;
+
+void Xor(Digest& digest, const Digest& other) {
+  for (size_t i = 0; i < digest.size(); ++i) digest[i] ^= other[i];
+}
+
+std::string_view View(const Digest& digest) {
+  return {reinterpret_cast<const char*>(digest.data()), digest.size()};
+}
+
+// Adds something whose order does not matter.
+void Combine(Host& host, Digest& digest, std::string_view bytes) { Xor(digest, host.Sha1(bytes)); }
+
+// Adds something whose order does matter.
+void Mix(Host& host, Digest& digest, std::string_view bytes) {
+  Combine(host, digest, bytes);
+  digest = host.Sha1(View(digest));
+}
+
+void MixNumber(Host& host, Digest& digest, uint32_t number) {
+  const char bytes[] = {static_cast<char>(number >> 24), static_cast<char>(number >> 16),
+                        static_cast<char>(number >> 8), static_cast<char>(number)};
+  Mix(host, digest, {bytes, sizeof(bytes)});
+}
+
+// As Redis counts the types.
+uint32_t NumberOf(memtable::ValueType type) {
+  constexpr uint32_t kRedisStream = 6;
+  return type == memtable::ValueType::kStream ? kRedisStream : static_cast<uint32_t>(type);
+}
+
+// As Redis does it: the order counts for lists alone.
+void MixItem(Host& host, Digest& digest, memtable::ValueType type, const char* item) {
+  const memtable::ItemKind kind = memtable::KindOf(type);
+  const char* name = memtable::NameOfItem(item, kind);
+  const auto text = [](const char* code) {
+    return std::string(memtable::ElementText(memtable::ReadElement(code)).view());
+  };
+  if (type == memtable::ValueType::kList) return Mix(host, digest, text(name));
+  if (type == memtable::ValueType::kSet) return Combine(host, digest, text(name));
+  Digest of_item{};
+  Mix(host, of_item, text(name));
+  Mix(host, of_item,
+      kind.scored ? fmt::format("{:.17g}", memtable::ReadScore(item))
+                  : text(name + memtable::ElementBytes(name)));
+  if (kind.expires && memtable::ExpiryOfField(item) != memtable::kNoExpiry)
+    Combine(host, of_item, "!!hexpire!!");
+  Combine(host, digest, View(of_item));
+}
+
+// The entries alone.
+void MixStream(Host& host, Digest& digest, const memtable::CollectionView& stream) {
+  const auto mix = [&](const char* code) {
+    Mix(host, digest, memtable::ElementText(memtable::ReadElement(code)).view());
+  };
+  memtable::EntryWalk entries(stream, {}, memtable::kLastStreamId);
+  for (memtable::StreamEntry entry; entries.Next(entry);) {
+    Mix(host, digest, fmt::format("{}.{}", entry.id.ms, entry.id.seq));
+    memtable::ForEachField(entry, [&](const char* name, const char* value) {
+      mix(name);
+      mix(value);
+    });
+  }
+}
+
+void MixCollection(Host& host, Digest& digest, memtable::ValueType type,
+                   const memtable::CollectionView& view, UnixMs due_ms) {
+  if (type == memtable::ValueType::kStream) return MixStream(host, digest, view);
+  const memtable::ItemKind kind = memtable::KindOf(type);
+  view.ForEachRun([&](std::string_view run) {
+    for (const char* item : memtable::ItemsIn(run, kind)) {
+      if (!kind.expires || !memtable::IsDue(item, due_ms)) MixItem(host, digest, type, item);
+    }
+  });
+}
+
+void MixValue(Host& host, Digest& digest, const keyspace::ColdValue& value, bool expires,
+              UnixMs due_ms) {
+  MixNumber(host, digest, NumberOf(value.facts.type));
+  if (value.facts.type == memtable::ValueType::kString) {
+    Mix(host, digest, value.block ? value.block->view() : value.bytes);
+  } else {
+    MixCollection(host, digest, value.facts.type, value.View(), due_ms);
+  }
+  if (expires) Combine(host, digest, "!!expire!!");
+}
+
+void MixValue(Host& host, Digest& digest, const memtable::Entry& entry, UnixMs due_ms) {
+  MixNumber(host, digest, NumberOf(entry.type()));
+  if (entry.type() == memtable::ValueType::kString) {
+    memtable::Entry::Scratch scratch;
+    Mix(host, digest, entry.StringBytes(scratch));
+  } else {
+    MixCollection(host, digest, entry.type(), memtable::CollectionView(&entry), due_ms);
+  }
+  if (entry.Has(memtable::kHasExpiry)) Combine(host, digest, "!!expire!!");
+}
+
+// The sum over one database, as it grows.
+class Sum {
+ public:
+  Sum(Host& host, keyspace::Keyspace& keyspace, keyspace::LockedShards& locks, int database,
+      UnixMs due_ms)
+      : host_(host), keyspace_(keyspace), locks_(locks), database_(database), due_ms_(due_ms) {}
+
+  Status Add() {
+    memtable::KeyOrder next = 0;
+    keyspace::MemoryStretch stretch;
+    std::vector<Referenced> referenced;
+    while (next < memtable::kOrderEnd) {
+      stretch.Take(
+          keyspace_, locks_, database_, next, kEntriesPerStep, [&](const memtable::Entry& entry) {
+            if (CountedBlock* reference = entry.reference()) {
+              referenced.push_back({std::string(entry.key()), entry.Has(memtable::kHasExpiry),
+                                    BlockRef::Share(reference)});
+              return;
+            }
+            if (memtable::AllFieldsDue(entry, due_ms_)) return;
+            Digest digest{};
+            Mix(host_, digest, entry.key());
+            MixValue(host_, digest, entry, due_ms_);
+            Count(digest);
+          });
+      HF_TRY_STATUS(AddReferenced(referenced));
+      if (stretch.cold()) HF_TRY_STATUS(AddCold(stretch, next));
+      next = stretch.end();
+    }
+    return {};
+  }
+  const Digest& digest() const { return digest_; }
+  uint64_t keys() const { return keys_; }
+
+ private:
+  struct ColdName {
+    keyspace::SpaceId space;
+    memtable::KeyOrder order;
+    std::string name;
+    uint64_t size;
+  };
+
+  // In memory, but for its value.
+  struct Referenced {
+    std::string name;
+    bool expires;
+    BlockRef reference;
+  };
+
+  Status AddReferenced(std::vector<Referenced>& keys) {
+    for (const Referenced& key : keys) {
+      const auto value = HF_TRY(keyspace_.cold_store()->ReadReferenced(*key.reference.get()));
+      Digest digest{};
+      Mix(host_, digest, key.name);
+      MixValue(host_, digest, value, key.expires, due_ms_);
+      Count(digest);
+    }
+    keys.clear();
+    return {};
+  }
+
+  void Count(const Digest& of_key) {
+    Combine(host_, digest_, View(of_key));
+    ++keys_;
+  }
+
+  Status AddCold(const keyspace::MemoryStretch& stretch, memtable::KeyOrder from) {
+    while (from < stretch.end()) {
+      std::vector<ColdName> names;
+      from = HF_TRY(keyspace_.cold_store()->List(
+          stretch.space(), from, stretch.end(), kNamesPerStep,
+          [&](const keyspace::ColdAddress& key, const keyspace::ColdFacts& facts) {
+            if (stretch.Masks(key)) return;
+            names.push_back({key.space, key.order, std::string(key.name), facts.size});
+          }));
+      HF_TRY_STATUS(AddValues(names));
+    }
+    return {};
+  }
+
+  // In pieces that memory can hold.
+  Status AddValues(std::span<const ColdName> names) {
+    for (size_t i = 0; i < names.size();) {
+      std::vector<keyspace::ColdAddress> piece;
+      for (uint64_t bytes = 0; i < names.size() && bytes < kBytesPerStep; ++i) {
+        piece.push_back({names[i].space, names[i].order, names[i].name});
+        bytes += names[i].size;
+      }
+      HF_TRY_STATUS(keyspace_.cold_store()->ReadEach(
+          piece, [&](const keyspace::ColdAddress& key, const keyspace::ColdValue& value) {
+            if (value.facts.type == memtable::ValueType::kHash &&
+                memtable::AllAreDue(value.View(), due_ms_))
+              return;
+            Digest digest{};
+            Mix(host_, digest, key.name);
+            MixValue(host_, digest, value, value.facts.expiry_ms != memtable::kNoExpiry, due_ms_);
+            Count(digest);
+          }));
+    }
+    return {};
+  }
+
+  Host& host_;
+  keyspace::Keyspace& keyspace_;
+  keyspace::LockedShards& locks_;
+  const int database_;
+  const UnixMs due_ms_;
+  Digest digest_{};
+  uint64_t keys_ = 0;
+};
+
+}  // namespace
+
+std::string HexDigest(const Digest& digest) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  for (const uint8_t byte : digest) {
+    text += kDigits[byte >> 4];
+    text += kDigits[byte & 15];
+  }
+  return text;
+}
+
+Digest ValueDigest(Host& host, const memtable::Entry& entry, UnixMs due_ms) {
+  Digest digest{};
+  MixValue(host, digest, entry, due_ms);
+  return digest;
+}
+
+Result<Digest> DatasetDigest(Host& host, keyspace::Keyspace& keyspace,
+                             keyspace::LockedShards& locks, UnixMs due_ms) {
+  Digest total{};
+  for (int database = 0; database < keyspace.databases(); ++database) {
+    Sum sum(host, keyspace, locks, database, due_ms);
+    HF_TRY_STATUS(sum.Add());
+    if (sum.keys() == 0) continue;
+    MixNumber(host, total, static_cast<uint32_t>(database));
+    Xor(total, sum.digest());
+  }
+  return total;
+}
+
+}  // namespace holdfast::commands

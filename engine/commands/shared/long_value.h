@@ -1,0 +1,42 @@
+// Asks for the memory of a long value before a command changes anything. An allocation that fails
+// in the middle of a change ends the process, but at this point the command can still be refused.
+#pragma once
+
+#include <cstddef>
+
+#include "engine/commands/context.h"
+#include "holdfast/memory.h"
+#include "memtable/entry.h"
+
+namespace holdfast::commands {
+
+// Shorter values are not checked. A system that cannot supply them fails everywhere.
+inline constexpr size_t kLongValueBytes = size_t{1} << 20;
+
+// Returns true if so many copies of the value fit at once. They are asked for one by one, as they
+// will be allocated. The memory is not reserved, so another thread may take it first.
+inline bool HasMemoryFor(size_t bytes, size_t copies) {
+  if (bytes < kLongValueBytes || copies == 0) return true;
+  // The margin covers the spare room of a growing string, and the command's small allocations.
+  if (copies == 1) return CanAllocate(bytes + 2 * kLongValueBytes);
+  const BlockRef first = BlockRef::Adopt(CountedBlock::TryCreate(bytes));
+  return first && HasMemoryFor(bytes, copies - 1);
+}
+
+// Returns false after replying with the error. A replay is never refused, because it would then
+// continue with other data than the AOF describes.
+inline bool RequireMemory(CommandContext& ctx, size_t bytes, size_t copies = 1) {
+  if (ctx.access.replaying() || HasMemoryFor(bytes, copies)) return true;
+  ctx.reply.Error(errors::kNoMemory);
+  return false;
+}
+
+// The same, before a string is changed and then has `length` bytes. `entry` may be null.
+inline bool RequireMemoryToChange(CommandContext& ctx, const memtable::Entry* entry,
+                                  size_t length) {
+  const CountedBlock* block = entry != nullptr ? entry->block() : nullptr;
+  const bool in_place = block != nullptr && !block->Shared() && length <= block->capacity;
+  return in_place || RequireMemory(ctx, length);
+}
+
+}  // namespace holdfast::commands

@@ -1,0 +1,120 @@
+#include "engine/commands/shared/sampling.h"
+
+#include <algorithm>
+#include <unordered_set>
+#include <vector>
+
+#include "engine/commands/arguments.h"
+#include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/scan_arguments.h"
+#include "holdfast/number.h"
+#include "memtable/field_expiry.h"
+#include "memtable/hashed_items.h"
+
+namespace holdfast::commands {
+namespace {
+
+constexpr int64_t kMostPicks = 10'000'000;
+
+// Found in the order of their ranks, and answered in that in which they were drawn.
+void AnswerAny(SeededRandom& random, uint64_t count, const RandomItems& items) {
+  constexpr uint64_t kAtOnce = 65536;
+  struct Pick {
+    uint64_t rank;
+    size_t drawn;
+  };
+  std::vector<Pick> picks;
+  std::vector<const char*> found;
+  for (; count > 0; count -= picks.size()) {
+    picks.resize(std::min(count, kAtOnce));
+    for (size_t i = 0; i < picks.size(); ++i) picks[i] = {random.Below(items.size), i};
+    std::ranges::sort(picks, {}, &Pick::rank);
+    found.resize(picks.size());
+    for (const Pick& pick : picks) found[pick.drawn] = items.find(pick.rank);
+    for (const char* item : found) items.answer(item);
+  }
+}
+
+}  // namespace
+
+// Floyd's way.
+std::vector<uint64_t> PickRanks(SeededRandom& random, uint64_t size, uint64_t count) {
+  std::unordered_set<uint64_t> picked;
+  for (uint64_t most = size - count; most < size; ++most) {
+    const uint64_t rank = random.Below(most + 1);
+    picked.insert(picked.contains(rank) ? most : rank);
+  }
+  std::vector<uint64_t> ranks(picked.begin(), picked.end());
+  std::ranges::sort(ranks);
+  return ranks;
+}
+
+std::optional<Sample> ParseSample(CommandContext& ctx, std::string_view with_word) {
+  if (ctx.args.size() == 2) return Sample();
+  const auto count = RangedIntegerArgument(ctx, 2, -INT64_MAX, INT64_MAX);
+  if (!count) return std::nullopt;
+  const bool with_values = ctx.args.size() == 4 && IsToken(ctx.args[3], with_word);
+  if (ctx.args.size() > 3 && !with_values) {
+    ctx.reply.Error(errors::kSyntax);
+    return std::nullopt;
+  }
+  if (with_values && (*count < -(INT64_MAX / 2) || *count > INT64_MAX / 2)) {
+    ctx.reply.Error("ERR value is out of range");
+    return std::nullopt;
+  }
+  return Sample{.count = count, .with_values = with_values};
+}
+
+uint64_t ItemsAnswered(int64_t count, uint64_t size) {
+  if (size == 0) return 0;
+  return count < 0 ? static_cast<uint64_t>(-count) : std::min(static_cast<uint64_t>(count), size);
+}
+
+void ReplyRandomItems(CommandContext& ctx, const Sample& sample, const RandomItems& items) {
+  const int64_t count = *sample.count;
+  if (count < -kMostPicks && items.size > 0)
+    return ctx.reply.Error("ERR value is out of range, at most 10000000 random items at once");
+  const bool pairs = sample.with_values && ctx.reply.Protocol() > 2;
+  const uint64_t answered = ItemsAnswered(count, items.size);
+  ctx.reply.Array(sample.with_values && !pairs ? 2 * answered : answered);
+  const auto answer = [&](const char* item) {
+    if (pairs) ctx.reply.Array(2);
+    items.answer(item);
+  };
+  if (answered == 0) return;
+  if (count < 0) return AnswerAny(ctx.random, answered, {items.size, items.find, answer});
+  if (answered == items.size) {
+    for (uint64_t rank = 0; rank < answered; ++rank) answer(items.find(rank));
+  } else {
+    for (const uint64_t rank : PickRanks(ctx.random, items.size, answered))
+      answer(items.find(rank));
+  }
+}
+
+void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items,
+                      const memtable::PageOrder& order, uint64_t cursor) {
+  // As in Redis, whose answer for an absent key comes before the options are looked at.
+  if (items.size() == 0) {
+    ctx.reply.Array(2);
+    ctx.reply.BulkString("0");
+    return ctx.reply.Array(0);
+  }
+  const auto options = ParseScanOptions(ctx, 3, false);
+  if (!options) return;
+  std::vector<const char*> shown;
+  const uint64_t next = memtable::ScanHashed(
+      items, order, cursor, static_cast<uint64_t>(options->count), [&](const char* item) {
+        if (order.kind.expires && memtable::IsDue(item, ctx.access.due_ms())) return;
+        if (options->Matches(memtable::ElementText(memtable::ReadElement(item)).view()))
+          shown.push_back(item);
+      });
+  ctx.reply.Array(2);
+  ctx.reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
+  ctx.reply.Array(shown.size() * order.kind.elements);
+  for (const char* item : shown) {
+    for (int i = 0; i < order.kind.elements; ++i, item += memtable::ElementBytes(item))
+      ReplyElement(ctx, memtable::ReadElement(item));
+  }
+}
+
+}  // namespace holdfast::commands

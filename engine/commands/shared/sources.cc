@@ -1,0 +1,113 @@
+#include "engine/commands/shared/sources.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "engine/commands/shared/collections.h"
+#include "engine/keyspace/collection_change.h"
+#include "holdfast/check.h"
+
+namespace holdfast::commands {
+
+using memtable::CollectionView;
+using memtable::Entry;
+using memtable::ValueType;
+
+Sources::~Sources() {
+  for (const auto& items : shares_.items) {
+    if (auto object = items->TakeObject()) ctx_.access.keyspace().LetGo(std::move(object));
+  }
+}
+
+void Sources::Add(const Entry* entry) {
+  HF_CHECK(entries_.size() < keys_.size());
+  entries_.push_back(entry);
+  types_.push_back(entry != nullptr ? entry->type() : ValueType::kSet);
+  views_.emplace_back(entry);
+}
+
+uint64_t Sources::AllItems() const {
+  return std::accumulate(
+      views_.begin(), views_.end(), uint64_t{0},
+      [](uint64_t sum, const CollectionView& view) { return sum + view.size(); });
+}
+
+uint64_t Sources::LookupsOfSmallest() const {
+  if (views_.empty()) return 0;
+  return std::ranges::min(views_, {}, &CollectionView::size).size() * views_.size();
+}
+
+Sources::Shares Sources::Share() const {
+  Shares shares;
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    shares.items.push_back(std::make_unique<SharedItems>(entries_[i], OrderIn(ctx_, types_[i]),
+                                                         SharedItems::Parts::kAll));
+    shares.views.push_back(shares.items.back()->view());
+  }
+  return shares;
+}
+
+// What was found was not looked at: the command runs again.
+void Sources::Uncount() const {
+  for (size_t i = 0; i < entries_.size(); ++i)
+    keyspace::KeyAccess::Uncount(keys_[i], entries_[i] != nullptr);
+}
+
+bool Sources::ReadyToAnswer(uint64_t items) {
+  if (items <= kManyItems || ctx_.in_transaction || ctx_.access.replaying()) return true;
+  if (ctx_.LeaveToOthers()) {
+    Uncount();
+    return false;
+  }
+  shares_ = Share();
+  views_ = shares_.views;
+  ctx_.ReleaseLocks();
+  ctx_.reply.LetOthersGoFirst();
+  return true;
+}
+
+WorkStep Sources::StepOf(uint64_t items) {
+  if (items <= kManyItems) return WorkStep::kHere;
+  const auto stands = [this](const PreparedWork& work) {
+    const auto& shares = static_cast<const PreparedValue&>(work).shares.items;
+    return std::ranges::equal(shares, entries_, [](const auto& share, const Entry* entry) {
+      return share->StandsFor(entry);
+    });
+  };
+  const WorkStep step = NextStep(ctx_, stands, [this] {
+    auto prepared = std::make_shared<PreparedValue>();
+    prepared->shares = Share();
+    Uncount();
+    return prepared;
+  });
+  if (step == WorkStep::kReturns) Uncount();
+  return step;
+}
+
+std::optional<Sources> ReadSource(CommandContext& ctx, ValueType type) {
+  const Entry* entry = ctx.access.Read(ctx.keys[0]);
+  if (!IsTypeOrAbsent(ctx, entry, type)) return std::nullopt;
+  Sources source(ctx, ctx.keys.first(1));
+  source.Add(entry);
+  return source;
+}
+
+void EndExpired(CommandContext& ctx) {
+  for (const keyspace::KeyHandle& key : ctx.keys) ctx.access.ForWrite(key);
+}
+
+void StoreValue(CommandContext& ctx, const keyspace::KeyHandle& key, ValueType type, NewValue made,
+                std::string_view event) {
+  Entry* existing = ctx.access.ForWrite(key);
+  ctx.reply.Integer(static_cast<int64_t>(made.items));
+  if (made.items != 0) {
+    keyspace::CollectionChange::Replace(ctx.access, key, existing, type, std::move(made.value),
+                                        memtable::kNoExpiry);
+    ctx.Notify(type == ValueType::kSet ? EventClass::kSet : EventClass::kSortedSet, event, key);
+  } else if (existing != nullptr) {
+    ctx.access.Erase(key, existing);
+    ctx.Notify(EventClass::kGeneric, "del", key);
+  }
+}
+
+}  // namespace holdfast::commands

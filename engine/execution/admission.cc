@@ -1,0 +1,297 @@
+#include "engine/execution/admission.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/commands/arguments.h"
+#include "engine/commands/persistence.h"
+#include "engine/execution/command_traits.h"
+#include "engine/execution/long_arguments.h"
+#include "engine/execution/park.h"
+#include "engine/execution/reject.h"
+#include "engine/execution/script_turns.h"
+#include "engine/execution/serve_overdue.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::CommandEntry;
+using commands::Session;
+using commands::WaitReason;
+
+namespace {
+
+// A command that can only delete is let through where commands that add data are refused. RENAME
+// and PERSIST free nothing, and EXPIRE may do so only much later.
+bool OnlyFrees(const Session& session, const CommandEntry& entry) {
+  if (!IsExec(entry)) return entry.Has(commands::kFrees);
+  return !AnyPart(session, entry, [](const CommandEntry& part) {
+    return part.Has(commands::kWrite) && !part.Has(commands::kFrees);
+  });
+}
+
+bool ShowsData(const Session& session, const CommandEntry& entry) {
+  return AnyPart(session, entry,
+                 [](const CommandEntry& part) { return !part.Has(commands::kStale); });
+}
+
+// Whether a script adds data is not known before it runs.
+bool MayAddData(const Session& session, const CommandEntry& entry) {
+  return AnyPart(session, entry, [](const CommandEntry& part) {
+    return part.Has(commands::kDenyOom) ||
+           (NeedsScriptLock(part) && part.Has(commands::kMayReplicate));
+  });
+}
+
+bool IsHeldByPause(commands::PauseMode pause, const Session& session, const CommandEntry& entry) {
+  HF_DCHECK(pause != commands::PauseMode::kNone);
+  // A pause of writes also holds what Redis would send to replicas, such as PUBLISH. For scripts
+  // that is decided later, when their flags are known.
+  if (pause == commands::PauseMode::kWrites)
+    return HasFlag(session, entry, commands::kWrite) ||
+           AnyPart(session, entry, [](const CommandEntry& part) {
+             return part.Has(commands::kMayReplicate) && !NeedsScriptLock(part);
+           });
+  // CLIENT UNPAUSE must get through a pause of all commands, and so must the commands that show
+  // what is going on. Another pause waits for the end of this one.
+  if (entry.spec->name == "client|pause") return true;
+  const bool is_of_client = entry.parent != nullptr && entry.parent->spec->name == "client";
+  return !is_of_client && !entry.Has(commands::kAdmin);
+}
+
+// An estimate of what the command, or the transaction that it ends, takes in the log.
+uint64_t BytesToLog(const Session& session, const PreparedCommand& command) {
+  constexpr uint64_t kFramingBytes = 16;  // An argument has a length and two line endings.
+  uint64_t bytes = 0;
+  const auto add = [&bytes](std::string_view arg) { bytes += arg.size() + kFramingBytes; };
+  std::ranges::for_each(command.args, add);
+  if (!IsExec(*command.entry)) return bytes;
+  for (const commands::QueuedCommand& queued : session.transaction.queue)
+    std::ranges::for_each(queued.args, add);
+  return bytes;
+}
+
+std::string WrongArityText(const CommandEntry& entry) {
+  return fmt::format("ERR wrong number of arguments for '{}' command", entry.spec->name);
+}
+
+std::string UnknownText(const commands::CommandTable& table,
+                        std::span<const std::string_view> args) {
+  HF_CHECK(!args.empty());
+  const CommandEntry* container = table.Find(args[0]);
+  if (container == nullptr) return commands::UnknownCommandText(args);
+  if (args.size() < 2) return WrongArityText(*container);
+  return commands::UnknownSubcommandText(args[0], args[1]);
+}
+
+std::string_view WriteRefusal(const WriteVerdict& verdict, const Session& session,
+                              const CommandEntry& entry) {
+  // PING fails too, so that a monitoring system learns that snapshots cannot be written.
+  const bool warns = verdict.AwaitsSnapshot() && entry.spec->name == std::string_view("ping");
+  return verdict.Refusal({.writes = warns || HasFlag(session, entry, commands::kWrite),
+                          .grows = HasFlag(session, entry, commands::kDenyOom),
+                          .frees = OnlyFrees(session, entry)});
+}
+
+std::string SubscribedText(const CommandEntry& entry) {
+  return fmt::format(
+      "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
+      "allowed in this context",
+      entry.spec->name);
+}
+
+// For a command that is about to be queued in a transaction.
+bool RejectIfTooLong(ThreadState& thread, Session& session, const PreparedCommand& command,
+                     ReplySink& reply) {
+  const size_t copies = 1 + (command.entry->Has(commands::kWrite) ? kCopiesOfWrite : 0);
+  const std::string_view refusal = RefusalOfLongArguments(*command.entry, command.args, copies);
+  if (!refusal.empty()) Reject(thread, session, command, reply, refusal);
+  return !refusal.empty();
+}
+
+}  // namespace
+
+// The checks here and in RejectIfUnavailable have the order that they have in Redis.
+inline bool Admission::RejectIfInvalid(Session& session, const PreparedCommand& command,
+                                       ReplySink& reply) {
+  const auto reject = [&](std::string_view error) {
+    Reject(thread_, session, command, reply, error);
+    return true;
+  };
+  const CommandEntry* entry = command.entry;
+  if (entry == nullptr || !entry->Runs()) [[unlikely]]
+    return reject(UnknownText(thread_.core.table(), command.args));
+  if (!entry->ArityFits(command.args.size())) [[unlikely]]
+    return reject(WrongArityText(*entry));
+  if (!acl::IsFree(session, thread_.core.users()) &&
+      RejectIfDenied(thread_, session, command, reply)) [[unlikely]]
+    return true;
+  if (session.transaction.open && entry->Has(commands::kNoMulti)) [[unlikely]]
+    return reject("ERR Command not allowed inside a transaction");
+  const ScriptTurns& scripts = thread_.execution.script_turns();
+  if (scripts.Busy() && !entry->Has(commands::kAllowBusy)) [[unlikely]]
+    return reject(scripts.BusyText());
+  return false;
+}
+
+// Commands that write nothing to the log, such as PUBLISH or a read-only EXEC, do not wait for it.
+inline aof::AdmissionState Admission::AskLog(const Session& session,
+                                             const PreparedCommand& command) {
+  log_claim_.End();
+  LogDoor& log = thread_.core.log();
+  if (log.AdmitsAll() || !HasFlag(session, *command.entry, commands::kWrite)) [[likely]]
+    return aof::AdmissionState::kOpen;
+  return log.Admission(OnlyFrees(session, *command.entry), BytesToLog(session, command),
+                       log_claim_);
+}
+
+inline bool Admission::RejectIfUnavailable(Session& session, const PreparedCommand& command,
+                                           aof::AdmissionState log, ReplySink& reply) {
+  const auto reject = [&](std::string_view error) {
+    Reject(thread_, session, command, reply, error);
+    return true;
+  };
+  const CommandEntry& entry = *command.entry;
+  if (log == aof::AdmissionState::kRefused) [[unlikely]]
+    return reject(thread_.core.log().RefusalText());
+  const WriteVerdict& verdict = thread_.core.write_verdict();
+  if (verdict.StopsWrites()) [[unlikely]] {
+    const std::string_view refusal = WriteRefusal(verdict, session, entry);
+    if (!refusal.empty()) return reject(refusal);
+  }
+  if (session.subscribed && session.protocol == 2 && !entry.Has(commands::kWhileSubscribed))
+      [[unlikely]]
+    return reject(SubscribedText(entry));
+  if (verdict.HidesData() && ShowsData(session, entry)) [[unlikely]]
+    return reject(WriteVerdict::kHidesDataText);
+  if (thread_.batch.loading() && !entry.Has(commands::kLoading)) [[unlikely]]
+    return reject(commands::kLoadingText);
+  return false;
+}
+
+inline WaitReason Admission::ReasonToWait(const Session& session,
+                                          const PreparedCommand& command) const {
+  const CommandEntry& entry = *command.entry;
+  const commands::PauseMode pause = thread_.batch.pause();
+  if (pause != commands::PauseMode::kNone && IsHeldByPause(pause, session, entry)) [[unlikely]]
+    return WaitReason::kPause;
+  const ColdTier* tier = thread_.execution.cold_tier();
+  if (tier != nullptr && tier->HoldsWriters() && MayAddData(session, entry)) [[unlikely]]
+    return WaitReason::kDiskSpace;
+  if (entry.Has(commands::kTellsOthers)) return ReasonToWaitForPublish(session, command);
+  return WaitReason::kNone;
+}
+
+// A message is held back until the log covers what its publisher has seen. So messages pile up
+// while the log is stuck, as they do when subscribers are slower than publishers.
+WaitReason Admission::ReasonToWaitForPublish(const Session& session,
+                                             const PreparedCommand& command) const {
+  HF_DCHECK(command.args.size() > 1);
+  const auto kind = command.entry->spec->name == std::string_view("publish")
+                        ? pubsub::Kind::kChannel
+                        : pubsub::Kind::kShardChannel;
+  if (thread_.core.pubsub().MustWait(kind, command.args[1])) [[unlikely]]
+    return WaitReason::kSubscribers;
+  LogDoor& log = thread_.core.log();
+  const bool stuck = !log.AdmitsAll() && log.Covered() < session.log_position && !log.GivenUp();
+  return stuck ? WaitReason::kLogBacklog : WaitReason::kNone;
+}
+
+std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand& command,
+                                        ReplySink& reply) {
+  HF_DCHECK(!thread_.script.running() && session.deferred == nullptr);
+  if (RejectIfInvalid(session, command, reply)) [[unlikely]]
+    return Outcome::kReplied;
+  const aof::AdmissionState log = AskLog(session, command);
+  if (RejectIfUnavailable(session, command, log, reply)) [[unlikely]]
+    return Outcome::kReplied;
+  if (const MemoryVerdict memory = memory_.Admit(session, command);
+      memory != MemoryVerdict::kGranted) [[unlikely]] {
+    if (memory == MemoryVerdict::kWait) return Park(thread_.core, session, WaitReason::kMemory);
+    Reject(thread_, session, command, reply, memory_.RefusalText(memory));
+    return Outcome::kReplied;
+  }
+  if (session.transaction.open &&
+      (RejectIfTooLong(thread_, session, command, reply) || Queue(session, command, reply)))
+    return Outcome::kReplied;
+  WaitReason reason = ReasonToWait(session, command);
+  if (reason == WaitReason::kNone) [[likely]] {
+    if (log == aof::AdmissionState::kWait) [[unlikely]] {
+      reason = WaitReason::kLogBacklog;
+    } else if (thread_.execution.overdue_waiters().Any()) [[unlikely]] {
+      reason = ServeAllOverdue(thread_, committer_, session, command);
+    }
+  }
+  if (reason != WaitReason::kNone) [[unlikely]]
+    return Park(thread_.core, session, reason);
+  return std::nullopt;
+}
+
+WaitReason Admission::AdmitResumed(const Session& session, const PreparedCommand& command) {
+  HF_CHECK(WaitsForKeys(session));
+  if (AskLog(session, command) != aof::AdmissionState::kOpen) return WaitReason::kLogBacklog;
+  return ReasonToWait(session, command);
+}
+
+WaitReason Admission::AdmitScript(const Session& session, const PreparedCommand& command,
+                                  ScriptAdmission& admission) {
+  const CommandEntry& entry = *command.entry;
+  HF_DCHECK(NeedsScriptLock(entry) || IsExec(entry));
+  // Other stores run the same command, and a refusal would make this one differ from them.
+  if (session.is_applier) return WaitReason::kNone;
+  // EVAL_RO and similar commands wait neither for the log nor for memory.
+  const bool only_reads =
+      NeedsScriptLock(entry) && !entry.Has(commands::kMayReplicate) && !entry.Has(commands::kWrite);
+  if (LogDoor& log = thread_.core.log(); !only_reads && !log.AdmitsAll()) {
+    const uint64_t bytes = BytesToLog(session, command);
+    aof::AdmissionState state = log.Admission(false, bytes, log_claim_);
+    if (state == aof::AdmissionState::kRefused) {
+      admission.refusal_to_add = admission.refusal_to_write = log.RefusalText();
+      state = log.Admission(true, bytes, log_claim_);  // Deletions may use the log's reserve.
+    }
+    if (state == aof::AdmissionState::kWait) return WaitReason::kLogBacklog;
+    if (state == aof::AdmissionState::kRefused)
+      admission.refusal_to_delete = admission.refusal_to_write;
+  }
+  if (const WriteVerdict& verdict = thread_.core.write_verdict(); verdict.StopsWrites()) {
+    const auto judge = [&verdict](std::string& refusal, const WriteVerdict::Effects& effects) {
+      if (refusal.empty()) refusal = verdict.Refusal(effects);
+    };
+    judge(admission.refusal_to_delete, {.writes = true, .frees = true});
+    judge(admission.refusal_to_write, {.writes = true});
+    judge(admission.refusal_to_add, {.writes = true, .grows = true});
+  }
+  const MemoryVerdict memory = memory_.AdmitScript(session, command.args);
+  if (memory == MemoryVerdict::kGranted) [[likely]]
+    return WaitReason::kNone;
+  admission.memory_full = memory_.RefusalText(memory);
+  return memory == MemoryVerdict::kWait && !only_reads ? WaitReason::kMemory : WaitReason::kNone;
+}
+
+bool Admission::Queue(Session& session, const PreparedCommand& command, ReplySink& reply) {
+  HF_CHECK(session.transaction.open);
+  const CommandEntry& entry = *command.entry;
+  if (entry.spec->group == commands::Group::kTransactions && entry.spec->name != "unwatch")
+    return false;
+  if (entry.spec->name == "reset" || entry.spec->name == "quit") return false;
+  // A transaction that cannot succeed any more keeps no further commands.
+  if (session.transaction.failed || session.watch_mark.changed.load(std::memory_order_relaxed)) {
+    reply.SimpleString("QUEUED");
+    return true;
+  }
+  commands::QueuedCommand queued;
+  queued.entry = &entry;
+  queued.args.assign(command.args.begin(), command.args.end());
+  session.transaction.queued_bytes += ArgumentBytes(command.args);
+  session.transaction.queue.push_back(std::move(queued));
+  session.shared.transaction_length.store(static_cast<uint32_t>(session.transaction.queue.size()),
+                                          std::memory_order_relaxed);
+  session.shared.queued_bytes.store(session.transaction.queued_bytes, std::memory_order_relaxed);
+  reply.SimpleString("QUEUED");
+  return true;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,179 @@
+#include "engine/execution/command_runner.h"
+
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "engine/execution/deferred_command.h"
+#include "engine/execution/invoke.h"
+#include "engine/execution/offload.h"
+#include "engine/execution/park.h"
+#include "engine/execution/script_turns.h"
+#include "engine/execution/serve_overdue.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::CommandContext;
+using commands::Session;
+using commands::WaitReason;
+using keyspace::KeyHandle;
+using keyspace::LockedShards;
+
+// KEYS, SCAN and DBSIZE lock one shard after the other, so no script may run meanwhile: they would
+// see half of it. INFO is allowed to.
+Outcome CommandRunner::RunWithOtherLocking(Session& session, const PreparedCommand& command,
+                                           std::span<const std::string_view> args,
+                                           ReplySink& reply) {
+  const bool reads_each_shard = command.entry->Has(commands::kReadonly) &&
+                                command.entry->LockingFor(args) == commands::Locking::kEachShard;
+  if (thread_.script.running() || !reads_each_shard) [[likely]]
+    return LockAndRun(session, command, args, reply);
+  const ScriptTurns::Overview overview(thread_.execution.script_turns());
+  if (!overview) return Park(thread_.core, session, WaitReason::kScript);
+  return LockAndRun(session, command, args, reply);
+}
+
+Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& command,
+                                  std::span<const std::string_view> args, ReplySink& reply) {
+  ThreadState& thread = thread_;
+  LockedShards locks(thread.keyspace);
+  std::span<const KeyHandle> keys = thread.locker.Lock(session.database, command, args, locks);
+  if (!thread.script.MayUse(locks) || thread.execution.overdue_waiters().Any() ||
+      (KeyLoader::MayBeCold(keys) && !KeyLoader::AllHot(*command.entry, keys))) [[unlikely]] {
+    if (const auto outcome = RemoveObstacles(session, command, args, reply, locks, keys))
+      return *outcome;
+  }
+  keyspace::KeyAccess access(thread.keyspace, AccessFor(thread, session));
+  if (session.deferred != nullptr && !committer_.blocked().Resume(session, access, locks))
+      [[unlikely]]
+    return Park(thread.core, session, WaitReason::kKeys, session.deferred->until_ns());
+  const bool is_step = thread.script.running();
+  CommandContext context =
+      MakeContext(thread, session, *command.entry, args, reply, keys, access, locks);
+  context.blocks = blocks_;
+  context.in_exec = thread.script.in_exec();
+  context.may_wait = is_step ? !thread.script.abortable() : session.load_listener == nullptr;
+  context.may_block = session.may_block && !is_step;
+  context.prepared = &prepared_;
+  context.outbox = is_step ? &thread.notifier.outbox() : nullptr;
+  thread.log.group().set_blocks(blocks_);
+  Invoke(thread, context);
+  if (context.must_wait || context.run_again || !context.unknown_keys.empty() || session.blocking)
+      [[unlikely]]
+    return RunAgainOrPark(command, context);
+  if (is_step) [[unlikely]] {
+    thread.notifier.EndNested();
+  } else {
+    committer_.CommitFor(session, access, locks);
+  }
+  if (context.wait) [[unlikely]] {
+    committer_.blocked().Block(context);
+    return Park(thread.core, session, WaitReason::kKeys, session.deferred->until_ns());
+  }
+  if (context.last_answer) [[unlikely]] {
+    locks.Release();
+    if (!is_step) committer_.WakeOthers();  // The reply may take long.
+    context.last_answer();
+  }
+  return Outcome::kReplied;
+}
+
+// The keys are locked, but a script, an overdue waiter or a cold key may be in the way. Returns
+// nothing once the keys are locked and the command can run.
+std::optional<Outcome> CommandRunner::RemoveObstacles(Session& session,
+                                                      const PreparedCommand& command,
+                                                      std::span<const std::string_view> args,
+                                                      ReplySink& reply, LockedShards& locks,
+                                                      std::span<const KeyHandle>& keys) {
+  ScriptLock& script = thread_.script;
+  const auto park = [&](WaitReason reason) { return Park(thread_.core, session, reason); };
+  const OverdueWaiters& overdue = thread_.execution.overdue_waiters();
+  for (int tries = 0;; keys = thread_.locker.Lock(session.database, command, args, locks)) {
+    if (!script.MayUse(locks)) {
+      if (script.Yield(locks, tries)) continue;
+      return park(WaitReason::kScript);
+    }
+    if (overdue.Any() && MayServeOverdue(thread_, session)) {
+      if (const auto waiter = overdue.Using(keys)) {
+        locks.Release();
+        const WaitReason reason = ServeOverdue(thread_, committer_, session, *waiter);
+        if (reason != WaitReason::kNone) return park(reason);
+        continue;
+      }
+    }
+    if (!KeyLoader::MayBeCold(keys) || KeyLoader::AllHot(*command.entry, keys)) return std::nullopt;
+    if (script.abortable()) return park(WaitReason::kOtherThread);
+    if (!script.running() && memory_.ReaderMustWait(session, *command.entry, keys))
+      return park(WaitReason::kMemory);
+    if (script.running() && memory_.ScriptMustWait()) {
+      locks.Release();
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      continue;
+    }
+    thread_.loader.ClearWanted();
+    thread_.loader.WantKeysOf(session.database, *command.entry, args);
+    const Fetched fetched = thread_.loader.Fetch(session, locks, reply);
+    if (fetched == Fetched::kReady) return std::nullopt;
+    HF_CHECK(locks.HoldsNothing());
+    if (fetched == Fetched::kMustPark) return park(WaitReason::kColdKeys);
+    if (fetched == Fetched::kFailed) return Outcome::kReplied;
+  }
+}
+
+// The handler has changed nothing and has not replied. Its context says what it needs.
+Outcome CommandRunner::RunAgainOrPark(const PreparedCommand& command, CommandContext& context) {
+  Session& session = context.session;
+  const bool takes_long = context.must_wait || !context.unknown_keys.empty();
+  if (thread_.script.abortable() && takes_long)
+    return Park(thread_.core, session, WaitReason::kOtherThread);
+  if (!context.unknown_keys.empty()) {
+    HF_CHECK(thread_.log.group().Empty() || thread_.script.running());
+    const Fetched fetched = thread_.loader.FetchFound(context);
+    if (fetched == Fetched::kMustPark) return Park(thread_.core, session, WaitReason::kColdKeys);
+    if (fetched == Fetched::kFailed) return Outcome::kReplied;
+    return LockAndRun(session, command, context.args, context.reply);
+  }
+  if (context.run_again) {
+    HF_CHECK(thread_.log.group().Empty() || thread_.script.running());
+    HF_CHECK(context.locks.HoldsNothing());
+    return LockAndRun(session, command, context.args, context.reply);
+  }
+  if (context.must_wait) {
+    HF_CHECK(thread_.log.group().Empty() && !context.may_wait);
+    session.deferred =
+        std::make_shared<DeferredCommand>(session, context.entry, context.args, context.reply);
+    thread_.execution.offload().Submit(session.deferred);
+    return Park(thread_.core, session, WaitReason::kOtherThread);
+  }
+  HF_CHECK(session.blocking.has_value());
+  return Park(thread_.core, session,
+              session.blocking->on_log ? WaitReason::kLogSync : WaitReason::kReplicas,
+              session.blocking->until_ns);
+}
+
+std::span<const std::string_view> CommandRunner::CopyLargeArguments(
+    std::span<const std::string_view> args) {
+  HF_CHECK(blocks_.empty());
+  args_.assign(args.begin(), args.end());
+  for (std::string_view& arg : args_) {
+    if (arg.size() < CommandContext::kBlockBytes) continue;
+    BlockRef block = BlockRef::Adopt(CountedBlock::TryCreate(arg.size()));
+    if (!block) return {};
+    arg.copy(block->data(), arg.size());
+    block->size = arg.size();
+    arg = block->view();
+    blocks_.push_back(std::move(block));
+  }
+  return args_;
+}
+
+void CommandRunner::ReleaseBlocks() {
+  thread_.log.group().set_blocks({});  // A command that was parked has not cleared its group.
+  blocks_.clear();
+  // One command with a million arguments must not hold that memory for the life of the thread.
+  constexpr size_t kKeptArguments = 4096;
+  if (args_.capacity() > kKeptArguments) std::vector<std::string_view>().swap(args_);
+}
+
+}  // namespace holdfast

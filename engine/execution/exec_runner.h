@@ -1,0 +1,55 @@
+// Runs EXEC. It locks the keys of all queued commands and the watched keys, checks the watches,
+// runs the commands, and logs their changes as one atomic record.
+//
+// A transaction that contains scripts, or whose cold values do not fit into memory together, runs
+// step by step under the script lock instead. One thread uses this class.
+#pragma once
+
+#include <span>
+
+#include "engine/commands/scripts.h"
+#include "engine/execution/admission.h"
+#include "engine/execution/committer.h"
+#include "engine/execution/memory_admission.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/execution/script_runner.h"
+#include "engine/execution/state/thread_state.h"
+
+namespace holdfast {
+
+class ExecRunner {
+ public:
+  ExecRunner(ThreadState& thread, Committer& committer, MemoryAdmission& memory,
+             Admission& admission, ScriptRunner& scripts)
+      : thread_(thread),
+        committer_(committer),
+        memory_(memory),
+        admission_(admission),
+        scripts_(scripts) {}
+
+  Outcome Run(commands::Session& session, const commands::CommandEntry& exec, ReplySink& reply);
+  Outcome RunStepwise(commands::Session& session, const commands::CommandEntry& exec,
+                      ReplySink& reply);
+
+ private:
+  Outcome LockAndRun(commands::Session& session, const commands::CommandEntry& exec,
+                     ReplySink& reply);
+  void RunLocked(commands::Session& session, ReplySink& reply, keyspace::LockedShards& locks);
+  void RunSteps(commands::Session& session, commands::Scripts& scripts, ReplySink& reply);
+  Outcome HandOver(commands::Session& session, const commands::CommandEntry& exec, bool stepwise,
+                   const ReplySink& reply, keyspace::LockedShards& locks);
+  Outcome ParkOrFail(commands::Session& session, Fetched fetched);
+  bool MustLeaveIoThread(const commands::Session& session) const;
+  bool CountsAreExact(keyspace::LockedShards& gate);
+  commands::WaitReason ReasonToWaitForPause(const commands::Session& session) const;
+  bool WatchIsBroken(commands::Session& session, keyspace::KeyAccess& access) const;
+  bool CheckWatchesForSteps(commands::Session& session, ReplySink& reply);
+
+  ThreadState& thread_;
+  Committer& committer_;
+  MemoryAdmission& memory_;
+  Admission& admission_;
+  ScriptRunner& scripts_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,272 @@
+#include "engine/execution/key_remover.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/command_traits.h"
+#include "engine/execution/invoke.h"
+#include "engine/keyspace/eviction_action.h"
+#include "engine/tier/cold_tier.h"
+#include "eviction/victim.h"
+#include "holdfast/check.h"
+#include "memtable/field_expiry.h"
+
+namespace holdfast {
+
+using keyspace::KeyAccess;
+using keyspace::KeyHandle;
+using keyspace::LockedShards;
+
+namespace {
+
+constexpr int kKeysPerLook = 16;  // The clock is read once for so many keys, as in Redis.
+// After so many tries in a row without a victim, the keys that may be evicted are rare or gone.
+constexpr int kFruitless = 16;
+constexpr int kMostFruitless = 16 * kFruitless;
+
+ExpiryResult DeleteDueFields(KeyAccess& access, const KeyHandle& key, memtable::Entry* hash,
+                             UnixMs now_ms) {
+  constexpr size_t kFieldsPerStep = 128;  // They take about 100 us under the lock.
+  const std::vector<std::string> due =
+      memtable::DueFields(memtable::CollectionView(hash), now_ms, kFieldsPerStep);
+  if (due.empty()) return ExpiryResult::kNotDue;
+  HF_CHECK(due.size() <= kFieldsPerStep);
+  access.EraseDueFields(key, hash, std::vector<std::string_view>(due.begin(), due.end()));
+  return due.size() == kFieldsPerStep ? ExpiryResult::kMoreDue : ExpiryResult::kDeleted;
+}
+
+}  // namespace
+
+bool KeyRemover::MayDrop() const {
+  return !thread_.batch.loading() && thread_.core.log().AdmitsDeletes() && !thread_.batch.paused();
+}
+
+EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
+  // An eviction commits, and would log half of a script's changes with it.
+  HF_CHECK(!thread_.script.running());
+  if (!MayEvict()) return EvictionEnd::kHeld;
+  const EvictionRules& rules = thread_.batch.rules();
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  const int64_t started_ns = thread_.core.clock().MonotonicNs();
+  EvictionEnd end = EvictionEnd::kReached;
+  int fruitless = 0;
+  for (int tried = 1; budget.staying() > target_bytes; ++tried) {
+    const keyspace::ShardPicker::Place place =
+        picker_.Pick(rules.policy.expiring_only, thread_.batch.eviction_random());
+    if (place.shard == nullptr) {
+      end = EvictionEnd::kNothingLeft;
+      break;
+    }
+    const Victim victim = eviction::VictimPool::Serves(rules.policy)
+                              ? EvictFromPool(*place.shard, place.database)
+                              : EvictFromTable(*place.shard, place.database);
+    fruitless = victim == Victim::kEvicted ? 0 : fruitless + 1;
+    if (fruitless != 0 && fruitless % kFruitless == 0) {
+      // The keys may be elsewhere by now, unless it is only the queue of cold writes that is full.
+      if (victim == Victim::kNone || budget.leaving() == 0) picker_.Forget();
+      // They may also be on their way to the tier, wait for a snapshot, or be in use by a script.
+      if (rules.spills || fruitless == kMostFruitless) {
+        end = rules.spills ? EvictionEnd::kHeld : EvictionEnd::kTimeIsUp;
+        break;
+      }
+    }
+    if (tried % kKeysPerLook != 0) continue;
+    if (!MayEvict()) {
+      end = EvictionEnd::kHeld;
+      break;
+    }
+    if (slice_ns >= 0 && thread_.core.clock().MonotonicNs() - started_ns >= slice_ns) {
+      end = EvictionEnd::kTimeIsUp;
+      break;
+    }
+  }
+  // Without a tier, the bytes that are leaving belong to collections that are being freed.
+  keyspace::ColdStore* tier = thread_.keyspace.cold_store();
+  if (tier != nullptr && budget.leaving() > 0 && budget.AboveLimit(0)) tier->Hurry();
+  RecordEvictionLatency(started_ns);
+  return end;
+}
+
+void KeyRemover::RecordEvictionLatency(int64_t started_ns) {
+  Core& core = thread_.core;
+  const int64_t elapsed_ms = (core.clock().MonotonicNs() - started_ns) / 1'000'000;
+  const int64_t threshold_ms = core.config().Integer("latency-monitor-threshold");
+  if (threshold_ms > 0 && elapsed_ms >= threshold_ms)
+    core.statistics().LatencyAdd("eviction-cycle", thread_.batch.now_ms(), elapsed_ms);
+}
+
+KeyRemover::Victim KeyRemover::EvictFromTable(keyspace::Shard& shard, int database) {
+  BatchState& batch = thread_.batch;
+  LockedShards locks(thread_.keyspace);
+  locks.LockOne(shard);
+  const memtable::Table* table = shard.table(database);
+  if (table == nullptr || (!batch.rules().spills && shard.in_steps)) return Victim::kNone;
+  memtable::Entry* victim = eviction::ChooseVictim(
+      *table, {batch.rules().policy, batch.rules().tuning, batch.access_rule()}, shard.keys(),
+      shard.queues, batch.eviction_random());
+  if (victim == nullptr) return Victim::kNone;
+  const KeyHandle key = thread_.keyspace.Handle(database, victim->key());
+  HF_CHECK(key.shard == &shard);
+  return Evict(key, victim, locks);
+}
+
+// Adds a sample of the table to the pool, and evicts the best candidate of any shard.
+KeyRemover::Victim KeyRemover::EvictFromPool(keyspace::Shard& shard, int database) {
+  BatchState& batch = thread_.batch;
+  if (std::exchange(pool_generation_, batch.rules_generation()) != batch.rules_generation())
+    pool_.Clear();
+  const eviction::VictimRule rule{batch.rules().policy, batch.rules().tuning, batch.access_rule()};
+  LockedShards locks(thread_.keyspace);
+  locks.LockOne(shard);
+  if (const memtable::Table* table = shard.table(database))
+    pool_.Sample(*table, database, rule, batch.eviction_random());
+  locks.Release();
+  while (const auto candidate = pool_.Take()) {
+    const KeyHandle key = thread_.keyspace.Handle(candidate->database, candidate->name);
+    locks.LockOne(*key.shard);
+    const memtable::Table* table = key.shard->table(key.database);
+    memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+    if (entry != nullptr && eviction::VictimPool::StillDue(*candidate, *entry, rule) &&
+        (batch.rules().spills || !key.shard->in_steps))
+      return Evict(key, entry, locks);
+    locks.Release();
+  }
+  return Victim::kNone;
+}
+
+// The key's lock is held, and is released here.
+KeyRemover::Victim KeyRemover::Evict(const KeyHandle& key, memtable::Entry* entry,
+                                     LockedShards& locks) {
+  const bool spills = thread_.batch.rules().spills;
+  HF_DCHECK(locks.Holds(*key.shard));
+  HF_CHECK(spills || !key.shard->in_steps);
+  const uint64_t bytes = entry->AllocatedBytes();
+  std::optional<std::string> too_large;  // The key's name may be freed with its entry.
+  if (LargeKeyWarnings::IsTooLarge(bytes, thread_.batch.budget().limit()))
+    too_large.emplace(key.name());
+  KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+  const bool evicted = thread_.execution.eviction_action(spills).Evict(access, key, entry);
+  committer_.Commit(access, locks);
+  locks.Release();
+  committer_.Finish();
+  if (!evicted) return Victim::kMustStay;
+  thread_.batch.budget().NoteVictim(bytes);
+  // The last snapshot has the key, and a later DEL of it finds nothing to change.
+  if (!spills) thread_.stats.counters().changes.Add(1);
+  if (too_large) [[unlikely]]
+    thread_.execution.large_key_warnings().Warn(key.database, *too_large, bytes, spills);
+  return Victim::kEvicted;
+}
+
+Status KeyRemover::MakeRoomForReplay(const PreparedCommand& command) {
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  const uint64_t incoming = std::min(ArgumentBytes(command.args), budget.limit() / 8);
+  if (!budget.AboveHigh(incoming)) [[likely]]
+    return {};
+  thread_.batch.RefreshRules();
+  if (!thread_.batch.rules().spills || !thread_.batch.evicts()) {
+    if (budget.leaving() > 0) thread_.keyspace.FreeDiscarded();
+    return {};
+  }
+  ColdTier* tier = thread_.execution.cold_tier();
+  HF_CHECK(tier != nullptr);
+  // Pinned values cannot leave, and the other keys need some room beside them.
+  const uint64_t pinned = thread_.execution.replay_pins().pinned_bytes();
+  const uint64_t extra = pinned - std::min(pinned, budget.limit() - budget.limit() / 4);
+  // The queue of cold writes is long during a replay, and may use the leeway.
+  const auto fits = [&] { return budget.used() <= budget.limit() + budget.Leeway() + extra; };
+  // While the queue of cold writes is full, a search for victims finds only keys that must stay.
+  constexpr int kReplaysBetweenSearches = 256;
+  if (--replays_until_eviction_ > 0 && fits()) return {};
+  constexpr int kLongestWaitMs = 1000;  // After that the replay goes on above the limit.
+  for (int waited_ms = 0; waited_ms < kLongestWaitMs; ++waited_ms) {
+    const EvictionEnd end =
+        EvictTo(budget.low() + extra - incoming, thread_.batch.rules().slice_ns);
+    replays_until_eviction_ = end == EvictionEnd::kTimeIsUp ? 0 : kReplaysBetweenSearches;
+    if (fits()) return {};
+    if (tier->Failing()) {
+      // Stored data must be served, so a start on a full disk takes more memory for a while.
+      if (!thread_.core.importing()) return {};
+      return MakeError(
+          ErrorCode::kIoError,
+          "memory is full, and the cold tier cannot be written: " + tier->WriteError().message);
+    }
+    if (end != EvictionEnd::kTimeIsUp && budget.leaving() == 0) return {};
+    thread_.keyspace.FreeDiscarded();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return {};
+}
+
+// Locks the key, and reads its header first if it is cold. With a `space`, it also sets the key's
+// database. With `only_cold`, a key that is in memory counts as absent.
+KeyRemover::Lookup KeyRemover::LockWithHeader(KeyHandle& key,
+                                              std::optional<keyspace::SpaceId> space,
+                                              bool only_cold, LockedShards& locks) {
+  HF_CHECK(!thread_.script.running() && locks.HoldsNothing());
+  do {
+    locks.LockOne(*key.shard);
+    if (key.shard->in_steps) return Lookup::kUnreadable;
+    if (space) key.database = thread_.keyspace.DatabaseOf(*space);
+    if (key.database < 0) return Lookup::kNoSuchKey;
+    if (!KeyLoader::MayBeCold({&key, 1})) return only_cold ? Lookup::kNoSuchKey : Lookup::kLocked;
+    const memtable::Table* table = key.shard->table(key.database);
+    if (only_cold && table != nullptr && table->Find(key.ref) != nullptr) return Lookup::kNoSuchKey;
+    thread_.loader.ClearWanted();
+    thread_.loader.Want(key, keyspace::Need::kHeader);
+    if (!thread_.loader.FetchInPlace(locks)) return Lookup::kUnreadable;
+  } while (locks.HoldsNothing());
+  return Lookup::kLocked;
+}
+
+ExpiryResult KeyRemover::DeleteExpired(int database, std::string_view name) {
+  HF_CHECK(database >= 0);
+  return Expire(thread_.keyspace.Handle(database, name), std::nullopt);
+}
+
+ExpiryResult KeyRemover::DeleteExpiredIn(keyspace::SpaceId space, std::string_view name) {
+  return Expire(thread_.keyspace.Handle(0, name), space);
+}
+
+ExpiryResult KeyRemover::Expire(KeyHandle key, std::optional<keyspace::SpaceId> space) {
+  LockedShards locks(thread_.keyspace);
+  const Lookup lookup = LockWithHeader(key, space, /*only_cold=*/false, locks);
+  ExpiryResult result =
+      lookup == Lookup::kUnreadable ? ExpiryResult::kUnreadable : ExpiryResult::kNotDue;
+  if (lookup == Lookup::kLocked) {
+    KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+    const uint64_t before = key.shard->counters.expired;
+    memtable::Entry* entry = access.ForWrite(key);  // The lookup deletes a key that has expired.
+    if (key.shard->counters.expired != before) result = ExpiryResult::kDeleted;
+    if (entry != nullptr && entry->type() == memtable::ValueType::kHash)
+      result = DeleteDueFields(access, key, entry, thread_.batch.now_ms());
+    committer_.Commit(access, locks);
+  }
+  locks.Release();
+  committer_.Finish();
+  return result;
+}
+
+bool KeyRemover::DropCold(keyspace::SpaceId space, std::string_view name) {
+  KeyHandle key = thread_.keyspace.Handle(0, name);
+  LockedShards locks(thread_.keyspace);
+  bool dropped = false;
+  if (LockWithHeader(key, space, /*only_cold=*/true, locks) == Lookup::kLocked) {
+    KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+    if (memtable::Entry* header = access.ForWrite(key)) {
+      access.EraseEvicted(key, header);
+      thread_.stats.counters().changes.Add(1);
+      dropped = true;
+    }
+    committer_.Commit(access, locks);
+  }
+  locks.Release();
+  committer_.Finish();
+  return dropped;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,80 @@
+// The one place where the store removes keys by itself: eviction, expiry, and dropping cold keys at
+// the disk limit. A deletion is logged like any other change. One thread uses this class, and holds
+// no lock when it calls it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "engine/execution/committer.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/thread_state.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/locked_shards.h"
+#include "engine/keyspace/shard_picker.h"
+#include "eviction/victim_pool.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+enum class EvictionEnd : uint8_t {
+  kReached,
+  kTimeIsUp,
+  kNothingLeft,  // The policy allows no further eviction.
+  kHeld,         // The log, a pause, loading or the writes to the tier hold eviction back.
+};
+
+enum class ExpiryResult : uint8_t {
+  kDeleted,
+  kMoreDue,  // Fields of a hash were deleted, and more of them are due.
+  kNotDue,
+  kUnreadable,  // The key cannot be read from the tier, or a script is using its shard.
+};
+
+class KeyRemover {
+ public:
+  KeyRemover(ThreadState& thread, Committer& committer)
+      : thread_(thread), committer_(committer), picker_(thread.keyspace) {}
+
+  // Evicts until at most `target_bytes` stay in memory, or for about `slice_ns` if that is not
+  // negative.
+  EvictionEnd EvictTo(uint64_t target_bytes, int64_t slice_ns);
+  // Spills keys so that a replayed command fits. It never drops a key. It fails only during an
+  // import, which can be repeated, if the tier cannot be written.
+  Status MakeRoomForReplay(const PreparedCommand& command);
+
+  // Deletes the key if it has expired, or else some expired fields if it is a hash. A cold key is
+  // read on this thread.
+  ExpiryResult DeleteExpired(int database, std::string_view name);
+  // The same for a key of the tier. Its space may belong to another database by now, or to none.
+  ExpiryResult DeleteExpiredIn(keyspace::SpaceId space, std::string_view name);
+
+  // Deletes a cold key. Returns false if the key is not cold, or cannot be read.
+  bool DropCold(keyspace::SpaceId space, std::string_view name);
+  // A key must not be deleted while the log cannot record that.
+  bool MayDrop() const;
+
+ private:
+  enum class Victim : uint8_t { kEvicted, kNone, kMustStay };
+  enum class Lookup : uint8_t { kLocked, kNoSuchKey, kUnreadable };
+
+  bool MayEvict() const { return thread_.batch.rules().spills || MayDrop(); }
+  Victim EvictFromTable(keyspace::Shard& shard, int database);
+  Victim EvictFromPool(keyspace::Shard& shard, int database);
+  Victim Evict(const keyspace::KeyHandle& key, memtable::Entry* entry,
+               keyspace::LockedShards& locks);
+  void RecordEvictionLatency(int64_t started_ns);
+  Lookup LockWithHeader(keyspace::KeyHandle& key, std::optional<keyspace::SpaceId> space,
+                        bool only_cold, keyspace::LockedShards& locks);
+  ExpiryResult Expire(keyspace::KeyHandle key, std::optional<keyspace::SpaceId> space);
+
+  ThreadState& thread_;
+  Committer& committer_;
+  keyspace::ShardPicker picker_;
+  eviction::VictimPool pool_;
+  uint64_t pool_generation_ = 0;  // The pool was filled under these eviction rules.
+  int replays_until_eviction_ = 0;
+};
+
+}  // namespace holdfast

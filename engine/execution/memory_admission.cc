@@ -1,0 +1,204 @@
+#include "engine/execution/memory_admission.h"
+
+#include <algorithm>
+
+#include "aof/write/log_writer.h"
+#include "engine/execution/command_traits.h"
+#include "engine/execution/eviction_cycle.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::CommandEntry;
+using commands::Session;
+using keyspace::KeyHandle;
+
+namespace {
+
+// An empty store takes more than this. Tests ask for a full store with `maxmemory 1`.
+constexpr uint64_t kBytesWithoutKeys = 16 << 10;
+
+// As in Redis, every command inside MULTI counts as adding data, because the queue grows. Only the
+// commands that end the transaction do not.
+bool EndsTransaction(const CommandEntry& entry) {
+  return IsExec(entry) || entry.spec->name == "discard" || entry.spec->name == "quit" ||
+         entry.spec->name == "reset";
+}
+
+// A write that adds no data still makes a cold key dirty, and then the key stays in memory until it
+// has been written to the tier again.
+bool MayDirtyKeys(const Session& session, const CommandEntry& entry) {
+  const bool writes = HasFlag(session, entry, commands::kWrite);
+  if (IsExec(entry)) return writes;
+  return commands::NamesKeys(entry.spec->locking) && (writes || entry.Has(commands::kMayReplicate));
+}
+
+}  // namespace
+
+MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
+                                               const PreparedCommand& command) {
+  const CommandEntry& entry = *command.entry;
+  Execution& execution = thread_.execution;
+  const bool grows = HasFlag(session, entry, commands::kDenyOom) ||
+                     (session.transaction.open && !EndsTransaction(entry));
+  if (!grows && (execution.cold_tier() == nullptr || !MayDirtyKeys(session, entry)))
+    return MemoryVerdict::kGranted;
+  const MemoryVerdict verdict = MakeRoom(session, command.args);
+  if (verdict != MemoryVerdict::kWait) [[likely]]
+    return grows ? verdict : MemoryVerdict::kGranted;
+  if (HoldsItsValue(session, command)) return MemoryVerdict::kGranted;
+  // If nothing can be evicted, memory may stay above the limit for good. A write that adds nothing
+  // then waits only while the queue of cold writes is filling up.
+  if (!grows && (!thread_.batch.evicts() || execution.eviction_cycle().Exhausted()) &&
+      !execution.cold_tier()->Congested())
+    return Grant();
+  const MemoryVerdict waited = WaitOrGiveUp();
+  // The cost of a plain SET is known, so a few small ones need not wait behind a slow disk.
+  constexpr uint64_t kEntryBytes = 64;
+  constexpr uint64_t kLentPart = 400;
+  if (thread_.batch.rules().spills && Overwrites(thread_.keyspace, command) &&
+      execution.memory_stall().Borrow(ArgumentBytes(command.args) + kEntryBytes,
+                                      thread_.batch.budget().limit() / kLentPart))
+    return MemoryVerdict::kGranted;
+  const bool may_free = entry.Has(commands::kFrees) || IsExec(entry);
+  return waited == MemoryVerdict::kRefused && !grows && may_free ? MemoryVerdict::kGranted : waited;
+}
+
+MemoryVerdict MemoryAdmission::AdmitScript(const Session& session,
+                                           std::span<const std::string_view> args) {
+  if (!Applies()) return MemoryVerdict::kGranted;
+  const MemoryVerdict verdict = MakeRoom(session, args);
+  return verdict == MemoryVerdict::kWait ? WaitOrGiveUp() : verdict;
+}
+
+// Waiting frees nothing if the command's value has been read for it and is pinned.
+bool MemoryAdmission::HoldsItsValue(const Session& session, const PreparedCommand& command) const {
+  if (session.loads == nullptr || !command.entry->one_key) return false;
+  HF_DCHECK(command.key.shard != nullptr);
+  KeyHandle key = command.key;
+  key.database = session.database;
+  return session.loads->HoldsValue(thread_.keyspace, key);
+}
+
+MemoryVerdict MemoryAdmission::Grant() {
+  thread_.execution.memory_stall().End();
+  return MemoryVerdict::kGranted;
+}
+
+MemoryVerdict MemoryAdmission::WaitOrGiveUp() {
+  const bool too_long =
+      thread_.execution.memory_stall().NoteWait(thread_.core.clock().MonotonicNs());
+  return too_long ? MemoryVerdict::kRefused : MemoryVerdict::kWait;
+}
+
+// Evicts what is needed for these arguments. kWait means that room is coming, but is not there yet.
+MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
+                                        std::span<const std::string_view> args) {
+  HF_DCHECK(!thread_.batch.loading() && !thread_.script.running());
+  eviction::MemoryBudget& budget = thread_.batch.budget();
+  // A value that could never fit beside others must not drive them all out.
+  uint64_t incoming = std::min(ArgumentBytes(args), budget.limit() / 8);
+  // The log may still hold values that the table has freed, up to a sixteenth of the limit.
+  if (const aof::LogWriter* log = thread_.core.log().writer())
+    incoming += std::min(log->referenced_bytes(), budget.limit() / 16);
+  if (!budget.AboveHigh(incoming)) [[likely]]
+    return Grant();
+  const EvictionRules& rules = thread_.batch.rules();
+  HF_DCHECK(!rules.spills || thread_.execution.cold_tier() != nullptr);
+  const bool evicts = thread_.batch.evicts();
+  if (evicts || budget.leaving() > 0) thread_.execution.eviction_cycle().Wake();
+  if (!budget.AboveLimit(incoming)) return Grant();
+  EvictionEnd end = EvictionEnd::kNothingLeft;
+  if (evicts) end = remover_.EvictTo(budget.limit() - incoming, rules.slice_ns);
+  if (end == EvictionEnd::kNothingLeft && budget.FarAboveLimit()) QueuePostponedWrites();
+  const bool over = budget.AboveLimit(0);
+  thread_.core.statistics().NoteOverLimit(over, thread_.core.clock().MonotonicNs());
+  if (!over) return Grant();
+  // Nothing can leave while the tier's disk fails, and that is what the operator has to know.
+  if (evicts && rules.spills && thread_.execution.cold_tier()->Failing())
+    return MemoryVerdict::kTierFails;
+  const bool nothing_leaves = end == EvictionEnd::kNothingLeft && budget.leaving() == 0;
+  if (nothing_leaves || budget.limit() < kBytesWithoutKeys) return MemoryVerdict::kRefused;
+  // Writers that are faster than eviction wait for it.
+  const bool gives_way = budget.leaving() > 0 || end == EvictionEnd::kTimeIsUp ||
+                         (rules.spills && end == EvictionEnd::kHeld);
+  if (!gives_way || !budget.FarAboveLimit()) return Grant();
+  // A command whose keys have been read was admitted before. The rest of its pipeline has some
+  // leeway, because to wait means to unpin what was read ahead.
+  if (session.loads != nullptr && (session.loads->HoldsFirst() || !budget.BeyondLeeway()))
+    return MemoryVerdict::kGranted;
+  return MemoryVerdict::kWait;
+}
+
+// Keys that the policy does not evict may still be waiting to return to the tier.
+void MemoryAdmission::QueuePostponedWrites() {
+  const ColdTier* tier = thread_.execution.cold_tier();
+  if (tier == nullptr || tier->Congested()) return;
+  for (keyspace::Shard& shard : thread_.keyspace.shards()) {
+    keyspace::LockedShards locks(thread_.keyspace);
+    locks.LockOne(shard);
+    thread_.keyspace.QueuePostponed(shard);
+  }
+}
+
+// A long value that is read for a changed key, for example a renamed one, cannot leave memory
+// before it is written again. So its reader waits like a writer while earlier values are being
+// written.
+bool MemoryAdmission::ReaderMustWait(const Session& session, const CommandEntry& entry,
+                                     std::span<const KeyHandle> keys) const {
+  HF_DCHECK(!thread_.script.running());
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  if (!budget.BeyondLeeway() || budget.leaving() == 0 || entry.Has(commands::kWrite)) return false;
+  if (session.loads != nullptr && session.loads->HoldsFirst()) return false;
+  const ColdTier* tier = thread_.execution.cold_tier();
+  if (tier == nullptr || tier->Failing()) return false;
+  return std::ranges::any_of(keys, [](const KeyHandle& key) {
+    HF_DCHECK(key.shard->lock.Held());
+    const memtable::Table* table = key.shard->table(key.database);
+    const memtable::Entry* found = table != nullptr ? table->Find(key.ref) : nullptr;
+    return found != nullptr && found->reference() != nullptr && found->Has(memtable::kDirty);
+  });
+}
+
+// A script cannot evict, because that would commit half of its changes. Before it reads another
+// cold key it waits for background eviction instead, unless that cannot help.
+bool MemoryAdmission::ScriptMustWait() {
+  HF_CHECK(thread_.script.running() && !thread_.script.abortable());
+  if (!thread_.batch.rules().spills || thread_.loader.HoldsPins() || thread_.script.on_io_thread())
+    return false;
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  if (!budget.BeyondLeeway()) [[likely]] {
+    thread_.execution.memory_stall().End();
+    return false;
+  }
+  EvictionCycle& cycle = thread_.execution.eviction_cycle();
+  cycle.Wake();
+  const bool room_comes = budget.leaving() > 0 || (thread_.batch.evicts() && !cycle.Exhausted());
+  if (!room_comes || thread_.execution.cold_tier()->Failing()) return false;
+  if (WaitOrGiveUp() == MemoryVerdict::kRefused) return false;
+  thread_.keyspace.cold_store()->Hurry();
+  return true;
+}
+
+void MemoryAdmission::MakeRoomForReads() {
+  eviction::MemoryBudget& budget = thread_.batch.budget();
+  if (!budget.AboveHigh(0)) return;
+  thread_.execution.eviction_cycle().Wake();
+  if (budget.FarAboveLimit() && thread_.batch.evicts())
+    remover_.EvictTo(budget.limit(), thread_.batch.rules().slice_ns);
+}
+
+void MemoryAdmission::EvictToLowMark() {
+  if (thread_.batch.evicts()) remover_.EvictTo(thread_.batch.budget().low(), -1);
+}
+
+std::string MemoryAdmission::RefusalText(MemoryVerdict verdict) const {
+  if (verdict == MemoryVerdict::kRefused)
+    return "OOM command not allowed when used memory > 'maxmemory'.";
+  if (verdict != MemoryVerdict::kTierFails) return {};
+  return "MISCONF Errors writing to the cold tier: " +
+         thread_.execution.cold_tier()->WriteError().message;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,95 @@
+#include "engine/execution/replayer.h"
+
+#include <vector>
+
+#include "engine/execution/command_traits.h"
+#include "engine/execution/invoke.h"
+#include "engine/execution/reply_sinks.h"
+#include "engine/execution/script_turns.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using keyspace::KeyHandle;
+using keyspace::LockedShards;
+
+Status Replayer::Replay(int database, const PreparedCommand& command, UnixMs logged_ms) {
+  HF_CHECK(command.entry != nullptr);
+  ThreadState& thread = writer_.thread;
+  HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(command));
+  if (NeedsScriptLock(*command.entry)) [[unlikely]]
+    return ReplayLibraryCommand(database, command, logged_ms);
+  LockedShards locks(thread.keyspace);
+  std::span<const KeyHandle> keys;
+  do {
+    keys = thread.locker.Lock(database, command, command.args, locks);
+    if (!KeyLoader::MayBeCold(keys) || Overwrites(thread.keyspace, command) ||
+        KeyLoader::AllHot(*command.entry, keys)) [[likely]]
+      break;
+    thread.loader.ClearWanted();
+    thread.loader.WantKeysOf(database, *command.entry, command.args);
+    HF_TRY_STATUS(thread.loader.FetchInPlace(locks));
+  } while (locks.HoldsNothing());
+  Status replayed = ReplayLocked(database, command, logged_ms, keys, locks);
+  Unlock(command, keys, locks);
+  return replayed;
+}
+
+Status Replayer::ReplayUnderGate(int database, const PreparedCommand& command, UnixMs logged_ms) {
+  HF_CHECK(command.entry != nullptr);
+  LockedShards held(writer_.thread.keyspace);
+  held.AssumeGate();
+  std::vector<KeyHandle> keys;
+  if (command.entry->spec->locking == commands::Locking::kKeys)
+    writer_.thread.locker.Collect(database, *command.entry, command.args, keys);
+  Status replayed = ReplayLocked(database, command, logged_ms, keys, held);
+  held.ForgetGate();
+  return replayed;
+}
+
+// Scripts are logged by their effects, so only FUNCTION gets here.
+Status Replayer::ReplayLibraryCommand(int database, const PreparedCommand& command,
+                                      UnixMs logged_ms) {
+  ScriptTurns& turns = writer_.thread.execution.script_turns();
+  const ScriptTurns::Turn turn = turns.Take();
+  LockedShards none(writer_.thread.keyspace);
+  Status replayed = ReplayLocked(database, command, logged_ms, {}, none);
+  writer_.thread.batch.CountBytes(turns.NoteFigures());
+  return replayed;
+}
+
+Status Replayer::ReplayLocked(int database, const PreparedCommand& command, UnixMs logged_ms,
+                              std::span<const KeyHandle> keys, LockedShards& locks) {
+  ThreadState& thread = writer_.thread;
+  HF_CHECK(command.entry->spec->handler != nullptr);
+  HF_DCHECK(database >= 0 && database < thread.keyspace.databases());
+  session_.SetDatabase(database);
+  keyspace::KeyAccess access(thread.keyspace, {.now_ms = thread.batch.now_ms(),
+                                               .replaying = true,
+                                               .rule = &thread.batch.access_rule(),
+                                               .random = &thread.batch.eviction_random()});
+  ErrorSink reply;
+  commands::CommandContext context =
+      MakeContext(thread, session_, *command.entry, command.args, reply, keys, access, locks);
+  if (logged_ms != 0) context.now_ms = logged_ms;
+  command.entry->spec->handler(context);
+  if (reply.errors() == 0) return {};
+  return MakeError(ErrorCode::kCorruption, reply.text());
+}
+
+// Large values that the command has used stay in memory for the next commands.
+void Replayer::Unlock(const PreparedCommand& command, std::span<const KeyHandle> keys,
+                      LockedShards& locks) {
+  ThreadState& thread = writer_.thread;
+  ReplayPins& pins = thread.execution.replay_pins();
+  const bool spills =
+      thread.batch.budget().limited() && thread.batch.rules().spills && thread.batch.evicts();
+  if (spills && !Overwrites(thread.keyspace, command)) {
+    for (const KeyHandle& key : keys) pins.NoteUse(key);
+  }
+  locks.Release();
+  thread.loader.Unpin();
+  if (spills) pins.Advance(ArgumentBytes(command.args));
+}
+
+}  // namespace holdfast

@@ -1,0 +1,39 @@
+// Applies logged commands to the keyspace. They are not admitted, logged or counted, no key
+// expires, and their replies are discarded. Each replay thread owns one.
+#pragma once
+
+#include <span>
+
+#include "engine/execution/background_writer.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/session/session.h"
+#include "holdfast/clock.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Replayer {
+ public:
+  explicit Replayer(Execution& execution) : writer_(execution) {}
+
+  void Prefetch(std::span<const PreparedCommand> batch) {
+    if (batch.size() > 1) writer_.thread.locker.Prefetch(batch);
+  }
+  // The command sees `logged_ms` as the current time, unless that is 0. If it fails, because the
+  // log is damaged or comes from a newer version, the result has its error text.
+  Status Replay(int database, const PreparedCommand& command, UnixMs logged_ms);
+  // The same for a caller that holds the locks of all shards.
+  Status ReplayUnderGate(int database, const PreparedCommand& command, UnixMs logged_ms);
+
+ private:
+  Status ReplayLibraryCommand(int database, const PreparedCommand& command, UnixMs logged_ms);
+  Status ReplayLocked(int database, const PreparedCommand& command, UnixMs logged_ms,
+                      std::span<const keyspace::KeyHandle> keys, keyspace::LockedShards& locks);
+  void Unlock(const PreparedCommand& command, std::span<const keyspace::KeyHandle> keys,
+              keyspace::LockedShards& locks);
+
+  BackgroundWriter writer_;
+  commands::Session session_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,173 @@
+#include "engine/execution/script_runner.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/execution/command_traits.h"
+#include "engine/execution/deferred_command.h"
+#include "engine/execution/invoke.h"
+#include "engine/execution/library_keeper.h"
+#include "engine/execution/long_arguments.h"
+#include "engine/execution/park.h"
+#include "engine/execution/script_run.h"
+#include "engine/execution/script_turns.h"
+#include "engine/keyspace/cold_key_flag.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::CommandEntry;
+using commands::Session;
+using commands::WaitReason;
+using keyspace::LockedShards;
+
+Outcome ScriptRunner::Run(Session& session, const PreparedCommand& command, ReplySink& reply) {
+  HF_DCHECK(NeedsScriptLock(*command.entry) && session.deferred == nullptr);
+  ScriptAdmission admission;
+  if (const WaitReason reason = admission_.AdmitScript(session, command, admission);
+      reason != WaitReason::kNone)
+    return Park(thread_.core, session, reason);
+  ScriptLock& lock = thread_.script;
+  ScriptTurns& turns = thread_.execution.script_turns();
+  const bool on_io_thread = lock.MustPark(session);
+  const bool takes_long = command.entry->Has(commands::kWrite);  // It may compile a library.
+  if (on_io_thread && takes_long) {
+    lock.Release();
+  } else if (!lock.held() && !on_io_thread) {
+    thread_.keyspace.LetOthersIn();
+    lock.Hold(turns.Take());
+  } else if (!lock.held() && !turns.RunsLong()) {
+    lock.Hold(turns.TryTake());
+  }
+  if (thread_.batch.paused() && !takes_long) [[unlikely]] {
+    // The flags of a script can be read only under the script lock.
+    if (!lock.held()) return Park(thread_.core, session, WaitReason::kScript);
+    if (IsPaused(*command.entry, command.args))
+      return Park(thread_.core, session, WaitReason::kPause);
+  }
+  if (lock.held() && RunLocked(session, command, admission, on_io_thread, reply))
+    return Outcome::kReplied;
+  HF_CHECK(on_io_thread);
+  lock.Release();
+  session.deferred =
+      std::make_shared<DeferredCommand>(session, *command.entry, command.args, reply);
+  turns.Submit(session.deferred);
+  return Park(thread_.core, session, WaitReason::kOtherThread);
+}
+
+bool ScriptRunner::RunLocked(Session& session, const PreparedCommand& command,
+                             const ScriptAdmission& admission, bool on_io_thread,
+                             ReplySink& reply) {
+  thread_.script.BeginScript(command.key, on_io_thread);
+  ScriptRun run(thread_, *this, session, admission);
+  const std::string_view refusal = run.RefusalForMemory(*command.entry, command.args);
+  refusal.empty() ? CallHandler(session, command, run, reply) : reply.Error(refusal);
+  if (run.must_move()) {
+    HF_CHECK(thread_.script.abortable());
+    thread_.script.EndAbortable();
+    thread_.stats.DiscardPostponed();
+    thread_.notifier.DiscardAbortedEvents();
+  } else if (thread_.script.abortable()) {
+    EndAbortable();
+  }
+  Commit(session);
+  return !run.must_move();
+}
+
+void ScriptRunner::EndAbortable() {
+  HF_DCHECK(thread_.script.abortable());
+  thread_.script.EndAbortable();
+  thread_.script.KeepHits();
+  thread_.stats.KeepPostponed();
+  thread_.notifier.EndNested();
+}
+
+bool ScriptRunner::IsPaused(const CommandEntry& entry,
+                            std::span<const std::string_view> args) const {
+  if (!thread_.batch.paused()) [[likely]]
+    return false;
+  if (!NeedsScriptLock(entry) || !entry.Has(commands::kMayReplicate)) return false;
+  const script::Flags flags =
+      ScriptRun::DeclaredFlags(thread_.execution.script_turns().machine(), entry, args);
+  return (flags & script::kNoWrites) == 0;
+}
+
+void ScriptRunner::CallHandler(Session& session, const PreparedCommand& command,
+                               commands::Scripts& scripts, ReplySink& reply) {
+  HF_DCHECK(thread_.script.running());
+  const CommandEntry& entry = *command.entry;
+  // MONITOR shows EVAL before the commands that it calls. Other commands are shown afterwards.
+  if (thread_.core.clients().Monitored() && entry.spec->group == commands::Group::kScripting &&
+      entry.Has(commands::kSkipMonitor))
+    thread_.stats.QueueMonitorLine(session, command);
+  LockedShards none(thread_.keyspace);
+  keyspace::KeyAccess access(thread_.keyspace, {});
+  commands::CommandContext context =
+      MakeContext(thread_, session, entry, command.args, reply, {}, access, none);
+  context.scripts = &scripts;
+  entry.spec->handler(context);
+  if (context.changed) {  // FUNCTION has changed a library, and is logged as it was sent.
+    thread_.stats.counters().changes.Add(1);
+    libraries_changed_ = true;
+    if (thread_.log.ChangeLog() != nullptr)
+      thread_.log.RecordWithOriginalName(session.database, context);
+  }
+  session.log_position =
+      std::max(session.log_position, thread_.execution.libraries().log_position());
+  thread_.batch.CountBytes(thread_.execution.script_turns().NoteFigures());
+}
+
+Outcome ScriptRunner::RunStep(Session& session, const CommandEntry& entry,
+                              std::span<const std::string_view> args, ReplySink& reply) {
+  HF_CHECK(thread_.script.running());
+  if (entry.Has(commands::kWrite)) {
+    const std::string_view refusal = RefusalOfLongArguments(entry, args, kCopiesOfWrite);
+    if (!refusal.empty()) [[unlikely]] {
+      reply.Error(refusal);
+      return Outcome::kReplied;
+    }
+  }
+  const CallStats::NestedCall call = thread_.stats.BeginNested(reply);
+  PreparedCommand command{.args = args, .entry = &entry, .key = {}};
+  if (entry.one_key) command.key = thread_.script.Handle(session.database, args[1]);
+  thread_.notifier.BeginNested();
+  // This also makes the log copy the arguments, which are freed before the commit.
+  thread_.log.group().set_transaction(true);
+  if (entry.LockingFor(args) == commands::Locking::kEachShard) {
+    LockedShards all(thread_.keyspace);  // The handler visits shards that are not locked for it.
+    all.LockGate();
+    thread_.script.Mark(all);
+  }
+  const Outcome outcome = commands_.Run(session, command, args, reply);
+  HF_CHECK(outcome == Outcome::kReplied || thread_.script.abortable());
+  thread_.loader.Unpin();
+  commands_.Reset();
+  if (outcome == Outcome::kReplied) thread_.stats.EndNested(call, session, command, reply);
+  return outcome;
+}
+
+void ScriptRunner::Commit(Session& session) {
+  thread_.notifier.EndNested();  // An aborted script may have found keys expired.
+  {
+    LockedShards locks(thread_.keyspace);
+    thread_.script.LockMarked(locks);
+    keyspace::KeyAccess access(thread_.keyspace, AccessFor(thread_, session));
+    committer_.CommitFor(session, access, locks);
+    if (std::exchange(libraries_changed_, false))
+      thread_.execution.libraries().set_log_position(session.written_position);
+    thread_.script.Unmark();
+  }
+  thread_.stats.FlushMonitorLines(session);
+  thread_.batch.CountBytes(thread_.execution.script_turns().Trim());
+}
+
+bool ScriptRunner::MayMeetColdKeys() const {
+  const BatchState& batch = thread_.batch;
+  if (batch.rules().spills && batch.evicts() &&
+      (batch.budget().AboveHigh(0) || batch.budget().leaving() > 0))
+    return true;
+  return keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,59 @@
+// Runs the commands that need the script lock: EVAL, FCALL, the commands that manage scripts, and
+// added commands. Each command that a script calls is a step, which may read the cold tier. The
+// changes of all steps are logged as one atomic record. One thread uses this class.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "engine/commands/scripts.h"
+#include "engine/execution/admission.h"
+#include "engine/execution/command_runner.h"
+#include "engine/execution/committer.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/thread_state.h"
+
+namespace holdfast {
+
+class ScriptRunner {
+ public:
+  ScriptRunner(ThreadState& thread, Committer& committer, Admission& admission,
+               CommandRunner& commands)
+      : thread_(thread), committer_(committer), admission_(admission), commands_(commands) {}
+
+  // An I/O thread runs a script that is known to be quick, and hands all others to the script
+  // thread.
+  Outcome Run(commands::Session& session, const PreparedCommand& command, ReplySink& reply);
+
+  // The rest is for the thread that holds the script lock.
+
+  // Whether a pause is in force that holds this command back. A pause of writes holds each script
+  // that does not declare `no-writes`.
+  bool IsPaused(const commands::CommandEntry& entry, std::span<const std::string_view> args) const;
+  // Calls the handler of a command that needs the script lock. No shard is locked for it.
+  void CallHandler(commands::Session& session, const PreparedCommand& command,
+                   commands::Scripts& scripts, ReplySink& reply);
+  // Runs an ordinary command as a step. Only a step of an abortable script is ever parked, and the
+  // script must then be restarted on the script thread.
+  Outcome RunStep(commands::Session& session, const commands::CommandEntry& entry,
+                  std::span<const std::string_view> args, ReplySink& reply);
+  // The script can no longer be aborted, so what was postponed for that case takes effect.
+  void EndAbortable();
+  // Commits the changes of all steps.
+  void Commit(commands::Session& session);
+  // Whether a key is cold, or eviction may make one cold while a script runs.
+  bool MayMeetColdKeys() const;
+
+ private:
+  // Returns false if the script was aborted.
+  bool RunLocked(commands::Session& session, const PreparedCommand& command,
+                 const ScriptAdmission& admission, bool on_io_thread, ReplySink& reply);
+
+  ThreadState& thread_;
+  Committer& committer_;
+  Admission& admission_;
+  CommandRunner& commands_;
+  bool libraries_changed_ = false;  // A step has changed the libraries of functions.
+};
+
+}  // namespace holdfast

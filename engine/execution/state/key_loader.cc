@@ -1,0 +1,219 @@
+#include "engine/execution/state/key_loader.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "engine/core/core.h"
+#include "engine/execution/eviction_cycle.h"
+#include "engine/execution/execution.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::CommandEntry;
+using commands::Session;
+using keyspace::KeyHandle;
+using keyspace::LoadSet;
+using keyspace::LockedShards;
+using keyspace::Need;
+
+KeyLoader::KeyLoader(Execution& execution, const BatchState& batch, const ScriptLock& script)
+    : execution_(execution),
+      keyspace_(execution.core().keyspace()),
+      batch_(batch),
+      script_(script) {}
+
+// The keys that a command's `other_keys` function names are not among `keys`, so they may be cold.
+bool KeyLoader::AllHot(const CommandEntry& entry, std::span<const KeyHandle> keys) {
+  return entry.spec->other_keys == nullptr && std::ranges::all_of(keys, [](const KeyHandle& key) {
+           HF_DCHECK(key.shard->lock.Held());
+           if (key.shard->cold_keys == 0) return true;
+           const memtable::Table* table = key.shard->table(key.database);
+           const memtable::Entry* found = table != nullptr ? table->Find(key.ref) : nullptr;
+           return found != nullptr && found->reference() == nullptr;
+         });
+}
+
+// A command that changes the expiry or the name of a key has to write its row again, so it reads
+// the whole row; a long value stays in the tier as a reference. A command that ignores the old
+// value reads nothing, unless another command is waiting for an exact count of the keys.
+void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
+                           std::span<const std::string_view> args) {
+  other_keys_.clear();
+  if (entry.spec->other_keys != nullptr) entry.spec->other_keys(args, other_keys_);
+  for (const commands::OtherKey& other : other_keys_) {
+    HF_DCHECK(other.argument < args.size());
+    const int64_t number =
+        other.database == commands::OtherKey::kOwnDatabase ? database : other.database;
+    if (number < 0 || number >= keyspace_.databases()) continue;
+    Want(keyspace_.Handle(static_cast<int>(number), args[other.argument]), other.need);
+  }
+  positions_.clear();
+  // If a key specification finds no key, the keys of the earlier ones still count.
+  static_cast<void>(commands::CommandTable::FindKeys(entry, args, positions_));
+  for (const commands::KeyPosition& position : positions_) {
+    Need need = position.need;
+    if (need == Need::kNothing) {
+      if (!keyspace_.MustLook()) continue;
+      need = Need::kExistence;
+    }
+    if (need == Need::kHeader && entry.Has(commands::kWrite)) need = Need::kRow;
+    wanted_.push_back(
+        {keyspace_.Handle(database, args[position.argument]), need, entry.value_type});
+  }
+  constexpr size_t kKeptPositions = 4096;
+  if (positions_.capacity() > kKeptPositions) std::vector<commands::KeyPosition>().swap(positions_);
+}
+
+void KeyLoader::WantWatched(const Session& session) {
+  for (const commands::Watch& watch : session.watches)
+    Want(keyspace_.Handle(watch.database, watch.key), Need::kHeader);
+}
+
+LoadSet::Presence KeyLoader::Ask(LoadSet& set) {
+  using Presence = LoadSet::Presence;
+  Presence worst = Presence::kThere;
+  for (const WantedKey& wanted : wanted_) {
+    HF_DCHECK(wanted.key.shard->lock.Held());
+    const Presence presence = set.Want(keyspace_, wanted.key, wanted.need, wanted.type);
+    if (presence == Presence::kFailed || (presence == Presence::kCold && worst == Presence::kThere))
+      worst = presence;
+  }
+  return worst;
+}
+
+Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply, bool optional) {
+  if (wanted_.empty()) return Fetched::kReady;
+  const bool parks = script_.MustPark(session);
+  auto set = std::make_shared<LoadSet>(parks ? session.load_listener : nullptr);
+  if (optional) set->MakeOptional();
+  const LoadSet::Presence presence = Ask(*set);
+  if (presence == LoadSet::Presence::kFailed) {
+    if (set->error().code == ErrorCode::kNoSpace) {
+      reply.Error(commands::errors::kNoMemory);
+    } else {
+      reply.Error(fmt::format("IOERR a key cannot be read: {}", set->error().message));
+    }
+    Abandon(std::move(set), locks);
+    return Fetched::kFailed;
+  }
+  if (presence != LoadSet::Presence::kCold) {
+    pins_.push_back(std::move(set));
+    return Fetched::kReady;
+  }
+  if (!parks) {
+    ReadInPlace(std::move(set), locks);
+    return Fetched::kLookAgain;
+  }
+  locks.Release();
+  set.swap(session.loads);
+  if (set != nullptr) pins_.push_back(std::move(set));
+  return Fetched::kMustPark;
+}
+
+Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
+  HF_CHECK(!context.unknown_keys.empty());
+  ClearWanted();
+  WantKeysOf(context.session.database, context.entry, context.args);
+  for (const commands::FoundKey& key : context.unknown_keys)
+    Want(keyspace_.Handle(key.database, key.name), key.need);
+  const Fetched fetched = Fetch(context.session, context.locks, context.reply);
+  context.locks.Release();
+  return fetched == Fetched::kReady ? Fetched::kLookAgain : fetched;
+}
+
+Status KeyLoader::FetchInPlace(LockedShards& locks) {
+  if (wanted_.empty()) return {};
+  auto set = std::make_shared<LoadSet>(nullptr);
+  const LoadSet::Presence presence = Ask(*set);
+  if (presence == LoadSet::Presence::kFailed) {
+    const Error error = set->error();
+    Abandon(std::move(set), locks);
+    ReleasePins();
+    return std::unexpected(error);
+  }
+  if (presence == LoadSet::Presence::kCold) {
+    ReadInPlace(std::move(set), locks);
+  } else {
+    pins_.push_back(std::move(set));
+  }
+  return {};
+}
+
+bool KeyLoader::WasDeclined(const Session& session) const {
+  return (session.loads != nullptr && session.loads->declined()) ||
+         std::ranges::any_of(pins_, &LoadSet::declined);
+}
+
+void KeyLoader::ReadInPlace(std::shared_ptr<LoadSet> set, LockedShards& locks) {
+  HF_CHECK(!script_.abortable());
+  locks.Release();
+  set->ReadInPlace(keyspace_);
+  pins_.push_back(std::move(set));
+}
+
+// The reads of the set's other keys must start all the same, because other commands may have joined
+// them.
+void KeyLoader::Abandon(std::shared_ptr<LoadSet> set, LockedShards& locks) {
+  locks.Release();
+  set->Start(keyspace_);
+  pins_.push_back(std::move(set));
+}
+
+void KeyLoader::ReleasePins() {
+  const LoadSet::SendBack send_back = KeysToSendBack();
+  for (const std::shared_ptr<LoadSet>& set : pins_) set->Release(keyspace_, send_back);
+  pins_.clear();
+  WakeEviction();
+}
+
+// A start leaves all keys cold, including those that the policy does not evict. Reading them must
+// not take memory beyond the limit for good.
+LoadSet::SendBack KeyLoader::KeysToSendBack() const {
+  using SendBack = LoadSet::SendBack;
+  if (batch_.loading() || !batch_.budget().AboveLimit(0)) return SendBack::kNone;
+  if (!batch_.evicts()) return SendBack::kAll;
+  return batch_.rules().policy.expiring_only ? SendBack::kWithoutExpiry : SendBack::kNone;
+}
+
+void KeyLoader::WakeEviction() {
+  if (batch_.budget().AboveLimit(0) && batch_.evicts()) execution_.eviction_cycle().Wake();
+}
+
+void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
+  HF_CHECK(session.loads != nullptr && !session.loads->started());
+  if (command.entry == nullptr || command.entry->spec->locking != commands::Locking::kKeys ||
+      !command.entry->ArityFits(command.args.size()))
+    return;
+  ClearWanted();
+  WantKeysOf(session.database, *command.entry, command.args);
+  for (const WantedKey& wanted : wanted_) {
+    LockedShards locks(keyspace_);
+    locks.LockOne(*wanted.key.shard);
+    if (wanted.key.shard->cold_keys != 0)
+      session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
+  }
+}
+
+// A connection that waits for another client or thread pins nothing, because that one may need the
+// memory. During other waits it keeps its keys while there is room for them.
+void KeyLoader::Settle(Session& session, Outcome outcome) {
+  HF_CHECK(session.loads != nullptr);
+  if (!session.loads->started()) return;
+  if (outcome == Outcome::kParked) {
+    if (session.deferred != nullptr || session.blocking || batch_.budget().FarAboveLimit())
+      Release(session);
+    return;
+  }
+  if (session.loads->HoldsFirst()) session.loads->ReleaseFirst(keyspace_, KeysToSendBack());
+}
+
+void KeyLoader::Release(Session& session) {
+  if (session.loads == nullptr) return;
+  session.loads->Release(keyspace_, KeysToSendBack());
+  session.loads.reset();
+  WakeEviction();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,105 @@
+// Reads the cold keys that a command needs, and pins them in memory until it has run.
+//
+// The caller locks the keys, lists what it wants of them, and calls Fetch. If the session's thread
+// must not block, a thread pool reads the keys while the command is parked. Otherwise the calling
+// thread reads them. One thread uses this class.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/commands/context.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/batch_state.h"
+#include "engine/execution/state/script_lock.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/load.h"
+#include "engine/keyspace/locked_shards.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Execution;
+
+// The locks are released in each case but the first.
+enum class Fetched : uint8_t {
+  kReady,      // All keys are in memory, and the command may run.
+  kLookAgain,  // The keys have been read. The caller locks them and looks again.
+  kMustPark,   // `Session::loads` is going to read the keys.
+  kFailed,     // A key cannot be read. The error has been sent as the reply.
+};
+
+class KeyLoader {
+ public:
+  struct WantedKey {
+    keyspace::KeyHandle key;
+    keyspace::Need need;
+    std::optional<memtable::ValueType> type = std::nullopt;  // A value of another type is not read.
+  };
+
+  KeyLoader(Execution& execution, const BatchState& batch, const ScriptLock& script);
+
+  // These two are quick tests under the locks of the keys.
+  static bool MayBeCold(std::span<const keyspace::KeyHandle> keys) {
+    return std::ranges::any_of(keys, [](const auto& key) { return key.shard->cold_keys != 0; });
+  }
+  static bool AllHot(const commands::CommandEntry& entry,
+                     std::span<const keyspace::KeyHandle> keys);
+
+  void ClearWanted() { wanted_.clear(); }
+  void Want(const keyspace::KeyHandle& key, keyspace::Need need) { wanted_.push_back({key, need}); }
+  void WantKeysOf(int database, const commands::CommandEntry& entry,
+                  std::span<const std::string_view> args);
+  // Wants the headers of the keys that the session watches.
+  void WantWatched(const commands::Session& session);
+  std::span<WantedKey> wanted() { return wanted_; }
+
+  // If `optional` is set, values may stay in the tier when memory is short (LoadSet::MakeOptional).
+  Fetched Fetch(commands::Session& session, keyspace::LockedShards& locks, ReplySink& reply,
+                bool optional = false);
+  // Fetches the keys that a handler has found while it ran, together with its declared keys. It
+  // never returns kReady.
+  Fetched FetchFound(const commands::CommandContext& context);
+  // Reads on this thread. The locks are released if anything had to be read, or on an error.
+  Status FetchInPlace(keyspace::LockedShards& locks);
+  // Whether an optional fetch has left values in the tier.
+  bool WasDeclined(const commands::Session& session) const;
+
+  bool HoldsPins() const { return !pins_.empty(); }
+  // Unpins what was read for the last command. The caller holds no lock.
+  void Unpin() {
+    if (HoldsPins()) [[unlikely]]
+      ReleasePins();
+  }
+
+  // Adds the keys of a later command of the pipeline to the session's reads.
+  void LookAhead(commands::Session& session, const PreparedCommand& command);
+  // Unpins what the session no longer needs after an attempt to execute a command.
+  void Settle(commands::Session& session, Outcome outcome);
+  void Release(commands::Session& session);
+
+ private:
+  // Returns the worst presence of all wanted keys.
+  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set);
+  void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
+  void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
+  void ReleasePins();
+  keyspace::LoadSet::SendBack KeysToSendBack() const;
+  void WakeEviction();
+
+  Execution& execution_;
+  keyspace::Keyspace& keyspace_;
+  const BatchState& batch_;
+  const ScriptLock& script_;
+  std::vector<WantedKey> wanted_;
+  std::vector<commands::OtherKey> other_keys_;
+  std::vector<commands::KeyPosition> positions_;
+  std::vector<std::shared_ptr<keyspace::LoadSet>> pins_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,25 @@
+#include "engine/execution/state/log_appender.h"
+
+#include <string_view>
+#include <vector>
+
+namespace holdfast {
+
+LogAppender::~LogAppender() {
+  if (slot_ != nullptr) log_.writer()->ReturnSlot(*slot_);
+}
+
+void LogAppender::BorrowSlot() {
+  if (slot_ != nullptr) return;
+  if (aof::LogWriter* writer = log_.writer()) slot_ = &writer->BorrowSlot();
+}
+
+void LogAppender::RecordWithOriginalName(int database, const commands::CommandContext& context) {
+  HF_CHECK(slot_ != nullptr && !context.args.empty());
+  const commands::CommandEntry& entry = context.entry;
+  std::vector<std::string_view> args(context.args.begin(), context.args.end());
+  args[0] = (entry.parent != nullptr ? entry.parent : &entry)->spec->name;
+  group_.Record(database, args);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,118 @@
+#include "engine/execution/transaction_keys.h"
+
+#include <algorithm>
+#include <numeric>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/command_traits.h"
+#include "holdfast/check.h"
+#include "holdfast/number.h"
+
+namespace holdfast {
+
+using keyspace::Need;
+
+namespace {
+
+// Returns nothing if there is no such database. The command is then going to fail.
+std::optional<int> ParseDatabase(std::string_view text, int databases) {
+  const auto number = ParseInteger(text);
+  if (!number || *number < 0 || *number >= databases) return std::nullopt;
+  return static_cast<int>(*number);
+}
+
+bool IsSwap(const commands::QueuedCommand& queued) { return queued.entry->spec->name == "swapdb"; }
+
+// Follows SELECT and SWAPDB through a queue, to know what each command's database numbers mean.
+class DatabaseTracker {
+ public:
+  DatabaseTracker(int selected, int databases)
+      : selected_(selected), now_(static_cast<size_t>(databases)) {
+    HF_DCHECK(selected >= 0 && selected < databases);
+    std::iota(now_.begin(), now_.end(), 0);
+  }
+  int selected() const { return selected_; }
+  // Returns the database that now has the contents which `database` is going to have.
+  int Now(int database) const { return now_[static_cast<size_t>(database)]; }
+  void Follow(const commands::QueuedCommand& queued) {
+    const auto databases = static_cast<int>(now_.size());
+    if (queued.entry->spec->name == "select") {
+      selected_ = ParseDatabase(queued.args[1], databases).value_or(selected_);
+    } else if (IsSwap(queued)) {
+      const auto first = ParseDatabase(queued.args[1], databases);
+      const auto second = ParseDatabase(queued.args[2], databases);
+      if (first && second)
+        std::swap(now_[static_cast<size_t>(*first)], now_[static_cast<size_t>(*second)]);
+    }
+  }
+
+ private:
+  int selected_;
+  std::vector<int> now_;
+};
+
+}  // namespace
+
+bool SwapsDatabases(const commands::Transaction& transaction) {
+  return std::ranges::any_of(transaction.queue, IsSwap);
+}
+
+void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session) {
+  using WantedKey = KeyLoader::WantedKey;
+  HF_CHECK(session.transaction.open);
+  KeyLoader& loader = thread.loader;
+  loader.ClearWanted();
+  bool transfers = false;
+  DatabaseTracker databases(session.database, thread.keyspace.databases());
+  for (const commands::QueuedCommand& queued : session.transaction.queue) {
+    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    const size_t first = loader.wanted().size();
+    if (NeedsScriptLock(*queued.entry)) {  // A script may do anything with its declared keys.
+      std::vector<keyspace::KeyHandle> keys;
+      thread.locker.Collect(databases.selected(), *queued.entry, args, keys);
+      for (const keyspace::KeyHandle& key : keys) loader.Want(key, Need::kValue);
+    } else {
+      loader.WantKeysOf(databases.selected(), *queued.entry, args);
+    }
+    const std::span its = loader.wanted().subspan(first);
+    transfers |=
+        its.size() > 1 && std::ranges::find(its, Need::kRow, &WantedKey::need) != its.end();
+    for (WantedKey& wanted : its) wanted.key.database = databases.Now(wanted.key.database);
+    databases.Follow(queued);
+  }
+  loader.WantWatched(session);
+  // A long value may stay in the tier as a reference, but not if one command moves it to another
+  // key and a second command may then want its bytes.
+  const auto wants_value = [](const WantedKey& wanted) { return wanted.need == Need::kValue; };
+  if (!transfers || std::ranges::none_of(loader.wanted(), wants_value)) return;
+  for (WantedKey& wanted : loader.wanted()) {
+    if (wanted.need == Need::kRow) wanted.need = Need::kValue;
+  }
+}
+
+void WantKeysWatchedAcrossSwaps(ThreadState& thread, const commands::Session& session,
+                                keyspace::LockedShards& gate) {
+  HF_CHECK(gate.HoldsGate());
+  std::vector<int> named;
+  for (const commands::QueuedCommand& queued : session.transaction.queue) {
+    if (!IsSwap(queued)) continue;
+    for (const size_t argument : {1, 2}) {
+      if (const auto number = ParseDatabase(queued.args[argument], thread.keyspace.databases()))
+        named.push_back(*number);
+    }
+  }
+  std::ranges::sort(named);
+  named.erase(std::ranges::unique(named).begin(), named.end());
+  std::vector<keyspace::KeyHandle> keys;
+  for (size_t i = 0; i < named.size(); ++i) {
+    for (size_t j = i + 1; j < named.size(); ++j)
+      thread.keyspace.CollectColdForWatchers(gate, named[i], named[j], keys);
+  }
+  for (const keyspace::KeyHandle& key : keys) thread.loader.Want(key, Need::kExistence);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,88 @@
+#include "engine/persistence/backup.h"
+
+#include <fmt/core.h>
+
+#include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
+#include "engine/commands/persistence.h"
+#include "engine/core/core.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/save_scheduler.h"
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/backup.h"
+
+namespace holdfast {
+namespace {
+
+// Ends the backup that the scheduler has admitted, even if an allocation throws.
+class AdmittedBackup {
+ public:
+  explicit AdmittedBackup(SaveScheduler& scheduler) : scheduler_(scheduler) {}
+  ~AdmittedBackup() { scheduler_.EndBackup(); }
+  AdmittedBackup(const AdmittedBackup&) = delete;
+  AdmittedBackup& operator=(const AdmittedBackup&) = delete;
+
+ private:
+  SaveScheduler& scheduler_;
+};
+
+}  // namespace
+
+Status Backup::Run(std::string_view target) {
+  if (!directory_.has_tier()) {
+    return MakeError(ErrorCode::kUnsupported,
+                     "ERR there are no backups without a cold tier (eviction-action spill)");
+  }
+  if (core_.loading()) return MakeError(ErrorCode::kUnavailable, commands::kLoadingText);
+  while (target.size() > 1 && target.ends_with('/')) target.remove_suffix(1);
+  const std::string path(target);
+  HF_TRY_STATUS(CheckTarget(path));
+  if (!scheduler_.TryBeginBackup())
+    return MakeError(ErrorCode::kBusy, "ERR a backup is in progress");
+  const AdmittedBackup admitted(scheduler_);
+  Status copied = SaveAndCopy(path);
+  core_.Report(copied ? LogLevel::kNotice : LogLevel::kWarning,
+               copied ? fmt::format("Backup to {} finished successfully", path)
+                      : fmt::format("Backup to {} failed: {}", path, copied.error().message));
+  if (copied || copied.error().message.starts_with("ERR ")) return copied;
+  return MakeError(copied.error().code, "ERR " + copied.error().message);
+}
+
+Status Backup::CheckTarget(const std::string& target) const {
+  const auto invalid = [](const char* reply) {
+    return MakeError(ErrorCode::kInvalidArgument, reply);
+  };
+  if (!target.starts_with('/')) return invalid("ERR BACKUP TO needs an absolute path");
+  if (target.contains('\0')) return invalid("ERR the backup path must not contain a NUL byte");
+  if (target.contains("/../") || target.ends_with("/.."))
+    return invalid("ERR BACKUP TO needs a path without '..'");
+  // A start removes files that it does not know from the data directory.
+  if (directory_.Contains(target))
+    return invalid("ERR BACKUP TO: the target is in the data directory itself");
+  return {};
+}
+
+// The target is opened first, so that an unusable one costs no snapshot. The checkpoint is pinned,
+// so that a newer snapshot does not remove it during the copy.
+Status Backup::SaveAndCopy(const std::string& target) {
+  LogCatalog* catalog = directory_.catalog();
+  HF_CHECK(catalog != nullptr);
+  const auto backup =
+      HF_TRY(snapshot::BeginBackup(core_.file_system(),
+                                   {.hash_key = catalog->manifest().hash_key.value(),
+                                    .append_dirname = core_.config().Text("appenddirname"),
+                                    .append_filename = core_.config().Text("appendfilename"),
+                                    .lock_name = std::string(DataDirectory::kLockName)},
+                                   target));
+  HF_TRY_STATUS(scheduler_.SaveAfterOthers());
+  HF_CHECK(catalog == directory_.catalog());  // No log can be opened during a backup.
+  const auto checkpoint = catalog->PinNewestCheckpoint();
+  HF_CHECK(checkpoint.has_value());
+  Status copied = backup->Take(aof::JoinPath(directory_.LogDirectory(), checkpoint->name),
+                               checkpoint->id, scheduler_.closing());
+  catalog->Unpin();
+  return copied;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,121 @@
+// The data directory of a store and what is open in it: the directory lock, the manifest, the
+// checkpoint that the store started from, the cold tier and the log writer.
+//
+// This class has no lock. The thread that opens the store fills it in, and the thread that closes
+// the store empties it. In between, only OpenLogAtRunTime changes it, and the SaveScheduler keeps
+// saves and backups from running during that call.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+#include "memtable/key.h"
+#include "snapshot/checkpoint/checkpoint.h"
+
+namespace holdfast {
+
+namespace aof {
+class LogWriter;
+struct LogEnd;
+struct LogLocation;
+struct Manifest;
+}  // namespace aof
+
+namespace config {
+class Config;
+}
+
+class ColdTier;
+class Core;
+class LogCatalog;
+
+class DataDirectory {
+ public:
+  static constexpr char kLockName[] = "holdfast.lock";
+
+  explicit DataDirectory(Core& core);
+  ~DataDirectory();
+  DataDirectory(const DataDirectory&) = delete;
+  DataDirectory& operator=(const DataDirectory&) = delete;
+
+  // Returns an error if the configured directory is not writable and holds no data set. If it does
+  // hold one, the result is ok, because the store must then fail rather than start without it.
+  static Status CheckWritable(FileSystem& files, const config::Config& config);
+
+  // Locks the directory and reads the manifest, if the store has a log or a cold tier.
+  Status Open();
+  // Makes the store start from a checkpoint outside the directory. Call it before ChooseSeed.
+  void UseImportedCheckpoint(snapshot::RecoveryPoint checkpoint);
+  // Returns the hash seed of the data set, or a random one if the store persists nothing.
+  memtable::HashSeed ChooseSeed();
+  // Opens the cold tier at the recovery point. Returns null if the store has no tier. The keyspace
+  // must exist, and the caller keeps the tier alive for as long as this object is used.
+  Result<std::unique_ptr<ColdTier>> OpenTier();
+  // Replaces the imported recovery point with the checkpoint that the import has written.
+  Status UseOwnCheckpoint();
+  // Writes the manifest and removes what an earlier process left behind. Call it after the replay.
+  Status FinishRecovery();
+  // Continues the log at `end`, and starts logging changes.
+  Status OpenLog(const aof::LogEnd& end);
+
+  // Opens a log writer for a store that was started without one. Changes are not logged yet.
+  Status OpenLogAtRunTime();
+  // Keeps new log files out of the manifest on disk until their base is complete.
+  Status WithholdLog();
+  // Passes the current value of appendfsync to the log writer.
+  void ApplySyncPolicy();
+
+  // Flushes, syncs and closes the log. No thread may append to it any more.
+  Status CloseLog();
+  void Unlock() { lock_.reset(); }
+
+  // Reads the manifest on disk again.
+  Result<aof::LogLocation> Locate() const;
+  std::string LogDirectory() const;
+  std::string TierDirectory() const;
+  // Whether `path` is inside the data directory or the log directory, after resolving links.
+  bool Contains(const std::string& path) const;
+  // The path of the recovery point's list of hot keys, or an empty string if there is none.
+  std::string HotListPath() const;
+  // The number of the first log frame that recovery replays.
+  uint64_t FirstFrame() const { return recovery_point_ ? recovery_point_->first_frame : 1; }
+
+  // The location and the catalog are null while the store persists nothing.
+  const aof::LogLocation* location() const { return location_.get(); }
+  LogCatalog* catalog() const { return catalog_.get(); }
+  // The writer is null until the log is first turned on. It stays when the log is turned off.
+  aof::LogWriter* writer() const { return writer_.get(); }
+  ColdTier* tier() const { return tier_; }
+  bool has_tier() const { return tier_ != nullptr; }
+  // Whether the log was written by Redis and Holdfast has never opened it before.
+  bool has_redis_log() const { return has_redis_log_; }
+  const std::optional<snapshot::RecoveryPoint>& recovery_point() const { return recovery_point_; }
+
+ private:
+  Status RefuseCheckpointAsDirectory() const;
+  Status Lock(std::chrono::milliseconds timeout);
+  Status ReadLocation();
+  void AdoptSingleFile();
+  void MakeCatalog(aof::Manifest manifest, bool written);
+  Status RestoreKeyCounts();
+  Status CreateLog();
+  Status OpenWriter(const aof::LogEnd& end);
+
+  Core& core_;
+  ColdTier* tier_ = nullptr;
+  memtable::HashSeed seed_;
+  bool has_redis_log_ = false;
+  std::optional<snapshot::RecoveryPoint> recovery_point_;
+  // The order matters: the writer uses the catalog, and the lock is released last.
+  std::unique_ptr<FileLock> lock_;
+  std::unique_ptr<aof::LogLocation> location_;
+  std::unique_ptr<LogCatalog> catalog_;
+  std::unique_ptr<aof::LogWriter> writer_;
+};
+
+}  // namespace holdfast

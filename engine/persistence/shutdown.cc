@@ -1,0 +1,92 @@
+#include "engine/persistence/shutdown.h"
+
+#include "aof/write/log_writer.h"
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/execution/script_turns.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/save_policy.h"
+#include "engine/persistence/save_scheduler.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+namespace {
+
+SaveAtStop SaveModeOf(const commands::ShutdownRequest& request) {
+  if (request.nosave) return SaveAtStop::kNo;
+  return request.save ? SaveAtStop::kYes : SaveAtStop::kByRules;
+}
+
+}  // namespace
+
+void Shutdown::Attach(Execution& execution) {
+  HF_CHECK(execution_ == nullptr);
+  execution_ = &execution;
+}
+
+bool Shutdown::Request(const commands::ShutdownRequest& request) {
+  if (!handler_) {
+    core_.Report(LogLevel::kNotice, "SHUTDOWN is refused, because the store is embedded.");
+    return false;
+  }
+  HF_CHECK(execution_ != nullptr);
+  core_.Report(LogLevel::kWarning, "User requested shutdown...");
+  if (!execution_->script_turns().EndForStop() && AbandonScript(request)) {
+    handler_(Ending::kAtOnce);
+    return true;
+  }
+  if (request.save && !request.force && !scheduler_.CanSaveAtStop()) {
+    core_.Report(LogLevel::kWarning,
+                 "Nothing can be saved, because the store has neither a log nor a cold tier.");
+    return false;
+  }
+  if (!SavesFirst(request)) {
+    scheduler_.SetSaveAtStop(SaveModeOf(request));
+  } else if (!SaveBeforeExit(request)) {
+    core_.Report(LogLevel::kWarning,
+                 "Errors trying to shut down the server. Check the logs for more information.");
+    return false;
+  }
+  handler_(Ending::kInOrder);
+  return true;
+}
+
+bool Shutdown::SavesFirst(const commands::ShutdownRequest& request) const {
+  if (!handler_ || request.nosave || core_.loading()) return false;
+  return scheduler_.MayHaveUnloggedChanges();
+}
+
+// A script has written and does not finish. None of its writes are in the log, so exiting now
+// discards them all. Returns false if the store has no log and must be saved, because the snapshot
+// has to wait for the script.
+bool Shutdown::AbandonScript(const commands::ShutdownRequest& request) {
+  const bool has_log = core_.log().active() != nullptr;
+  if (!has_log && !request.nosave) return false;
+  core_.Report(LogLevel::kWarning, "A script is still running; exiting and discarding its writes.");
+  if (has_log) {
+    aof::LogWriter* writer = directory_.writer();
+    HF_CHECK(writer != nullptr);
+    static_cast<void>(writer->WaitFor(writer->tail()));
+  }
+  return true;
+}
+
+// Returns false if the store must keep running. Otherwise writes stay paused until it closes.
+bool Shutdown::SaveBeforeExit(const commands::ShutdownRequest& request) {
+  HF_CHECK(!request.nosave);
+  const MutexLock lock(save_mutex_);
+  scheduler_.SetSaveAtStop(SaveModeOf(request));
+  core_.clients().HoldWrites(true);
+  if (scheduler_.SaveUnloggedChanges()) return true;
+  if (request.force) {
+    core_.Report(LogLevel::kWarning, "Error trying to save the DB. Exit anyway.");
+    scheduler_.SetSaveAtStop(SaveAtStop::kNo);
+    return true;
+  }
+  core_.Report(LogLevel::kWarning, "Error trying to save the DB, can't exit.");
+  scheduler_.SetSaveAtStop(SaveAtStop::kByRules);
+  core_.clients().HoldWrites(false);
+  return false;
+}
+
+}  // namespace holdfast

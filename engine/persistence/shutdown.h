@@ -1,0 +1,59 @@
+// Handles SHUTDOWN and the stop signals: it decides whether the process may exit, and then tells
+// the program that runs the store.
+//
+// A store with a complete log loses nothing if its final snapshot fails, so that snapshot is taken
+// later, when the store closes. Changes that no log has are saved first, with writes paused and the
+// clients still connected, as in Redis. If that save fails, the store keeps running and SHUTDOWN
+// returns an error.
+//
+// Attach and set_handler are called before the store serves. Any thread that holds no lock may call
+// the other methods.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "engine/commands/persistence.h"
+#include "engine/support/mutex.h"
+
+namespace holdfast {
+
+class Core;
+class DataDirectory;
+class Execution;
+class SaveScheduler;
+
+class Shutdown {
+ public:
+  enum class Ending : uint8_t {
+    kInOrder,  // The program closes the store and then exits.
+    kAtOnce,   // A script is still running, so the program must exit without closing the store.
+  };
+  // The handler runs on the thread that requested the shutdown.
+  using Handler = std::function<void(Ending)>;
+
+  Shutdown(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
+      : core_(core), directory_(directory), scheduler_(scheduler) {}
+
+  void Attach(Execution& execution);
+  void set_handler(Handler handler) { handler_ = std::move(handler); }
+
+  // Returns true if the handler was called. Returns false if there is none or if saving failed.
+  bool Request(const commands::ShutdownRequest& request) HF_EXCLUDES(save_mutex_);
+  // Whether Request may have to wait for a save.
+  bool SavesFirst(const commands::ShutdownRequest& request) const;
+
+ private:
+  bool AbandonScript(const commands::ShutdownRequest& request);
+  bool SaveBeforeExit(const commands::ShutdownRequest& request) HF_EXCLUDES(save_mutex_);
+
+  Core& core_;
+  const DataDirectory& directory_;
+  SaveScheduler& scheduler_;
+  Execution* execution_ = nullptr;
+  Handler handler_;
+  Mutex save_mutex_;  // lets one request at a time pause the writes and save
+};
+
+}  // namespace holdfast

@@ -1,0 +1,27 @@
+// What a start tells the operator about the files of the data directory: data that lies there and
+// is not read, and damage that aof-check cannot repair. Plain functions for the thread that opens
+// the store; they change no file.
+#pragma once
+
+#include "aof/read/log_reader.h"
+#include "aof/read/log_recovery.h"
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Core;
+
+// Warns of a single log file that the manifest does not name. If the store began without any data
+// (`empty`) that is an error instead, and other logs and dumps in the directory get a warning.
+// `location` is null if the store keeps nothing.
+Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty);
+
+// The error for the damage that `reader` has found. If no repair can keep anything, it says so.
+Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_checkpoint);
+
+// If `error` is damage in the location's checkpoint and there is no older one to go back to, this
+// adds that only a backup helps.
+Error WithCheckpointAdvice(Error error, const aof::LogLocation& location);
+
+}  // namespace holdfast

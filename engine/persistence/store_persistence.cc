@@ -1,0 +1,83 @@
+#include "engine/persistence/store_persistence.h"
+
+#include "aof/write/log_writer.h"
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/tier/cold_tier.h"
+
+namespace holdfast {
+
+StorePersistence::StorePersistence(Core& core)
+    : core_(core),
+      directory_(core),
+      runner_(core, directory_),
+      scheduler_(core, directory_, runner_, &disk_guard_),
+      disk_guard_(core, directory_, scheduler_),
+      recovery_(core, directory_, scheduler_),
+      backup_(core, directory_, scheduler_),
+      shutdown_(core, directory_, scheduler_) {}
+
+Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
+  HF_TRY_STATUS(directory_.Open());
+  HF_TRY_STATUS(recovery_.Prepare());  // An imported checkpoint brings its own seed.
+  return directory_.ChooseSeed();
+}
+
+Result<std::unique_ptr<ColdTier>> StorePersistence::OpenTier() { return directory_.OpenTier(); }
+
+void StorePersistence::Attach(Execution& execution, HotListing* hot_listing) {
+  runner_.Attach(execution.libraries(), hot_listing);
+  disk_guard_.limit().Join(execution);
+  recovery_.Attach(execution);
+  shutdown_.Attach(execution);
+}
+
+// The scheduler is not running if the start failed, if the store persists nothing, or if the store
+// is already closed.
+Status StorePersistence::Close() {
+  if (directory_.has_tier() && scheduler_.running()) directory_.tier()->CancelReclaiming();
+  disk_guard_.limit().Stop();
+  if (!scheduler_.running()) return {};
+  Status saved = scheduler_.Stop();
+  HF_TRY_STATUS(directory_.CloseLog());
+  return saved;
+}
+
+commands::LogFigures StorePersistence::Log() const {
+  commands::LogFigures figures;
+  if (const aof::LogWriter* writer = core_.log().writer()) {
+    const aof::LogStats stats = writer->Stats();
+    figures.last_write_ok = stats.last_write_ok;
+    figures.current_bytes = stats.current_bytes;
+    figures.base_bytes = stats.base_bytes;
+    figures.pending_bytes = stats.pending_bytes;
+    figures.unsynced_bytes = stats.retained_bytes;
+    figures.delayed_syncs = stats.delayed_syncs;
+    figures.syncs = stats.syncs;
+  }
+  figures.disk_bytes = disk_guard_.limit().bytes();
+  figures.disk_full = disk_guard_.limit().full();
+  scheduler_.FillFigures(figures);
+  return figures;
+}
+
+// A store with a tier starts with every key cold, and its checkpoint consists of the tier's own
+// files. Spilling every key therefore has the same effect as a restart.
+Status StorePersistence::Reload(bool save) {
+  if (core_.loading()) return MakeError(ErrorCode::kUnavailable, commands::kLoadingText);
+  if (!directory_.has_tier()) return recovery_.ReloadLog();
+  if (save) HF_TRY_STATUS(scheduler_.SaveAfterOthers());
+  return SpillAll();
+}
+
+Status StorePersistence::SpillAll() {
+  if (!directory_.has_tier())
+    return MakeError(ErrorCode::kUnsupported, "ERR there is no cold tier");
+  return directory_.tier()->SpillAll();
+}
+
+bool StorePersistence::AdmitsWrites() const {
+  return core_.log().AdmitsAll() && !core_.write_verdict().StopsWrites();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,106 @@
+// The persistence of one store. This facade owns the parts, opens and closes them in order, and
+// forwards the requests of commands to them. It has no state of its own.
+//
+//   DataDirectory   the directory lock, the manifest, the cold tier's files and the log writer
+//   SaveRunner      carries out a snapshot or a log rewrite, and turns the log on and off
+//   SaveScheduler   the maintenance thread and the requests to it; its SavePolicy says what is due
+//   DiskGuard       refuses writes, or frees space, when snapshots fail or the disk is full
+//   Recovery        replay and import
+//   Backup          BACKUP TO
+//   Shutdown        SHUTDOWN and the stop signals
+//
+// The Store owns it. Any thread may call the methods, except where noted.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "engine/commands/persistence.h"
+#include "engine/persistence/backup.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/disk_guard.h"
+#include "engine/persistence/recovery.h"
+#include "engine/persistence/save_runner.h"
+#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/shutdown.h"
+#include "holdfast/clock.h"
+#include "holdfast/result.h"
+#include "memtable/key.h"
+
+namespace holdfast {
+
+class ColdTier;
+class Core;
+class Execution;
+class HotListing;
+
+class StorePersistence final : public commands::Persistence {
+ public:
+  explicit StorePersistence(Core& core);
+
+  // One thread opens the store by calling the next four methods in order.
+  // Locks the data directory and returns the hash seed for the keyspace.
+  Result<memtable::HashSeed> OpenDirectory();
+  // Needs the keyspace. Returns null if the store has no cold tier.
+  Result<std::unique_ptr<ColdTier>> OpenTier();
+  // `hot_listing` is null if the store has no cold tier.
+  void Attach(Execution& execution, HotListing* hot_listing);
+  Status Recover() { return recovery_.Run(); }
+  // Makes Recover return kUnavailable if it is still reading or importing.
+  void CancelRecovery() { recovery_.Cancel(); }
+  // Set the handler before the store serves. It must stay valid until Close.
+  void set_shutdown_handler(Shutdown::Handler handler) {
+    shutdown_.set_handler(std::move(handler));
+  }
+
+  // The next three methods close the store, in order. They may be repeated, and they may follow a
+  // failed start.
+  // Makes the threads that wait for a save, or copy a backup, give up soon.
+  void LetWaitersGo() { scheduler_.ReleaseWaiters(); }
+  // Takes the final save, then syncs and closes the log. No thread may append to it any more.
+  Status Close();
+  void UnlockDirectory() { directory_.Unlock(); }
+
+  const DataDirectory& directory() const { return directory_; }
+  const SaveScheduler& scheduler() const { return scheduler_; }
+  DiskGuard& disk_guard() { return disk_guard_; }
+
+  commands::LogFigures Log() const override;
+  commands::LoadFigures Load() const override { return recovery_.Progress(); }
+  UnixMs LastSaveMs() const override { return scheduler_.last_save_ms(); }
+  Result<std::string> StartRewrite() override { return scheduler_.StartRewrite(); }
+  Result<std::string> StartSave(bool schedule) override { return scheduler_.StartSave(schedule); }
+  Status Save() override { return scheduler_.Save(); }
+  Status BackUp(std::string_view directory) override { return backup_.Run(directory); }
+  Status SetLogEnabled(bool enabled) override { return scheduler_.SetLogEnabled(enabled); }
+  void LogPolicyChanged() override { directory_.ApplySyncPolicy(); }
+  Status Reload(bool save) override;
+  std::optional<uint64_t> SyncedPosition() const override { return scheduler_.SyncedPosition(); }
+  Status SpillAll() override;
+  bool RequestShutdown(const commands::ShutdownRequest& request) override {
+    return shutdown_.Request(request);
+  }
+  bool ShutdownSaves(const commands::ShutdownRequest& request) const override {
+    return shutdown_.SavesFirst(request);
+  }
+  bool AbortShutdown() override { return false; }
+  bool AdmitsWrites() const override;
+
+ private:
+  Core& core_;
+  // Each part uses only the parts above it, except that the scheduler reports the outcome of each
+  // save to the disk guard. Close joins the threads of both before either is destroyed.
+  DataDirectory directory_;
+  SaveRunner runner_;
+  SaveScheduler scheduler_;
+  DiskGuard disk_guard_;
+  Recovery recovery_;
+  Backup backup_;
+  Shutdown shutdown_;
+};
+
+}  // namespace holdfast

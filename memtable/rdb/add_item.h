@@ -1,0 +1,12 @@
+// An item that comes from outside in Redis's serial form, into a collection of any type.
+#pragma once
+
+#include "memtable/collection.h"
+#include "memtable/rdb/rdb_collection.h"
+
+namespace holdfast::memtable {
+
+// Adds it behind those that are there, or where it belongs. False: a name is there twice.
+bool AddItem(CollectionEditor& editor, ValueType type, const CollectionItem& item);
+
+}  // namespace holdfast::memtable

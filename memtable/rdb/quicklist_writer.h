@@ -1,0 +1,44 @@
+// A list as redis-server 7.0 writes it: nodes of up to 8 KiB, each a listpack, and an element that
+// is too long for any listpack as a node by itself. A list to which the same elements were pushed
+// at the tail gives the same bytes.
+//
+//   QuicklistWriter writer(out, compress);
+//   for (element : list) writer.Append(element);
+//   writer.End();
+//
+// Owned by whoever encodes; one thread. Memory: a node, besides what is written.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "memtable/codec/listpack.h"
+
+namespace holdfast::memtable {
+
+// Stored on disk: never renumber.
+enum class QuicklistNode : uint8_t { kPlain = 1, kPacked = 2 };
+
+class QuicklistWriter {
+ public:
+  // Appends to `out`, which outlives it. From `plain_bytes` on an element is a node by itself.
+  QuicklistWriter(std::string& out, bool compress, size_t plain_bytes = ListpackWriter::kMaxBytes)
+      : out_(out), start_(out.size()), compress_(compress), plain_bytes_(plain_bytes) {}
+  void Append(std::string_view element);
+  void End();
+
+ private:
+  void EndNode();
+  void PutNode(QuicklistNode kind, std::string_view bytes);
+
+  std::string& out_;
+  const size_t start_;
+  const bool compress_;
+  const size_t plain_bytes_;
+  ListpackWriter node_;
+  uint64_t nodes_ = 0;
+};
+
+}  // namespace holdfast::memtable

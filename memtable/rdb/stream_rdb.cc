@@ -1,0 +1,390 @@
+#include "memtable/rdb/stream_rdb.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "holdfast/check.h"
+#include "memtable/codec/listpack.h"
+#include "memtable/listpack_size.h"
+#include "memtable/stream_groups.h"
+#include "memtable/stream_items.h"
+
+namespace holdfast::memtable {
+namespace {
+
+// Stored on disk: never renumber. Of an entry in a node.
+enum NodeFlag : uint8_t {
+  kDeletedEntry = 1,
+  kSameFields = 2,
+};
+constexpr int64_t kFixedElements = 3;  // flags, and what the id differs by
+
+std::unexpected<Error> Broken(const char* what) { return MakeError(ErrorCode::kCorruption, what); }
+
+// ---- writing
+
+std::string IdBytes(const StreamId& id) {
+  std::string bytes(sizeof(StreamId), '\0');
+  PutId(bytes.data(), 0, id);
+  return bytes;
+}
+
+void PutIdNumbers(RdbEncoder& out, const StreamId& id) {
+  out.PutLength(id.ms);
+  out.PutLength(id.seq);
+}
+
+void AppendCode(ListpackWriter& node, const char* code) {
+  const Element element = ReadElement(code);
+  if (element.is_integer) return node.Append(element.integer);
+  node.Append(element.bytes);
+}
+
+void AppendEntry(ListpackWriter& node, const StreamId& first, const StreamEntry& entry) {
+  const bool same = entry.names != nullptr;
+  const auto fields = static_cast<int64_t>(entry.fields);
+  node.Append(int64_t{same ? kSameFields : 0});
+  node.Append(static_cast<int64_t>(entry.id.ms - first.ms));
+  node.Append(static_cast<int64_t>(entry.id.seq - first.seq));
+  if (!same) node.Append(fields);
+  ForEachField(entry, [&](const char* name, const char* value) {
+    if (!same) AppendCode(node, name);
+    AppendCode(node, value);
+  });
+  node.Append(kFixedElements + (same ? fields : 2 * fields + 1));
+}
+
+// Of a block that has entries.
+void FillNode(ListpackWriter& node, std::string_view block) {
+  BlockReader reader(block);
+  StreamEntry entry;
+  node.Clear();
+  node.Append(int64_t{reader.header().entries});
+  node.Append(int64_t{0});  // what was deleted is not there any more
+  const auto [names, count] = reader.names();
+  node.Append(static_cast<int64_t>(count));
+  const char* name = names;
+  for (uint64_t i = 0; i < count; ++i, name += ElementBytes(name)) AppendCode(node, name);
+  node.Append(int64_t{0});
+  while (reader.Next(entry)) AppendEntry(node, reader.header().first, entry);
+}
+
+std::vector<std::string_view> BlocksWithEntries(const CollectionView& stream) {
+  std::vector<std::string_view> blocks;
+  RecordWalk walk(stream, CutAt(stream, RecordKey::Entries({}), false));
+  for (std::string_view block = walk.Next(); !block.empty(); block = walk.Next()) {
+    if (BlockHeader::Of(block).entries > 0) blocks.push_back(block);
+  }
+  return blocks;
+}
+
+using OwnedIds = std::unordered_map<uint32_t, std::vector<StreamId>>;  // by consumer
+
+OwnedIds PutPendingOf(std::string& out, const CollectionView& stream, const StreamGroup& group) {
+  RdbEncoder encoder(out);
+  OwnedIds owned;
+  encoder.PutLength(group.pending);
+  PendingWalk walk(stream, group.number, {});
+  uint64_t written = 0;
+  for (PendingEntry entry; walk.Next(entry); ++written) {
+    out += IdBytes(entry.id);
+    encoder.PutLittleEndian(static_cast<uint64_t>(entry.delivered_ms), sizeof(int64_t));
+    encoder.PutLength(entry.deliveries);
+    owned[entry.consumer].push_back(entry.id);
+  }
+  HF_CHECK(written == group.pending);
+  return owned;
+}
+
+void PutGroupTo(std::string& out, const CollectionView& stream, const StreamGroup& group,
+                RdbType form, bool compress) {
+  RdbEncoder encoder(out);
+  encoder.PutString(group.name, compress);
+  PutIdNumbers(encoder, group.last_id);
+  encoder.PutLength(static_cast<uint64_t>(group.entries_read));
+  const OwnedIds owned = PutPendingOf(out, stream, group);
+  const std::vector<StreamConsumer> consumers = ConsumersOf(stream, group.number);
+  encoder.PutLength(consumers.size());
+  for (const StreamConsumer& consumer : consumers) {
+    encoder.PutString(consumer.name, compress);
+    encoder.PutLittleEndian(static_cast<uint64_t>(consumer.seen_ms), sizeof(int64_t));
+    if (form == RdbType::kStreamListpacks3)
+      encoder.PutLittleEndian(static_cast<uint64_t>(consumer.active_ms), sizeof(int64_t));
+    encoder.PutLength(consumer.pending);
+    const auto ids = owned.find(consumer.number);
+    HF_CHECK((ids == owned.end() ? 0 : ids->second.size()) == consumer.pending);
+    if (ids == owned.end()) continue;
+    for (const StreamId& id : ids->second) out += IdBytes(id);
+  }
+}
+
+}  // namespace
+
+void EncodeStream(std::string& out, const CollectionView& stream, RdbType form, bool compress) {
+  HF_CHECK(form == RdbType::kStreamListpacks2 || form == RdbType::kStreamListpacks3);
+  RdbEncoder encoder(out);
+  encoder.PutByte(static_cast<uint8_t>(form));
+  const std::vector<std::string_view> blocks = BlocksWithEntries(stream);
+  encoder.PutLength(blocks.size());
+  ListpackWriter node;
+  for (const std::string_view block : blocks) {
+    encoder.PutString(IdBytes(BlockHeader::Of(block).first), compress);
+    FillNode(node, block);
+    encoder.PutString(node.End(), compress);
+  }
+  const StreamHead head = HeadOf(stream);
+  encoder.PutLength(head.length);
+  PutIdNumbers(encoder, head.last_id);
+  PutIdNumbers(encoder, FirstEntryId(stream).value_or(StreamId()));
+  PutIdNumbers(encoder, head.max_deleted_id);
+  encoder.PutLength(head.entries_added);
+  const std::vector<StreamGroup> groups = GroupsOf(stream);
+  encoder.PutLength(groups.size());
+  for (const StreamGroup& group : groups) PutGroupTo(out, stream, group, form, compress);
+}
+
+// ---- reading
+
+namespace {
+
+// One node of Redis's, which becomes a block.
+class NodeReader {
+ public:
+  static Result<NodeReader> Open(const StreamId& first, std::string_view node) {
+    return NodeReader(first, node.size(), HF_TRY(PackedReader::Open(PackedForm::kListpack, node)));
+  }
+
+  // `highest`: of all ids so far.
+  Result<std::string> ReadBlock(StreamId& highest) {
+    const auto entries = static_cast<uint64_t>(HF_TRY(Number()));
+    const auto deleted = static_cast<uint64_t>(HF_TRY(Number()));
+    const int64_t count = HF_TRY(Number());
+    if (count <= 0) return Broken("a stream node has no fields");
+    HF_TRY_STATUS(Elements(count));
+    names_ = elements_;
+    if (HF_TRY(Number()) != 0) return Broken("the field list of a stream node is not terminated");
+    std::string block = EmptyBlock(first_, Views(names_));
+    BlockHeader header = BlockHeader::Of(block);
+    while (HF_TRY(More())) {
+      HF_TRY_STATUS(ReadEntry(block, header));
+      if (header.last <= highest) return Broken("stream entries are out of order");
+      highest = header.last;
+    }
+    if (header.entries != entries || header.deleted != deleted)
+      return Broken("the number of entries in a stream node does not match its header");
+    const uint64_t counts =
+        ListpackBytesOfInteger(header.entries) + ListpackBytesOfInteger(header.deleted);
+    if (bytes_ < counts || bytes_ > UINT32_MAX)
+      return Broken("a stream node has an invalid length");
+    header.listpack_bytes = static_cast<uint32_t>(bytes_ - counts);
+    header.PutTo(block.data());
+    return block;
+  }
+
+ private:
+  NodeReader(const StreamId& first, size_t bytes, PackedReader reader)
+      : first_(first), bytes_(bytes), reader_(reader) {}
+
+  // Into next_.
+  Result<bool> More() { return reader_.Next(next_); }
+  Result<int64_t> NextAsNumber() const {
+    const auto number = ParseInteger(next_.view());
+    if (!number) return Broken("a stream node has a string where a number was expected");
+    return *number;
+  }
+  Result<int64_t> Number() {
+    if (!HF_TRY(More())) return Broken("a stream node is truncated");
+    return NextAsNumber();
+  }
+  Status Elements(int64_t count) {
+    elements_.clear();
+    for (; count > 0; --count) {
+      if (!HF_TRY(More())) return Broken("a stream node is truncated");
+      elements_.push_back(next_);
+    }
+    return {};
+  }
+  static std::vector<std::string_view> Views(const std::vector<PackedElement>& elements) {
+    std::vector<std::string_view> views;
+    views.reserve(elements.size());
+    for (const PackedElement& element : elements) views.push_back(element.view());
+    return views;
+  }
+
+  // Behind its flags, which are in next_.
+  Status ReadEntry(std::string& block, BlockHeader& header) {
+    const int64_t flags = HF_TRY(NextAsNumber());
+    if (flags < 0 || flags > (kDeletedEntry | kSameFields))
+      return Broken("a stream entry has unknown flags");
+    StreamId id = first_;
+    id.ms += static_cast<uint64_t>(HF_TRY(Number()));
+    id.seq += static_cast<uint64_t>(HF_TRY(Number()));
+    const bool is_first = header.entries == 0 && header.deleted == 0;
+    if (id < first_ || (!is_first && id <= header.last))
+      return Broken("stream entries are out of order");
+    const bool same = (flags & kSameFields) != 0;
+    const auto fields = same ? static_cast<int64_t>(names_.size()) : HF_TRY(Number());
+    if (fields <= 0 || std::cmp_greater(fields, bytes_))
+      return Broken("a stream entry has an invalid number of fields");
+    HF_TRY_STATUS(Elements(same ? fields : 2 * fields));
+    if (HF_TRY(Number()) != kFixedElements + (same ? fields : 2 * fields + 1))
+      return Broken("a stream entry has the wrong length");
+    if ((flags & kDeletedEntry) != 0) {
+      header.last = id;
+      ++header.deleted;
+      return {};
+    }
+    std::vector<std::string_view> pairs = Views(elements_);
+    if (same) pairs = WithNames(pairs);
+    block += NextEntry(block, header, id, pairs).view();
+    return {};
+  }
+  std::vector<std::string_view> WithNames(const std::vector<std::string_view>& values) const {
+    std::vector<std::string_view> pairs;
+    pairs.reserve(2 * values.size());
+    for (size_t i = 0; i < values.size(); ++i) {
+      pairs.push_back(names_[i].view());
+      pairs.push_back(values[i]);
+    }
+    return pairs;
+  }
+
+  const StreamId first_;
+  const size_t bytes_;
+  PackedReader reader_;
+  PackedElement next_;
+  std::vector<PackedElement> names_;
+  std::vector<PackedElement> elements_;
+};
+
+class StreamDecoder {
+ public:
+  StreamDecoder(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream)
+      : form_(static_cast<RdbType>(rdb_type)), in_(in), stream_(stream) {}
+
+  Status Read() {
+    SetHead(stream_, {});
+    HF_TRY_STATUS(ReadNodes());
+    HF_TRY_STATUS(ReadHead());
+    for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) HF_TRY_STATUS(ReadGroup());
+    return {};
+  }
+
+ private:
+  Result<StreamId> ReadId() {
+    const uint64_t ms = HF_TRY(in_.GetLength());
+    return StreamId{ms, HF_TRY(in_.GetLength())};
+  }
+  Result<StreamId> ReadRawId() {
+    char bytes[sizeof(StreamId)];
+    for (char& byte : bytes) byte = static_cast<char>(HF_TRY(in_.GetByte()));
+    return IdAt({bytes, sizeof(bytes)}, 0);
+  }
+  Result<int64_t> ReadTime() {
+    return static_cast<int64_t>(HF_TRY(in_.GetLittleEndian(sizeof(int64_t))));
+  }
+
+  Status ReadNodes() {
+    StreamId highest;
+    std::string key;
+    std::string node;
+    for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) {
+      HF_TRY_STATUS(in_.GetString(key));
+      if (key.size() != sizeof(StreamId))
+        return Broken("the key of a stream node is not a valid ID");
+      HF_TRY_STATUS(in_.GetString(node));
+      NodeReader reader = HF_TRY(NodeReader::Open(IdAt(key, 0), node));
+      const std::string block = HF_TRY(reader.ReadBlock(highest));
+      const uint32_t entries = BlockHeader::Of(block).entries;
+      found_ += entries;
+      if (entries > 0) InsertRecord(stream_, block);
+    }
+    return {};
+  }
+
+  Status ReadHead() {
+    head_.length = HF_TRY(in_.GetLength());
+    if (head_.length != found_)
+      return Broken("the number of entries in a stream does not match its recorded length");
+    head_.last_id = HF_TRY(ReadId());
+    head_.entries_added = head_.length;
+    if (form_ != RdbType::kStreamListpacks) {
+      HF_TRY(ReadId());  // the first entry's
+      head_.max_deleted_id = HF_TRY(ReadId());
+      head_.entries_added = HF_TRY(in_.GetLength());
+    }
+    const auto last = LastEntryId(stream_.view());
+    if (last && *last > head_.last_id) return Broken("a stream has entries after its last ID");
+    first_id_ = FirstEntryId(stream_.view()).value_or(StreamId());
+    SetHead(stream_, head_);
+    return {};
+  }
+
+  Status ReadGroup() {
+    const std::string name = HF_TRY(in_.GetString());
+    const StreamId last_id = HF_TRY(ReadId());
+    const int64_t read = form_ == RdbType::kStreamListpacks
+                             ? EntriesUpTo(head_, first_id_, last_id)
+                             : static_cast<int64_t>(HF_TRY(in_.GetLength()));
+    if (FindGroup(stream_.view(), name)) return Broken("a stream has a duplicate consumer group");
+    StreamGroup group = AddGroup(stream_, name, last_id, read);
+    group.pending = HF_TRY(in_.GetLength());
+    for (uint64_t left = group.pending; left > 0; --left) HF_TRY_STATUS(ReadPending(group));
+    uint64_t owned = 0;
+    for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left)
+      HF_TRY_STATUS(ReadConsumer(group, owned));
+    if (owned != group.pending) return Broken("a pending stream entry belongs to no consumer");
+    PutGroup(stream_, group);
+    return {};
+  }
+
+  Status ReadPending(const StreamGroup& group) {
+    PendingEntry entry{.id = HF_TRY(ReadRawId()), .consumer = kNobody};
+    entry.delivered_ms = HF_TRY(ReadTime());
+    entry.deliveries = HF_TRY(in_.GetLength());
+    if (FindPending(stream_.view(), group.number, entry.id))
+      return Broken("a stream has a duplicate pending entry");
+    PutPending(stream_, group.number, entry);
+    return {};
+  }
+
+  Status ReadConsumer(StreamGroup& group, uint64_t& owned) {
+    const std::string name = HF_TRY(in_.GetString());
+    if (FindConsumer(stream_.view(), group.number, name))
+      return Broken("a stream has a duplicate consumer");
+    const int64_t seen_ms = HF_TRY(ReadTime());
+    StreamConsumer consumer = AddConsumer(stream_, group, name, seen_ms);
+    consumer.active_ms = form_ == RdbType::kStreamListpacks3 ? HF_TRY(ReadTime()) : seen_ms;
+    consumer.pending = HF_TRY(in_.GetLength());
+    for (uint64_t left = consumer.pending; left > 0; --left, ++owned) {
+      auto entry = FindPending(stream_.view(), group.number, HF_TRY(ReadRawId()));
+      if (!entry || entry->consumer != kNobody)
+        return Broken(
+            "a stream consumer lists an entry that is not pending or belongs to another consumer");
+      entry->consumer = consumer.number;
+      PutPending(stream_, group.number, *entry);
+    }
+    PutConsumer(stream_, consumer);
+    return {};
+  }
+
+  static constexpr uint32_t kNobody = UINT32_MAX;  // no consumer's number
+
+  const RdbType form_;
+  RdbDecoder& in_;
+  CollectionEditor& stream_;
+  StreamHead head_;
+  StreamId first_id_;
+  uint64_t found_ = 0;
+};
+
+}  // namespace
+
+Status DecodeStream(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream) {
+  HF_CHECK(IsStreamRdbType(rdb_type));
+  return StreamDecoder(rdb_type, in, stream).Read();
+}
+
+}  // namespace holdfast::memtable

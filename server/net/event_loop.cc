@@ -1,0 +1,287 @@
+#include "server/net/event_loop.h"
+
+#include <sys/epoll.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "engine/execution/deferred_command.h"
+#include "holdfast/check.h"
+
+namespace holdfast::server {
+namespace {
+
+constexpr int kEventsPerTurn = 512;
+constexpr int kTurnsPerWakeup = 16;  // After so many turns, Asio's other handlers get to run.
+constexpr uint32_t kGoneEvents = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
+constexpr auto kCronInterval = std::chrono::milliseconds(100);
+constexpr auto kDrainInterval = std::chrono::milliseconds(1);
+
+// Makes the connection close after the replies of the commands that have run or are running. A
+// blocked command is claimed, so that no writer gives it an element that would not be delivered.
+void EndAfterReplies(Connection& connection) {
+  commands::Session& session = connection.session();
+  DeferredCommand* deferred = connection.parked ? session.deferred.get() : nullptr;
+  const bool reply_follows = deferred != nullptr && (!deferred->waits() || !deferred->Claim());
+  (reply_follows ? session.close_after_reply : connection.closing) = true;
+}
+
+}  // namespace
+
+EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context,
+                     Poller& poller, const std::shared_ptr<mail::Mailbox>& mailbox,
+                     std::atomic<size_t>& connection_count, HostProgram* host)
+    : store_(store),
+      context_(context),
+      poller_(poller),
+      connection_count_(connection_count),
+      executor_(store.execution()),
+      inbox_(store.core().pubsub(), mailbox),
+      connections_(store, client_memory, executor_.statistics(), inbox_, host),
+      handshakes_(store, connections_),
+      log_waiters_(store.core().log(), connections_),
+      parked_(store, connections_),
+      runner_(store, executor_, connections_, parked_),
+      cron_timer_(context),
+      retry_timer_(context),
+      drain_timer_(context) {
+  AwaitEvents();
+  ArmCronTimer();
+}
+
+void EventLoop::Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel) {
+  Connection& connection = connections_.Add(fd, std::move(addresses), std::move(channel));
+  if (drain_deadline_ || !poller_.Add(connection)) Close(connection);
+}
+
+void EventLoop::Close(Connection& connection) {
+  poller_.Remove(connection);
+  if (drain_deadline_ && !connection.broken) lingering_.KeepIfSending(connection.fd());
+  executor_.ReleaseLoads(connection.session());
+  executor_.DropDeferred(connection.session());
+  executor_.ResetTransaction(connection.session());
+  log_waiters_.Forget(connection);
+  parked_.Forget(connection);
+  handshakes_.Forget(connection);
+  if (connection.reads_on) HF_CHECK(std::erase(unread_, &connection) == 1);
+  connections_.Erase(connection);
+  HF_CHECK(connection_count_.fetch_sub(1, std::memory_order_relaxed) > 0);
+}
+
+void EventLoop::Drain(std::chrono::steady_clock::time_point deadline) {
+  HF_CHECK(!drain_deadline_);
+  drain_deadline_ = deadline;
+  for (Connection* connection : connections_.All()) {
+    EndAfterReplies(*connection);
+    connections_.Touch(*connection);
+  }
+  AnswerTouched();
+  StopWhenDrained();
+}
+
+// No event reports that a peer has acknowledged all output, so this polls.
+void EventLoop::StopWhenDrained() {
+  lingering_.CloseFinished();
+  const bool drained = connections_.Any() == nullptr && lingering_.empty();
+  if (drained || std::chrono::steady_clock::now() >= *drain_deadline_) return context_.stop();
+  drain_timer_.expires_after(kDrainInterval);
+  drain_timer_.async_wait([this](asio::error_code error) {
+    if (!error) StopWhenDrained();
+  });
+}
+
+std::vector<int> EventLoop::CloseAll() {
+  std::vector<int> kept;
+  while (Connection* connection = connections_.Any()) {
+    if (connection->session().asked_to_stop) kept.push_back(connection->KeepSocket());
+    Close(*connection);
+  }
+  HF_DCHECK(unread_.empty() && !parked_.AnyResumed());
+  // Publishers on other threads may be waiting until this thread has taken its messages.
+  while (inbox_.HasLetters()) inbox_.Read([](const mail::Letter&) {});
+  ChargeBudget();
+  return kept;
+}
+
+void EventLoop::AwaitEvents() {
+  poller_.AwaitEvents([this](asio::error_code error) {
+    if (error) return;
+    RunTurns();
+    AwaitEvents();
+  });
+}
+
+void EventLoop::ArmRetryTimer() {
+  if (parked_.next_retry_ns() >= retry_timer_ns_) [[likely]]
+    return;
+  retry_timer_ns_ = parked_.next_retry_ns();
+  retry_timer_.expires_after(
+      std::chrono::nanoseconds(retry_timer_ns_ - store_.clock().MonotonicNs()));
+  retry_timer_.async_wait([this](asio::error_code error) {
+    // If the timer was set again just as it expired, an earlier handler may have done the work.
+    if (error || retry_timer_ns_ == RetrySchedule::kNever) return;
+    parked_.ResumeDue(std::exchange(retry_timer_ns_, RetrySchedule::kNever));
+    RunTurns();
+  });
+}
+
+void EventLoop::ArmCronTimer() {
+  cron_timer_.expires_after(kCronInterval);
+  cron_timer_.async_wait([this](asio::error_code error) {
+    if (error) return;
+    Cron();
+    ArmCronTimer();
+  });
+}
+
+void EventLoop::Cron() {
+  for (Connection* connection : connections_.Sweep()) Close(*connection);
+  connections_.EvictIfOverLimit();
+  AnswerTouched();
+  ChargeBudget();
+  executor_.CountBytes(store_.core().pubsub().TakeGrowth());
+  ArmRetryTimer();
+}
+
+void EventLoop::RunTurns() {
+  mail::Mailbox& mailbox = *inbox_.mailbox();
+  mailbox.Attend();
+  for (int i = 0; i < kTurnsPerWakeup; ++i) {
+    if (!Turn()) break;
+  }
+  if (!mailbox.Rest() || HasWork()) mailbox.Wake();
+  ArmRetryTimer();
+}
+
+// Returns false if there was nothing to do.
+bool EventLoop::Turn() {
+  std::array<epoll_event, kEventsPerTurn> events;
+  const int ready = poller_.TakeEvents(events.data(), kEventsPerTurn);
+  if (ready <= 0 && !HasWork()) return false;
+  executor_.BeginTurn();
+  runner_.BeginTurn();
+  handshakes_.BeginTurn();
+  // Messages that were sent before these requests arrived must precede their replies.
+  if (inbox_.HasLetters()) [[unlikely]]
+    ReadLetters();
+  if (!unread_.empty()) [[unlikely]]
+    ReadBufferedInput();
+  for (int i = 0; i < ready; ++i) {
+    const epoll_event& event = events[static_cast<size_t>(i)];
+    // An event without a connection comes from the mailbox.
+    if (event.data.ptr != nullptr)
+      OnSocket(*static_cast<Connection*>(event.data.ptr), event.events);
+  }
+  if (parked_.AnyResumed()) [[unlikely]]
+    runner_.GatherResumed();
+  runner_.RunBatch();
+  executor_.EndTurn();
+  if (inbox_.HasLetters()) ReadLetters();
+  AnswerTouched();
+  connections_.EvictIfOverLimit();
+  AnswerTouched();
+  ChargeBudget();
+  return true;
+}
+
+void EventLoop::OnSocket(Connection& connection, uint32_t events) {
+  connections_.Touch(connection);
+  if ((events & (EPOLLIN | kGoneEvents)) == 0 || connection.has_read) return;
+  if (connection.InHandshake() && !handshakes_.Continue(connection)) return;
+  if (!connection.reading) {
+    if ((events & kGoneEvents) != 0) parked_.NotePeerGone(connection);
+    if (connection.looking) parked_.CheckForTlsClose(connection);
+  } else if (!connection.Receive()) {
+    connection.EndInput();
+  } else if (connections_.OverInputLimit(connection)) {
+    connection.broken = true;
+  } else {
+    connections_.EvictIfOverLimit();  // As in Redis, this comes before an oversized request runs.
+    if (!connection.broken) runner_.Gather(connection);
+  }
+}
+
+// Input that a TLS channel has buffered precedes the input in its socket. Its requests run here,
+// because the next read may move the bytes that they point to.
+void EventLoop::ReadBufferedInput() {
+  for (Connection* connection : std::exchange(unread_, {})) {
+    HF_DCHECK(connection->reads_on);
+    connection->reads_on = false;
+    OnSocket(*connection, EPOLLIN);
+    connection->has_read = true;
+  }
+  runner_.RunBatch();
+}
+
+void EventLoop::ReadLetters() {
+  inbox_.Read([this](const mail::Letter& letter) { OnLetter(letter); });
+}
+
+// This only writes output and marks connections. It neither sends nor closes anything.
+void EventLoop::OnLetter(const mail::Letter& letter) {
+  using Kind = mail::Letter::Kind;
+  if (letter.kind == Kind::kLogProgress) return log_waiters_.ReleaseAll();
+  if (letter.kind == Kind::kRetry) return parked_.ResumeDue();
+  Connection* connection = connections_.Find(letter.session);
+  if (connection == nullptr) return;  // It was closed after the letter was sent.
+  commands::Session& session = connection->session();
+  switch (letter.kind) {
+    case Kind::kReady:
+      return runner_.OnReady(*connection);
+    case Kind::kPush:
+      // A line for MONITOR may have been sent before the client's RESET.
+      if (!session.shared.monitor.load(std::memory_order_relaxed)) return;
+      connection->AppendPush(letter.text->view());
+      session.log_position = std::max(session.log_position, letter.log_position);
+      break;
+    case Kind::kClose:
+      connection->broken = true;
+      [[fallthrough]];
+    case Kind::kCloseAfterReply:
+      connection->closing = true;
+      break;
+    case Kind::kStale:
+    case Kind::kStaleByItself:
+    case Kind::kStaleOfOther:
+    case Kind::kRedirectBroken:
+      connection->TellStale(letter);
+      break;
+    case Kind::kLogProgress:
+    case Kind::kRetry:
+    case Kind::kMessage:
+      HF_CHECK(false);
+  }
+  connections_.Touch(*connection);
+}
+
+void EventLoop::AnswerTouched() {
+  connections_.TakeTouched([this](Connection& connection) {
+    connection.has_read = false;
+    if (!connection.parked) connection.DropParsedInput();
+    SendReplies(connection);
+  });
+}
+
+// Sends the output that the log covers. This destroys the connection if it has ended.
+void EventLoop::SendReplies(Connection& connection) {
+  connection.SealReplies(connection.session().log_position);
+  if (connection.parked && connection.HasInput()) parked_.CheckForTlsClose(connection);
+  if (connection.broken) return Close(connection);
+  if (!connection.Send(log_waiters_.CoveredFor(connection)) &&
+      !parked_.ContinueWithoutReplies(connection))
+    return Close(connection);
+  if (connection.closing && connection.OutputEmpty()) return Close(connection);
+  if (connections_.OverOutputLimit(connection)) return Close(connection);
+  poller_.Update(connection);
+  if (connection.HasInput() && connection.reading && !std::exchange(connection.reads_on, true))
+    unread_.push_back(&connection);
+  if (connection.OldestWait() != UINT64_MAX && !connection.waiting) log_waiters_.Add(connection);
+}
+
+// Buffers are charged only after sending. No key should be evicted for replies that the kernel
+// takes in the same turn, or for the replies of a client that is disconnected because of them.
+void EventLoop::ChargeBudget() { executor_.CountBytes(connections_.meter().TakeUnbudgetedBytes()); }
+
+}  // namespace holdfast::server

@@ -1,0 +1,99 @@
+// The event loop of one I/O thread. One iteration, called a turn, has these steps:
+//
+// 1. It processes the letters that other threads have sent.
+// 2. It reads all ready sockets, and executes their requests and those of resumed connections.
+// 3. It hands the log its records, and processes the letters that have arrived meanwhile.
+// 4. It sends the replies that the log covers, and closes the connections that have ended.
+//
+// Timers and new sockets are handled between turns, as ordinary Asio handlers. The IoThread creates
+// and destroys the loop on its own thread, and no other thread uses it.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "engine/core/retry_schedule.h"
+#include "engine/execution/executor.h"
+#include "engine/mail/mailbox.h"
+#include "engine/store.h"
+#include "server/net/client_memory.h"
+#include "server/net/connection.h"
+#include "server/net/connection_set.h"
+#include "server/net/host_program.h"
+#include "server/net/inbox.h"
+#include "server/net/lingering_sockets.h"
+#include "server/net/log_waiters.h"
+#include "server/net/parked_connections.h"
+#include "server/net/poller.h"
+#include "server/net/request_runner.h"
+#include "server/net/tls_handshakes.h"
+#include "server/tls/channel.h"
+
+namespace holdfast::server {
+
+class EventLoop {
+ public:
+  // The loop works while `context` runs. It decrements `connection_count` for each closed socket.
+  EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context, Poller& poller,
+            const std::shared_ptr<mail::Mailbox>& mailbox, std::atomic<size_t>& connection_count,
+            HostProgram* host);
+  EventLoop(const EventLoop&) = delete;
+  EventLoop& operator=(const EventLoop&) = delete;
+
+  void Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel);
+  // Runs no further requests, and stops the context once all replies have been sent, or at
+  // `deadline`. The replies of commands that other threads are running are waited for too.
+  void Drain(std::chrono::steady_clock::time_point deadline);
+  // This must be called after the context has stopped. It returns duplicates of the sockets of
+  // clients that sent SHUTDOWN, which the caller must close.
+  std::vector<int> CloseAll();
+
+ private:
+  void AwaitEvents();
+  void ArmRetryTimer();
+  void ArmCronTimer();
+  void Cron();
+  void StopWhenDrained();
+
+  bool HasWork() const { return inbox_.HasLetters() || parked_.AnyResumed() || !unread_.empty(); }
+  void RunTurns();
+  bool Turn();
+  void OnSocket(Connection& connection, uint32_t events);
+  void ReadBufferedInput();
+  void ReadLetters();
+  void OnLetter(const mail::Letter& letter);
+  void AnswerTouched();
+  void SendReplies(Connection& connection);
+  void ChargeBudget();
+  void Close(Connection& connection);
+
+  Store& store_;
+  asio::io_context& context_;
+  Poller& poller_;
+  std::atomic<size_t>& connection_count_;
+  // Each of these parts uses only the parts above it.
+  Executor executor_;
+  Inbox inbox_;
+  ConnectionSet connections_;
+  TlsHandshakes handshakes_;
+  LogWaiters log_waiters_;
+  ParkedConnections parked_;
+  RequestRunner runner_;
+  // The TLS channels of these connections hold input for which their sockets will not be ready.
+  std::vector<Connection*> unread_;
+  asio::steady_timer cron_timer_;
+  asio::steady_timer retry_timer_;
+  int64_t retry_timer_ns_ = RetrySchedule::kNever;  // The time that retry_timer_ is set for.
+  std::optional<std::chrono::steady_clock::time_point> drain_deadline_;  // It is set by Drain.
+  asio::steady_timer drain_timer_;
+  LingeringSockets lingering_;
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,43 @@
+#include "server/net/log_waiters.h"
+
+#include <utility>
+
+#include "engine/mail/mailbox.h"
+#include "holdfast/check.h"
+
+namespace holdfast::server {
+
+LogWaiters::~LogWaiters() {
+  HF_DCHECK(waiting_.empty());
+  if (listening_) log_.RemoveListener(*this);
+}
+
+void LogWaiters::Add(Connection& connection) {
+  HF_DCHECK(!connection.waiting && connection.OldestWait() != UINT64_MAX);
+  connection.waiting = true;
+  waiting_.push_back(&connection);
+  // This cannot be done earlier, because there is no log while the store is loading.
+  if (!std::exchange(listening_, true)) log_.AddListener(*this);
+  if (!log_.Park(*this, connection.OldestWait())) OnLogProgress();
+}
+
+void LogWaiters::ReleaseAll() {
+  letter_sent_.store(false);
+  for (Connection* connection : waiting_) {
+    connection->waiting = false;
+    connections_.Touch(*connection);
+  }
+  waiting_.clear();
+}
+
+void LogWaiters::Forget(Connection& connection) {
+  if (connection.waiting) HF_CHECK(std::erase(waiting_, &connection) == 1);
+}
+
+// This runs on the thread that advanced the log.
+void LogWaiters::OnLogProgress() {
+  if (letter_sent_.exchange(true)) return;
+  connections_.inbox().mailbox()->Send({.kind = mail::Letter::Kind::kLogProgress});
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,185 @@
+#include "server/net/request_runner.h"
+
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "engine/commands/arguments.h"
+#include "engine/execution/deferred_command.h"
+#include "holdfast/check.h"
+
+namespace holdfast::server {
+namespace {
+
+constexpr size_t kKeptArguments = 4096;  // A longer list of arguments is freed after its request.
+
+// Any web page can make a browser send a form to a local port, and no line of that form may run as
+// a command. Redis recognizes such a request by the same two words.
+bool SentByBrowser(std::span<const std::string_view> args) {
+  return !args.empty() &&
+         (commands::IsToken(args[0], "post") || commands::IsToken(args[0], "host:"));
+}
+
+}  // namespace
+
+aof::RequestLimits RequestRunner::LimitsFor(const commands::Session& session) const {
+  aof::RequestLimits limits;
+  limits.max_bulk_bytes = static_cast<uint64_t>(store_.config().Integer("proto-max-bulk-len"));
+  limits.logged_in = session.authenticated;
+  return limits;
+}
+
+void RequestRunner::Gather(Connection& connection) {
+  commands::Session& session = connection.session();
+  // CONFIG SET may have changed both the need to log in and the limits.
+  if (!session.authenticated) session.authenticated = !store_.core().users().LoginNeeded();
+  connection.SetLimits(LimitsFor(session));
+  while (!connection.closing && !connection.parked) {
+    HF_DCHECK(batch_size_ < kBatch);
+    Work& work = batch_[batch_size_];
+    work.offset = connection.next_offset();
+    const Connection::Next next = connection.NextRequest(work.request);
+    if (next == Connection::Next::kError) {
+      RunBatch();  // The requests before the malformed one are answered first.
+      connection.FailProtocol();
+    }
+    if (next != Connection::Next::kRequest) return;
+    work.connection = &connection;
+    PreparedCommand& command = commands_[batch_size_++];
+    command = {.args = work.request.args, .entry = nullptr, .key = {}};
+    executor_.Prepare(session, command);
+    // Before login, each request may change the limits with which the next one is parsed.
+    if (batch_size_ == kBatch || !session.authenticated) RunBatch();
+  }
+}
+
+void RequestRunner::GatherResumed() {
+  for (Connection* connection : parked_.TakeResumed()) {
+    connections_.Touch(*connection);
+    if (parked_.Unpark(*connection)) Gather(*connection);
+  }
+}
+
+void RequestRunner::RunBatch() {
+  if (batch_size_ == 0) return;
+  executor_.Prefetch({commands_.data(), batch_size_});
+  for (size_t i = 0; i < batch_size_; ++i) {
+    Run(batch_[i], commands_[i]);
+    aof::Request& request = batch_[i].request;
+    if (request.args.capacity() > kKeptArguments) [[unlikely]]
+      request = {};
+  }
+  batch_size_ = 0;
+}
+
+void RequestRunner::OnReady(Connection& connection) {
+  HF_DCHECK(batch_size_ == 0);
+  if (!connection.parked) return;
+  const commands::Session& session = connection.session();
+  if (session.deferred != nullptr && session.deferred->Done() && !parked_.Abandoned(connection)) {
+    Work work{.connection = &connection, .request = {}, .offset = connection.next_offset()};
+    HF_CHECK(connection.NextRequest(work.request) == Connection::Next::kRequest);
+    PreparedCommand command{.args = work.request.args, .entry = nullptr, .key = {}};
+    executor_.Prepare(session, command);
+    connection.parked = false;
+    Run(work, command);
+    HF_CHECK(!connection.parked);
+  }
+  parked_.Resume(connection);
+}
+
+void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
+  Connection& connection = *work.connection;
+  if (connection.closing || connection.parked) return;  // An earlier request of the batch did this.
+  commands::Session& session = connection.session();
+  if (session.shared.Leaves()) [[unlikely]]
+    return;  // Another thread has killed the client, and its letter is on the way.
+  if (command.entry == nullptr && SentByBrowser(command.args)) [[unlikely]]
+    return RejectBrowser(connection);
+  const bool authenticated = session.authenticated;
+  if (Execute(connection, command) == Outcome::kParked) [[unlikely]]
+    return Park(work, command);
+  if (connection.held.holds()) [[unlikely]]
+    parked_.NoteCompleted(connection);
+  if (connection.HoldsBack()) [[unlikely]]
+    connection.TellHeld();
+  if (session.loads != nullptr && --connection.looked_ahead == 0) executor_.ReleaseLoads(session);
+  // The large replies of a pipeline must not pile up until the iteration ends, and no output that
+  // exceeds a limit may be sent.
+  if (connection.UnsentBytes() > large_output_bytes_) {
+    if (connections_.OverOutputLimit(connection)) {
+      connection.broken = connection.closing = true;
+      connection.DropOutput();
+      return;
+    }
+    connection.PublishSizes();
+    connections_.EvictIfOverLimit();
+  }
+  if (session.authenticated != authenticated) connection.SetLimits(LimitsFor(session));
+  if (session.close_after_reply) connection.closing = true;
+}
+
+// If a transaction subscribes or unsubscribes, the messages that arrive while it runs must precede
+// its reply. So that reply is recorded first, and written afterwards.
+Outcome RequestRunner::Execute(Connection& connection, const PreparedCommand& command) {
+  commands::Session& session = connection.session();
+  const auto subscribes = [](const commands::QueuedCommand& queued) {
+    return queued.entry->spec->group == commands::Group::kPubSub &&
+           queued.entry->Has(commands::kWhileSubscribed);
+  };
+  const bool is_exec =
+      command.entry != nullptr && command.entry->spec->locking == commands::Locking::kExec;
+  if (!is_exec || std::ranges::none_of(session.transaction.queue, subscribes)) [[likely]]
+    return executor_.Execute(session, command, connection.reply());
+  const std::unique_ptr<ReplyRecording> recording = connection.reply().NewRecording();
+  const Outcome outcome = executor_.Execute(session, command, recording->sink());
+  if (outcome == Outcome::kReplied) recording->ReplayTo(connection.reply());
+  return outcome;
+}
+
+void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
+  Connection& connection = *work.connection;
+  commands::Session& session = connection.session();
+  connection.PutBack(work.offset);
+  connection.held.has_begun |= session.loads != nullptr || session.deferred != nullptr;
+  if (Executor::WantsLoads(session)) {
+    LookAhead(connection, work.offset);
+    executor_.StartLoads(session);
+  } else if (session.wait.reason == commands::WaitReason::kPause) {
+    // No retry during the pause would unpin the keys if memory became short.
+    executor_.ReleaseLoads(session);
+  }
+  // The entry is null if an added command was removed while another thread was running it.
+  HF_CHECK(command.entry != nullptr || session.deferred != nullptr);
+  parked_.Park(connection, command.entry != nullptr ? *command.entry : session.deferred->entry());
+}
+
+// The cold keys of a pipeline are read together. The requests are parsed again when they run.
+void RequestRunner::LookAhead(Connection& connection, size_t offset) {
+  constexpr size_t kMostRequests = 128;
+  constexpr size_t kMostBytes = 64 << 10;
+  aof::Request request;
+  connection.looked_ahead = 0;
+  while (connection.looked_ahead < kMostRequests &&
+         connection.next_offset() - offset < kMostBytes &&
+         connection.NextRequest(request) == Connection::Next::kRequest) {
+    PreparedCommand command{.args = request.args, .entry = nullptr, .key = {}};
+    executor_.Prepare(connection.session(), command);
+    if (++connection.looked_ahead > 1) executor_.LookAhead(connection.session(), command);
+  }
+  connection.PutBack(offset);
+  HF_CHECK(connection.looked_ahead > 0);
+}
+
+void RequestRunner::RejectBrowser(Connection& connection) {
+  connection.broken = connection.closing = true;
+  connection.DropOutput();
+  if (!attack_warning_.Due()) return;
+  store_.core().Report(
+      LogLevel::kWarning,
+      "Possible SECURITY ATTACK detected: a client sent POST or Host: as a command. A web page may "
+      "be making a browser send requests to this server. Connection from " +
+          connection.PeerAddress() + " aborted.");
+}
+
+}  // namespace holdfast::server

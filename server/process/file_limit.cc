@@ -1,0 +1,115 @@
+#include "server/process/file_limit.h"
+
+#include <fmt/core.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "engine/core/group_memory_limit.h"
+
+namespace holdfast::server {
+namespace {
+
+// Standard streams, listening sockets, log, manifest and lock files, a snapshot's for a moment.
+constexpr uint64_t kOwnFiles = 32;
+constexpr uint64_t kFilesOfIoThread = 4;  // epoll sets, timer, wake-ups
+// The cold tier keeps its tables open, one for each 32 MB: so many must be possible where the limit
+// allows it, and so many should be.
+constexpr uint64_t kLeastTierFiles = 256;
+constexpr uint64_t kMostTierFiles = 16384;
+constexpr uint64_t kTierShare = 8;  // a small limit is not the tier's alone
+constexpr uint64_t kSpareFiles = 32;
+constexpr uint64_t kUnknownLimit = 1024;  // as redis-server assumes
+
+uint64_t FileLimit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : kUnknownLimit;
+}
+
+// As far towards `wanted` as the system allows; returns the limit then.
+uint64_t RaiseFileLimit(uint64_t wanted) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return kUnknownLimit;
+  if (limit.rlim_cur >= wanted) return limit.rlim_cur;
+  const rlimit all{.rlim_cur = wanted, .rlim_max = std::max<rlim_t>(limit.rlim_max, wanted)};
+  if (::setrlimit(RLIMIT_NOFILE, &all) == 0) return wanted;
+  const rlimit most{.rlim_cur = std::min<rlim_t>(wanted, limit.rlim_max),
+                    .rlim_max = limit.rlim_max};
+  return ::setrlimit(RLIMIT_NOFILE, &most) == 0 ? most.rlim_cur : limit.rlim_cur;
+}
+
+// What the process may raise its limit to.
+uint64_t HighestFileLimit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : kUnknownLimit;
+}
+
+uint64_t FilesWithoutClients(const config::Config& config) {
+  return kOwnFiles + kFilesOfIoThread * IoThreadCount(config) +
+         (config.KeepsTier() ? kLeastTierFiles : 0);
+}
+
+uint64_t MostClients(const config::Config& config, uint64_t limit) {
+  return FilesForClients(limit, IoThreadCount(config), config.KeepsTier());
+}
+
+}  // namespace
+
+size_t IoThreadCount(const config::Config& config) {
+  const int64_t wanted = config.Integer("io-threads");
+  if (wanted > 0) return static_cast<size_t>(wanted);
+  constexpr unsigned kMost = 128;  // as the parameter has it
+  // More threads than the process gets time for would wait for each other.
+  const auto processors = static_cast<unsigned>(std::min<uint64_t>(GroupProcessors(), kMost));
+  // And a small limit of open files is theirs no more than the tier's.
+  const uint64_t of_files = HighestFileLimit() / kTierShare / kFilesOfIoThread;
+  const auto most = static_cast<unsigned>(std::clamp<uint64_t>(of_files, 1, kMost));
+  return std::clamp(std::min(std::thread::hardware_concurrency(), processors), 1u, most);
+}
+
+uint64_t FilesForClients(uint64_t limit, size_t io_threads, bool keeps_tier) {
+  const uint64_t tier = keeps_tier ? std::min(kLeastTierFiles, limit / kTierShare) : 0;
+  const uint64_t others = kOwnFiles + kFilesOfIoThread * io_threads + tier;
+  return limit > others ? limit - others : 0;
+}
+
+Result<std::string> FitClientsToFiles(config::Config& config) {
+  const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
+  const uint64_t needed = wanted + FilesWithoutClients(config);
+  const uint64_t best = needed + (config.KeepsTier() ? kMostTierFiles - kLeastTierFiles : 0);
+  const uint64_t limit = RaiseFileLimit(best);
+  const uint64_t possible = MostClients(config, limit);
+  if (possible >= wanted) return std::string();
+  if (possible == 0) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("Your current 'ulimit -n' of {} is not enough for the server to "
+                                 "start. Please increase your open file limit to at least {}. "
+                                 "Exiting.",
+                                 limit, needed));
+  }
+  const std::string words[] = {std::to_string(possible)};
+  static_cast<void>(config.SetAtStart("maxclients", words));
+  return fmt::format(
+      "maxclients lowered from {} to {}: the limit of open files is {}; raise it with 'ulimit -n "
+      "{}'",
+      wanted, possible, limit, needed);
+}
+
+Status CheckClientsFit(const config::Config& config) {
+  const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
+  const uint64_t limit = RaiseFileLimit(wanted + FilesWithoutClients(config));
+  const uint64_t possible = MostClients(config, limit);
+  if (possible >= wanted) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("The operating system is not able to handle the specified number of "
+                               "clients, try with {}",
+                               possible));
+}
+
+bool IsSpareFile(int fd) {
+  const uint64_t limit = FileLimit();
+  return static_cast<uint64_t>(fd) + std::min(kSpareFiles, limit / kTierShare) >= limit;
+}
+
+}  // namespace holdfast::server

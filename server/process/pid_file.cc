@@ -1,0 +1,31 @@
+#include "server/process/pid_file.h"
+
+#include <unistd.h>
+
+#include <fstream>
+#include <iterator>
+
+namespace holdfast::server {
+namespace {
+
+std::string TextOf(const std::string& path) {
+  std::ifstream file(path);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+std::string OwnText() { return std::to_string(::getpid()) + "\n"; }
+
+}  // namespace
+
+bool WritePidFile(const std::string& path) {
+  if (TextOf(path).find_first_not_of("0123456789 \n") != std::string::npos) return false;
+  std::ofstream file(path);
+  file << OwnText();
+  return static_cast<bool>(file.flush());
+}
+
+void RemovePidFile(const std::string& path) {
+  if (TextOf(path) == OwnText()) ::unlink(path.c_str());
+}
+
+}  // namespace holdfast::server

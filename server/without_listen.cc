@@ -1,0 +1,26 @@
+// The functions of holdfast/c_listen.h in a shared library that is built without Asio. No listener
+// can exist there, so only hf_listen can be reached by a correct program.
+#include "engine/embed/c_handles.h"
+#include "holdfast/c_listen.h"
+
+namespace {
+
+constexpr char kReason[] =
+    "this build of Holdfast cannot listen: rebuild it with Asio installed (libasio-dev on Debian) "
+    "and with HOLDFAST_LISTEN on";
+
+}  // namespace
+
+hf_listener* hf_listen(hf_db* /*db*/, const hf_listen_options* /*options*/, char** error) {
+  holdfast::SetError(error, kReason);
+  return nullptr;
+}
+
+int hf_listener_port(const hf_listener* /*listener*/) { return 0; }
+
+int hf_listener_connect(hf_listener* /*listener*/, char** error) {
+  holdfast::SetError(error, kReason);
+  return -1;
+}
+
+void hf_listener_free(hf_listener* /*listener*/) {}

@@ -1,0 +1,235 @@
+#include "snapshot/checkpoint/backup.h"
+
+#include <fmt/core.h>
+#include <rocksdb/env.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "aof/read/log_recovery.h"
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/rocks/copy_file.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+using aof::JoinPath;
+
+// Whatever stands in the way of a link (another file system, one that has none), a copy will do.
+bool Link(const std::string& from, const std::string& to) {
+  return rocksdb::Env::Default()->LinkFile(from, to).ok();
+}
+
+constexpr char kUnfinishedEnd[] = ".unfinished";
+// Which a file system of its own has from the beginning.
+constexpr char kLostAndFound[] = "lost+found";
+
+// The directory that becomes the backup, or holds the one before.
+class TargetDirectory final : public Backup {
+ public:
+  TargetDirectory(FileSystem& files, BackupSource source, std::string directory)
+      : files_(files),
+        source_(std::move(source)),
+        directory_(std::move(directory)),
+        logs_(JoinPath(directory_, source_.append_dirname)),
+        unfinished_(logs_ + kUnfinishedEnd),
+        manifest_name_(aof::ManifestFileName(source_.append_filename)) {}
+  ~TargetDirectory() override {
+    if (earlier_) {
+      RemoveUnlisted();
+    } else if (!renamed_) {
+      RemoveNew();
+    }
+  }
+
+  // Makes the place for a checkpoint, which shows that there can be one.
+  Status Begin() {
+    HF_CHECK(path_.empty() && lock_ == nullptr);
+    if (!HF_TRY(files_.Exists(directory_))) {
+      HF_TRY_STATUS(files_.CreateDirectory(directory_));
+      created_ = true;
+    }
+    // First: a lock file is not to appear in a directory that is somebody else's.
+    HF_TRY_STATUS(Look());
+    lock_ = HF_TRY(files_.Lock(JoinPath(directory_, source_.lock_name)));
+    HF_TRY_STATUS(Look());
+    HF_TRY_STATUS(RemoveUnfinished());  // what a crash left
+    HF_CHECK(!earlier_ || !earlier_->checkpoints.empty());
+    sequence_ = earlier_ ? earlier_->checkpoints.back().sequence + 1 : 1;
+    path_ = JoinPath(WorkDirectory(), aof::CheckpointName(source_.append_filename, sequence_));
+    HF_TRY_STATUS(files_.CreateDirectory(WorkDirectory()));
+    HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files_, path_));
+    return files_.CreateDirectory(path_);
+  }
+
+  Status Take(const std::string& checkpoint, uint64_t id,
+              const std::atomic<bool>& cancelled) override {
+    HF_CHECK(!path_.empty() && !renamed_);
+    // First: who made the earlier one may have been killed before its name was durable.
+    if (earlier_) HF_TRY_STATUS(files_.SyncDirectory(directory_));
+    if (earlier_ && earlier_->checkpoints.back().id == id) return {};
+    HF_TRY_STATUS(Fill(checkpoint, id, cancelled));
+    if (earlier_) {
+      RemoveEarlier();
+      return {};
+    }
+    HF_TRY_STATUS(files_.Rename(unfinished_, logs_));
+    renamed_ = true;
+    HF_TRY_STATUS(files_.SyncDirectory(directory_));
+    return created_ ? files_.SyncDirectory(aof::DirectoryOf(directory_)) : Status();
+  }
+
+ private:
+  // kInvalidArgument unless there is nothing yet, or an earlier backup, of this data set.
+  Status Look() {
+    const auto refuse = [this](std::string_view what) -> Status {
+      return MakeError(ErrorCode::kInvalidArgument,
+                       fmt::format("{} is {}: nothing was changed", directory_, what));
+    };
+    earlier_.reset();
+    bool empty = true;
+    bool more = false;  // than a backup has
+    for (const std::string& name : HF_TRY(files_.List(directory_))) {
+      if (name == source_.lock_name || name == kLostAndFound ||
+          name == source_.append_dirname + kUnfinishedEnd)
+        continue;
+      empty = false;
+      more |= name != source_.append_dirname;
+    }
+    if (empty) return {};
+    auto manifest = aof::ReadManifest(files_, JoinPath(logs_, manifest_name_));
+    if (!manifest && manifest.error().code == ErrorCode::kNotFound)
+      return refuse("neither empty nor a backup");
+    const aof::Manifest earlier = HF_TRY(std::move(manifest));
+    if (earlier.hash_key != source_.hash_key) return refuse("not a backup of this data set");
+    // A store that was opened there may have left a checkpoint and no log, but its live tier too.
+    if (earlier.base || !earlier.incremental.empty() || earlier.checkpoints.empty() || more)
+      return refuse("a data directory that has been written to, not a backup");
+    earlier_ = earlier;
+    return {};
+  }
+
+  // A new backup gets its log directory, and with it all that it is, by one rename; in an earlier
+  // one the manifest switches.
+  const std::string& WorkDirectory() const { return earlier_ ? logs_ : unfinished_; }
+
+  Status Fill(const std::string& checkpoint, uint64_t id, const std::atomic<bool>& cancelled) {
+    const auto go_on = [&cancelled](uint64_t, uint64_t) -> Status {
+      if (!cancelled.load(std::memory_order_relaxed)) return {};
+      return MakeError(ErrorCode::kUnavailable, "cancelled: the backup was not finished");
+    };
+    HF_TRY_STATUS(TakeFiles(checkpoint, id, cancelled));
+    for (const std::string& made : {path_, WorkDirectory()})
+      HF_TRY_STATUS(files_.SyncDirectory(made));
+    HF_TRY_STATUS(VerifyCheckpoint(files_, path_, go_on));
+    HF_TRY_STATUS(go_on(0, 0));
+    aof::Manifest manifest;
+    manifest.hash_key = source_.hash_key;
+    manifest.checkpoints.push_back({.name = aof::CheckpointName(source_.append_filename, sequence_),
+                                    .sequence = sequence_,
+                                    .id = id});
+    return aof::WriteManifest(files_, JoinPath(WorkDirectory(), manifest_name_), manifest);
+  }
+
+  Status TakeFiles(const std::string& checkpoint, uint64_t id, const std::atomic<bool>& cancelled) {
+    const CheckpointMetadata metadata = HF_TRY(ReadCheckpoint(files_, checkpoint));
+    if (metadata.id != id || metadata.hash_key != source_.hash_key)
+      return MakeError(ErrorCode::kCorruption,
+                       fmt::format("{} is not the expected checkpoint", checkpoint));
+    std::optional<CheckpointMetadata> before;
+    std::string before_path;
+    if (earlier_) {
+      before_path = JoinPath(logs_, earlier_->checkpoints.back().name);
+      // A damaged one is no reason not to make a new one.
+      if (auto read = ReadCheckpoint(files_, before_path)) before = *std::move(read);
+    }
+    for (const CheckpointFileEntry& entry : metadata.files) {
+      const std::string from = JoinPath(checkpoint, entry.name);
+      const std::string to = JoinPath(path_, entry.name);
+      if (Link(from, to)) continue;
+      const bool there = before && std::ranges::find(before->files, entry) != before->files.end();
+      if (there && Link(JoinPath(before_path, entry.name), to)) continue;
+      HF_TRY_STATUS(CopyFile(files_, from, to, &cancelled));
+    }
+    return CopyFile(files_, JoinPath(checkpoint, aof::kCheckpointFile),
+                    JoinPath(path_, aof::kCheckpointFile));
+  }
+
+  // All but what Begin made: also what a switch left behind that failed when it was done.
+  void RemoveEarlier() {
+    HF_CHECK(!path_.empty());
+    const auto names = files_.List(logs_);
+    if (!names) return;
+    for (const std::string& name : *names) {
+      const std::string path = JoinPath(logs_, name);
+      const bool checkpoint =
+          name.starts_with(source_.append_filename) && name.ends_with(".checkpoint");
+      if (checkpoint && path != path_)
+        static_cast<void>(aof::RemoveCheckpointDirectory(files_, path));
+    }
+  }
+
+  // What Begin made, if the manifest does not name it: after an error of Fill's switch it may.
+  void RemoveUnlisted() {
+    if (path_.empty()) return;
+    const auto manifest = aof::ReadManifest(files_, JoinPath(logs_, manifest_name_));
+    if (!manifest && manifest.error().code != ErrorCode::kNotFound) return;
+    const auto is_named = [this](const aof::CheckpointEntry& entry) {
+      return JoinPath(logs_, entry.name) == path_;
+    };
+    if (manifest && std::ranges::any_of(manifest->checkpoints, is_named)) return;
+    static_cast<void>(aof::RemoveCheckpointDirectory(files_, path_));
+  }
+
+  // Of a backup that was not finished.
+  Status RemoveUnfinished() {
+    if (!HF_TRY(files_.Exists(unfinished_))) return {};
+    for (const std::string& name : HF_TRY(files_.List(unfinished_))) {
+      const std::string path = JoinPath(unfinished_, name);
+      HF_TRY_STATUS(HF_TRY(files_.IsDirectory(path)) ? aof::RemoveCheckpointDirectory(files_, path)
+                                                     : files_.Unlink(path));
+    }
+    return files_.RemoveDirectory(unfinished_);
+  }
+
+  // The directory is what it was; without the lock somebody else may have made what is in it.
+  void RemoveNew() {
+    if (lock_ != nullptr) {
+      static_cast<void>(RemoveUnfinished());
+      static_cast<void>(files_.Unlink(JoinPath(directory_, source_.lock_name)));
+    }
+    if (created_) static_cast<void>(files_.RemoveDirectory(directory_));
+  }
+
+  FileSystem& files_;
+  const BackupSource source_;
+  const std::string directory_;
+  const std::string logs_;
+  const std::string unfinished_;  // what becomes logs_
+  const std::string manifest_name_;
+  bool created_ = false;  // the directory
+  bool renamed_ = false;  // unfinished_ is logs_ now
+  int64_t sequence_ = 0;
+  std::string path_;  // of the checkpoint that is made
+  std::optional<aof::Manifest> earlier_;
+  std::unique_ptr<FileLock> lock_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Backup>> BeginBackup(FileSystem& files, const BackupSource& source,
+                                            const std::string& target) {
+  HF_CHECK(!target.empty() && !target.ends_with('/'));
+  if (HF_TRY(files.Exists(target)) && !HF_TRY(files.IsDirectory(target)))
+    return MakeError(ErrorCode::kInvalidArgument, target + " is not a directory");
+  auto backup = std::make_unique<TargetDirectory>(files, source, target);
+  HF_TRY_STATUS(backup->Begin());
+  return backup;
+}
+
+}  // namespace holdfast::snapshot

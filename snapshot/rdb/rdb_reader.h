@@ -1,0 +1,115 @@
+// Reads an RDB file (dump.rdb, a base of a log) of Redis's, versions 1 to 12, or of Valkey's,
+// version 80, key by key, with the libraries of functions between them:
+//
+//   auto reader = HF_TRY(RdbReader::Open(*file, size));
+//   RdbEntry entry;
+//   while (HF_TRY(reader->Next(entry))) {
+//     if (entry.type == ValueType::kString || entry.type == ValueType::kStream) Take(entry);
+//     else while (HF_TRY(reader->NextItem(item))) Take(entry, item);
+//   }
+//
+// One pass, in bounded memory: of a collection an item, or a small piece, at a time, but a stream
+// as a whole. The checksum comes at the end: what was taken is good only when Next has given false.
+//
+// Owned by whoever loads or checks, one thread. Errors name no file; offset() says where:
+//   kCorruption   cut short or damaged
+//   kUnsupported  a newer version, or what this store cannot hold, by name: data of modules
+//   kIoError
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "holdfast/clock.h"
+#include "holdfast/file_system.h"
+#include "memtable/codec/rdb_encoding.h"
+#include "memtable/entry.h"
+#include "memtable/rdb/rdb_collection.h"
+#include "snapshot/rdb/rdb_file_source.h"
+
+namespace holdfast::snapshot {
+
+// The newest of which everything is known: Redis 7.4's and 8.0's.
+inline constexpr int kRdbVersionMax = 12;
+// Valkey 9; before that it wrote Redis's versions. Those between are neither's.
+inline constexpr int kValkeyRdbVersion = 80;
+
+struct RdbEntry {
+  uint32_t database = 0;
+  std::string key;
+  memtable::ValueType type = memtable::ValueType::kString;
+  std::string value;  // kString; of a stream a payload for RESTORE
+  UnixMs expiry_ms = memtable::kNoExpiry;
+  bool is_library = false;  // no key, but a library of functions: its code is the value
+};
+
+class RdbReader {
+ public:
+  static constexpr uint64_t kPieceBytes = uint64_t{1} << 20;
+  // Reads the first bytes. `file`, of `size` bytes, outlives the reader. It is read in pieces;
+  // their size makes no difference to what is found.
+  static Result<std::unique_ptr<RdbReader>> Open(File& file, uint64_t size,
+                                                 uint64_t piece_bytes = kPieceBytes);
+  RdbReader(const RdbReader&) = delete;
+  RdbReader& operator=(const RdbReader&) = delete;
+
+  // Replaces `entry` by the next key, or library. False: the end, with a checksum that is right or
+  // was not written. After an error, or the end, not called again.
+  Result<bool> Next(RdbEntry& entry);
+  // After Next gave a collection: replaces `item` by its next, whose views hold until the next
+  // call. False: that was the last; not called again. There is at least one: Next leaves empty
+  // collections out, as Redis does. Whoever does not want the rest calls Next.
+  Result<bool> NextItem(memtable::CollectionItem& item);
+
+  // Of the key (or other item) given or refused last; after the end, of what follows the RDB data.
+  uint64_t offset() const { return offset_; }
+  int version() const { return version_; }
+  bool of_valkey() const { return of_valkey_; }
+  // After the end: false if it was written without one (rdbchecksum no, versions 1 to 4).
+  bool has_checksum() const { return has_checksum_; }
+  UnixMs written_ms() const { return written_ms_; }  // 0: the file does not say
+  bool log_base() const { return log_base_; }  // says that it is the base of an append-only file
+
+ private:
+  RdbReader(File& file, uint64_t size, uint64_t piece_bytes)
+      : source_(file, size, piece_bytes), in_(source_) {}
+
+  Status ReadHeader();
+  Status CheckVersion() const;
+  std::unexpected<Error> RefuseByte(uint8_t byte) const;
+  Result<bool> ReadItem(uint8_t opcode, RdbEntry& entry);
+  Result<bool> ReadKey(uint8_t type, RdbEntry& entry);
+  Result<bool> BeginCollection(uint8_t type, std::string_view key);
+  Status ReadStream(uint8_t type, RdbEntry& entry);
+  Status SkipItems();
+  Error OfKey(Error error) const;
+  Status ReadDatabase();
+  Status ReadAux();
+  Status ReadEnd();
+  std::unexpected<Error> RefuseOldLibrary();
+  Status RefuseModule();
+  std::string_view TypeName(uint8_t type) const;
+  uint64_t position() const { return source_.OffsetOf(in_.rest()); }
+
+  RdbFileSource source_;
+  memtable::RdbDecoder in_;
+  uint64_t offset_ = 0;
+  int version_ = 0;
+  bool of_valkey_ = false;
+  bool has_checksum_ = false;
+  UnixMs written_ms_ = 0;
+  bool log_base_ = false;
+  // Of the key that follows.
+  UnixMs expiry_ms_ = memtable::kNoExpiry;
+  uint32_t database_ = 0;
+  bool ended_ = false;
+  // The collection that is being given; null: none.
+  std::optional<memtable::CollectionReader> collection_;
+  std::optional<memtable::CollectionItem> first_item_;  // read already
+  std::string shown_key_;                               // as much of the key as messages show
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,65 @@
+// Merges all rows of a family, or of every one, on a thread of its own: RocksDB 7.8 does not give
+// up while it waits for a compaction that is under way, which may take as long as to write all
+// rows. So who has it cancelled goes on at once, and RocksDB gives up when it can, at the latest
+// when it is closed.
+//
+// Owned by the tier's Database, which cancels all of RocksDB's background work before this goes.
+// Any thread. Private to snapshot/.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <span>
+#include <thread>
+#include <vector>
+
+#include "holdfast/result.h"
+
+namespace holdfast::snapshot {
+
+class FullCompaction {
+ public:
+  FullCompaction(rocksdb::DB& database, std::span<rocksdb::ColumnFamilyHandle* const> families);
+  ~FullCompaction();
+  FullCompaction(const FullCompaction&) = delete;
+  FullCompaction& operator=(const FullCompaction&) = delete;
+
+  // Of all families. One after the other. kUnavailable once it is cancelled, which is for good.
+  Status Run();
+  // Runs another compaction in the same way, and calls `meanwhile` every few milliseconds until it
+  // ends. After Cancel the job outlives the call, so it must own what it uses.
+  Status Run(std::function<Status()> job, const std::function<void()>& meanwhile = nullptr);
+  // Of these, by their numbers, and nobody waits for it; unless one is under way, or it is
+  // cancelled.
+  void Begin(std::vector<size_t> families);
+  void Cancel();
+
+  // About as much of a family was erased by ranges since it was merged last. RocksDB's own
+  // compactions weigh files, and take no account of what ranges have erased in them.
+  void NoteDead(size_t family, uint64_t bytes) { dead_bytes_[family].fetch_add(bytes); }
+  // A compaction has removed this many of those bytes.
+  void NoteMerged(size_t family, uint64_t bytes);
+  uint64_t dead_bytes(size_t family) const { return dead_bytes_[family].load(); }
+
+ private:
+  Status Start(std::function<Status()> job);
+  Status Compact(std::span<const size_t> families);
+
+  rocksdb::DB& database_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  std::vector<std::atomic<uint64_t>> dead_bytes_;  // of each
+  std::atomic<bool> cancelled_{false};             // set under mutex_
+  std::mutex mutex_;                               // guards what follows
+  std::condition_variable changed_;
+  bool running_ = false;
+  Status ended_;  // of the last one
+  std::thread thread_;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,220 @@
+// The live tier: where evicted and snapshotted values lie, in RocksDB. It knows rows of keys
+// (space, order, name) and nothing of residency; who may write what, and when, is the engine's
+// (docs/residency.md). What was written is there for every later read, and for the next checkpoint;
+// the tier itself is scratch: after a crash it is made again from a checkpoint (R14).
+//
+//   rows        cold key -> header and value, or value id
+//   chunks      (value id, n) -> 64 KiB of an immutable long value, or a page of a collection
+//   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
+//   references  (value id, cold key): who may name a value; a hint as well
+//
+// Everything is written as sorted files that RocksDB takes in whole: nothing ever lies in its
+// memtables, so a checkpoint is hard links, and no write waits for a flush. Nothing of the tier is
+// synced, as it is made again after a crash: who makes a checkpoint syncs each file in it.
+//
+// Any thread may call anything; Land takes the writes of one key from one thread at a time. Calls
+// read and write the disk and may take seconds: never under a shard's lock or on an I/O thread.
+// Errors: kCorruption (a block's checksum, a row: with the file or the key), kNoSpace, kIoError;
+// nothing has changed then.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "holdfast/memory.h"
+#include "holdfast/result.h"
+#include "memtable/collection.h"
+#include "snapshot/rocks/cold_key.h"
+#include "snapshot/rocks/cold_row.h"
+
+namespace rocksdb {
+class FileSystem;
+class Snapshot;
+}  // namespace rocksdb
+
+namespace holdfast::snapshot {
+
+struct LiveTierOptions {
+  std::string directory;    // the tier's own: the files that lie there go. Its parent exists
+  std::string checkpoint;   // to begin with; empty: an empty tier
+  int background_jobs = 4;  // three compactions: a long one does not hold up the short ones
+  uint64_t table_bytes = uint64_t{32} << 20;  // of those that compactions write
+  int open_tables = -1;  // at a time, about: others are opened when they are read; -1: all
+  std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // null: the machine's
+};
+
+// One change of a row. Refers to the caller's bytes.
+struct ColdWrite {
+  ColdKey key;
+  bool erase = false;
+  // Of a put. With a value id of a value that is there: another row of it. A payload over
+  // kInlineBytes without one gets one.
+  ColdHeader header = {};
+  std::string_view payload = {};
+  // Instead of a payload: a large collection, whose header has the id of its pieces, if any. Only
+  // pages that are not marked are written.
+  const memtable::CollectionImage* collection = nullptr;
+  // Of a hash: the key is to be found when the first of its fields expires.
+  UnixMs first_field_expiry_ms = memtable::kNoExpiry;
+};
+
+struct ColdValue {
+  ColdHeader header;
+  std::string payload;            // if it stands in the row
+  BlockRef block = {};            // if it was long
+  memtable::PageTree pages = {};  // or this, of a collection in pieces
+};
+
+enum class ReadDepth {
+  kHeader,
+  kRow,    // the value, unless it is long: then its header names it, see ReadLong
+  kValue,  // wherever it lies
+};
+
+struct LiveTierFigures {
+  uint64_t memory_bytes = 0;  // filters, indexes, memtables
+  uint64_t disk_bytes = 0;
+  uint64_t newest_files = 0;        // not compacted yet: each may cost a read a look
+  uint64_t compacted_bytes = 0;     // written by compactions, all told
+  uint64_t filter_passes = 0;       // looks that a filter let through
+  uint64_t filter_true_passes = 0;  // of these, found
+  uint64_t filter_stops = 0;        // looks that ended at a filter
+};
+
+// The sizes of the tables that the tier uses.
+struct LiveTierLayout {
+  uint64_t bytes = 0;
+  uint64_t unmerged_bytes = 0;  // the part that has not reached the bottom level
+  uint64_t hint_bytes = 0;      // the part that holds expiry hints
+};
+
+class LiveTier {
+ public:
+  static Result<std::unique_ptr<LiveTier>> Open(const LiveTierOptions& options);
+  ~LiveTier();
+  LiveTier(const LiveTier&) = delete;
+  LiveTier& operator=(const LiveTier&) = delete;
+
+  // One result per key, in their order: null if there is no row.
+  Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
+                                                     ReadDepth depth);
+  // The value of a row that Read found with kRow to be long. Null: the key has no row any more. May
+  // take as long as half a gigabyte takes.
+  Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
+  // The long value that a header names, whatever rows there are: of a string, of a collection.
+  // Somebody sees to it that it is not swept. kCorruption if it is not there.
+  Result<BlockRef> ReadValue(const ColdHeader& header);
+  Result<memtable::PageTree> ReadPages(const ColdHeader& header,
+                                       const rocksdb::Snapshot* moment = nullptr);  // null: now
+  uint64_t NewValueId();
+  // In their order: of several writes of a key the last counts. All or nothing.
+  Status Land(std::span<const ColdWrite> writes);
+  // Some pieces of a collection that no row names yet, from the page `next` on, which goes on to
+  // the first that is left: void, if none is. Until a row names them the caller keeps SweepValues
+  // from the value's id. Returns their bytes.
+  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
+                              memtable::PageTree::Place& next);
+  // True: writers should be held back, the files that landed are not compacted fast enough.
+  bool Congested() const;
+
+  // Calls `take` for the rows of [from, end) of a space in order, for `enough` or a few more: rows
+  // of one order come together. Returns where to go on; `end`: all were seen.
+  using TakeRow = std::function<void(const ColdKey& key, const ColdHeader& header)>;
+  Result<memtable::KeyOrder> List(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
+                                  size_t enough, const TakeRow& take);
+
+  // The first space from `from` on that has rows; null: none has.
+  Result<std::optional<SpaceId>> NextSpace(SpaceId from);
+
+  // Calls `take` for the rows of a space that stand at `orders` (ascending), in order, until it
+  // says no. What it is shown is gone when it returns; of a long value only the header is shown.
+  // Places that are at most `near` apart are taken for close to each other.
+  using TakeOrdered = std::function<bool(const ColdKey& key, const ColdRow& row)>;
+  Status ReadOrders(SpaceId space, std::span<const memtable::KeyOrder> orders,
+                    memtable::KeyOrder near, const TakeOrdered& take);
+  // The same for all rows of [from, end).
+  Status ReadRange(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
+                   const TakeOrdered& take);
+
+  // Keys that have a row which was written with an expiry up to `now_ms`, of its own or of a field
+  // of its hash, oldest first. The caller looks at the row, and forgets the hint once it has dealt
+  // with it.
+  struct ExpiryHint {
+    UnixMs expiry_ms = 0;
+    std::string cold_key;  // EncodeWholeKey
+  };
+  Result<std::vector<ExpiryHint>> DueHints(UnixMs now_ms, size_t at_most);
+  Status ForgetHints(std::span<const ExpiryHint> hints);
+  // Removes hints that no longer match a row, which otherwise stay until they are due. Checks up to
+  // `at_most` hints, starting at `from`. Returns where to continue; an empty string is both the
+  // beginning and the end.
+  Result<std::string> SweepHints(const std::string& from, size_t at_most);
+
+  // Removes a space's rows. Nothing writes to it any more.
+  Status DropSpace(SpaceId space);
+  // Frees long values that no row names, but for those of which `is_held` says that memory, or a
+  // write on its way, may name them: asked while nothing lands, and before the rows are. Looks at
+  // `at_most` values, from `from` on; returns where to go on, 0: done.
+  using IsHeld = std::function<bool(uint64_t value_id)>;
+  Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_held);
+  // How many ids were given to long values so far, and how many values were freed.
+  uint64_t ValuesGiven() const;
+  uint64_t ValuesFreed() const;
+
+  // Where what was dropped and freed takes more room than may be stale, what is left is written
+  // again, by a thread of the tier's; `needs_room`: be it little. Not if there is no room for that.
+  void CompactDead(bool needs_room);
+  // Writes all rows again, so that what was erased takes no room any more. Beside everything else;
+  // as long as that takes, or until Cancel, which is for good.
+  Status Compact();
+  void Cancel();
+  // Compactions write tables of about this size into the lowest levels. 0 restores the default.
+  void SetTableBytes(uint64_t bytes);
+  // What compactions may write; 0: no limit, as at first. Landings do not count.
+  void SetCompactionRate(uint64_t bytes_per_s);
+  // Hard links to everything there is, or copies, in `path`, which must not exist. Not synced.
+  Status Checkpoint(const std::string& path);
+  // What work in the background met that nobody was told of: a table that cannot be read right. All
+  // else goes on, but for Compact.
+  std::optional<Error> Damage();
+  // Reads every block of every file.
+  Status VerifyChecksums();
+  LiveTierFigures Figures() const;
+  LiveTierLayout Layout() const;
+
+ private:
+  friend class CheckpointReader;  // reads a checkpoint's rows where they lie
+  friend class PiecewiseCompaction;
+  struct Database;
+  class Landing;
+  explicit LiveTier(std::unique_ptr<Database> database);
+
+  struct ValueRange {
+    uint64_t first;
+    uint64_t end;
+  };
+  Result<std::string> WithWholeName(std::string_view cold_key);
+  Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
+  uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
+                        std::vector<uint64_t>& suspects);
+  Result<std::vector<std::string>> StaleAmong(std::vector<std::string> hints);
+  Status EraseChunks(std::span<const std::string> keys);
+  // `fill` runs on the writing thread.
+  Status TakeIn(const std::function<void(Landing&)>& fill);
+  void Fill(Landing& landing, std::span<const ColdWrite> writes);
+  void PutString(Landing& landing, std::string_view payload, ColdHeader& header);
+  static void PutPieces(Landing& landing, const memtable::CollectionImage& image,
+                        ColdHeader& header);
+  Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
+  Status TakeInLocked(Landing& landing);
+
+  std::unique_ptr<Database> database_;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,446 @@
+// How writes land in the live tier: sorted into one file per column family, which RocksDB takes in
+// together, or not at all.
+#include <fmt/core.h>
+#include <rocksdb/convenience.h>
+#include <rocksdb/snapshot.h>
+#include <rocksdb/sst_file_writer.h>
+
+#include <algorithm>
+
+#include "holdfast/check.h"
+#include "snapshot/rocks/landing_files.h"
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/rocks_database.h"
+
+namespace holdfast::snapshot {
+
+// What is to be in the files, gathered in any order. Files that were not taken in are removed.
+class LiveTier::Landing {
+ public:
+  explicit Landing(Database& database) : database_(database) {}
+  ~Landing() {
+    for (const Pending& pending : pending_) {
+      if (!pending.path.empty()) static_cast<void>(database_.options.env->DeleteFile(pending.path));
+    }
+  }
+  Landing(const Landing&) = delete;
+  Landing& operator=(const Landing&) = delete;
+
+  // Where the row is, or goes. What cannot be read now is taken for not there: next to no store has
+  // any of 0.1.0's.
+  std::string PlaceOf(const ColdKey& key) const {
+    return database_.PlaceOf(kRows, key).value_or(EncodeColdKey(key));
+  }
+
+  // The bytes that Add is about to copy for this family.
+  void Reserve(Family family, size_t bytes, size_t changes) {
+    pending_[family].bytes.reserve(bytes);
+    pending_[family].changes.reserve(changes);
+  }
+
+  // Of several changes of a key the last counts. Keys and rows are copied.
+  void Put(Family family, std::string_view key) {
+    Add(family, false, [&](std::string& bytes) { bytes += key; }, [](std::string&) {});
+  }
+  void PutRow(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
+    if (IsCut(key.name)) [[unlikely]]
+      return PutLongNamed(key, header, payload);
+    Add(
+        kRows, false, [&](std::string& bytes) { AppendColdKey(bytes, key); },
+        [&](std::string& bytes) { AppendColdRow(bytes, header, payload); });
+  }
+  // `value` stays where it is until the landing is over.
+  void PutView(Family family, std::string_view key, std::string_view value) {
+    Add(family, false, [&](std::string& bytes) { bytes += key; }, [](std::string&) {});
+    pending_[family].changes.back().view = value;
+  }
+  void Erase(Family family, std::string_view key) {
+    Add(family, true, [&](std::string& bytes) { bytes += key; }, [](std::string&) {});
+  }
+  void EraseRow(const ColdKey& key) { Erase(kRows, PlaceOf(key)); }
+  // Nothing else of this landing may lie in the range.
+  void EraseRange(Family family, std::string from, std::string end) {
+    HF_CHECK(from < end);
+    pending_[family].ranges.emplace_back(std::move(from), std::move(end));
+  }
+
+  Status Write() {
+    for (size_t family = 0; family < kFamilies; ++family) {
+      if (pending_[family].Empty()) continue;
+      HF_TRY_STATUS(WriteFile(static_cast<Family>(family)));
+    }
+    return {};
+  }
+
+  std::vector<rocksdb::IngestExternalFileArg> Files() const {
+    std::vector<rocksdb::IngestExternalFileArg> files;
+    for (size_t family = 0; family < kFamilies; ++family) {
+      if (pending_[family].path.empty()) continue;
+      rocksdb::IngestExternalFileArg& file = files.emplace_back();
+      file.column_family = database_.family(static_cast<Family>(family));
+      file.external_files = {pending_[family].path};
+      file.options.move_files = true;
+      // Or the number would be written into a file that checkpoints share.
+      file.options.write_global_seqno = false;
+    }
+    return files;
+  }
+
+ private:
+  // Key and row lie in the family's `bytes`, one behind the other.
+  struct Change {
+    uint64_t prefix = 0;  // the first 8 bytes of the key, as a number that sorts like them
+    uint64_t at = 0;      // also the order of time
+    uint64_t value_bytes = 0;
+    uint32_t key_bytes = 0;
+    bool erase = false;
+    std::string_view view = {};  // the value, if it does not lie there
+  };
+  struct Pending {
+    std::string bytes;
+    std::vector<Change> changes;
+    std::vector<std::pair<std::string, std::string>> ranges;
+    std::string path;
+
+    bool Empty() const { return changes.empty() && ranges.empty(); }
+    std::string_view Key(const Change& change) const {
+      return std::string_view(bytes).substr(change.at, change.key_bytes);
+    }
+    std::string_view Value(const Change& change) const {
+      if (!change.view.empty()) return change.view;
+      return std::string_view(bytes).substr(change.at + change.key_bytes, change.value_bytes);
+    }
+    bool Before(const Change& first, const Change& second) const {
+      if (first.prefix != second.prefix) return first.prefix < second.prefix;
+      const int order = Key(first).compare(Key(second));
+      return order != 0 ? order < 0 : first.at < second.at;
+    }
+    bool SameKey(const Change& first, const Change& second) const {
+      return first.prefix == second.prefix && Key(first) == Key(second);
+    }
+  };
+
+  void PutLongNamed(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
+    const std::string place = PlaceOf(key);
+    const bool is_whole = place.size() == kColdKeyNameOffset + key.name.size();
+    Add(
+        kRows, false, [&](std::string& bytes) { bytes += place; },
+        [&](std::string& bytes) {
+          if (!is_whole) AppendRowName(bytes, key.name);
+          AppendColdRow(bytes, header, payload);
+        });
+  }
+
+  template <typename AppendKey, typename AppendValue>
+  void Add(Family family, bool erase, const AppendKey& append_key, const AppendValue& append) {
+    Pending& pending = pending_[family];
+    Change change{.at = pending.bytes.size(), .erase = erase};
+    append_key(pending.bytes);
+    const std::string_view key = std::string_view(pending.bytes).substr(change.at);
+    HF_CHECK(!key.empty() && key.size() <= UINT32_MAX);
+    change.key_bytes = static_cast<uint32_t>(key.size());
+    for (size_t i = 0; i < sizeof(change.prefix); ++i)
+      change.prefix = change.prefix << 8 | (i < key.size() ? static_cast<uint8_t>(key[i]) : 0);
+    append(pending.bytes);
+    change.value_bytes = pending.bytes.size() - change.at - change.key_bytes;
+    pending.changes.push_back(change);
+  }
+
+  Status WriteFile(Family family) {
+    Pending& pending = pending_[family];
+    HF_CHECK(pending.path.empty() && !pending.Empty());
+    std::ranges::sort(pending.changes, [&pending](const Change& first, const Change& second) {
+      return pending.Before(first, second);
+    });
+    pending.path =
+        fmt::format("{}/{}{}", database_.directory, kLandingName, database_.next_file.fetch_add(1));
+    rocksdb::SstFileWriter file(rocksdb::EnvOptions(database_.options), database_.landing,
+                                database_.family(family), false);
+    rocksdb::Status status = file.Open(pending.path);
+    for (size_t i = 0; i < pending.changes.size() && status.ok(); ++i) {
+      const Change& change = pending.changes[i];
+      if (i + 1 < pending.changes.size() && pending.SameKey(change, pending.changes[i + 1]))
+        continue;
+      const rocksdb::Slice key = ToSlice(pending.Key(change));
+      status = change.erase ? file.Delete(key) : file.Put(key, ToSlice(pending.Value(change)));
+    }
+    for (const auto& [from, end] : pending.ranges) {
+      if (status.ok()) status = file.DeleteRange(ToSlice(from), ToSlice(end));
+    }
+    if (status.ok()) status = file.Finish();
+    return FromRocks(status, fmt::format("writing {}", pending.path));
+  }
+
+  Database& database_;
+  std::array<Pending, kFamilies> pending_;
+};
+
+Status LiveTier::TakeIn(const std::function<void(Landing&)>& fill) {
+  Landing landing(*database_);
+  Status written;
+  database_->writer->Run([&] {
+    fill(landing);
+    written = landing.Write();
+  });
+  HF_TRY_STATUS(written);
+  const std::lock_guard lock(database_->landing_mutex);
+  return TakeInLocked(landing);
+}
+
+Status LiveTier::TakeInLocked(Landing& landing) {
+  const auto files = landing.Files();
+  HF_CHECK(files.size() <= kFamilies);
+  if (files.empty()) return {};
+  // RocksDB puts a file as far down as nothing lies in its way, and gives it the sequence number of
+  // the level where it ends up. That of an upper level may be lower than those of the rows below it
+  // that the file replaces (a file that lands beside a compaction into the level below leaves such
+  // a level): they would come back. While there is a snapshot every file gets a number above all
+  // others, and a place in level 0.
+  rocksdb::ManagedSnapshot newest(database_->db.get());
+  HF_CHECK(newest.snapshot() != nullptr);
+  return FromRocks(database_->db->IngestExternalFiles(files), "ingesting files into the cold tier");
+}
+
+Status LiveTier::Land(std::span<const ColdWrite> writes) {
+  return TakeIn([&](Landing& landing) { Fill(landing, writes); });
+}
+
+void LiveTier::Fill(Landing& landing, std::span<const ColdWrite> writes) {
+  size_t bytes = 0;
+  for (const ColdWrite& write : writes) {
+    bytes += kColdKeyNameOffset + write.key.name.size();
+    if (!write.erase)
+      bytes +=
+          kMostRowHeaderBytes + (write.payload.size() > kInlineBytes ? 0 : write.payload.size());
+  }
+  landing.Reserve(kRows, bytes, writes.size());
+  for (const ColdWrite& write : writes) {
+    if (write.erase) {
+      landing.EraseRow(write.key);
+      continue;
+    }
+    ColdHeader header = write.header;
+    std::string joined;
+    std::string_view payload = write.payload;
+    if (write.collection != nullptr && write.collection->pieces.value_id != 0) {
+      PutPieces(landing, *write.collection, header);
+    } else if (write.collection != nullptr) {
+      payload = joined = memtable::JoinedRun(write.collection->pages, write.collection->shape);
+    }
+    HF_CHECK(header.value_id == 0 || payload.empty());
+    if (header.value_id == 0) header.payload_bytes = payload.size();
+    if (payload.size() > kInlineBytes) {
+      PutString(landing, payload, header);
+      payload = {};
+    }
+    landing.PutRow(write.key, header, payload);
+    const UnixMs expiries[] = {header.expiry_ms, write.first_field_expiry_ms};
+    const bool expires = expiries[0] != memtable::kNoExpiry || expiries[1] != memtable::kNoExpiry;
+    if (!expires && header.value_id == 0) continue;
+    const std::string key = landing.PlaceOf(write.key);  // where who follows a hint finds the row
+    for (const UnixMs expiry_ms : expiries) {
+      if (expiry_ms != memtable::kNoExpiry)
+        landing.Put(kExpiries, BigEndianKey(static_cast<uint64_t>(expiry_ms), key));
+    }
+    if (header.value_id != 0) landing.Put(kReferences, BigEndianKey(header.value_id, key));
+  }
+}
+
+uint64_t LiveTier::NewValueId() {
+  const uint64_t value_id = database_->next_value_id.fetch_add(1);
+  HF_CHECK(value_id != 0);
+  return value_id;
+}
+
+void LiveTier::PutString(Landing& landing, std::string_view payload, ColdHeader& header) {
+  header.value_id = NewValueId();
+  for (uint64_t at = 0; at < payload.size(); at += kChunkBytes) {
+    landing.PutView(kChunks, BigEndianKey(header.value_id, BigEndianKey(at / kChunkBytes)),
+                    payload.substr(at, kChunkBytes));
+  }
+}
+
+// In files of their own, which take some tens of milliseconds each.
+Result<uint64_t> LiveTier::LandPieces(const memtable::CollectionImage& image,
+                                      memtable::PageTree::Place& next) {
+  constexpr uint64_t kMostBytes = uint64_t{16} << 20;
+  HF_CHECK(image.pieces.value_id != 0 && !image.pieces.named);
+  size_t pages = 0;
+  uint64_t bytes = 0;
+  HF_TRY_STATUS(TakeIn([&](Landing& landing) {
+    for (memtable::PageTree::Place at = next; at && bytes < kMostBytes; image.pages.Next(at)) {
+      ++pages;
+      const CountedBlock& page = *image.pages.Block(at);
+      if (memtable::IsMarked(page, image.pieces)) continue;
+      const std::string key = PieceKey(image.pages.place(at));
+      landing.PutView(kChunks, BigEndianKey(image.pieces.value_id, key), page.view());
+      bytes += page.size;
+    }
+  }));
+  for (; pages > 0; --pages, image.pages.Next(next))
+    memtable::Mark(*image.pages.Block(next), image.pieces);
+  return bytes;
+}
+
+// What was left comes first: a place may have another page since. Of what no row has named yet
+// nothing was there that could be left.
+void LiveTier::PutPieces(Landing& landing, const memtable::CollectionImage& image,
+                         ColdHeader& header) {
+  header.value_id = image.pieces.value_id;
+  header.shape = image.shape;
+  if (image.pieces.named) {
+    for (const uint64_t place : image.left)
+      landing.Erase(kChunks, BigEndianKey(header.value_id, PieceKey(place)));
+  }
+  for (auto at = image.pages.First(); at; image.pages.Next(at)) {
+    const CountedBlock& page = *image.pages.Block(at);
+    const std::string key = PieceKey(image.pages.place(at));
+    header.payload_bytes += page.size;
+    header.pieces_sum += ChecksumOfPiece(key, page.view());
+    if (!memtable::IsMarked(page, image.pieces))
+      landing.PutView(kChunks, BigEndianKey(header.value_id, key), page.view());
+  }
+}
+
+Status LiveTier::ForgetHints(std::span<const ExpiryHint> hints) {
+  return TakeIn([&](Landing& landing) {
+    for (const ExpiryHint& hint : hints) {
+      const auto key = DecodeColdKey(hint.cold_key);
+      HF_CHECK(key);
+      const std::string when = BigEndianKey(static_cast<uint64_t>(hint.expiry_ms));
+      landing.Erase(kExpiries,
+                    database_->PlaceOf(kExpiries, *key, when).value_or(when + EncodeColdKey(*key)));
+    }
+  });
+}
+
+// The hint for a field of a hash cannot be checked against the header of the row, so it stays.
+Result<std::vector<std::string>> LiveTier::StaleAmong(std::vector<std::string> hints) {
+  std::vector<std::string> stale;
+  for (std::string& hint : hints) {
+    if (hint.size() < sizeof(uint64_t))
+      return MakeError(ErrorCode::kCorruption, "an entry in the expiry index is too short");
+    const std::string_view place = std::string_view(hint).substr(sizeof(uint64_t));
+    rocksdb::PinnableSlice row;
+    const rocksdb::Status found =
+        database_->db->Get(database_->read, database_->family(kRows), ToSlice(place), &row);
+    if (!found.IsNotFound()) {
+      HF_TRY_STATUS(FromRocks(found, "reading a cold key"));
+      const ColdHeader header = HF_TRY(DecodeColdRow(ToView(row))).header;
+      if (header.fields_expire || static_cast<uint64_t>(header.expiry_ms) == FromBigEndian(hint))
+        continue;
+    }
+    stale.push_back(std::move(hint));
+  }
+  return stale;
+}
+
+Result<std::string> LiveTier::SweepHints(const std::string& from, size_t at_most) {
+  HF_CHECK(at_most > 0);
+  std::vector<std::string> hints;
+  const auto hint = database_->Iterate(kExpiries, nullptr);
+  for (hint->Seek(ToSlice(from)); hint->Valid() && hints.size() < at_most; hint->Next())
+    hints.emplace_back(ToView(hint->key()));
+  HF_TRY_STATUS(FromRocks(hint->status(), "looking for stale entries in the expiry index"));
+  std::string next(hint->Valid() ? ToView(hint->key()) : std::string_view());
+  hints = HF_TRY(StaleAmong(std::move(hints)));
+  Landing landing(*database_);
+  // A row may have landed with the same hint since then, so they are checked again under the lock.
+  const std::lock_guard lock(database_->landing_mutex);
+  hints = HF_TRY(StaleAmong(std::move(hints)));
+  for (const std::string& stale : hints) landing.Erase(kExpiries, stale);
+  HF_TRY_STATUS(landing.Write());
+  HF_TRY_STATUS(TakeInLocked(landing));
+  return next;
+}
+
+Status LiveTier::EraseChunks(std::span<const std::string> keys) {
+  return TakeIn([&](Landing& landing) {
+    for (const std::string& key : keys) landing.Erase(kChunks, key);
+  });
+}
+
+// Whole files first: afterwards that would take the file of the tombstone along, and what older
+// files hold of the space would be back.
+Status LiveTier::DropSpace(SpaceId space) {
+  const std::string from = ColdKeyBound(space, 0);
+  const std::string end = ColdKeyBound(space, memtable::kOrderEnd);
+  const rocksdb::Slice first = ToSlice(from);
+  const rocksdb::Slice behind = ToSlice(end);
+  HF_TRY_STATUS(FromRocks(rocksdb::DeleteFilesInRange(database_->db.get(), database_->family(kRows),
+                                                      &first, &behind, false),
+                          "removing the files of a flushed database"));
+  // RocksDB 7.8 gives a file that overlaps nothing the sequence number 0, and an assertion of its
+  // compaction fails at a range tombstone with that number: no tombstone where there is no row.
+  const auto row = database_->Iterate(kRows, &behind);
+  row->Seek(first);
+  // What cannot be read is there.
+  if (!row->Valid() && row->status().ok()) return {};
+  database_->full_compaction->NoteDead(kRows, database_->BytesBetween(kRows, from, end));
+  return TakeIn([&](Landing& landing) { landing.EraseRange(kRows, from, end); });
+}
+
+// What may be nameless, or have names that it lost. Others land meanwhile, so it is asked again.
+uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
+                                std::vector<uint64_t>& suspects) {
+  const auto chunk = database_->Iterate(kChunks, nullptr);
+  // What cannot be read stays, and does not keep the others.
+  const auto skip = [this](const Error& error) { database_->errors->Note(error); };
+  uint64_t next = from;
+  for (size_t looked = 0; looked < at_most; ++looked) {
+    chunk->Seek(ToSlice(BigEndianKey(next)));
+    const Status sought = FromRocks(chunk->status(), "looking for unreferenced long values");
+    if (!sought) skip(sought.error());
+    if (!sought && ++next < database_->next_value_id.load()) continue;
+    if (!chunk->Valid()) return 0;
+    const uint64_t value_id = FromBigEndian(ToView(chunk->key()));
+    HF_CHECK(value_id >= next && value_id < database_->next_value_id.load());
+    next = value_id + 1;
+    if (is_held(value_id)) continue;
+    std::vector<std::string> references;
+    const Result<bool> named = Named(value_id, references);
+    if (!named) skip(named.error());
+    if (named && (!*named || references.size() > 1)) suspects.push_back(value_id);
+  }
+  return next;
+}
+
+Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHeld& is_held) {
+  std::vector<uint64_t> suspects;
+  const uint64_t next = FindSuspects(from, at_most, is_held, suspects);
+  HF_CHECK(next == 0 || next > from || at_most == 0);
+  HF_CHECK(std::ranges::is_sorted(suspects) && suspects.size() <= at_most);
+  if (suspects.empty()) return next;
+  Landing landing(*database_);
+  std::vector<ValueRange> freed;
+  // Or the chunks of a value might be there, and its row and references not yet.
+  const std::lock_guard lock(database_->landing_mutex);
+  for (const uint64_t value_id : suspects) {
+    std::vector<std::string> references;
+    // Asked first: who is about to name it may have read its row just now.
+    if (is_held(value_id)) continue;
+    const Result<bool> named = Named(value_id, references);
+    if (!named) continue;
+    if (*named) {
+      references.pop_back();  // the one that is right; the others are of former names
+    } else if (!freed.empty() && freed.back().end == value_id) {
+      ++freed.back().end;
+    } else {
+      freed.push_back({value_id, value_id + 1});
+    }
+    for (const std::string& reference : references) landing.Erase(kReferences, reference);
+  }
+  for (const ValueRange& range : freed) {
+    const std::string first = BigEndianKey(range.first);
+    const std::string end = BigEndianKey(range.end);
+    database_->values_freed.fetch_add(range.end - range.first);
+    database_->full_compaction->NoteDead(kChunks, database_->BytesBetween(kChunks, first, end));
+    landing.EraseRange(kChunks, first, end);
+  }
+  HF_TRY_STATUS(landing.Write());
+  HF_TRY_STATUS(TakeInLocked(landing));
+  return next;
+}
+
+}  // namespace holdfast::snapshot

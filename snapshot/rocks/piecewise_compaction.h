@@ -1,0 +1,48 @@
+// Compacts the whole live tier without needing room for a second copy of it. RocksDB's universal
+// compaction rewrites all rows in one job, and keeps the old tables until that job has ended.
+//
+//   1. While this object exists, the caller may delete many rows. RocksDB would answer that with a
+//      full compaction, so its automatic compactions are paused. KeepUp replaces them.
+//   2. Run merges everything above the bottom level into the staging level, in tables that line up
+//      with those of the bottom level. Automatic compactions resume.
+//   3. Run merges the staging level into the bottom level, a few tables at a time. Between two
+//      pieces the caller can release the checkpoint that still links the old tables.
+//
+// One object at a time, used by one thread that holds no lock. Reads and landings continue. After
+// an error the tier has the same contents. The error is kUnavailable after LiveTier::Cancel.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/live_tier.h"
+
+namespace holdfast::snapshot {
+
+class PiecewiseCompaction {
+ public:
+  explicit PiecewiseCompaction(LiveTier& tier);
+  ~PiecewiseCompaction();
+  PiecewiseCompaction(const PiecewiseCompaction&) = delete;
+  PiecewiseCompaction& operator=(const PiecewiseCompaction&) = delete;
+
+  // Merges the files that have landed, if there are many. Call it often until Run is called.
+  Status KeepUp();
+  // Calls `between` after each piece of about `piece_bytes`, and stops at its first error.
+  Status Run(uint64_t piece_bytes, const std::function<Status()>& between);
+
+ private:
+  void SetPaused(size_t family, bool paused);
+  Status AlignWithBottom();
+  Status Stage(size_t family);
+  Status MergeStaged(size_t family, uint64_t piece_bytes, const std::function<Status()>& between);
+
+  LiveTier& tier_;
+  LiveTier::Database& database_;
+  std::vector<bool> paused_;  // for each family
+};
+
+}  // namespace holdfast::snapshot

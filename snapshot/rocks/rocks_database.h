@@ -1,0 +1,115 @@
+// RocksDB as the live tier uses it: its options, its column families, its errors as ours. Private
+// to snapshot/.
+#pragma once
+
+#include <rocksdb/db.h>
+#include <rocksdb/statistics.h>
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/background_errors.h"
+#include "snapshot/rocks/compaction_limiter.h"
+#include "snapshot/rocks/full_compaction.h"
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/low_priority.h"
+#include "snapshot/rocks/memory_files.h"
+#include "snapshot/rocks/own_threads.h"
+#include "snapshot/rocks/table_cuts.h"
+#include "snapshot/rocks/timer_thread.h"
+
+namespace holdfast::snapshot {
+
+// Stored on disk: never renumber, never rename (kFamilyNames).
+enum Family : size_t { kRows, kChunks, kExpiries, kReferences, kFamilies };
+inline constexpr std::array<const char*, kFamilies> kFamilyNames = {"default", "chunks", "expiries",
+                                                                    "references"};
+
+// Stale rows may take so much disk, in parts of that of those that count, and as much of the
+// filters' memory. Less would mean to write all rows again more often.
+inline constexpr unsigned kStalePercent = 150;
+
+Status FromRocks(const rocksdb::Status& status, std::string_view doing);
+
+inline rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
+
+// 8 bytes, big-endian.
+std::string BigEndianKey(uint64_t value, std::string_view rest = {});
+uint64_t FromBigEndian(std::string_view bytes);
+
+struct LiveTier::Database {
+  // With what the checkpoint has, and nothing else that may lie in the directory.
+  static Result<std::unique_ptr<Database>> Open(const LiveTierOptions& options);
+  // Nothing in the directory is changed; nothing may be written. For looking at each row once:
+  // without filters, with little in memory.
+  static Result<std::unique_ptr<Database>> OpenForReading(const std::string& directory);
+  ~Database();
+
+  rocksdb::ColumnFamilyHandle* family(Family which) const { return families[which]; }
+  // Rows of spaces that were dropped may still be there. `status` is to be trusted, but for chunks.
+  std::unique_ptr<rocksdb::Iterator> Iterate(Family which, const rocksdb::Slice* end,
+                                             const rocksdb::Snapshot* moment = nullptr) const;
+  // Of values that were freed as well; `status` is to be trusted.
+  std::unique_ptr<rocksdb::Iterator> IterateAll(Family which, const rocksdb::Slice* end) const;
+  // Where something stands that has a key behind `prefix`, or is to stand: version 0.1.0 did not
+  // cut long names, and what it wrote so stays so.
+  Result<std::string> PlaceOf(Family which, const ColdKey& key, std::string prefix = {}) const;
+  // The chunks of a long value. kCorruption if they are not those that its header speaks of.
+  using TakePiece = std::function<Status(std::string_view piece)>;
+  Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
+  // The pieces of a collection: the place of a page, and the page. The same. `moment`: null, now.
+  using TakePage = std::function<Status(uint64_t place, std::string_view page)>;
+  Status ReadPages(const ColdHeader& header, const TakePage& take,
+                   const rocksdb::Snapshot* moment = nullptr) const;
+  // Every block of one table.
+  Status VerifyTable(const std::string& path) const;
+
+  // The error for a long value whose chunks are not `wanted`.
+  std::unexpected<Error> NotTheValue(const ColdHeader& header, std::string_view wanted) const;
+  Status Opened(const rocksdb::Status& status, rocksdb::DB* opened,
+                const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
+  std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;
+
+  // Once a compaction has met damage, each that takes its table in will: from now on few rows are
+  // merged that need not be.
+  void MergeLittle();
+
+  uint64_t DiskBytes(Family which) const;
+  uint64_t BytesBetween(Family which, std::string_view from, std::string_view end) const;
+  uint64_t NewestFiles() const;  // not compacted yet, of rows or of chunks
+
+  std::string directory;
+  rocksdb::ReadOptions read;
+  std::shared_ptr<MemoryFiles> notes;
+  std::unique_ptr<rocksdb::Env> env;
+  rocksdb::Options options;
+  rocksdb::Options landing;  // of the files that land
+  std::shared_ptr<rocksdb::Statistics> statistics;
+  std::shared_ptr<CompactionLimiter> limiter;
+  std::shared_ptr<BackgroundErrors> errors;
+  std::atomic<bool> merges_little{false};
+  std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
+  std::atomic<bool> compacts_piecewise{false};
+  std::unique_ptr<LowPriorityThread> writer;  // of the files that land
+  TimerThread timer;
+  std::unique_ptr<rocksdb::DB> db;
+  std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families{};
+  std::atomic<uint64_t> next_value_id{1};
+  std::atomic<uint64_t> values_freed{0};
+  std::atomic<uint64_t> next_file{1};
+  std::unique_ptr<FullCompaction> full_compaction;
+  // Held while files are taken in: readers see a landing family by family, so whoever concludes
+  // from one family what another does not have must not look in between.
+  std::mutex landing_mutex;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""Files of users in a real server: large ones load in linear time, and a start reads what was
+written.
+
+    python3 tests/compat/user_files_test.py [--server PATH] [--only CASE]
+"""
+
+import json
+import os
+import shutil
+import sys
+
+from cases import expect, run_suite
+from server_process import REPOSITORY, ServerProcess, memory_only
+
+FEW, MANY = 5000, 40000
+# Linear cost makes MANY eight times as expensive as FEW, and quadratic cost 64 times.
+MOST_RATIO = 24
+# CPU time is counted in ticks of 10 ms, so smaller figures say little.
+LEAST_SECONDS = 0.04
+
+
+def write(folder, name, text):
+    path = os.path.join(folder, name)
+    with open(path, "w", encoding="ascii") as file:
+        file.write(text)
+    return path
+
+
+def with_conf(binary, path, flags=()):
+    return ServerProcess(binary, memory_only(binary, flags),
+                         wrapper=["sh", "-c", 'exec "$0" %s "$@"' % path])
+
+
+def expect_linear(what, seconds_for):
+    few, many = seconds_for(FEW), seconds_for(MANY)
+    expect("%s: %.2f s of CPU for %d, %.2f s for %d" % (what, few, FEW, many, MANY),
+           many < MOST_RATIO * max(few, LEAST_SECONDS))
+
+
+def expect_linear_load(binary, folder, name, texts):
+    """`texts` maps a description to a function that makes a file with that many items."""
+    path = write(folder, name, "")
+    with ServerProcess(binary, memory_only(binary, ["--aclfile", path])) as server, \
+            server.connect(timeout_s=120) as client:
+        for what, text_of in texts.items():
+            def seconds_for(count, text_of=text_of):
+                write(folder, name, text_of(range(count)))
+                before = server.cpu_seconds()
+                client.must("ACL", "LOAD")
+                client.must("ACL", "SAVE")
+                return server.cpu_seconds() - before
+
+            write(folder, name, "")
+            client.must("ACL", "LOAD")
+            expect_linear("%s, %s" % (name, what), seconds_for)
+
+
+def user_lines(numbers):
+    return "".join("user tenant-%06d on nopass +get\n" % number for number in numbers)
+
+
+def one_user(*forms):
+    return lambda numbers: "user a " + " ".join(form % n for form in forms for n in numbers)
+
+
+def case_many_in_lines(binary, folder):
+    expect_linear_load(binary, folder, "users.acl", {
+        "users": user_lines, "keys": one_user("~k%06d"), "channels": one_user("&c%06d"),
+        "passwords": one_user(">p%06d", "<p%06d"), "selectors": one_user("(~k%06d)"),
+        "first arguments": one_user("+select|%06d"), "absent": one_user("+cluster|%06d")})
+
+
+def case_many_in_records(binary, folder):
+    expect_linear_load(binary, folder, "users.json", {
+        "users": lambda numbers: json.dumps([{"Name": "t%06d" % n} for n in numbers]),
+        "commands": lambda numbers: json.dumps([{
+            "Name": "a", "IncludedCommands": ["cluster|a%06d" % n for n in numbers],
+            "ExcludedCommands": ["cluster|b%06d" % n for n in numbers]}])})
+    expect_linear_load(binary, folder, "users.yaml", {
+        "users with anchors": lambda numbers: "".join(
+            "- Name: &a%06d t%06d\n" % (n, n) for n in numbers)})
+
+
+def case_many_in_the_conf_file(binary, folder):
+    def seconds_for(count):
+        with with_conf(binary, write(folder, "many.conf", user_lines(range(count)))) as server, \
+                server.connect(timeout_s=120) as client:
+            client.must("CONFIG", "REWRITE")
+            return server.cpu_seconds()
+
+    expect_linear("conf file", seconds_for)
+
+
+def case_too_many_generated_rules(binary, folder):
+    """A list of categories stands for hundreds of rules, and an alias repeats it in a few bytes."""
+    path = write(folder, "users.yaml", "")
+    with ServerProcess(binary, memory_only(binary, ["--aclfile", path])) as server, \
+            server.connect(timeout_s=120) as client:
+        categories = b", ".join(client.must("ACL", "CAT")).decode()
+        write(folder, "users.yaml", "- {Name: a, IncludedCategories: &c [%s]}\n" % categories +
+              "".join("- {Name: t%d, IncludedCategories: *c}\n" % n for n in range(30000)))
+        reply = str(client.command("ACL", "LOAD"))
+        expect(reply, "more than 32 MiB of rules" in reply)
+
+
+def case_too_large_to_read(binary, folder):
+    """The size that counts is that of the file, where a control character takes 4 or 6 bytes."""
+    escaped = b"\x01" * (3 << 20)
+    for name, pattern in (("users.acl", b"k" * (16 << 20)), ("users.yaml", escaped),
+                          ("users.json", escaped)):
+        path = write(folder, name, "")
+        with ServerProcess(binary, memory_only(binary, ["--aclfile", path])) as server, \
+                server.connect(timeout_s=120) as client:
+            client.must("ACL", "SETUSER", "big", b"~" + pattern)
+            reply = str(client.command("ACL", "SAVE"))
+            expect("%s: %s" % (name, reply), "the limit is 16 MiB" in server.output())
+            expect("%s was replaced" % name, reply.startswith("ERR") and not os.path.getsize(path))
+    path = write(folder, "server.conf", "")
+    with with_conf(binary, path) as server, server.connect(timeout_s=120) as client:
+        client.must("CONFIG", "SET", "masterauth", escaped)
+        client.must("CONFIG", "REWRITE")
+        size = os.path.getsize(path)
+        client.must("ACL", "SETUSER", "big", b"~" + b"k" * (4 << 20))
+        reply = str(client.command("CONFIG", "REWRITE"))
+        expect(reply, "the limit is 16 MiB" in reply and os.path.getsize(path) == size)
+
+
+def case_commands_of_modules(binary, folder):
+    """CONFIG REWRITE writes no rule for a command that the next start would not know."""
+    module = shutil.copy(os.path.join(REPOSITORY, "tests", "modules", "shop.lua"), folder)
+    path = write(folder, "server.conf", "")
+    flags = ["--enable-module-command", "yes", "--module-directory", folder]
+    with with_conf(binary, path, flags) as server, server.connect() as client:
+        client.must("MODULE", "LOAD", module)
+        client.must("ACL", "SETUSER", "clerk", "+shop.total")
+        reply = str(client.command("CONFIG", "REWRITE"))
+        expect(reply, "add a loadmodule line" in reply)
+        write(folder, "server.conf", "loadmodule %s\n" % module)
+        client.must("CONFIG", "REWRITE")
+    with with_conf(binary, path) as server, server.connect() as client:
+        expect("the rule is kept", b"+shop.total" in client.must("ACL", "LIST")[0])
+        client.must("MODULE", "UNLOAD", "shop")
+        reply = str(client.command("CONFIG", "REWRITE"))
+        expect(reply, "no longer loaded" in reply)
+    acl_flags = flags + ["--aclfile", write(folder, "users.acl", "")]
+    with ServerProcess(binary, memory_only(binary, acl_flags)) as server, \
+            server.connect() as client:
+        client.must("MODULE", "LOAD", module)
+        client.must("ACL", "SETUSER", "clerk", "+shop.total")
+        client.must("ACL", "SAVE")
+        expect("ACL SAVE warns", "fails unless loadmodule adds it" in server.output())
+
+
+CASES = [case_many_in_lines, case_many_in_records, case_many_in_the_conf_file,
+         case_too_many_generated_rules, case_too_large_to_read, case_commands_of_modules]
+
+
+def main():
+    return run_suite(__doc__, CASES)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

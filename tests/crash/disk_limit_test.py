@@ -1,0 +1,149 @@
+#!/usr/bin/env python3
+"""A store with max-disk stays near it, and slows writers down instead of refusing them while it can
+make room. Every case writes more than the limit as fast as the server accepts it.
+
+  disk_limit_test.py --only long_values      one case
+"""
+
+import os
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from cases import cases_in, eventually, expect, run_suite  # noqa: E402
+from server_process import ServerProcess  # noqa: E402
+
+MEGABYTE = 1 << 20
+LIMIT = 32 * MEGABYTE
+DROPS = ["--max-disk-policy", "drop-coldest"]
+
+
+def start(binary, folder, flags, limit=LIMIT):
+    return ServerProcess(binary, ["--maxmemory", "10mb", "--max-disk", str(limit)] + flags,
+                         folder=folder)
+
+
+def field(client, name):
+    return int(client.must("INFO", "tiering", "stats", "persistence")
+               .split(b"\n%s:" % name.encode())[1].split()[0])
+
+
+def write(client, command, size, total, first=0):
+    """Sends command(n) until `total` bytes are written. Returns the number of refusals."""
+    batch = max(1, 200_000 // size)
+    refused = 0
+    for at in range(first, first + total // size, batch):
+        replies = client.pipeline([command(n) for n in range(at, at + batch)])
+        refused += sum(reply.startswith(b"-") for reply in replies)
+        taken = field(client, "disk_bytes")
+        limit = int(client.must("CONFIG", "GET", "max-disk")[1])
+        expect("%d bytes on disk with max-disk %d" % (taken, limit), taken < 2 * limit)
+    return refused
+
+
+def new_string(n):
+    return ("SET", "key%d" % n, os.urandom(8000))
+
+
+def cache(binary, folder, command, size, flags=()):
+    with start(binary, folder, DROPS + list(flags)) as server, server.connect() as client:
+        expect("no write is refused", write(client, command, size, 3 * LIMIT // 2) == 0)
+        expect("keys were dropped", field(client, "evicted_keys") > 0)
+        expect("the cache stays filled", client.must("DBSIZE") * size > 0.4 * LIMIT)
+
+
+def case_long_values(binary, folder):
+    cache(binary, folder, lambda n: ("SET", "key%d" % n, os.urandom(150_000)), 150_000)
+
+
+def case_hashes_without_a_log(binary, folder):
+    def command(n):
+        return ("HSET", "key%d" % n, *[word for i in range(90) for word in (i, os.urandom(1000))])
+    cache(binary, folder, command, 90_000, ["--appendonly", "no"])
+
+
+def case_restart(binary, folder):
+    with start(binary, folder, DROPS) as server:
+        with server.connect() as client:
+            expect("no write is refused", write(client, new_string, 8000, LIMIT) == 0)
+        server.kill()
+        server.start()
+        with server.connect() as client:
+            expect("no write is refused after the restart",
+                   write(client, new_string, 8000, LIMIT // 2, first=1_000_000) == 0)
+            expect("the cache stays filled", client.must("DBSIZE") * 8000 > 0.4 * LIMIT)
+
+
+def case_lowered_limit(binary, folder):
+    with start(binary, folder, DROPS, limit=8 * LIMIT) as server, server.connect() as client:
+        write(client, new_string, 8000, 3 * LIMIT // 2)
+        client.must("CONFIG", "SET", "max-disk", LIMIT)
+        eventually("the data fits", lambda: 0 < field(client, "disk_bytes") <= LIMIT
+                   and field(client, "evicted_keys") > 0, 60)
+        client.must("SET", "key", "value")
+        expect("the cache stays filled", client.must("DBSIZE") * 8000 > 0.4 * LIMIT)
+
+
+def overwrite(binary, folder, flags):
+    keys = LIMIT // 2 // 8000
+    with start(binary, folder, flags) as server, server.connect() as client:
+        expect("no write is refused",
+               write(client, lambda n: new_string(n % keys), 8000, 5 * LIMIT // 4) == 0)
+        expect("every key is kept", client.must("DBSIZE") == keys)
+
+
+def case_overwrites_drop_nothing(binary, folder):
+    overwrite(binary, folder, DROPS)
+
+
+def case_overwrites_are_not_refused(binary, folder):
+    overwrite(binary, folder, [])
+
+
+def case_refusal(binary, folder):
+    with start(binary, folder, []) as server, server.connect() as client:
+        expect("writes are refused", write(client, new_string, 8000, 3 * LIMIT // 2) > 0)
+        expect("the limit was used", client.must("DBSIZE") * 8000 > 0.7 * LIMIT)
+        client.must("FLUSHALL")
+        eventually("writes are accepted again", lambda: client.command("SET", "a", "b") == "OK", 70)
+
+
+def case_keys_that_turn_cold_later(binary, folder):
+    """Nothing can be dropped at first, because all keys are in memory."""
+    with start(binary, folder, DROPS + ["--maxmemory", "64mb"]) as server:
+        with server.connect() as client:
+            client.pipeline([new_string(n) for n in range(1500)])
+            client.must("SAVE")
+            client.must("CONFIG", "SET", "max-disk", 6 * MEGABYTE)
+            eventually("a round drops nothing", lambda: " 0 cold keys were" in server.output())
+            time.sleep(2.5)  # A second round, on the unchanged store, used to be the last one.
+            client.must("CONFIG", "SET", "maxmemory", "3mb")
+            eventually("writes go on", lambda: client.command("SET", "a", "b") == "OK", 60)
+
+
+def case_log_without_a_tier(binary, folder):
+    with start(binary, folder, ["--eviction-action", "drop"], limit=4 * MEGABYTE) as server:
+        with server.connect() as client:
+            for n in range(1000):
+                client.command(*new_string(n % 10))
+            eventually("the log is rewritten", lambda: field(client, "aof_rewrites") > 0
+                       and client.command("SET", "a", "b") == "OK")
+
+
+def case_log_of_a_cache_near_the_limit(binary, folder):
+    """The data takes more than half of max-disk, so the log can never double."""
+    flags = ["--eviction-action", "drop", "--maxmemory-policy", "allkeys-lru"]
+    with start(binary, folder, flags, limit=13 * MEGABYTE) as server, server.connect() as client:
+        for n in range(2500):
+            client.command(*new_string(n))
+        eventually("writes go on", lambda: field(client, "aof_rewrites") > 0
+                   and client.command("SET", "a", "b") == "OK")
+
+
+def main():
+    return run_suite(__doc__, cases_in(globals()))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

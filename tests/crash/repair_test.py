@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""After kill -9 and damage to the data directory, the advised repair makes the server start.
+
+With drop and with spill, before and after a snapshot: a flipped byte in a frame, in the header line
+of a log file or in the manifest, and a manifest that is lost or empty. The command is taken from
+the server's refusal. Only damage to a frame may cost writes, and then only the newest ones.
+"""
+
+import argparse
+import glob
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from log_cases import Failed, listing, rewrite  # noqa: E402
+from server_process import (ServerFailed, ServerProcess, add_server_argument,  # noqa: E402
+                            aof_check, logged, server_under_test)
+
+WRITES = 30
+WRITES_PER_SNAPSHOT = 10
+DAMAGED_WRITE = 25
+
+
+def expect(condition, what):
+    if not condition:
+        raise Failed(what)
+
+
+def item(number):
+    return b"item number %02d" % number
+
+
+def newest_log(folder):
+    files = glob.glob(os.path.join(folder, "appendonlydir", "*.incr.aof"))
+    return max(files, key=lambda path: int(path.split(".")[-3]))
+
+
+def manifest(folder):
+    return os.path.join(folder, "appendonlydir", "appendonly.aof.manifest")
+
+
+def flip(path, text):
+    """Changes the last byte of the first occurrence of `text`."""
+    with open(path, "r+b") as file:
+        file.seek(file.read().index(text) + len(text) - 1)
+        file.write(bytes([text[-1] ^ 2]))
+
+
+# What is done to the directory, and how many writes are left after the repair.
+DAMAGES = {
+    "frame": (lambda folder: flip(newest_log(folder), item(DAMAGED_WRITE)), DAMAGED_WRITE),
+    "header line": (lambda folder: flip(newest_log(folder), b",id="), WRITES),
+    "flipped manifest": (lambda folder: flip(manifest(folder), b"key="), WRITES),
+    "empty manifest": (lambda folder: os.truncate(manifest(folder), 0), WRITES),
+    "lost manifest": (lambda folder: os.remove(manifest(folder)), WRITES),
+}
+
+
+def write_and_kill(binary, flags, folder, snapshots):
+    with ServerProcess(binary, flags, folder=folder) as server:
+        with server.connect() as client:
+            for number in range(WRITES):
+                if snapshots and number and number % WRITES_PER_SNAPSHOT == 0:
+                    rewrite(server)
+                client.must("RPUSH", "items", item(number))
+        server.kill()
+
+
+def refusal(binary, flags, folder):
+    try:
+        with ServerProcess(binary, flags, folder=folder):
+            raise Failed("the server starts on the damaged directory")
+    except ServerFailed as failed:
+        return str(failed)
+
+
+def check(*arguments):
+    return subprocess.run([aof_check(), *arguments], capture_output=True, text=True, check=False)
+
+
+def repair(binary, flags, folder, left):
+    before = listing(folder)
+    said = refusal(binary, flags, folder)
+    advice = re.search(r"'aof-check --fix ([^']+)'", said)
+    expect(advice, "no repair is advised: " + said)
+    expect(check(advice[1]).returncode == 1, "aof-check does not report the damage")
+    expect(listing(folder) == before, "the refusal or the check changed files")
+    fixed = check("--fix", "--yes", advice[1])
+    expect(fixed.returncode == 0, "the repair fails: " + fixed.stdout + fixed.stderr)
+    wanted = [item(number) for number in range(left)]
+    for _ in range(2):  # the second start shows that the repaired log takes new writes
+        with ServerProcess(binary, flags, folder=folder) as server:
+            with server.connect() as client:
+                found = client.must("LRANGE", "items", 0, -1)
+                expect(found == wanted, "after the repair: %r" % found)
+                client.must("RPUSH", "items", "more")
+                wanted.append(b"more")
+            server.kill()
+
+
+def run_configuration(binary, action, snapshots):
+    flags = logged("always", ["--eviction-action", action, "--snapshot-keep", 2,
+                              "--aof-ring-size", "1mb"])
+    with tempfile.TemporaryDirectory(prefix="holdfast-repair-") as top:
+        original = os.path.join(top, "original")
+        os.mkdir(original)
+        write_and_kill(binary, flags, original, snapshots)
+        for name, (damage, left) in DAMAGES.items():
+            folder = os.path.join(top, name.replace(" ", "-"))
+            shutil.copytree(original, folder)
+            damage(folder)
+            try:
+                repair(binary, flags, folder, left)
+            except (Failed, ServerFailed) as failed:
+                sys.exit("FAILED %s, snapshots %s, %s: %s" % (action, snapshots, name, failed))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    add_server_argument(parser)
+    binary = server_under_test(parser.parse_args())
+    if not aof_check():
+        sys.exit("aof-check is not built (or set $AOF_CHECK)")
+    for action in ("drop", "spill"):
+        for snapshots in (False, True):
+            run_configuration(binary, action, snapshots)
+        print("%s: every advised repair works" % action, flush=True)
+
+
+if __name__ == "__main__":
+    main()

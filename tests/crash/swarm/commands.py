@@ -1,0 +1,374 @@
+"""The command families. Each function makes one random command and says what it means."""
+
+from swarm.datatypes import FAMILIES, OK, TYPES, command, without
+from swarm.model import ANY, LATER, NEVER, SOON, SOON_MS, Matching, Operation
+
+__all__ = ["FAMILIES", "SCRATCH", "delete", "expiry_time"]
+
+SCRATCH = b"scratch:"  # The model does not follow keys with this prefix.
+FAR_MS = 4_000_000_000_000  # This Unix time is in the year 2096.
+POSITIVE = Matching("a positive number", lambda reply: isinstance(reply, int) and reply > 0)
+
+
+def unchecked(target, *args, grows=False):
+    """A command that leaves the target as it is. Any reply but an error is accepted."""
+    return Operation(args, (target.key,), lambda state: (ANY, state), grows)
+
+
+def delete(key, name=b"DEL"):
+    return Operation((name, key[1]), (key,), lambda state: (int(bool(state)), None), clears=True)
+
+
+def expiry_time(key):
+    def effect(state):
+        if not state:
+            return -2, state
+        return {NEVER: -1, SOON: POSITIVE, LATER: POSITIVE}.get(state[1], state[1]), state
+    return Operation((b"PEXPIRETIME", key[1]), (key,), effect)
+
+
+def with_expiry(target, args, expiry):
+    return Operation(args, (target.key,),
+                     lambda state: (1, (state[0], expiry)) if state else (0, None))
+
+
+def whole(target):
+    return target.type.read_all(target.key)
+
+
+def size(target):
+    return target.read((target.type.size_command, target.name), len)
+
+
+def add(target):
+    return target.type.add(target, [target.index() for _ in range(target.rng.randint(1, 3))])
+
+
+for _kind in TYPES:
+    command(_kind, _kind)(whole)
+    command(_kind, _kind)(size)
+    if _kind != "string":
+        command(_kind, _kind)(add)
+
+
+# Strings and bitmaps
+
+@command("string", "string")
+def set_string(target):
+    return target.type.set(target)
+
+
+@command("string", "string")
+def append(target):
+    tail = target.value()[:20]
+    return target.change((b"APPEND", target.name, tail),
+                         lambda old: (len(old) + len(tail), old + tail), grows=True)
+
+
+@command("string", "string")
+def setrange(target):
+    start, part = target.rng.randrange(target.shape.item_bytes), target.value()[:20]
+
+    def update(old):
+        new = old[:start].ljust(start, b"\0") + part + old[start + len(part):]
+        return len(new), new
+    return target.change((b"SETRANGE", target.name, b"%d" % start, part), update, grows=True)
+
+
+@command("string", "string")
+def getrange(target):
+    start = target.rng.randrange(target.shape.item_bytes)
+    return target.read((b"GETRANGE", target.name, b"%d" % start, b"%d" % (start + 99)),
+                       lambda value: value[start:start + 100])
+
+
+@command("string", "string")
+def getset(target):
+    value = target.value()
+    return Operation((b"SET", target.name, value, b"KEEPTTL", b"GET"), (target.key,),
+                     lambda state: (state and state[0], (value, state[1] if state else NEVER)),
+                     grows=True)
+
+
+@command("string", "string")
+def setnx(target):
+    value = target.value()
+    return Operation((b"SETNX", target.name, value), (target.key,),
+                     lambda state: (0, state) if state else (1, (value, NEVER)), grows=True)
+
+
+@command("bitmap", "string")
+def setbit(target):
+    byte = target.rng.randrange(target.shape.item_bytes)
+
+    def update(old):
+        old = old.ljust(byte + 1, b"\0")
+        return old[byte] & 1, old[:byte] + bytes([old[byte] | 1]) + old[byte + 1:]
+    return target.change((b"SETBIT", target.name, b"%d" % (byte * 8 + 7), b"1"), update, grows=True)
+
+
+@command("bitmap", "string")
+def bitcount(target):
+    return target.read((b"BITCOUNT", target.name, b"0", b"99"),
+                       lambda value: bin(int.from_bytes(value[:100], "big")).count("1"))
+
+
+# Collections
+
+@command("hash", "hash")
+def hget(target):
+    field = b"%d" % target.index()
+    return target.read((b"HGET", target.name, field), lambda value: value.get(field))
+
+
+@command("hash", "hash")
+def hdel(target):
+    field = b"%d" % target.index()
+    return target.change((b"HDEL", target.name, field),
+                         lambda old: (int(field in old), without(old, field)))
+
+
+@command("expiry", "hash")
+def hpexpireat(target):
+    field = b"%d" % target.index()
+    operation = target.read((b"HPEXPIREAT", target.name, b"%d" % FAR_MS, b"FIELDS", b"1", field),
+                            lambda value: [1 if field in value else -2])
+    operation.grows = True
+    return operation
+
+
+@command("list", "list")
+def pop(target):
+    if target.rng.random() < 0.5:
+        return target.change((b"LPOP", target.name), lambda old: (old[0] if old else None, old[1:]))
+    return target.change((b"RPOP", target.name), lambda old: (old[-1] if old else None, old[:-1]))
+
+
+@command("list", "list")
+def lindex(target):
+    index = target.index()
+    return target.read((b"LINDEX", target.name, b"%d" % index),
+                       lambda value: value[index] if index < len(value) else None)
+
+
+@command("list", "list")
+def ltrim(target):
+    keep = max(1, target.shape.items - 1)
+    return target.change((b"LTRIM", target.name, b"%d" % -keep, b"-1"),
+                         lambda old: (OK, old[-keep:]))
+
+
+@command("list", "list")
+def lmove(target):
+    datatype = target.type
+
+    def effect(source, destination):
+        if not source:
+            return None, source, destination
+        item, before = source[0][0], destination[0] if destination else ()
+        return (item, datatype.state(source[0][1:], source),
+                datatype.state((*before, item), destination))
+    return Operation((b"LMOVE", target.name, target.other, b"LEFT", b"RIGHT"),
+                     (target.key, target.other_key), effect, grows=True)
+
+
+@command("set", "set")
+def sismember(target):
+    member = target.member()
+    return target.read((b"SISMEMBER", target.name, member), lambda value: int(member in value))
+
+
+@command("set", "set")
+def srem(target):
+    member = target.member()
+    return target.change((b"SREM", target.name, member),
+                         lambda old: (int(member in old), old - {member}))
+
+
+@command("set", "set")
+def sunionstore(target):
+    def effect(source, destination):
+        union = frozenset().union(*(state[0] for state in (source, destination) if state))
+        return len(union), source, (union, NEVER) if union else None
+    return Operation((b"SUNIONSTORE", target.other, target.name, target.other),
+                     (target.key, target.other_key), effect, grows=True)
+
+
+@command("zset", "zset")
+def zscore(target):
+    member = target.member()
+    return target.read((b"ZSCORE", target.name, member), lambda value: value.get(member))
+
+
+@command("zset", "zset")
+def zrem(target):
+    member = target.member()
+    return target.change((b"ZREM", target.name, member),
+                         lambda old: (int(member in old), without(old, member)))
+
+
+@command("zset", "zset")
+def zincrby(target):
+    member = target.member()
+
+    def update(old):
+        score = b"%d" % (int(old.get(member, 0)) + 7)
+        return score, {**old, member: score}
+    return target.change((b"ZINCRBY", target.name, b"7", member), update, grows=True)
+
+
+@command("zset", "zset")
+def zpopmin(target):
+    def update(old):
+        if not old:
+            return [], old
+        _, member = min(zip(map(int, old.values()), old))
+        return [member, old[member]], without(old, member)
+    return target.change((b"ZPOPMIN", target.name), update)
+
+
+@command("stream", "stream")
+def xtrim(target):
+    keep = max(1, target.type.entries(target.shape) - 2)
+    return target.change((b"XTRIM", target.name, b"MAXLEN", b"%d" % keep),
+                         lambda old: (max(0, len(old) - keep), old[-keep:]))
+
+
+@command("stream", "stream")
+def xrevrange(target):
+    return target.read((b"XREVRANGE", target.name, b"+", b"-", b"COUNT", b"2"),
+                       lambda value: list(value[:-3:-1]))
+
+
+# Expiry
+
+@command("expiry")
+def expire(target):
+    return with_expiry(target, (b"EXPIRE", target.name, b"999999"), LATER)
+
+
+@command("expiry")
+def pexpireat(target):
+    time_ms = FAR_MS + target.rng.getrandbits(30)
+    return with_expiry(target, (b"PEXPIREAT", target.name, b"%d" % time_ms), time_ms)
+
+
+@command("expiry")
+def persist(target):
+    return Operation((b"PERSIST", target.name), (target.key,),
+                     lambda state: (int(state[1] != NEVER), (state[0], NEVER)) if state
+                     else (0, None))
+
+
+@command("expiry")
+def pexpiretime(target):
+    return expiry_time(target.key)
+
+
+@command("expiry", "string")
+def getex(target):
+    return Operation((b"GETEX", target.name, b"EX", b"999999"), (target.key,),
+                     lambda state: (state[0], (state[0], LATER)) if state else (None, None))
+
+
+@command("expiry", "string")
+def set_with_expiry(target):
+    return target.type.set(target, (b"EX", b"999999"), LATER)
+
+
+@command("deletion")
+def expire_soon(target):
+    return with_expiry(target, (b"PEXPIRE", target.name, b"%d" % target.rng.randint(1, SOON_MS)),
+                       SOON)
+
+
+# Keys of any type
+
+@command("deletion")
+def delete_key(target):
+    return delete(target.key, target.rng.choice((b"DEL", b"UNLINK")))
+
+
+@command("deletion", "string")
+def getdel(target):
+    return Operation((b"GETDEL", target.name), (target.key,),
+                     lambda state: (state and state[0], None), clears=True)
+
+
+@command("keys")
+def exists(target):
+    return Operation((target.rng.choice((b"EXISTS", b"TOUCH")), target.name), (target.key,),
+                     lambda state: (int(bool(state)), state))
+
+
+@command("keys")
+def key_type(target):
+    kind = target.shape.kind.encode()
+    return Operation((b"TYPE", target.name), (target.key,),
+                     lambda state: (kind if state else b"none", state))
+
+
+@command("keys")
+def rename(target):
+    return Operation((b"RENAME", target.name, target.other), (target.key, target.other_key),
+                     lambda source, destination: (OK, None, source) if source
+                     else ("ERR no such key", None, destination))
+
+
+@command("keys")
+def copy(target):
+    return Operation((b"COPY", target.name, target.other, b"REPLACE"),
+                     (target.key, target.other_key),
+                     lambda source, destination: (1, source, source) if source
+                     else (0, None, destination), grows=True)
+
+
+@command("keys")
+def move(target):
+    database = 1 - target.database
+    return Operation((b"MOVE", target.name, b"%d" % database),
+                     (target.key, (database, target.name)),
+                     lambda source, destination: (1, None, source) if source and not destination
+                     else (0, source, destination))
+
+
+# Commands whose replies the model does not predict
+
+@command("inspection")
+def dump(target):
+    return unchecked(target, b"DUMP", target.name)
+
+
+@command("inspection")
+def describe(target):
+    words = target.rng.choice(((b"MEMORY", b"USAGE"), (b"OBJECT", b"ENCODING")))
+    return unchecked(target, *words, target.name)
+
+
+@command("inspection")
+def browse(target):
+    name = {"hash": b"HSCAN", "set": b"SSCAN", "zset": b"ZSCAN"}.get(target.shape.kind)
+    if name:
+        return unchecked(target, name, target.name, b"0")
+    return unchecked(target, *target.rng.choice(((b"SCAN", b"0"), (b"RANDOMKEY",), (b"DBSIZE",))))
+
+
+@command("inspection", "list")
+def sort(target):
+    return unchecked(target, b"SORT_RO", target.name, b"ALPHA", b"LIMIT", b"0", b"2")
+
+
+@command("hyperloglog")
+def hyperloglog(target):
+    name = SCRATCH + b"hll:%d" % target.rng.randrange(20)
+    return unchecked(target, *target.rng.choice((
+        (b"PFADD", name, b"%d" % next(target.counter)), (b"PFCOUNT", name),
+        (b"PFMERGE", name, SCRATCH + b"hll:0"))), grows=True)
+
+
+@command("geo")
+def geo(target):
+    name, place = SCRATCH + b"geo:%d" % target.rng.randrange(20), b"%d" % target.rng.randrange(80)
+    return unchecked(target, *target.rng.choice((
+        (b"GEOADD", name, place, place, place),
+        (b"GEOSEARCH", name, b"FROMLONLAT", place, place, b"BYRADIUS", b"900", b"km"))), grows=True)

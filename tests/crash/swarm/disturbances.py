@@ -1,0 +1,168 @@
+"""What an operator does to the server while the traffic runs.
+
+A disturbance is a generator that takes the Round. Its first half runs before the traffic, and its
+second half afterwards, unless the round ends in a kill. A round has at most one of each group.
+"""
+
+import contextlib
+import random
+
+from resp import ReplyError
+from swarm.configuration import MAIN, TUNING, Configuration
+from swarm.contents import DATABASES
+from swarm.finding import Finding, short
+
+DISTURBANCES = {}  # For each name, the group and the context manager.
+
+
+def disturbance(group):
+    def register(function):
+        DISTURBANCES[function.__name__] = (group, contextlib.contextmanager(function))
+        return function
+    return register
+
+
+def accepted(what, reply, *excuses):
+    """Whether a command succeeded. It may only fail with an error that contains an excuse."""
+    if not isinstance(reply, ReplyError):
+        return True
+    if not any(excuse in reply for excuse in excuses):
+        raise Finding("reply", "%s was answered %s" % (what, short(reply)))
+    return False
+
+
+def _without_tier(round_, excuse):
+    return [] if round_.server.has_tier else [excuse]
+
+
+@disturbance("persistence")
+def snapshot(round_):
+    name = round_.rng.choice(("BGSAVE", "BGSAVE", "SAVE", "BGREWRITEAOF"))
+    image = round_.durability.begin_snapshot()
+    errand = round_.meanwhile([name])
+    yield
+    made = accepted(name, errand.reply, "in progress", *_without_tier(round_, "nowhere to save"))
+    round_.server.await_snapshots()
+    image.stop()
+    if made and round_.server.has_tier:
+        round_.durability.complete_snapshot(image)
+
+
+@disturbance("persistence")
+def backup(round_):
+    image = round_.durability.begin_snapshot()
+    errand = round_.meanwhile(["BACKUP", "TO", round_.life.backup_path])
+    opens_in_place = round_.rng.random() < 0.3
+    yield
+    image.stop()
+    if accepted("BACKUP TO", errand.reply, *_without_tier(round_, "no backups without")):
+        round_.life.check_backup(image.restored(), opens_in_place)
+
+
+@disturbance("persistence")
+def switch_log(round_):
+    server, durability = round_.server, round_.durability
+    wanted = "no" if server.configuration.logs else "yes"
+    if wanted == "no":
+        durability.turn_log_off()
+    else:
+        durability.allow_snapshot()
+    errand = round_.meanwhile(["CONFIG", "SET", "appendonly", wanted])
+    yield
+    if accepted("CONFIG SET appendonly", errand.reply, "in progress"):
+        server.configuration["appendonly"] = wanted
+        if wanted == "yes":
+            server.await_snapshots()
+            durability.complete_log()
+
+
+@disturbance("databases")
+def flush(round_):
+    database = round_.rng.choice((None, *DATABASES))
+    mode = round_.rng.choice(("ASYNC", "ASYNC", "SYNC"))
+    if round_.server.configuration["save"]:  # With rules for snapshots, a flush makes one.
+        round_.durability.allow_snapshot()
+    errand = round_.meanwhile(["FLUSHALL" if database is None else "FLUSHDB", mode],
+                              database=database or 0)
+    round_.flush = errand, DATABASES if database is None else (database,)
+    yield
+    accepted("a flush", errand.reply)
+
+
+@disturbance("databases")
+def swap_databases(round_):
+    """The lanes would not know which database they are in, so this races only with background work:
+    snapshots, evictions, and the loads of clients that do not read."""
+    def swap():
+        if round_.lanes[0].tail is None and not any(lane.leaves for lane in round_.lanes):
+            round_.server.must("SWAPDB", *DATABASES)
+            round_.model.swap(*DATABASES)
+            round_.life.traffic.home ^= 1
+    round_.first_after_traffic.append(swap)
+    yield
+
+
+@disturbance("eviction")
+def spill_everything(round_):
+    errand = round_.meanwhile(["DEBUG", "SPILL"]) if round_.server.has_tier else None
+    yield
+    if errand:
+        reply = errand.reply
+        # The command compares the tier with the counts of keys, which traffic changes meanwhile.
+        if reply == "ERR the tier has keys that do not match the key counts":
+            reply = round_.server.command("DEBUG", "SPILL")
+        accepted("DEBUG SPILL", reply)
+
+
+def _reconfigure(round_, names):
+    server = round_.server
+    changes = {name: round_.rng.choice({**MAIN, **TUNING}[name]) for name in names}
+    wanted = Configuration({**server.configuration, **changes})
+    round_.allow(wanted)
+    round_.life.note("CONFIG SET %s" % changes)
+    errand = round_.meanwhile(["CONFIG", "SET", *(word for pair in changes.items()
+                                                  for word in pair)])
+
+    def follow():
+        if accepted("CONFIG SET %s" % changes, errand.reply,
+                    *_without_tier(round_, "the store was started")):
+            server.configuration.update(changes)
+    round_.first_after_traffic.append(follow)
+
+
+@disturbance("configuration")
+def change_memory_limit(round_):
+    _reconfigure(round_, ["maxmemory"])
+    yield
+
+
+@disturbance("configuration")
+def change_parameters(round_):
+    main = [name for name in MAIN if name != "appendonly"]
+    _reconfigure(round_, round_.rng.sample(main, round_.rng.randint(1, 2))
+                 + round_.rng.sample(list(TUNING), 6))
+    yield
+
+
+@disturbance("configuration")
+def set_any_parameter(round_):
+    """Sets parameters to the values that they have, so a new one is covered without a table row."""
+    rng = random.Random(round_.rng.random())  # The server's list must not shift the seed's choices.
+    flat = round_.server.must("CONFIG", "GET", "*")
+    settings = sorted(pair for pair in zip(flat[::2], flat[1::2]) if pair[0] != b"appendonly")
+    round_.meanwhile(*(["CONFIG", "SET", *pair] for pair in rng.sample(settings, 60)))
+    yield
+
+
+@disturbance("pause")
+def pause_clients(round_):
+    """The pause ends by itself, or is lifted. A waiter that missed the latter would hang."""
+    mode = round_.rng.choice(("WRITE", "ALL"))
+    if round_.rng.random() < 0.5:
+        errand = round_.meanwhile(["CLIENT", "PAUSE", round_.rng.randint(1, 100), mode])
+    else:
+        # A WAIT that times out keeps the pause in force for a while. ALL would hold it back too.
+        delay = [["WAIT", 1, round_.rng.randint(1, 100)]] if mode == "WRITE" else []
+        errand = round_.meanwhile(["CLIENT", "PAUSE", 10**8, mode], *delay, ["CLIENT", "UNPAUSE"])
+    yield
+    accepted("a pause", errand.reply)

@@ -1,0 +1,216 @@
+"""One seed from the first start to the last check: rounds of traffic, with restarts in between."""
+
+import collections
+import os
+import random
+import shutil
+
+from swarm import clients, directory, embedding
+from swarm.configuration import MB, Configuration
+from swarm.contents import check_contents
+from swarm.disturbances import DISTURBANCES
+from swarm.durability import Durability
+from swarm.finding import Finding
+from swarm.invariants import MemoryCeiling, memory_of
+from swarm.model import Model
+from swarm.round import Killed, Round
+from swarm.server import Server
+from swarm.traffic import PATTERNS, Traffic, subset
+
+ROUNDS = 7
+RESTART_SHARE = 0.14
+SMALLEST_LIMIT = 8 * MB
+
+
+class Life:
+    """Owns the server processes of a seed, and the folder with their directories."""
+
+    def __init__(self, seed, options, folder):
+        self.seed, self.options, self.folder = seed, options, folder
+        self.rng = random.Random(seed)
+        self.data_path = os.path.join(folder, "data")
+        self.backup_path = os.path.join(folder, "backup")
+        self.log_path = os.path.join(folder, "server.log")
+        self.history = []
+        self.servers = []
+        self.server = self.durability = None
+        self.model = Model()
+        self.counts = collections.Counter()
+        self.refused = 0
+        self.first = Configuration.draw(self.rng)
+        # A later configuration may have the smallest limit, so collections are sized for that one.
+        self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
+                               options.scale)
+        self.disturbances = subset(self.rng, DISTURBANCES, 0.5)
+        self.embedded = embedding.is_embedded(seed, options.embedded)
+        self.routes = embedding.draw_routes(seed)
+
+    def note(self, text):
+        self.history.append(text)
+        if self.options.verbose:
+            print("seed %d: %s" % (self.seed, text), flush=True)
+
+    def run(self):
+        self.note(self.traffic.describe())
+        if self.embedded:
+            self.note("the store is embedded in " + self.options.host)
+        os.mkdir(self.data_path)
+        self._first_start()
+        for number in range(ROUNDS):
+            # Each round has its own random source, so a reply cannot shift later choices.
+            self.rng = self.traffic.rng = random.Random("%d/%d" % (self.seed, number))
+            self._round(number)
+        self.rng = random.Random("%d/end" % self.seed)
+        if self.rng.random() < 0.5:
+            self._compare()
+        else:
+            self._restart(self._end_process(self.rng.random() < 0.25))
+        self._damage_and_repair()
+
+    def close(self):
+        for server in self.servers:
+            server.kill()
+        self._count()
+        self.counts["refused"] = self.refused
+        self.counts["embedded"] = int(self.embedded)
+
+    def _count(self):
+        self.counts.update(checked=self.model.checked, unchecked=self.model.unchecked)
+
+    def allow(self, configuration):
+        """Widens the model for a configuration. It stays that wide until the process ends."""
+        self.model.drops = max(self.model.drops, configuration.drops)
+        if configuration.saves_by_itself:
+            self.durability.allow_snapshots_for_good()
+
+    def _round(self, number):
+        rng = self.rng
+        pattern = rng.choice(PATTERNS) if number else Traffic.fill
+        groups = {DISTURBANCES[name][0]: name
+                  for name in rng.sample(self.disturbances, len(self.disturbances))
+                  if rng.random() < 0.25}
+        if pattern is Traffic.read:  # A typical worker reads its data and then waits for a job.
+            groups.setdefault("lanes", clients.workers_that_wait.__name__)
+        restarts = rng.random() < RESTART_SHARE
+        kill_at = rng.random() if restarts and rng.random() < 0.6 else None
+        plan = self.traffic.plan(pattern, rng.choice((1, 1, 2, 3, 4, 8)))
+        self.note("round %d: %s on %d lanes%s%s" % (
+            number, pattern.__name__, len(plan), "".join(", " + name for name in groups.values()),
+            "" if kill_at is None else ", kill -9 at %.0f%%" % (100 * kill_at)))
+        try:
+            Round(self, rng, plan).run([DISTURBANCES[name][1] for name in groups.values()], kill_at)
+        except Killed:
+            on_disk = self.durability.on_disk()
+        else:
+            if not restarts:
+                return
+            on_disk = self._end_process(clean=True)
+        self.rng = random.Random("%d/%d/restart" % (self.seed, number))
+        self._restart(on_disk)
+
+    def _end_process(self, clean):
+        """Returns the model of what the directory holds afterwards."""
+        self.note("SIGTERM" if clean else "kill -9")
+        server = self.server
+        if not clean:
+            server.crash()
+            return self.durability.on_disk()
+        server.stop()
+        return self.durability.on_disk(server.has_tier and server.configuration["save"] != "")
+
+    def _new_server(self, configuration, path=None, flags=()):
+        args = (self.options, path or self.data_path, self.log_path, Configuration(configuration),
+                flags)
+        # The server opens the backups, which shows that it can read an embedded store's files.
+        in_host = self.embedded and path is None
+        self.servers.append(embedding.Host(self.routes, *args) if in_host else Server(*args))
+        return self.servers[-1]
+
+    def _first_start(self):
+        origin = self.rng.choice(("empty",) * 6 + ("in place", "import"))
+        flags, on_disk = (), Model()
+        if origin != "empty" and not self.first.keeps_nothing:
+            self.note("a log of an old Redis, " + origin)
+            path = os.path.join(self.data_path if origin == "in place" else self.folder,
+                                "appendonly.aof")
+            _, requests = self.traffic.plan(Traffic.fill, 1)[0]
+            on_disk = directory.write_old_log(path, [
+                request for request in requests[:len(requests) // 2]
+                if request.commands[0][0] != b"XLEN"])
+            if origin == "import":
+                flags = ("--import", path, "--import-when-empty", "yes")
+        self._start(self.first, on_disk, flags)
+
+    def _restart(self, on_disk):
+        same = self.rng.random() < 0.3
+        drawn = Configuration.draw(self.rng)
+        self._start(self.server.configuration if same else drawn, on_disk)
+
+    def _start(self, configuration, on_disk, flags=()):
+        rng = self.rng
+        self.note("start: " + " ".join(word or "''" for word in configuration.flags()))
+        failure, delay_s, checks = rng.random(), rng.uniform(0, 0.15), rng.random() < 0.5
+        if failure < 0.15:
+            self.note("a start on a taken port comes first")
+            directory.start_on_taken_port(self._new_server(configuration, flags=flags))
+        elif failure < 0.25 and not configuration.drops:
+            self.note("a start that is killed comes first")
+            directory.kill_during_start(self._new_server(configuration, flags=flags), delay_s)
+        self.server = self._new_server(configuration, flags=flags)
+        if checks and directory.holds_data_set(self.data_path):
+            if not directory.check_agreement(self.server, self.data_path):
+                raise Finding("start", "the server refused a directory that nobody has damaged")
+        else:
+            self.server.start()
+        self._count()
+        self.model = Model() if configuration.keeps_nothing else on_disk
+        self.durability = Durability(self.model, configuration.logs,
+                                     on_disk if configuration.keeps_nothing else None)
+        self.allow(configuration)
+        self._compare()
+
+    def _compare(self):
+        self.note("compare the contents")
+        server = self.server
+        ceiling = MemoryCeiling(server.configuration["maxmemory"], memory_of(server.info("memory")),
+                                max(shape.bytes for shape in self.traffic.shapes), self.options)
+        check_contents(server, self.model)
+        ceiling.check(server.info("memory"))
+
+    def check_backup(self, model, in_place):
+        """A backup must be sound, open as a store, and hold what there was at some moment."""
+        self.note("open the backup")
+        restored = os.path.join(self.folder, "restored")
+        plain = Configuration({**self.first, "eviction-action": "spill", "appendonly": "yes",
+                               "max-disk": 0})
+        status, said = self.server.run_aof_check(self.backup_path)
+        if status != 0:
+            raise Finding("backup", "aof-check ends with %d for a backup: %s" % (status, said))
+        if in_place:
+            os.rename(self.backup_path, restored)
+        else:
+            os.mkdir(restored)
+        server = self._new_server(plain, restored,
+                                  () if in_place else ("--import", self.backup_path))
+        if not server.try_start():
+            raise Finding("backup", "the server refused to open a backup")
+        check_contents(server, model)
+        server.crash()
+        shutil.rmtree(restored)
+
+    def _damage_and_repair(self):
+        """The server and aof-check must agree on a damaged log, and the repair must work."""
+        if self.rng.random() > 0.2 or not self.durability.logged:
+            return self.server.crash()
+        self._end_process(clean=self.rng.random() < 0.5)
+        done = directory.damage(self.data_path, self.rng)
+        if done is None:
+            return None
+        self.note("damage: " + done)
+        server = self._new_server(self.server.configuration)
+        if not directory.check_agreement(server, self.data_path):
+            status, said = server.run_aof_check("--fix", "--yes", self.data_path)
+            if status != 0 or not server.try_start():
+                raise Finding("aof-check", "the server does not start after aof-check --fix, which "
+                              "ended with %d: %s" % (status, said))
+        return server.crash()

@@ -1,0 +1,78 @@
+"""The keys that a seed works on, and the bytes that go into them.
+
+The name of a key begins with its type. Its shape bounds how large it gets, so the cost of a command
+is known without looking at the server, and a seed sends the same commands on every run.
+"""
+
+import math
+import random
+
+MB = 1 << 20
+LARGEST_VALUE = MB
+# These bound the work of a seed; --scale multiplies them.
+MOST_KEYS = 1500
+MOST_ITEMS = 24_000
+VOLUMES = (2 * MB, 12 * MB, 24 * MB, 32 * MB, 32 * MB)
+# A seed draws the sizes of its strings from one of these ranges. The server treats values of over
+# 64 KiB differently, so the ranges lie on both sides of that size.
+STRING_SIZES = ((1, 300), (1, LARGEST_VALUE), (1, LARGEST_VALUE), (60_000, 200_000),
+                (4000, 60_000), (4000, 60_000), (20_000, 60_000), (20_000, 60_000))
+
+ITEM_OVERHEAD = 48  # An item takes about this much memory besides its bytes.
+_POOL = random.Random(0).randbytes(2 * LARGEST_VALUE)  # Random bytes do not compress on disk.
+
+
+def log_uniform(rng, least, most):
+    return int(math.exp(rng.uniform(math.log(least), math.log(max(least, most) + 1))))
+
+
+def random_bytes(rng, size):
+    start = rng.getrandbits(20)
+    return _POOL[start:start + size]
+
+
+class Shape:
+    """A key's name, type and size. Its twin is the destination of RENAME, COPY and the like."""
+
+    def __init__(self, kind, number, items, item_bytes):
+        self.kind, self.items, self.item_bytes = kind, items, item_bytes
+        self.name = b"%s:%d" % (kind.encode(), number)
+        self.twin = self.name + b":twin"
+        self.bytes = items * (item_bytes + ITEM_OVERHEAD)
+
+    def member(self, index):
+        """The member of a set or sorted set with this index."""
+        return b"%d:" % index + _POOL[index * 37 % MB:index * 37 % MB + self.item_bytes - 1]
+
+
+def draw_population(rng, kinds, largest_collection, scale):
+    """Strings and collections of the given kinds, in random order."""
+    volume = rng.choice(VOLUMES) * scale
+    collections = [kind for kind in kinds if kind != "string"]
+    shapes = []
+    if collections:
+        shapes = _collections(rng, collections, volume * rng.choice((0.1, 0.3, 0.6, 0.9)),
+                              largest_collection, MOST_ITEMS * scale)
+    volume -= sum(shape.bytes for shape in shapes)
+    least, most = rng.choice(STRING_SIZES)
+    while volume > 0 and len(shapes) < MOST_KEYS * scale:
+        size = min(log_uniform(rng, least, most), LARGEST_VALUE)
+        shapes.append(Shape("string", len(shapes), 1, size))
+        volume -= size
+    rng.shuffle(shapes)
+    return shapes
+
+
+def _collections(rng, kinds, volume, largest, items_left):
+    shapes = []
+    least, most = rng.choice(((1, largest), (1, largest), (largest // 16, largest),
+                              (2000, 60_000), (50_000, 400_000)))
+    while volume > 0 and len(shapes) < MOST_KEYS // 2:
+        size = min(log_uniform(rng, least, most), largest)
+        items = log_uniform(rng, 1, max(1, min(size // 50, items_left // 3)))
+        items = max(items, math.ceil(size / LARGEST_VALUE))
+        item_bytes = max(1, size // items - ITEM_OVERHEAD)
+        shapes.append(Shape(rng.choice(kinds), len(shapes), items, item_bytes))
+        volume -= shapes[-1].bytes
+        items_left -= items
+    return shapes

@@ -1,0 +1,156 @@
+"""One process of the server under test, with a connection for administration."""
+
+import os
+import signal
+import socket
+import subprocess
+
+from resp import ConnectionLost, ReplyError
+from server_process import ServerFailed, ServerProcess
+from swarm.finding import Finding, short, wait_until
+from swarm.invariants import parse_info, reply_bound_s
+
+# A start, a stop, a snapshot or a check handles all the data, so it gets more time than a reply.
+LONG_WORK_FACTOR = 6
+
+FIGURES = ("used_memory", "maxmemory", "used_memory_dataset", "mem_clients_normal",
+           "used_memory_scripts", "used_memory_vm_total", "mem_not_counted_for_evict",
+           "connected_clients", "blocked_clients", "hot_keys", "dirty_keys", "clean_keys",
+           "cold_keys", "leaving_bytes", "cold_memory_bytes", "disk_bytes", "evicted_keys",
+           "rdb_bgsave_in_progress", "durability")
+
+
+class Server:
+    """`configuration` follows CONFIG SET. The log of all processes of a seed is `log_path`."""
+
+    def __init__(self, options, directory, log_path, configuration, flags=()):
+        self.options, self.configuration = options, configuration
+        self.bound_s = reply_bound_s(options)
+        self.long_bound_s = self.bound_s * LONG_WORK_FACTOR
+        self.has_tier = configuration.keeps_tier
+        self.process = ServerProcess(options.server, configuration.flags() + list(flags), directory,
+                                     start=False, ready_timeout_s=self.long_bound_s, tls=False)
+        self.process.log_path = log_path
+        self.client = None
+
+    @property
+    def port(self):
+        return self.process.port
+
+    def open_socket(self, invalidations=False):
+        """Returns a connected socket for a new client, and the name of its route to the store.
+        With `invalidations`, the route must deliver the messages of CLIENT TRACKING."""
+        connected = socket.create_connection(("127.0.0.1", self.port))
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return connected, "TCP"
+
+    def try_start(self):
+        """Returns whether the server opened its directory. Only a clean refusal returns False."""
+        while True:
+            try:
+                self.process.start()
+            except ServerFailed as failure:
+                status = self.process.process.returncode
+                if status > 0 and status < 128:
+                    return False
+                kind = "hang" if status == -signal.SIGKILL else "crash"
+                raise Finding(kind, "the start failed: %s" % str(failure).split("\n")[0]) from None
+            self.client = self.process.connect(timeout_s=self.bound_s)
+            if int(self.info("server")["process_id"]) == self.process.pid:
+                self.must("CLIENT", "NO-EVICT", "ON")
+                # A start goes on behind such a command, but a log of ours must never have one.
+                if "which failed and is skipped" in self.process.output(last_bytes=1 << 16):
+                    raise Finding("replay", "a command of the log did not fit the data")
+                return True
+            self.kill()  # The server of another seed got the port first.
+
+    def start(self):
+        if not self.try_start():
+            raise Finding("start", "the server refused to start")
+
+    def command(self, *args):
+        try:
+            return self.client.command(*args)
+        except ConnectionLost as lost:
+            if "closed" in str(lost) or "reset" in str(lost):
+                raise
+            raise Finding("hang", "%s got no reply within %.0f s"
+                          % (short(args), self.bound_s)) from None
+
+    def must(self, *args):
+        reply = self.command(*args)
+        if isinstance(reply, ReplyError):
+            raise Finding("reply", "%s was answered %s" % (short(args), short(reply)))
+        return reply
+
+    def info(self, section):
+        return parse_info(self.must("INFO", section))
+
+    def await_snapshots(self):
+        """Waits until no snapshot or rewrite is running or due. None may have failed."""
+        busy = ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled")
+        info = {}
+
+        def idle():
+            info.update(self.info("persistence"))
+            return all(info[field] == "0" for field in busy)
+        if not wait_until(idle, self.long_bound_s):
+            raise Finding("hang", "a snapshot did not end within %.0f s" % self.long_bound_s)
+        for field in ("rdb_last_bgsave_status", "aof_last_bgrewrite_status"):
+            if info[field] != "ok":
+                raise Finding("snapshot", "%s is %s" % (field, info[field]))
+
+    def figures(self):
+        """The fields of INFO that help to understand a finding, if the server still answers."""
+        try:
+            with self.process.connect(timeout_s=2) as client:
+                info = parse_info(client.must("INFO", "everything"))
+        except (ConnectionLost, OSError, AssertionError) as error:
+            return "no reply (%s)" % error
+        return " ".join("%s:%s" % (field, info[field]) for field in FIGURES if field in info)
+
+    def exit_status(self, wait_s=0):
+        """The status of a process that has ended, or None."""
+        try:
+            return self.process.process.wait(wait_s) if self.process.process else None
+        except subprocess.TimeoutExpired:
+            return None
+
+    def kill(self):
+        if self.process.process:
+            self.process.kill()
+        if self.client:
+            self.client.close()
+
+    def crash(self):
+        """Kills a server that must have been alive until now."""
+        self.kill()
+        if self.exit_status() != -signal.SIGKILL:
+            raise Finding("crash", "the server ended with status %d" % self.exit_status())
+
+    def stop(self):
+        self.client.close()
+        status = self.process.terminate(self.long_bound_s)
+        if status != 0:
+            raise Finding("hang" if status == -signal.SIGKILL else "crash",
+                          "after SIGTERM the server ended with status %d" % status)
+
+    def run_aof_check(self, *args):
+        """Returns its exit status and what it printed."""
+        try:
+            run = subprocess.run([self.options.aof_check, *args], stdin=subprocess.DEVNULL,
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                                 timeout=self.long_bound_s)
+        except subprocess.TimeoutExpired:
+            raise Finding("hang", "aof-check did not end") from None
+        said = run.stdout.decode("utf-8", "replace")[-600:].strip()
+        if run.returncode not in (0, 1, 2):
+            raise Finding("crash", "aof-check ended with status %d: %s" % (run.returncode, said))
+        return run.returncode, said
+
+
+def log_tail(path, lines=15):
+    if not os.path.exists(path):
+        return []
+    with open(path, errors="replace") as log:
+        return [line.rstrip()[:240] for line in log.readlines()[-lines:]]

@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""The swarm test: a random mix of commands and disturbances against a random configuration.
+
+A seed decides the configuration, the keys, a subset of the command families and a subset of the
+disturbances. Throughout, the process must live, answer in time and keep to its memory limit, and
+every reply must agree with a model of the acknowledged writes, also after kill -9 and restarts.
+
+Every fourth seed embeds the store in a host program (swarm_host.cc). Its clients then use TCP,
+hf_session_feed, Execute and ExecuteAll side by side.
+
+  swarm_test.py                                     the fixed seeds that CI runs
+  swarm_test.py --seeds 1000 --keep-going           seeds 1 to 1000, with a summary
+  swarm_test.py --seeds 5000- --hours 8 --jobs 8    as many seeds as fit, from 5000 on
+  swarm_test.py --seed 17 --verbose --keep          one seed, step by step; keeps its files
+  swarm_test.py --embedded all                      every seed embeds the store
+
+A seed sends the same commands every time, but threads race differently, so a rare finding may need
+--repeat. The parts are in the folder swarm:
+
+  configuration           the parameters and their values
+  population, traffic     the keys, and the choice of commands
+  datatypes, commands     the command families, and what each command means
+  framing, connections    transactions and scripts; pipelines on connections that race
+  disturbances, clients   what operators and other clients do meanwhile
+  model, durability       what the keys may hold now, and after a restart
+  invariants, contents    the checks, with the bound for replies and the memory margin
+  round, life             the course of a round and of a seed
+  server, directory       the process; failed starts, aof-check and damage
+  embedding               the host program, and the routes of its clients
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import gc
+import itertools
+import os
+import shlex
+import shutil
+import signal
+import sys
+import tempfile
+import time
+import traceback
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from resp import ConnectionLost  # noqa: E402
+from server_process import add_server_argument, aof_check, built, server_under_test  # noqa: E402
+from swarm.embedding import is_embedded  # noqa: E402
+from swarm.finding import Finding  # noqa: E402
+from swarm.life import Life  # noqa: E402
+from swarm.server import log_tail  # noqa: E402
+
+DEFAULT_SEEDS = "1-40"
+KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
+         "embedded": "some"}
+
+Result = collections.namedtuple("Result", "seed kind report counts")
+
+
+def parse_seeds(text):
+    """N means 1 to N, A-B a range, and A- every seed from A on."""
+    first, dash, last = text.partition("-")
+    if not dash:
+        first, last = "1", first
+    if not last:
+        return itertools.count(int(first))
+    if int(last) < int(first):
+        raise argparse.ArgumentTypeError("%s names no seed" % text)
+    return range(int(first), int(last) + 1)
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_server_argument(parser)
+    parser.add_argument("--aof-check", help="default: the one that was built with the server")
+    parser.add_argument("--host", help="default: the swarm_host that was built with the server")
+    parser.add_argument("--embedded", choices=("some", "all", "none"),
+                        help="the seeds that embed the store (default: some)")
+    parser.add_argument("--seed", type=int, help="run this seed alone")
+    parser.add_argument("--seeds", type=parse_seeds, help="N, A-B or A- (default: %s, or 1- with "
+                        "a time limit)" % DEFAULT_SEEDS)
+    parser.add_argument("--repeat", type=int, default=1, help="run each seed this many times")
+    parser.add_argument("--seconds", type=float, default=0, help="start no seed after this time")
+    parser.add_argument("--hours", type=float, default=0, help="the same in hours")
+    parser.add_argument("--jobs", type=int, default=2, help="seeds that run at the same time")
+    parser.add_argument("--keep-going", action="store_true", help="do not stop at a finding")
+    parser.add_argument("--keep", action="store_true", help="keep the files of failed seeds")
+    parser.add_argument("--verbose", action="store_true", help="print each step")
+    parser.add_argument("--collection-share", type=float,
+                        help="size of the largest collection, as a share of the smallest maxmemory")
+    parser.add_argument("--scale", type=float, help="multiplies the data and the work of a seed")
+    parser.add_argument("--time-factor", type=float, help="multiplies the bound for replies")
+    parser.add_argument("--memory-factor", type=float, help="multiplies the memory margin")
+    parser.set_defaults(**KNOBS)
+    options = parser.parse_args()
+    options.server = server_under_test(options)
+    folder = os.path.dirname(options.server)
+    beside = [os.path.join(folder, *path, "aof-check") for path in ((), ("..", "tools"))]
+    options.aof_check = options.aof_check or next(filter(os.path.exists, beside), aof_check())
+    if not options.aof_check:
+        parser.error("aof-check is not built; give --aof-check PATH")
+    needs_host = (options.embedded != "none" if options.seed is None
+                  else is_embedded(options.seed, options.embedded))
+    if needs_host:
+        host = os.path.join(os.path.dirname(folder), "tests", "swarm_host")
+        host = options.host or (host if os.path.exists(host) else built("tests", "swarm_host"))
+        if not host or not os.access(host, os.X_OK):
+            parser.error("swarm_host is not built; run `tools/build bench holdfast_programs`, or "
+                         "give --host PATH or --embedded none")
+        options.host = os.path.abspath(host)
+    options.seconds += options.hours * 3600
+    return options
+
+
+def repeat_command(seed, options):
+    words = ["python3", "-B", os.path.relpath(__file__), "--seed", str(seed),
+             "--server", options.server, "--aof-check", options.aof_check]
+    if is_embedded(seed, options.embedded):
+        words += ["--host", options.host]
+    for name, default in KNOBS.items():
+        if getattr(options, name) != default:
+            words += ["--" + name.replace("_", "-"), str(getattr(options, name))]
+    return shlex.join(words)
+
+
+def find(life):
+    """Runs a seed and returns its finding, or None."""
+    try:
+        life.run()
+    except Finding as finding:
+        return finding
+    except (ConnectionLost, OSError) as error:
+        for server in {life.server, *life.servers[-1:]} - {None}:
+            status = server.exit_status(wait_s=5 * life.options.time_factor)
+            if status is not None and status != -9:
+                return Finding("crash", "the server ended with status %d" % status)
+        return Finding("connection", "%s\n%s" % (error, traceback.format_exc(-3)))
+    except Exception:  # A reply of an unforeseen form must not end a campaign.
+        return Finding("exception", traceback.format_exc())
+    return None
+
+
+def run_seed(seed, options):
+    gc.disable()  # Looking through the model's many tuples would take a third of the time.
+    folder = os.path.realpath(tempfile.mkdtemp(prefix="holdfast-swarm-"))
+    life = Life(seed, options, folder)
+    finding = None
+    try:
+        finding = find(life)
+        if finding is None:
+            return Result(seed, None, "", life.counts)
+        lines = ["PROBLEM in seed %d (%s): %s" % (seed, finding.kind, finding),
+                 "  repeat it: " + repeat_command(seed, options), "  what the seed did:",
+                 *("    " + line for line in life.history), "  the end of the server's log:",
+                 *("    " + line for line in log_tail(life.log_path))]
+        if options.keep:
+            lines.append("  its files are in " + folder)
+        return Result(seed, finding.kind, "\n".join(lines), life.counts)
+    finally:
+        life.close()
+        if not (finding and options.keep):
+            shutil.rmtree(folder, ignore_errors=True)
+        del life
+        gc.collect()
+
+
+def run_seeds(seeds, options):
+    """Yields each result, and starts no more seeds after a finding or when the time is up."""
+    deadline = time.monotonic() + (options.seconds or float("inf"))
+    running = set()
+    with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:
+        while True:
+            if time.monotonic() < deadline:
+                running |= {pool.submit(run_seed, seed, options)
+                            for seed in itertools.islice(seeds, options.jobs - len(running))}
+            if not running:
+                return
+            done, running = concurrent.futures.wait(running, return_when="FIRST_COMPLETED")
+            for future in done:
+                if future.result().kind and not options.keep_going:
+                    deadline = 0
+                yield future.result()
+
+
+def leave(*_):
+    """Lets running seeds kill their servers and remove their files, undisturbed by more signals."""
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    sys.exit(1)
+
+
+def main():
+    options = parse_options()
+    signal.signal(signal.SIGTERM, leave)
+    chosen = vars(options).pop("seeds") or parse_seeds("1-" if options.seconds else DEFAULT_SEEDS)
+    if options.seed is not None:
+        chosen = [options.seed]
+    seeds = (seed for seed in chosen for _ in range(options.repeat))
+    started, counts, found = time.monotonic(), collections.Counter(), collections.defaultdict(list)
+    for result in run_seeds(seeds, options):
+        counts.update(result.counts, seeds=1)
+        if result.kind:
+            found[result.kind].append(result.seed)
+            print(result.report, flush=True)
+        if counts["seeds"] % 100 == 0:
+            print("%d seeds so far" % counts["seeds"], flush=True)
+    print("%d seeds (%d embedded) in %.0f s (%.1f CPU seconds each): %d replies agreed with the "
+          "model, %d could not be checked, %d writes were refused"
+          % (counts["seeds"], counts["embedded"], time.monotonic() - started,
+             sum(os.times()[:4]) / counts["seeds"], counts["checked"], counts["unchecked"],
+             counts["refused"]))
+    for kind, failed in sorted(found.items()):
+        print("%-12s in %d: %s" % (kind, len(failed), " ".join(map(str, sorted(failed)))))
+    print("FAILED" if found else "no findings")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,32 @@
+"""Runs a program of docs/examples in an empty folder, and checks that it prints what the comment
+"Output:" in its source says.
+
+    example_test.py SOURCE PROGRAM
+"""
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+TIMEOUT_S = 300
+
+
+def main():
+    source, program = sys.argv[1:]
+    comment = re.search(r"^// Output:\n((?://   .*\n)+)", Path(source).read_text("utf-8"), re.M)
+    if comment is None:
+        sys.exit(f"{source} does not say what it prints")
+    expected = re.sub(r"^//   ", "", comment[1], flags=re.M)
+    with tempfile.TemporaryDirectory(prefix="holdfast-example-") as folder:
+        done = subprocess.run([os.path.abspath(program)], cwd=folder, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False)
+    if done.returncode != 0 or done.stdout != expected:
+        sys.exit(f"MISMATCH: {source} promises\n{expected}"
+                 f"but it exited with {done.returncode} and printed\n{done.stdout}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,22 @@
+# The programs in docs/examples, and the Go package. They take a minute to compile, and Go is not
+# among the packages that tools/test installs, so they run on demand in the optimized build:
+#
+#   tools/build bench examples
+#   ctest --test-dir build/bench -C suites -R '^embed\.(example_|go)'
+add_custom_target(examples)
+file(GLOB example_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/examples/*.cc)
+foreach(source ${example_sources})
+  cmake_path(GET source STEM name)
+  add_executable(example_${name} EXCLUDE_FROM_ALL ${source})
+  target_link_libraries(example_${name} PRIVATE holdfast)
+  add_dependencies(examples example_${name})
+  add_test(NAME embed.example_${name} CONFIGURATIONS suites
+           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_LIST_DIR}/example_test.py ${source}
+                   $<TARGET_FILE:example_${name}>)
+endforeach()
+target_link_libraries(example_sessions PRIVATE holdfast_net)
+
+add_dependencies(examples holdfast_shared)
+add_test(NAME embed.go CONFIGURATIONS suites
+         COMMAND ${CMAKE_CURRENT_LIST_DIR}/go/run $<TARGET_FILE:holdfast_shared>)
+set_tests_properties(embed.go PROPERTIES TIMEOUT 900)

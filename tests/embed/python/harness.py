@@ -1,0 +1,51 @@
+"""What the tests of the Python package share."""
+
+import faulthandler
+import sys
+import tempfile
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import holdfast
+
+# This only bounds a test that hangs. No test passes because time runs out.
+PATIENCE = 60
+
+_own_ports = set()
+
+
+def _refuse_foreign_connections(event, arguments):
+    if event == "socket.connect" and arguments[1] not in _own_ports:
+        raise AssertionError("the package tried to connect to %r" % (arguments[1],))
+
+
+sys.addaudithook(_refuse_foreign_connections)
+
+
+def address_of(listener):
+    """Permits connections to a listener, and returns the arguments for redis.Redis."""
+    _own_ports.add(("127.0.0.1", listener.port))
+    return {"host": "127.0.0.1", "port": listener.port, "retry": None}
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline, "the condition never became true"
+        time.sleep(0.002)
+
+
+def wait_for_blocked(client, count=1):
+    wait_until(lambda: client.info("clients")["blocked_clients"] == count)
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        faulthandler.dump_traceback_later(2 * PATIENCE, exit=True)
+        self.addCleanup(faulthandler.cancel_dump_traceback_later)
+        self.directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.threads = self.enterContext(ThreadPoolExecutor(8))
+
+    def open(self, directory=None, **options):
+        return self.enterContext(holdfast.Redis(directory, **options))

@@ -1,0 +1,74 @@
+// The arithmetic of max-disk, with a limit of 1000 MB.
+#include "engine/persistence/disk_budget.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t kMb = 1'000'000;
+
+DiskBudget BudgetWith(bool drops, uint64_t tier_mb, uint64_t unmerged_mb, uint64_t outside_mb) {
+  return {.limit = 1000 * kMb,
+          .drops = drops,
+          .usage = {.total = (tier_mb + outside_mb) * kMb,
+                    .tier = tier_mb * kMb,
+                    .unmerged = unmerged_mb * kMb,
+                    .outside = outside_mb * kMb}};
+}
+
+TEST(DiskBudget, NothingIsDueFarBelowTheLimit) {
+  EXPECT_FALSE(BudgetWith(true, 350, 350, 0).CompactionDue());
+  EXPECT_FALSE(BudgetWith(true, 0, 0, 350).SnapshotDue(false));
+  DiskBudget largest = BudgetWith(true, 900, 500, 500);
+  largest.limit = INT64_MAX;
+  EXPECT_FALSE(largest.CompactionDue());
+  EXPECT_EQ(largest.Admission(), DiskAdmission::kOpen);
+}
+
+TEST(DiskBudget, RoomIsMadeAheadOfTheLimit) {
+  EXPECT_FALSE(BudgetWith(true, 750, 150, 50).CompactionDue());
+  EXPECT_TRUE(BudgetWith(true, 810, 210, 50).CompactionDue());
+  EXPECT_TRUE(BudgetWith(false, 950, 60, 0).CompactionDue());
+  EXPECT_FALSE(BudgetWith(true, 700, 100, 100).SnapshotDue(false));
+  EXPECT_TRUE(BudgetWith(true, 700, 100, 130).SnapshotDue(false));
+  EXPECT_EQ(BudgetWith(true, 810, 210, 50).Admission(), DiskAdmission::kOpen);
+}
+
+TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {
+  EXPECT_FALSE(BudgetWith(true, 950, 200, 100).SnapshotDue(true));
+  EXPECT_TRUE(BudgetWith(true, 1050, 200, 100).SnapshotDue(true));
+  EXPECT_TRUE(BudgetWith(false, 950, 200, 100).SnapshotDue(true));
+}
+
+TEST(DiskBudget, KeysAreDroppedOnlyForLiveDataAndOnlyByThePolicy) {
+  EXPECT_EQ(BudgetWith(true, 900, 200, 0).KeysToDrop(1000, 700 * kMb), 0u);
+  EXPECT_EQ(BudgetWith(true, 900, 200, 0).KeysToDrop(1000, 800 * kMb), 250u);
+  EXPECT_EQ(BudgetWith(false, 900, 200, 0).KeysToDrop(1000, 800 * kMb), 0u);
+}
+
+TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
+  EXPECT_EQ(BudgetWith(true, 900, 300, 0).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(BudgetWith(false, 800, 0, 300).Admission(), DiskAdmission::kHeld);
+  EXPECT_EQ(BudgetWith(false, 1010, 0, 0).Admission(), DiskAdmission::kRefused);
+  EXPECT_EQ(BudgetWith(false, 1010, 200, 0).Admission(), DiskAdmission::kHeld);
+  DiskBudget lowered = BudgetWith(true, 3000, 0, 0);
+  EXPECT_EQ(lowered.Admission(), DiskAdmission::kHeld);
+  lowered.can_drop = false;
+  EXPECT_EQ(lowered.Admission(), DiskAdmission::kRefused);
+  DiskBudget failing = BudgetWith(false, 800, 0, 300);
+  failing.can_reclaim = false;
+  EXPECT_EQ(failing.Admission(), DiskAdmission::kRefused);
+}
+
+TEST(DiskBudget, KeptCheckpointsLeaveLessRoomAndCauseNoSnapshots) {
+  DiskBudget budget = BudgetWith(true, 600, 0, 300);
+  budget.kept = budget.outside_after_snapshot = 300 * kMb;
+  EXPECT_FALSE(budget.SnapshotDue(false));
+  EXPECT_EQ(budget.KeysToDrop(600, 600 * kMb), 180u);
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,60 @@
+// Commands that concern connections themselves, as their clients see them: who is killed while it
+// waits, and who wants no replies.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "tests/unit/engine/engine_fixture.h"
+#include "tests/unit/server/net/peer.h"
+#include "tests/unit/server/net/running_io_thread.h"
+
+namespace holdfast::engine_test {
+namespace {
+
+class ConnectionTest : public testing::Test {
+ protected:
+  sim::SimulatedFileSystem disk_;
+  std::unique_ptr<Db> db_ = MustOpen(disk_);
+  std::unique_ptr<DbSession> session_ = db_->NewSession();
+  RunningIoThread thread_{db_->store()};
+  RunningIoThread other_thread_{db_->store()};
+};
+
+// Though its own thread may learn of it later.
+TEST_F(ConnectionTest, WhoIsKilledWhileItWaitsGetsNothing) {
+  Peer killer(*other_thread_);
+  for (int i = 0; i < 20; ++i) {
+    Peer waits(*thread_);
+    waits.SendLines({"BLPOP l 0"});
+    ASSERT_TRUE(Eventually(
+        [&] { return Execute(*session_, "INFO clients").contains("blocked_clients:1\r\n"); }));
+    killer.SendLines({"CLIENT KILL TYPE normal", "RPUSH l x", "LPOP l"});
+    EXPECT_EQ(killer.Receive(4).front(), ':');  // how many: earlier ones may still be leaving
+    killer.Expect(":1\r\n$1\r\nx\r\n");
+  }
+}
+
+TEST_F(ConnectionTest, WhoIsKilledIsNotListedAnyMore) {
+  for (int i = 0; i < 20; ++i) {
+    Peer peer(*thread_);
+    peer.SendLines({"CLIENT SETNAME killed"});
+    peer.Expect("+OK\r\n");
+    EXPECT_TRUE(Execute(*session_, "CLIENT LIST").contains("name=killed"));
+    Execute(*session_, "CLIENT KILL TYPE normal");
+    EXPECT_FALSE(Execute(*session_, "CLIENT LIST").contains("name=killed"));
+  }
+}
+
+TEST_F(ConnectionTest, WithoutRepliesOnlyWhoTurnsThemOnIsAnswered) {
+  Peer peer(*thread_);
+  peer.SendLines({"CLIENT REPLY OFF", "CLIENT REPLY maybe", "CLIENT REPLY SKIP", "PING", "RESET"});
+  peer.Expect("+RESET\r\n");
+  peer.SendLines({"CLIENT REPLY SKIP", "CLIENT REPLY SKIP", "PING", "ECHO heard"});
+  peer.Expect("$5\r\nheard\r\n");
+  peer.SendLines({"CLIENT REPLY SKIP", "CLIENT REPLY ON", "CLIENT REPLY maybe"});
+  peer.Expect("+OK\r\n-ERR syntax error\r\n");
+}
+
+}  // namespace
+}  // namespace holdfast::engine_test

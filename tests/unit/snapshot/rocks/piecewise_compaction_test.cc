@@ -1,0 +1,132 @@
+// A piecewise compaction frees what was deleted in small steps and keeps everything else.
+#include "snapshot/rocks/piecewise_compaction.h"
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "holdfast/random.h"
+#include "snapshot/rocks/live_tier.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+class PiecewiseCompactionTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kTableBytes = 200'000;
+
+  void SetUp() override {
+    auto opened = LiveTier::Open({.directory = folder_.string(), .checkpoint = {}});
+    ASSERT_TRUE(opened) << opened.error().message;
+    tier_ = *std::move(opened);
+    tier_->SetTableBytes(kTableBytes);
+  }
+  void TearDown() override {
+    tier_.reset();
+    std::filesystem::remove_all(folder_);
+  }
+
+  static ColdKey KeyAt(uint64_t order) { return {1, order, "key"}; }
+  static std::string ValueAt(uint64_t order, size_t bytes) {
+    SeededRandom random(order + 1);
+    std::string value(bytes, '\0');
+    for (char& byte : value) byte = static_cast<char>(random.Next() >> 56);
+    return value;
+  }
+  void Put(uint64_t keys, size_t bytes, UnixMs expiry_ms = memtable::kNoExpiry) {
+    std::vector<std::string> values;
+    values.reserve(keys);
+    std::vector<ColdWrite> writes;
+    for (uint64_t i = 0; i < keys; ++i) {
+      writes.push_back({.key = KeyAt(i),
+                        .header = {.expiry_ms = expiry_ms, .size = bytes},
+                        .payload = values.emplace_back(ValueAt(i, bytes))});
+    }
+    ASSERT_TRUE(tier_->Land(writes));
+  }
+  void EraseEveryFourth(uint64_t keys) {
+    std::vector<ColdWrite> writes;
+    for (uint64_t i = 0; i < keys; i += 4) writes.push_back({.key = KeyAt(i), .erase = true});
+    ASSERT_TRUE(tier_->Land(writes));
+    ASSERT_EQ(tier_->SweepValues(0, keys + 1, [](uint64_t) { return false; }), 0u);
+  }
+  // Returns the most that one step wrote.
+  uint64_t Finish(PiecewiseCompaction& compaction) {
+    uint64_t most = 0;
+    uint64_t written = tier_->Figures().compacted_bytes;
+    EXPECT_TRUE(compaction.Run(2 * kTableBytes, [&] {
+      const uint64_t before = std::exchange(written, tier_->Figures().compacted_bytes);
+      most = std::max(most, written - before);
+      return Status();
+    }));
+    return most;
+  }
+  void ExpectSmallSteps(uint64_t keys, size_t bytes) {
+    Put(keys, bytes);
+    {
+      PiecewiseCompaction first(*tier_);
+      Finish(first);
+    }
+    PiecewiseCompaction second(*tier_);
+    EraseEveryFourth(keys);
+    const uint64_t most = Finish(second);
+    EXPECT_GT(most, 0u);
+    EXPECT_LT(most, keys * bytes / 5);
+    EXPECT_EQ(tier_->Layout().unmerged_bytes, 0u);
+    EXPECT_LT(tier_->Layout().bytes, keys * bytes * 4 / 5);
+    for (uint64_t i = 0; i < keys; ++i) {
+      const ColdKey key = KeyAt(i);
+      const auto read = tier_->Read({&key, 1}, ReadDepth::kValue);
+      ASSERT_TRUE(read) << read.error().message;
+      const auto& value = read->front();
+      ASSERT_EQ(value.has_value(), i % 4 != 0) << i;
+      if (!value) continue;
+      ASSERT_TRUE((value->block ? value->block->view() : value->payload) == ValueAt(i, bytes)) << i;
+    }
+  }
+
+  const std::filesystem::path folder_ =
+      std::filesystem::temp_directory_path() / ("holdfast-pieces-" + std::to_string(getpid()));
+  std::unique_ptr<LiveTier> tier_;
+};
+
+TEST_F(PiecewiseCompactionTest, RowsAreRewrittenInSmallSteps) { ExpectSmallSteps(1000, 8000); }
+
+TEST_F(PiecewiseCompactionTest, LongValuesAreRewrittenInSmallSteps) {
+  ExpectSmallSteps(100, 90'000);
+}
+
+TEST_F(PiecewiseCompactionTest, LandedFilesDoNotPileUpDuringThePause) {
+  PiecewiseCompaction compaction(*tier_);
+  for (int i = 0; i < 40; ++i) {
+    Put(10, 100);
+    ASSERT_TRUE(compaction.KeepUp());
+    ASSERT_FALSE(tier_->Congested());
+  }
+}
+
+TEST_F(PiecewiseCompactionTest, OnlyHintsThatMatchTheirRowsSurviveASweep) {
+  Put(100, 10, 1000);
+  Put(100, 10, 2000);
+  EraseEveryFourth(100);
+  std::string next;
+  do {
+    const auto swept = tier_->SweepHints(next, 30);
+    ASSERT_TRUE(swept);
+    next = *swept;
+  } while (!next.empty());
+  const auto hints = tier_->DueHints(3000, 1000);
+  ASSERT_TRUE(hints);
+  EXPECT_EQ(hints->size(), 75u);
+  for (const LiveTier::ExpiryHint& hint : *hints) EXPECT_EQ(hint.expiry_ms, 2000);
+}
+
+}  // namespace
+}  // namespace holdfast::snapshot

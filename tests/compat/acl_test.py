@@ -25,6 +25,7 @@ import server_grammar
 import skips
 from command_grammar import KEYS, Vocabulary, mutate
 from resp import ReplyError, parse
+from seeds import default_seed
 from server_process import REDIS_SERVER, ServerProcess, add_server_argument, server_under_test
 
 FAMILIES = {**server_grammar.FAMILIES, **family_grammars.FAMILIES}
@@ -319,7 +320,7 @@ def main():
     parser.add_argument("--rules", type=int, default=20000)
     parser.add_argument("--checks", type=int, default=20000)
     parser.add_argument("--seconds", type=float, default=2, help="of changes under load")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10 ** 6))
+    parser.add_argument("--seed", type=int, default=default_seed())
     arguments = parser.parse_args()
     newer = None
     if arguments.reference:

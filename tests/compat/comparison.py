@@ -206,6 +206,8 @@ class Comparison:
         self.commands += len(step.commands) or 1
         if zlib.crc32(b"%d" % number) % 100 < self.spill_percent:
             self._spill()
+        if any(command and command[0].upper().startswith(b"SORT") for command in step.commands):
+            self._clear_overflow()
         replies = [self._send(side, step) for side in self.sides]
         replies = [self._receive(side, step) if sent is None else sent
                    for side, sent in zip(self.sides, replies)]
@@ -233,6 +235,16 @@ class Comparison:
         self.spills += reply == b"+OK\r\n"
         if reply.startswith(b"-ERR the tier"):
             sys.exit("DEBUG SPILL: %s" % reply.decode())
+
+    def _clear_overflow(self):
+        """SORT in Redis 7.0 does not reset errno, so it fails after any command that parsed a
+        number out of range. SCAN resets errno and changes nothing."""
+        admin = self.sides[0].admin
+        try:
+            admin.raw_command("SCAN", "0", "COUNT", "1")
+            admin.command("CLIENT", "LIST")  # CLIENT LIST shows what the admin did last
+        except BROKEN:  # the section may have killed it
+            pass
 
     def _count_references(self):
         """At the end of a section; CONFIG RESETSTAT may have come in between."""

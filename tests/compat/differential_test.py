@@ -22,6 +22,7 @@ import time
 import argument_abuse
 from altering_proxy import ALTERATIONS, AlteringProxy
 from comparison import Comparison, minimise, signature
+from seeds import default_seed
 from server_grammar import FAMILIES, Generator
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
                             memory_only, server_under_test)
@@ -188,7 +189,7 @@ def main():
         if not any(name.upper() in commands for commands in FAMILIES.values()):
             parser.error("--skip: no family has the command %s" % name)
     if arguments.seed is None:
-        arguments.seed = random.SystemRandom().randrange(1 << 32)
+        arguments.seed = default_seed()
     print("seed %d" % arguments.seed)
     if arguments.self_test:
         return self_test(arguments)

@@ -20,6 +20,7 @@ from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time
                              without_near_expiry)
 from families.hash import lacks_fields_keyword
 from resp import Client, parse
+from seeds import default_seed
 from server_grammar import unsafe
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis, memory_only,
                             server_under_test)
@@ -167,7 +168,7 @@ def main():
     parser.add_argument("--reference", default=newer_server.valkey_server(),
                         help="a valkey-server, 9.1 or later, for streams and fields that expire")
     parser.add_argument("--commands", type=int, default=40000)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--section", type=int, default=None, help="run only this section")
     parser.add_argument("--max-failures", type=int, default=10)
     parser.add_argument("--spill-percent", type=int, default=2, metavar="N",

@@ -6,7 +6,6 @@ Used by log_loads_in_redis_test.py and rdb_import_test.py.
 import argparse
 import glob
 import os
-import random
 import shutil
 import subprocess
 import tempfile
@@ -14,6 +13,7 @@ import time
 
 from reply_rules import stream_facts
 from resp import ConnectionLost, parse
+from seeds import default_seed
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
                             aof_check, logged, server_under_test)
 
@@ -168,7 +168,7 @@ def run_main(description, make_cases, size, default_size, self_test):
     parser.add_argument("--only", nargs="*")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
-    seed = random.SystemRandom().randrange(1 << 32) if arguments.seed is None else arguments.seed
+    seed = default_seed() if arguments.seed is None else arguments.seed
     print("seed %d" % seed)
     if arguments.self_test:
         small, planted_case = self_test

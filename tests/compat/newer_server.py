@@ -10,6 +10,7 @@ import random
 
 import skips
 from command_grammar import Vocabulary
+from seeds import default_seed
 from server_process import (REPOSITORY, ServerProcess, add_server_argument, first_program,
                             memory_only, server_under_test)
 
@@ -42,7 +43,7 @@ def add_arguments(parser):
     parser.add_argument("--reference", default=valkey_server(),
                         help="the valkey-server to compare with, 9.1 or later")
     parser.add_argument("--commands", type=int, default=40000)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--spill-percent", type=int, default=2, metavar="N",
                         help="before N percent of the commands every key moves to the cold tier")
     parser.add_argument("--section", type=int, default=None, help="run only this section")

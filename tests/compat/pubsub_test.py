@@ -16,6 +16,7 @@ import time
 
 from cases import eventually, expect, run_cases
 from resp import ConnectionLost, encode, parse
+from seeds import default_seed
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
                             server_under_test)
 from sockets_test import STALLED_SYNC
@@ -284,7 +285,7 @@ def main():
     add_server_argument(parser)
     parser.add_argument("--only", default="", help="cases whose names contain this")
     parser.add_argument("--steps", type=int, default=3000)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=default_seed())
     arguments = parser.parse_args()
     binary = server_under_test(arguments)
     failures = run_cases(CASES, lambda case, folder: case(binary, folder, arguments),

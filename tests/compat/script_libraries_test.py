@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 from script_values import KINDS
+from seeds import default_seed
 from server_process import REDIS_SERVER, ServerProcess, built, memory_only
 
 CALLS_IN_A_SCRIPT = 40
@@ -102,7 +103,7 @@ def compare(redis, runner, calls):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--calls", type=int, default=100000)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--only", choices=KINDS, help="calls of this kind alone")
     parser.add_argument("--reference", default=REDIS_SERVER, help="the server to compare with")
     parser.add_argument("--runner", default=built("tests", "script_runner"))

@@ -17,6 +17,7 @@ import time
 import family_grammars
 from command_grammar import GENERIC, STRING, Vocabulary
 from resp import parse
+from seeds import default_seed
 from server_process import ServerProcess, add_server_argument, server_under_test
 
 COMMON = ["--enable-debug-command", "yes", "--appendonly", "yes", "--save", ""]
@@ -96,7 +97,7 @@ def main():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
-    seed = random.SystemRandom().randrange(1 << 32) if arguments.seed is None else arguments.seed
+    seed = default_seed() if arguments.seed is None else arguments.seed
     binary = server_under_test(arguments)
     if arguments.self_test:
         found = compare(binary, seed, 3000, altered=500)

@@ -20,6 +20,7 @@ from cases import eventually, expect, run_cases
 from certificates import Authority, client_context, openssl
 from proxy import Proxy
 from resp import Client, ConnectionLost, encode
+from seeds import default_seed
 from server_process import (ServerFailed, ServerProcess, add_server_argument, free_port,
                             memory_only, server_under_test)
 
@@ -406,7 +407,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--only", default="", help="cases whose names contain this")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10 ** 6))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--handshakes", type=int, default=1000, help="that stop half-way")
     arguments = parser.parse_args()
     binary = os.path.abspath(server_under_test(arguments))

@@ -16,6 +16,7 @@ import threading
 import time
 
 from resp import Client, ReplyError, encode, parse
+from seeds import default_seed
 from server_process import ServerProcess, add_server_argument, memory_only, server_under_test
 
 KEYS = [b"{%d}k%d" % (number % 7, number) for number in range(60)]
@@ -175,7 +176,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--seconds", type=float, default=10)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=default_seed())
     arguments = parser.parse_args()
     path = server_under_test(arguments)
     rng = random.Random(arguments.seed)

@@ -20,6 +20,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, aof_check, dropping, logged,
                             server_under_test)
@@ -208,7 +209,7 @@ def main():
     binary = server_under_test(arguments)
     if not aof_check():
         sys.exit("aof-check is not built (or set $AOF_CHECK)")
-    seed = random.SystemRandom().randrange(1 << 32) if arguments.seed is None else arguments.seed
+    seed = default_seed() if arguments.seed is None else arguments.seed
     print("seed %d" % seed)
     for policy in ("everysec", "no", "always"):
         try:

@@ -22,6 +22,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 from resp import ConnectionLost, ReplyError, encode, parse  # noqa: E402
+from seeds import default_seed  # noqa: E402
 from server_process import (ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, logged, server_under_test)
 from skips import exit_status, skip  # noqa: E402
@@ -542,7 +543,7 @@ def main():
     parser.add_argument("--volume", choices=["tmpfs", "ext4"], default=None)
     arguments = parser.parse_args()
     if arguments.seed is None:
-        arguments.seed = random.SystemRandom().randrange(1 << 32)
+        arguments.seed = default_seed()
     if (arguments.only, arguments.volume) == ("read_only", "tmpfs"):
         parser.error("the case read_only needs ext4")
     binary = server_under_test(arguments)

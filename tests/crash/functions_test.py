@@ -15,6 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 from resp import ConnectionLost, ReplyError  # noqa: E402
+from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, is_redis, logged, server_under_test)
 
@@ -131,7 +132,7 @@ def main():
     options = parser.parse_args()
     if not set(options.policies.split(",")) <= {"always", "everysec", "no"}:
         parser.error("--policies %s: choose from always, everysec and no" % options.policies)
-    seed = random.SystemRandom().randrange(1 << 32) if options.seed is None else options.seed
+    seed = default_seed() if options.seed is None else options.seed
     print("seed %d" % seed)
     if options.self_test:
         return self_test(options, seed)

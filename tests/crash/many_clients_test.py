@@ -20,6 +20,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 from resp import ConnectionLost, encode, parse  # noqa: E402
+from seeds import default_seed  # noqa: E402
 from server_grammar import Generator  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, aof_check, is_redis, logged, server_under_test)
@@ -184,7 +185,7 @@ def main():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
-    seed = random.SystemRandom().randrange(1 << 32) if arguments.seed is None else arguments.seed
+    seed = default_seed() if arguments.seed is None else arguments.seed
     if arguments.self_test and arguments.seed is None:
         seed = 1  # With some seeds, redis-server itself fails the check.
     print("seed %d" % seed)

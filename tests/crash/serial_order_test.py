@@ -17,6 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from resp import ConnectionLost, parse  # noqa: E402
 from serial_order import Operation, SerialOrder  # noqa: E402
+from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, is_redis, logged, server_under_test)
 
@@ -315,7 +316,7 @@ def main():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--self-test", action="store_true")
     options = parser.parse_args()
-    seed = random.SystemRandom().randrange(1 << 32) if options.seed is None else options.seed
+    seed = default_seed() if options.seed is None else options.seed
     print("seed %d" % seed)
     if options.self_test:
         return self_test(options, seed)

@@ -18,6 +18,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 from resp import ConnectionLost, encode  # noqa: E402
+from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, is_redis, logged, server_under_test)
 
@@ -245,7 +246,7 @@ def main():
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
-    seed = random.SystemRandom().randrange(1 << 32) if arguments.seed is None else arguments.seed
+    seed = default_seed() if arguments.seed is None else arguments.seed
     print("seed %d" % seed)
     if arguments.self_test:
         return self_test(seed, arguments)

@@ -12,6 +12,7 @@
 
 #include "aof/posix_file_system.h"
 #include "engine/persistence/disk_guard.h"
+#include "tests/sim/test_seed.h"
 #include "tests/unit/engine/persistence/log_switch.h"
 #include "tests/unit/engine/tier_fixture.h"
 
@@ -118,7 +119,7 @@ TEST_F(TierTest, RandomCommandsGiveTheSameRepliesAndState) {
   const auto reference = MustOpen(disk);
   const auto expected = reference->NewSession();
   Open();
-  const uint64_t seed = std::random_device{}();
+  const uint64_t seed = TestSeed();
   SCOPED_TRACE(seed);
   SeededRandom random(seed);
   for (int i = 0; i < 1500; ++i) {

@@ -6,11 +6,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
-#include <random>
 #include <string>
 
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
+#include "tests/sim/test_seed.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -24,7 +24,7 @@ TEST(LiveTierSpaces, ReadsGiveWhatLandedLast) {
     auto tier = *LiveTier::Open({.directory = folder + "/tier", .checkpoint = {}});
     const char* steps_text = std::getenv("HOLDFAST_SPACES_STEPS");
     const int steps = steps_text != nullptr ? std::atoi(steps_text) : 1500;
-    const uint64_t seed = std::random_device{}();
+    const uint64_t seed = TestSeed();
     SCOPED_TRACE(seed);
     SeededRandom random(seed);
     constexpr int kDatabases = 4;

@@ -158,10 +158,12 @@ TEST(ExecuteAllTest, ReadsColdKeysAhead) {
     sets.push_back(std::string("SET key").append(number).append(" ").append(number));
   ASSERT_THAT(RunBatch(*session, sets), Each("OK"));
   ASSERT_EQ(Execute(*session, "DEBUG SPILL"), "OK");
-  // The second key is read although its command has to wait, and never runs.
+  // The second key is read although its command has to wait, and never runs. The key need not stay
+  // in memory, because the waiting batch may have unpinned it before the read ends.
+  ASSERT_EQ(InfoNumber(*session, "cold_read_bytes"), 0);
   const auto waiting = db->NewSession();
   auto replies = StartBatch(*waiting, {"BLPOP list 0", "GET key0"});
-  EXPECT_TRUE(Eventually([&] { return InfoNumber(*session, "cold_keys") == 99; }));
+  EXPECT_TRUE(Eventually([&] { return InfoNumber(*session, "cold_read_bytes") > 0; }));
   EXPECT_EQ(RunBatch(*session, NumberedLines("GET key", 100)), NumberedLines("", 100));
   EXPECT_TRUE(db->Close());
   EXPECT_THAT(replies.get(), Each(StartsWith("CLOSED")));

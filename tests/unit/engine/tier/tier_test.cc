@@ -72,7 +72,10 @@ class FailingFiles final : public aof::PosixFileSystem {
 class TierTest : public TierFixture<FailingFiles> {
  protected:
   bool Save() {
-    if (!Run("BGSAVE").starts_with("Background saving")) return false;
+    // After a slow replay the store starts a snapshot by itself.
+    std::string reply;
+    const auto accepted = [&] { return !(reply = Run("BGSAVE")).contains("already in progress"); };
+    if (!Eventually(accepted) || !reply.starts_with("Background saving")) return false;
     return Eventually([&] { return Persistence(*session_, "rdb_bgsave_in_progress") == "0"; }) &&
            Persistence(*session_, "rdb_last_bgsave_status") == "ok";
   }

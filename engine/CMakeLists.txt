@@ -8,13 +8,18 @@ file(GLOB_RECURSE HOLDFAST_SOURCES CONFIGURE_DEPENDS
 # Compiled once, packed twice. Symbols are hidden: only the C API leaves the shared library.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/embed/c_api.cc PROPERTIES
                             COMPILE_DEFINITIONS HF_VERSION="${PROJECT_VERSION}")
-# The interfaces for embedders are joined separately, so that a new file there leaves the other
-# groups, and ccache's copies of them, as they are.
-file(GLOB EMBED_SOURCES CONFIGURE_DEPENDS embed/*.cc)
-list(REMOVE_ITEM HOLDFAST_SOURCES ${EMBED_SOURCES})
+# Each of these folders is joined separately, so that a new file in one leaves the groups of the
+# others, and ccache's copies of them, as they are.
+set(JOINED_SOURCES)
+foreach(folder aof memtable snapshot engine/commands engine/embed)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.cc)
+  list(REMOVE_ITEM HOLDFAST_SOURCES ${sources})
+  cmake_path(GET folder FILENAME name)
+  holdfast_join(sources ${name})
+  list(APPEND JOINED_SOURCES ${sources})
+endforeach()
 holdfast_join(HOLDFAST_SOURCES engine)
-holdfast_join(EMBED_SOURCES embed)
-add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES} ${EMBED_SOURCES})
+add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES} ${JOINED_SOURCES})
 set_target_properties(holdfast_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
                                             PRIVATE ${PROJECT_SOURCE_DIR})

@@ -2,6 +2,11 @@
 # tests/model, tests/sim/*_test.cc and the folders in SEPARATE_FOLDERS.
 # The label `sources` marks checks that read sources and run nothing.
 
+# With sanitizers, optimizing a test takes longer than the time that it saves when the test runs.
+if(HOLDFAST_SANITIZE AND NOT HOLDFAST_FUZZ)
+  add_compile_options(-O0)
+endif()
+
 # The simulated disk is a library of its own: the tests of every layer may stand on it.
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
 list(FILTER SIM_SOURCES EXCLUDE REGEX "_test\\.cc$")

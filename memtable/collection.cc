@@ -1,7 +1,6 @@
 #include "memtable/collection.h"
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -88,28 +87,6 @@ std::string JoinedRun(const PageTree& pages, uint8_t shape) {
   return run;
 }
 
-// The mark stands in the page itself, which every tree shares that has it.
-bool IsMarked(const CountedBlock& page, const PieceIdentity& pieces) {
-  auto& mark = const_cast<uint32_t&>(page.reserved);  // NOLINT: atomic_ref knows no const
-  return std::atomic_ref(mark).load(std::memory_order_relaxed) == pieces.mark;
-}
-
-void Mark(CountedBlock& page, const PieceIdentity& pieces) {
-  std::atomic_ref(page.reserved).store(pieces.mark, std::memory_order_relaxed);
-}
-
-uint64_t CollectionImage::MarkLanded() const {
-  if (pieces.value_id == 0) return pages.allocated_bytes();
-  uint64_t written = 0;
-  for (auto place = pages.First(); place; pages.Next(place)) {
-    CountedBlock* page = pages.Block(place);
-    if (IsMarked(*page, pieces)) continue;
-    Mark(*page, pieces);
-    written += page->size;
-  }
-  return written;
-}
-
 size_t Collection::AllocatedBytes() const {
   return UsableSize(this, sizeof(Collection)) + TreeBytes();
 }
@@ -150,14 +127,14 @@ void CollectionEditor::SetShape(RunShape bit, bool on) {
   *EntryBuilder::SpliceRun(entry_, 0, 1, 1) = static_cast<char>(changed(before));
 }
 
-// The tier knows pages by an identity that a copy has not: it gets another one.
+// N6: a write that is on its way was not taken from the new trees, so they are listed anew.
 void CollectionEditor::Swap(Collection& other) {
   Collection* large = object();
   HF_CHECK(large != nullptr);
   std::swap(large->shape, other.shape);
   std::swap(large->pages, other.pages);
   std::swap(large->second, other.second);
-  large->pieces = {};
+  large->listing = nullptr;
 }
 
 void CollectionEditor::EraseItems(uint64_t first, uint64_t count) {

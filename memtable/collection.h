@@ -21,15 +21,6 @@
 
 namespace holdfast::memtable {
 
-// As what the live tier has a collection in pieces. It belongs to one object in memory, from the
-// write that gave it the id until the object goes: whoever copies the object, or reads it from the
-// tier, has none, and writes all pages the first time. So nobody else names pieces that change.
-struct PieceIdentity {
-  uint64_t value_id = 0;  // 0: it is in no pieces
-  uint32_t mark = 0;      // pages that have it are in the tier as they are
-  bool named = false;     // by a row that is there, or on its way: they change together with it
-};
-
 // What an entry of form kObject points to. Copying one shares its trees, and nothing else.
 struct Collection {
   uint8_t shape = kTreeOrder;  // RunShape
@@ -37,7 +28,8 @@ struct Collection {
   // In another order. Of a sorted set: each member with its score, as a hash has its fields. Of a
   // hash: times, and the fields that expire then (field_expiry.h).
   PageTree second;
-  PieceIdentity pieces;
+  // What the keyspace keeps about this one object (engine/keyspace/paging.h). A copy has none.
+  std::shared_ptr<void> listing;
 
   Collection() = default;
   // For readers, without what can be made of the pages: nobody else has to copy that then.
@@ -55,6 +47,7 @@ struct Collection {
 
   size_t AllocatedBytes() const;  // with this
   size_t TreeBytes() const { return pages.allocated_bytes() + second.allocated_bytes(); }
+  bool HasColdParts() const { return pages.HasColdParts() || second.HasColdParts(); }
 
   static void* operator new(size_t bytes) { return Allocate(bytes); }
   static void operator delete(void* object, size_t bytes) { Free(object, bytes); }
@@ -63,16 +56,16 @@ struct Collection {
 // A large collection on its way to the live tier: what it is now, whoever changes it afterwards.
 struct CollectionImage {
   uint8_t shape = 0;
-  PageTree pages;
-  PieceIdentity pieces;        // without an id it is written as one run
-  std::vector<uint64_t> left;  // places whose pieces have to go
+  PageTree pages;   // If it is not backed by the tier, it is written into the row as one run.
+  PageTree second;  // Otherwise this is written too.
+  // About how much has to be written. It is counted only up to some tens of megabytes.
+  uint64_t unstored_bytes = 0;
+  // For rule N6: the next piece number at the time of the copy, and the original's `listing`.
+  uint64_t next_number = 0;
+  std::weak_ptr<void> listing = {};
 
-  // The tier has the pages now. How many bytes of them it was given. Any thread.
-  uint64_t MarkLanded() const;
-  uint64_t AllocatedBytes() const { return pages.allocated_bytes(); }
+  bool InPieces() const { return pages.hold() != nullptr; }
 };
-bool IsMarked(const CountedBlock& page, const PieceIdentity& pieces);
-void Mark(CountedBlock& page, const PieceIdentity& pieces);
 
 // All pages as one run.
 std::string JoinedRun(const PageTree& pages, uint8_t shape);
@@ -114,6 +107,7 @@ class CollectionView {
     for (auto place = object_->pages.First(); place; object_->pages.Next(place))
       take(object_->pages.page(place));
   }
+  bool HasColdParts() const { return object_ != nullptr && object_->HasColdParts(); }
   // Calls `take(item)` for each item as it is shown.
   template <typename Take>
   void ForEachItem(const PageOrder& order, const Take& take) const {

@@ -20,7 +20,9 @@ Discards::~Discards() {
   Free([] {});
 }
 
-bool Discards::Wants(const Collection& object) { return object.pages.pages() > kMostPagesAtOnce; }
+bool Discards::Wants(const Collection& object) {
+  return object.pages.pages() + object.second.pages() > kMostPagesAtOnce;
+}
 
 void Discards::Take(std::unique_ptr<Collection> object) {
   count_(static_cast<int64_t>(object->AllocatedBytes()));

@@ -90,6 +90,11 @@ CountedBlock* Entry::reference() const {
   return form() == ValueForm::kReference ? Load<CountedBlock*>(ValueOffset()) : nullptr;
 }
 
+bool Entry::IsPartial() const {
+  const Collection* large = object();
+  return large != nullptr ? large->HasColdParts() : form() == ValueForm::kReference;
+}
+
 CountedBlock* Entry::HeldBlock() const {
   const bool holds = form() == ValueForm::kBlock || form() == ValueForm::kReference;
   return holds ? Load<CountedBlock*>(ValueOffset()) : nullptr;

@@ -85,6 +85,8 @@ class Entry {
   // Collections: the run of a small one, else empty; the other form, else null.
   std::string_view Packed() const;
   Collection* object() const;
+  // Whether the value, or a part of it, is only in the tier.
+  bool IsPartial() const;
 
   // Strings. The view of an integer is written into `scratch`.
   struct Scratch {

@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "holdfast/check.h"
-#include "memtable/sorted_cut.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -36,8 +35,8 @@ std::string TimedName(UnixMs expiry_ms, std::string_view field) {
 UnixMs FirstTime(const PageTree& expiries) {
   if (expiries.empty()) return kNoExpiry;
   constexpr UnixMs kToldApart = UnixMs{1} << 53;
-  UnixMs first = TimeOf(expiries.page(expiries.First()).data() + kRunHeaderBytes);
-  if (first < kToldApart) return first;
+  UnixMs first = TimeOf(expiries.FirstPage().data() + kRunHeaderBytes);
+  if (first < kToldApart || expiries.HasColdParts()) return first;
   const auto alike = static_cast<double>(first);
   for (auto place = expiries.First(); place; expiries.Next(place)) {
     for (const char* item : ItemsIn(expiries.page(place), kTimedName)) {
@@ -46,6 +45,23 @@ UnixMs FirstTime(const PageTree& expiries) {
     }
   }
   return first;
+}
+
+// This needs no page, so a hash without due fields never reads its second tree to learn that.
+bool NoneIsDue(const PageTree& expiries, UnixMs due_ms) {
+  if (expiries.empty()) return true;
+  const UnixMs first = TimeOf(expiries.FirstPage().data() + kRunHeaderBytes);
+  return static_cast<double>(first) > static_cast<double>(due_ms);
+}
+
+// Returns true if the last fence in memory shows a time that is not due. It reads no page, which
+// matters to those who look at a hash without a plan, such as SCAN.
+bool EndsLater(const PageTree& expiries, UnixMs due_ms) {
+  const TreeChild* last = &expiries.root();
+  uint8_t height = expiries.height();
+  for (; height > 0 && !last->cold(); --height)
+    last = &static_cast<const TreeNode*>(last->below)->all().back();
+  return TimeOf(FirstRunBelow(*last, height).data() + kRunHeaderBytes) > due_ms;
 }
 
 void Fill(PageTree& expiries, const PageOrder& order, std::string_view item) {
@@ -57,16 +73,14 @@ void Fill(PageTree& expiries, const PageOrder& order, std::string_view item) {
 void Insert(PageTree& expiries, const PageOrder& order, std::string_view field, UnixMs expiry_ms) {
   const std::string item = TimedName(expiry_ms, field);
   if (expiries.empty()) return Fill(expiries, order, item);
-  SortedSpot spot =
-      FindCut(expiries, {.score = static_cast<double>(expiry_ms), .member = field, .behind = true});
+  SortedSpot spot = FindExpiry(expiries, field, expiry_ms);
   const size_t at = spot.offset();
   item.copy(SplicePage(expiries, spot.place, at, 0, item.size(), 1), item.size());
   SettlePage(expiries, order, spot.place, at);
 }
 
 void Remove(PageTree& expiries, const PageOrder& order, std::string_view field, UnixMs expiry_ms) {
-  SortedSpot spot =
-      FindCut(expiries, {.score = static_cast<double>(expiry_ms), .member = field, .behind = true});
+  SortedSpot spot = FindExpiry(expiries, field, expiry_ms);
   HF_CHECK(spot.last != nullptr && TimeOf(spot.last) == expiry_ms);
   HF_DCHECK(ElementText(ReadElement(NameOfItem(spot.last, kTimedName))).view() == field);
   const auto at = static_cast<size_t>(spot.last - spot.run.data());
@@ -90,6 +104,7 @@ UnixMs FirstExpiry(const CollectionView& hash) {
 uint64_t FieldsDue(const CollectionView& hash, UnixMs due_ms) {
   if (!hash.Has(kFieldsExpire) || due_ms == kNoExpiry) return 0;
   if (const Collection* large = hash.object()) {
+    if (NoneIsDue(large->second, due_ms)) return 0;
     const SortedSpot behind = FindCut(large->second, CutBehind(due_ms));
     return behind.place ? large->second.ItemsBefore(behind.place) + behind.before : 0;
   }
@@ -101,7 +116,8 @@ uint64_t FieldsDue(const CollectionView& hash, UnixMs due_ms) {
 bool AllAreDue(const CollectionView& hash, UnixMs due_ms) {
   if (hash.size() == 0) return false;
   if (const Collection* large = hash.object()) {
-    return large->second.items() == large->pages.items() && FieldsDue(hash, due_ms) == hash.size();
+    return large->second.items() == large->pages.items() && !EndsLater(large->second, due_ms) &&
+           FieldsDue(hash, due_ms) == hash.size();
   }
   for (const char* item : ItemsIn(hash.pack(), kHashItem)) {
     if (!IsDue(item, due_ms)) return false;
@@ -123,6 +139,7 @@ std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, si
     return fields;
   }
   const PageTree& expiries = large->second;
+  if (NoneIsDue(expiries, due_ms)) return fields;
   for (auto place = expiries.First(); place; expiries.Next(place)) {
     for (const char* item : ItemsIn(expiries.page(place), kTimedName)) {
       if (fields.size() == most || TimeOf(item) > due_ms) return fields;
@@ -130,6 +147,11 @@ std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, si
     }
   }
   return fields;
+}
+
+SortedSpot FindExpiry(const PageTree& expiries, std::string_view field, UnixMs expiry_ms) {
+  return FindCut(expiries,
+                 {.score = static_cast<double>(expiry_ms), .member = field, .behind = true});
 }
 
 void FillExpiries(Collection& hash, const PageOrder& order) {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "memtable/collection.h"
+#include "memtable/sorted_cut.h"
 
 namespace holdfast::memtable {
 
@@ -53,6 +54,8 @@ inline bool AllFieldsDue(const Entry& entry, UnixMs due_ms) {
 std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, size_t most);
 
 // ---- the second tree
+// Returns the cut behind the field with this time, whether the tree has that item or not.
+SortedSpot FindExpiry(const PageTree& expiries, std::string_view field, UnixMs expiry_ms);
 void FillExpiries(Collection& hash, const PageOrder& order);
 // After a field was changed in the first: what it had before, and has now.
 void NoteExpiry(Collection& hash, const HashSeed& seed, std::string_view field, UnixMs before_ms,

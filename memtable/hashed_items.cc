@@ -201,6 +201,11 @@ std::vector<uint64_t> RanksDue(const CollectionView& hash, const PageOrder& orde
   return ranks;
 }
 
+std::optional<uint64_t> HashAtCursor(uint64_t cursor) {
+  if (cursor > UINT64_MAX >> kCursorShift) return std::nullopt;
+  return cursor << kCursorShift;
+}
+
 uint64_t ScanHashed(const CollectionView& items, const PageOrder& order, uint64_t cursor,
                     uint64_t count, const std::function<void(const char* item)>& show) {
   if (items.object() != nullptr)
@@ -214,8 +219,9 @@ uint64_t ScanPages(const PageTree& pages, const PageOrder& order, uint64_t curso
   std::vector<PlacedItem> page;
   uint64_t shown = 0;
   uint64_t last = 0;
-  if (cursor > UINT64_MAX >> kCursorShift) return 0;  // none of ours
-  for (auto place = pages.FindKey(cursor << kCursorShift); place; pages.Next(place)) {
+  const std::optional<uint64_t> hash = HashAtCursor(cursor);
+  if (!hash) return 0;
+  for (auto place = pages.FindKey(*hash); place; pages.Next(place)) {
     ItemsInOrder(pages.page(place), order, page);
     for (const PlacedItem& placed : page) {
       const uint64_t position = placed.key >> kCursorShift;

@@ -54,6 +54,8 @@ class RankedItems {
 // The ranks of a hash's fields that are due, ascending.
 std::vector<uint64_t> RanksDue(const CollectionView& hash, const PageOrder& order, UnixMs due_ms);
 
+// Returns the hash at which a scan continues, or null if no scan can have returned this cursor.
+std::optional<uint64_t> HashAtCursor(uint64_t cursor);
 // A step of HSCAN or SSCAN: shows items from `cursor` on, `count` or a few more, and returns the
 // next cursor; 0: that were all. A pack is shown whole. Who is there all the while is shown, also
 // if the pack becomes a tree, or the key another one, in between.

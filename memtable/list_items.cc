@@ -41,7 +41,7 @@ void ShortenLastPage(PageTree& pages) {
   HF_CHECK(cut > kRunHeaderBytes && cut < run.size());
   const size_t cut_bytes = cut - kRunHeaderBytes;
   PageTree::Place before = last;
-  if (pages.Previous(before) && pages.page(before).size() + cut_bytes <= kMostPageBytes) {
+  if (pages.PreviousInMemory(before) && pages.page(before).size() + cut_bytes <= kMostPageBytes) {
     const size_t at = pages.page(before).size();
     std::memcpy(SplicePage(pages, before, at, 0, cut_bytes, cut_items),
                 run.data() + kRunHeaderBytes, cut_bytes);
@@ -64,7 +64,7 @@ void PushPage(CollectionEditor& list, PageTree::Place place, ListEnd end, const 
   PutItemsOfRun(page->data(), 1);
   code.CopyTo(page->data() + kRunHeaderBytes);
   const Side side = end == ListEnd::kLeft ? Side::kBefore : Side::kBehind;
-  InsertBeside(list.object()->pages, list.order(), place, side, 0, page);
+  InsertBeside(list.object()->pages, place, side, 0, page);
 }
 
 // Of one run. All in one piece, however many there are.
@@ -145,6 +145,23 @@ void InsertElement(CollectionEditor& list, uint64_t index, std::string_view elem
   const ElementCode code(element);
   code.CopyTo(list.Splice(spot.place, spot.at, 0, code.size(), 1));
   list.Settle(spot.place, spot.at);
+}
+
+// Whole pages go first, because EraseItems would read the first of them.
+void KeepElements(CollectionEditor& list, uint64_t first, uint64_t count) {
+  const uint64_t size = list.view().size();
+  const uint64_t end = first + count;
+  HF_CHECK(count > 0 && end <= size);
+  Collection* const large = list.object();
+  if (large != nullptr && end < size) {
+    const ListSpot last = RunAt(list.view(), end - 1);
+    const uint64_t page_end = end - 1 - last.index + ItemsOfRun(last.run);
+    large->pages.RemoveItems(page_end, size - page_end);
+  }
+  list.EraseItems(end, list.view().size() - end);
+  if (large != nullptr && first > 0)
+    large->pages.RemoveItems(0, first - RunAt(list.view(), first).index);
+  list.EraseItems(0, list.view().size() - count);
 }
 
 std::optional<uint64_t> FindElement(const CollectionView& list, std::string_view element,

@@ -37,6 +37,10 @@ void SetElement(CollectionEditor& list, uint64_t index, std::string_view element
 // It has that index then, at most the list's size.
 void InsertElement(CollectionEditor& list, uint64_t index, std::string_view element);
 
+// Erases all but the `count` elements from `first` on; at least one stays. It reads only the page
+// of the outermost element that stays, on each side where something is erased.
+void KeepElements(CollectionEditor& list, uint64_t first, uint64_t count);
+
 // The first that is equal, seen from that end.
 std::optional<uint64_t> FindElement(const CollectionView& list, std::string_view element,
                                     ListEnd from);

@@ -1,5 +1,7 @@
 #include "memtable/listpack_size.h"
 
+#include <algorithm>
+
 #include "holdfast/check.h"
 #include "memtable/codec/listpack.h"
 
@@ -22,6 +24,51 @@ void VisitRuns(const CollectionView& list, const Visit& visit) {
   const PageTree& pages = list.object()->pages;
   for (auto page = pages.First(); page && visit(pages.page(page));) pages.Next(page);
 }
+
+// Finds how far the pages of a part of a list have to be read until they hold more than some number
+// of bytes. The result is exact if those pages are in memory, and otherwise a good guess.
+class FrontMeasure {
+ public:
+  FrontMeasure(const PageTree& pages, const ListPart& part, uint64_t bytes)
+      : part_(part), most_bytes_(bytes + part.erased_bytes) {
+    Pass(pages.root(), pages.height());
+  }
+  uint64_t end() const { return std::min(rank_, part_.end); }
+
+ private:
+  // Returns false when the end is found.
+  bool Pass(const TreeChild& child, uint8_t height) {
+    if (rank_ + child.items <= part_.first) {
+      rank_ += child.items;
+      return true;
+    }
+    if (height == 0) {
+      bytes_ += BytesInPart(child);
+      rank_ += child.items;
+      return bytes_ <= most_bytes_ && rank_ < part_.end;
+    }
+    if (child.cold()) {  // The sizes of its pages are known once this node has been read.
+      rank_ = std::max(rank_, part_.first) + 1;
+      return false;
+    }
+    const auto& node = *static_cast<const TreeNode*>(child.below);
+    return std::ranges::all_of(node.all(),
+                               [&](const TreeChild& below) { return Pass(below, node.level); });
+  }
+
+  uint64_t BytesInPart(const TreeChild& page) const {
+    const uint64_t skipped = part_.first - std::min(part_.first, rank_);
+    if (page.cold()) return skipped == 0 ? page.stored_bytes : 0;
+    const std::string_view run = static_cast<const CountedBlock*>(page.below)->view();
+    const char* first = ItemAt(run, KindOf(ValueType::kList), skipped);
+    return run.size() - static_cast<size_t>(first - run.data());
+  }
+
+  const ListPart part_;
+  const uint64_t most_bytes_;
+  uint64_t rank_ = 0;
+  uint64_t bytes_ = 0;
+};
 
 }  // namespace
 
@@ -57,6 +104,19 @@ bool ListpackExceeds(const CollectionView& list, uint64_t bytes) {
     return true;
   });
   return least > bytes;
+}
+
+void WantListpackFront(PageWants& wants, const CollectionView& list, const ListPart& part,
+                       uint64_t bytes) {
+  HF_CHECK(list.object() != nullptr && part.first + part.erased_items <= part.end);
+  const uint64_t items = part.end - part.first - part.erased_items;
+  if (items == 0 || kFrameBytes + kLeastBytes * items > bytes) return;
+  // Parts that come in improve the guess, so it is made again until it stays within them.
+  for (uint64_t wanted = part.first;;) {
+    const uint64_t end = FrontMeasure(list.object()->pages, part, bytes).end();
+    if (end <= wanted || !wants.Ranks(WhichTree::kFirst, wanted, end)) return;
+    wanted = end;
+  }
 }
 
 }  // namespace holdfast::memtable

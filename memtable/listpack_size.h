@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "memtable/collection.h"
+#include "memtable/page_wants.h"
 
 namespace holdfast::memtable {
 
@@ -13,5 +14,17 @@ size_t BytesInListpack(const char* item);
 
 // Whether the list's listpack is longer than that. Elements are read only if it is a near thing.
 bool ListpackExceeds(const CollectionView& list, uint64_t bytes);
+
+// What is going to be left of a list: the elements from `first` to before `end`, of which some more
+// may be erased or replaced.
+struct ListPart {
+  uint64_t first = 0;
+  uint64_t end = 0;
+  uint64_t erased_items = 0;
+  uint64_t erased_bytes = 0;
+};
+// Wants the pages of a partly cold list that ListpackExceeds reads once only this part is left.
+void WantListpackFront(PageWants& wants, const CollectionView& list, const ListPart& part,
+                       uint64_t bytes);
 
 }  // namespace holdfast::memtable

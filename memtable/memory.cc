@@ -121,6 +121,7 @@ CountedBlock* CountedBlock::TryCreate(uint64_t capacity) {
   auto* block = new (memory) CountedBlock;
   block->references.store(1, std::memory_order_relaxed);
   block->reserved = 0;
+  block->piece = 0;
   block->size = 0;
   block->capacity = capacity;
   return block;

@@ -1,10 +1,10 @@
 #include "memtable/page_tree.h"
 
 #include <algorithm>
-#include <cstring>
-#include <new>
+#include <span>
 
 #include "memtable/run.h"
+#include "memtable/stored_value.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -12,59 +12,65 @@ namespace {
 using Node = PageTree::Node;
 using Child = PageTree::Child;
 
-// So many children that a node fills what the allocator hands out.
-constexpr size_t kCapacities[] = {3, 7, 15, 27};
-
-// Where keys are no places: of the first page, and from one that is added at an end to the next.
-constexpr uint64_t kFirstPlace = uint64_t{1} << 63;
-constexpr uint64_t kPlaceStep = uint64_t{1} << 32;
-constexpr uint64_t kLeastStep = uint64_t{1} << 16;  // where places are spread again
-
-size_t NodeBytes(size_t capacity) { return sizeof(Node) + capacity * sizeof(Child); }
-
 uint64_t ItemsBelow(const Node& node) {
   uint64_t items = 0;
   for (size_t i = 0; i < node.count; ++i) items += node.children()[i].items;
   return items;
 }
 
-void ShareBelow(const Node& node, const Child& child) {
-  if (node.level == 0) {
-    static_cast<CountedBlock*>(child.below)->references.fetch_add(1, std::memory_order_relaxed);
-  } else {
-    static_cast<Node*>(child.below)->references.fetch_add(1, std::memory_order_relaxed);
-  }
-}
-
-bool IsShared(const Node& node) { return node.references.load(std::memory_order_acquire) != 1; }
-
-void Release(Node* node);
-
-void ReleaseBelow(const Node& node, const Child& child) {
-  if (node.level == 0) {
-    BlockRef::Adopt(static_cast<CountedBlock*>(child.below)).Reset();
-  } else {
-    Release(static_cast<Node*>(child.below));
-  }
-}
-
-void Release(Node* node) {
-  const uint32_t before = node->references.fetch_sub(1, std::memory_order_acq_rel);
-  HF_CHECK(before > 0);
-  if (before > 1) return;
-  for (size_t i = 0; i < node->count; ++i) ReleaseBelow(*node, node->children()[i]);
-  Free(node, NodeBytes(node->capacity));
-}
-
 }  // namespace
 
-PageTree::PageTree(const PageTree& other)
-    : root_(other.root_), pages_(other.pages_), allocated_bytes_(other.allocated_bytes_) {
-  if (!empty()) static_cast<Node*>(root_.below)->references.fetch_add(1, std::memory_order_relaxed);
+// N5: the copy may be written to the tier, and then gives numbers to parts of the original.
+PageTree::PageTree(const PageTree& other) : root_(other.root_), totals_(other.totals_) {
+  if (other.hold_ != nullptr && !other.hold_->has_floor() && !other.IsStored())
+    other.hold_ = other.hold_->WithFloor();
+  hold_ = other.hold_;
+  if (!empty()) ShareChild(root_, height());
 }
 
 PageTree::~PageTree() {
-  if (!empty()) Release(static_cast<Node*>(root_.below));
+  if (!empty()) ReleaseChild(root_, height());
+}
+
+// ---- cold children
+
+CountedBlock* PageTree::UsePage(const Place& place) const {
+  auto* page = static_cast<CountedBlock*>(Below(place));
+  PieceMark(*page).NoteUse();
+  PieceMark(*place.last().node).NoteUse();
+  return page;
+}
+
+void* PageTree::Fault(const Place& place) const {
+  if (probed_) throw Miss{this, ItemsBefore(place)};
+  return Faulted(LeafOf(place), place.last().node->level).child().below;
+}
+
+const TreePart& PageTree::Faulted(const Child& cold, uint8_t height) const {
+  HF_CHECK(hold_ != nullptr && !probed_);
+  const PieceRef piece = RefOf(cold, height, hold_->kind());
+  if (faulted_ == nullptr) faulted_ = std::make_unique<std::map<uint64_t, TreePart>>();
+  auto found = faulted_->find(piece.number);
+  if (found == faulted_->end())
+    found = faulted_->emplace(piece.number, hold_->source().Fault(*hold_, piece)).first;
+  return found->second;
+}
+
+// The parent belongs to this tree alone.
+void PageTree::BringIn(Child& cold, uint8_t height) {
+  Faulted(cold, height).Replace(cold, totals_);
+  faulted_->erase(PieceMark::Of(cold, height).number());
+}
+
+PageTree::Place PageTree::PathInMemory(uint64_t rank) const {
+  HF_CHECK(rank < items());
+  Place place;
+  for (const Child* child = &root_;;) {
+    auto* node = static_cast<Node*>(child->below);
+    for (child = node->children(); rank >= child->items; ++child) rank -= child->items;
+    place.Push(node, static_cast<size_t>(child - node->children()));
+    if (node->level == 0 || child->cold()) return place;
+  }
 }
 
 // ---- finding
@@ -83,33 +89,38 @@ size_t PageTree::IndexOfKey(const Node& node, uint64_t key) {
   return index;
 }
 
-bool PageTree::Next(Place& place) const {
-  size_t level = place.levels_;
-  while (level > 0 && place.steps_[level - 1].index + 1 == place.steps_[level - 1].node->count)
-    --level;
-  if (level == 0) {
-    place = {};
-    return false;
+template <bool kForward>
+bool PageTree::Move(Place& place, bool only_in_memory) const {
+  const auto at_end = [](const Place::Step& step) {
+    return kForward ? step.index + 1 == step.node->count : step.index == 0;
+  };
+  while (place && at_end(place.last())) --place.levels_;
+  if (!place) return false;
+  size_t& index = place.steps_[place.levels_ - 1].index;
+  index = kForward ? index + 1 : index - 1;
+  while (!only_in_memory || !LeafOf(place).cold()) {
+    if (place.last().node->level == 0) return true;
+    auto* node = static_cast<Node*>(Below(place));
+    place.Push(node, kForward ? 0 : size_t{node->count} - 1);
   }
-  ++place.steps_[level - 1].index;
-  for (; level < place.levels_; ++level)
-    place.steps_[level] = {static_cast<Node*>(At(place, level - 1).below), 0};
-  return true;
+  place.levels_ = 0;
+  return false;
 }
 
-bool PageTree::Previous(Place& place) const {
-  size_t level = place.levels_;
-  while (level > 0 && place.steps_[level - 1].index == 0) --level;
-  if (level == 0) {
-    place = {};
-    return false;
-  }
-  --place.steps_[level - 1].index;
-  for (; level < place.levels_; ++level) {
-    auto* node = static_cast<Node*>(At(place, level - 1).below);
-    place.steps_[level] = {node, size_t{node->count} - 1};
-  }
-  return true;
+bool PageTree::Next(Place& place) const { return Move<true>(place, false); }
+bool PageTree::Previous(Place& place) const { return Move<false>(place, false); }
+bool PageTree::NextInMemory(Place& place) const { return Move<true>(place, true); }
+bool PageTree::PreviousInMemory(Place& place) const { return Move<false>(place, true); }
+
+bool PageTree::IsFirst(const Place& place) {
+  return std::ranges::all_of(std::span(place.steps_).first(place.levels_),
+                             [](const Place::Step& step) { return step.index == 0; });
+}
+
+bool PageTree::IsLast(const Place& place) {
+  return std::ranges::all_of(
+      std::span(place.steps_).first(place.levels_),
+      [](const Place::Step& step) { return step.index + 1 == step.node->count; });
 }
 
 PageTree::Place PageTree::AtRank(uint64_t& rank) const {
@@ -130,58 +141,72 @@ uint64_t PageTree::ItemsBefore(const Place& place) const {
   return items;
 }
 
-std::string_view PageTree::FirstPage(const Child& child, uint8_t level) {
-  const Child* first = &child;
-  for (; level > 0; --level) first = static_cast<const Node*>(first->below)->children();
-  return static_cast<const CountedBlock*>(first->below)->view();
-}
-
 // ---- nodes
 
 PageTree::Node* PageTree::NewNode(uint8_t level, size_t children) {
-  HF_CHECK(children <= kMostChildren);
-  const size_t capacity = *std::ranges::lower_bound(kCapacities, children);
-  auto* node = new (Allocate(NodeBytes(capacity))) Node;
-  node->references.store(1, std::memory_order_relaxed);
-  node->count = 0;
-  node->level = level;
-  node->capacity = static_cast<uint8_t>(capacity);
-  allocated_bytes_ += UsableSize(node, NodeBytes(capacity));
+  Node* node = NewTreeNode(level, children);
+  totals_.bytes += AllocatedBytesOf(*node);
   return node;
 }
 
 // Whose children have gone elsewhere.
 void PageTree::FreeShell(Node* node) {
   HF_CHECK(node->references.load(std::memory_order_relaxed) == 1);
-  allocated_bytes_ -= UsableSize(node, NodeBytes(node->capacity));
-  Free(node, NodeBytes(node->capacity));
+  totals_.bytes -= AllocatedBytesOf(*node);
+  FreeTreeNode(node);
 }
 
 // A node that others share is copied; its children are shared by one more then. Asked from the root
-// down, as whoever shares a node shares all below it.
-void PageTree::OwnNode(Child& child) {
+// down, as whoever shares a node shares all below it. N3: the copy of a landed node has landed too.
+void PageTree::Unshare(Child& child) {
+  HF_DCHECK(!child.cold());
   auto* node = static_cast<Node*>(child.below);
-  if (!IsShared(*node)) [[likely]]
+  if (!node->Shared()) [[likely]]
     return;
   Node* copy = NewNode(node->level, node->capacity);
   copy->count = node->count;
   for (size_t i = 0; i < node->count; ++i) {
     copy->children()[i] = node->children()[i];
-    ShareBelow(*copy, copy->children()[i]);
+    ShareChild(copy->children()[i], copy->level);
   }
-  allocated_bytes_ -= UsableSize(node, NodeBytes(node->capacity));
-  Release(node);
+  if (const PieceMark original(*node); original.landed()) {
+    copy->stored_bytes = node->stored_bytes;
+    copy->tally = node->tally;
+    PieceMark(*copy).SetNumber(original.number());
+    PieceMark(*copy).SetLanded();
+  }
+  totals_.bytes -= AllocatedBytesOf(*node);
+  ReleaseChild(child, static_cast<uint8_t>(copy->level + 1));
   child.below = copy;
 }
 
+// N2: the node is about to change. While it was cold, LowerKey may have stopped above it.
+void PageTree::OwnNode(Child& child) {
+  Unshare(child);
+  auto* node = static_cast<Node*>(child.below);
+  if (PieceMark(*node).number() == 0) [[likely]]
+    return;
+  PieceMark(*node).Clear();
+  node->children()[0].key = std::min(node->children()[0].key, child.key);
+}
+
 // The nodes of a place may have been copied since it was found, for another one.
-void PageTree::Own(Place& place) {
+void PageTree::OwnNodes(Place& place) {
   for (size_t level = 0; level < place.levels_; ++level) {
     Child& holder = Above(place, level);
-    if (IsShared(*static_cast<const Node*>(holder.below))) [[unlikely]]
+    if (holder.cold()) [[unlikely]]
+      BringIn(holder, place.steps_[level - 1].node->level);
+    const auto& node = *static_cast<const Node*>(holder.below);
+    if (node.Shared() || PieceMark(node).number() != 0) [[unlikely]]
       OwnNode(holder);
     place.steps_[level].node = static_cast<Node*>(holder.below);
   }
+}
+
+void PageTree::Own(Place& place) {
+  OwnNodes(place);
+  if (Child& page = At(place, place.levels_ - 1); page.cold()) [[unlikely]]
+    BringIn(page, 0);
 }
 
 // Room for so many children in the node that `child` holds, which nobody shares.
@@ -221,14 +246,14 @@ CountedBlock* PageTree::Open(Place& place) {
   HF_CHECK(place);
   Own(place);
   CountedBlock* page = Block(place);
-  allocated_bytes_ -= page->AllocatedBytes();
+  totals_.bytes -= page->AllocatedBytes();
   return page;
 }
 
 void PageTree::Close(Place& place, CountedBlock* page) {
   const auto before = static_cast<int64_t>(LeafOf(place).items);
   At(place, place.levels_ - 1).below = page;
-  allocated_bytes_ += page->AllocatedBytes();
+  totals_.bytes += page->AllocatedBytes();
   CountItems(place, ItemsOfRun(page->view()) - before);
 }
 
@@ -247,7 +272,7 @@ char* PageTree::Overwrite(Place& place) {
     Close(place, page);
   }
   HF_DCHECK(!page->Shared());
-  page->reserved = 0;  // as SpliceBlock has it
+  PieceMark(*page).Clear();
   return page->data();
 }
 
@@ -256,90 +281,16 @@ void PageTree::RecountAbove(Place& place, size_t level) {
     Above(place, i).items = ItemsBelow(*static_cast<const Node*>(Above(place, i).below));
 }
 
-void PageTree::NoteLeft() {
-  notes_left_ = true;
-  left_.clear();
-}
-
-// Another page then, as far as anybody can tell who knows the one that is there.
-void PageTree::GivePlace(Place& place, uint64_t to) {
-  Own(place);
-  Child& child = At(place, place.levels_ - 1);
-  Left(child.place);
-  auto* page = static_cast<CountedBlock*>(child.below);
-  allocated_bytes_ -= page->AllocatedBytes();
-  SpliceBlock(page, 0, 0, 0);  // copies it only if others have it
-  allocated_bytes_ += page->AllocatedBytes();
-  child.below = page;
-  child.place = to;
-}
-
-// Room behind a page: those that follow move on, as few of them as make some.
-void PageTree::SpreadPlaces(Place place) {
-  const uint64_t from = LeafOf(place).place;
-  std::vector<Place> moved;
-  uint64_t step = 0;
-  for (Place next = place; step < kLeastStep;) {
-    if (!Next(next)) {
-      step = kPlaceStep;
-      break;
-    }
-    moved.push_back(next);
-    Place behind = next;
-    if (Next(behind)) step = (LeafOf(behind).place - from) / (moved.size() + 2);
-  }
-  if (from > UINT64_MAX - (moved.size() + 1) * step) return RenumberPlaces();
-  uint64_t to = from + step;
-  for (Place& next : moved) GivePlace(next, to += step);
-}
-
-// A list that pages came to at its right end 2^31 times, and went from at its left, begins anew.
-void PageTree::RenumberPlaces() {
-  uint64_t to = kFirstPlace;
-  for (Place next = First(); next; Next(next)) {
-    HF_CHECK(to <= UINT64_MAX - kPlaceStep);
-    GivePlace(next, to);
-    to += kPlaceStep;
-  }
-}
-
-// A place for a new page behind that one, whose nodes are nobody else's. The first page gives its
-// own away and moves down: what grows there never runs out of places.
-uint64_t PageTree::PlaceAfter(Place& place) {
-  HF_CHECK(place);
-  Place beside = place;
-  const uint64_t before = LeafOf(place).place;
-  if (!Next(beside)) {
-    if (before <= UINT64_MAX - kPlaceStep) return before + kPlaceStep;
-    RenumberPlaces();
-    return PlaceAfter(place);
-  }
-  if (LeafOf(beside).place - before < 2) {
-    SpreadPlaces(place);
-    return PlaceAfter(place);
-  }
-  const uint64_t behind = LeafOf(beside).place;
-  beside = place;
-  if (!Previous(beside) && before > kPlaceStep) {
-    GivePlace(place, before - kPlaceStep);
-    return before;
-  }
-  return before + (behind - before) / 2;
-}
-
-void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page, Places places) {
-  const bool by_key = places == Places::kByKey;
-  Child added{key, by_key ? key : kFirstPlace, ItemsOfRun(page->view()), page};
-  ++pages_;
-  allocated_bytes_ += page->AllocatedBytes();
+void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page) {
+  Child added{.key = key, .items = ItemsOfRun(page->view()), .below = page};
+  totals_ += TotalsOf(added, 0);
   if (empty()) {
-    root_ = {key, added.place, 0, NewNode(0, 1)};
+    root_ = {.key = key, .below = NewNode(0, 1)};
     Insert(root_, 0, added);
     root_.items = added.items;
     return;
   }
-  Own(place);
-  if (!by_key) added.place = PlaceAfter(place);
+  OwnNodes(place);
   for (size_t level = place.levels_; level-- > 0;) {
     Child& holder = Above(place, level);
     auto* node = static_cast<Node*>(holder.below);
@@ -350,7 +301,7 @@ void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page, Places
     }
     // What grows at its end leaves full nodes behind.
     const size_t from = at == node->count ? at : node->count / 2;
-    Child right{0, 0, 0, Split(node, from)};
+    Child right{.below = Split(node, from)};
     if (at <= from && from < kMostChildren) {
       Insert(holder, at, added);
     } else {
@@ -358,7 +309,7 @@ void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page, Places
     }
     holder.items = ItemsBelow(*static_cast<const Node*>(holder.below));
     const auto* split = static_cast<const Node*>(right.below);
-    added = {split->children()[0].key, split->children()[0].place, ItemsBelow(*split), right.below};
+    added = {.key = split->children()[0].key, .items = ItemsBelow(*split), .below = right.below};
   }
   const Child left = root_;
   root_.below = NewNode(static_cast<uint8_t>(static_cast<Node*>(left.below)->level + 1), 2);
@@ -370,35 +321,26 @@ void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page, Places
 // What begins below `child` begins at a lower key from now on.
 void PageTree::LowerKey(Child& child, uint8_t level, uint64_t key) {
   child.key = key;
-  if (level == 0) return;
+  if (level == 0 || child.cold()) return;
   OwnNode(child);
   LowerKey(static_cast<Node*>(child.below)->children()[0], static_cast<uint8_t>(level - 1), key);
 }
 
 // The first child of a node has gone, which had `key`. Its range goes to what stands before it, so
 // the nodes above begin later; the first page of all has no such neighbour.
-void PageTree::PassRange(Place& place, size_t level, uint64_t key, Places places) {
+void PageTree::PassRange(Place& place, size_t level, uint64_t key) {
   Node* node = place.steps_[level].node;
   Child& first = node->children()[0];
   size_t above = level;
   while (above > 0 && place.steps_[above - 1].index == 0) --above;
-  if (above == 0) {
-    LowerKey(first, node->level, key);
-    // Or a page that comes behind it could have the same place.
-    Place lowered = First();
-    if (places == Places::kByKey && LeafOf(lowered).place != key) GivePlace(lowered, key);
-    return;
-  }
+  if (above == 0) return LowerKey(first, node->level, key);
   for (size_t i = above - 1; i < level; ++i) At(place, i).key = first.key;
 }
 
-void PageTree::Remove(Place place, Places places) {
-  Own(place);
-  CountedBlock* page = Block(place);
-  --pages_;
-  Left(LeafOf(place).place);
-  allocated_bytes_ -= page->AllocatedBytes();
-  BlockRef::Adopt(page).Reset();
+void PageTree::Remove(Place place) {
+  OwnNodes(place);
+  totals_ -= TotalsOf(LeafOf(place), 0);
+  ReleaseChild(LeafOf(place), 0);
   for (size_t level = place.levels_; level-- > 0;) {
     const auto [node, index] = place.steps_[level];
     const uint64_t key = node->children()[index].key;
@@ -406,28 +348,14 @@ void PageTree::Remove(Place place, Places places) {
               node->children() + index);
     --node->count;
     if (node->count > 0) {
-      if (index == 0) PassRange(place, level, key, places);
+      if (index == 0) PassRange(place, level, key);
       RecountAbove(place, level);
       return MergeThin(place, level);
     }
     FreeShell(node);
   }
   root_ = {};
-  HF_CHECK(pages_ == 0 && allocated_bytes_ == 0);
-}
-
-// What is about to go: no longer this tree's, whoever else has it.
-void PageTree::Discount(const Child& child, uint8_t level) {
-  if (level == 0) {
-    --pages_;
-    Left(child.place);
-    allocated_bytes_ -= static_cast<const CountedBlock*>(child.below)->AllocatedBytes();
-    return;
-  }
-  const auto* node = static_cast<const Node*>(child.below);
-  for (size_t i = 0; i < node->count; ++i)
-    Discount(node->children()[i], static_cast<uint8_t>(level - 1));
-  allocated_bytes_ -= UsableSize(node, NodeBytes(node->capacity));
+  HF_CHECK(totals_.pages == 0 && totals_.bytes == 0 && totals_.cold == 0);
 }
 
 // Some of the holder's items, but not all.
@@ -445,11 +373,12 @@ void PageTree::RemoveBelow(Child& holder, uint64_t first, uint64_t count) {
       *kept++ = *child;
     } else if (to - from < items) {
       HF_CHECK(node->level > 0);  // pages go as a whole
+      if (child->cold()) BringIn(*child, node->level);
       RemoveBelow(*child, from - before, to - from);
       *kept++ = *child;
     } else {
-      Discount(*child, node->level);
-      ReleaseBelow(*node, *child);
+      totals_ -= TotalsOf(*child, node->level);
+      ReleaseChild(*child, node->level);
     }
     before += items;
   }
@@ -462,33 +391,28 @@ void PageTree::RemoveBelow(Child& holder, uint64_t first, uint64_t count) {
 void PageTree::RemoveItems(uint64_t first, uint64_t count) {
   HF_CHECK(first <= items() && count <= items() - first);
   if (count == 0) return;
-  const uint64_t lowest = key(First());
+  const uint64_t lowest = root_.key;
   if (count == items()) {
-    auto* root = static_cast<Node*>(root_.below);
-    Discount(root_, static_cast<uint8_t>(root->level + 1));
-    Release(root);
+    ReleaseChild(root_, height());
     root_ = {};
-    HF_CHECK(pages_ == 0 && allocated_bytes_ == 0);
+    totals_ = {};
     return;
   }
   RemoveBelow(root_, first, count);
-  if (first == 0) {
-    const auto* root = static_cast<const Node*>(root_.below);
-    LowerKey(root_, static_cast<uint8_t>(root->level + 1), lowest);
-  }
+  if (first == 0) LowerKey(root_, height(), lowest);
   // The nodes on both sides of the gap may have few children left.
-  for (uint64_t beside : {first, first - 1}) {
+  for (const uint64_t beside : {first, first - 1}) {
     if (beside >= items()) continue;
-    Place place = AtRank(beside);
-    Own(place);
+    Place place = PathInMemory(beside);
+    OwnNodes(place);
     MergeThin(place, place.levels_ - 1);
   }
 }
 
 void PageTree::RemoveSome() {
-  const Place first = First();
-  HF_CHECK(first);
-  RemoveItems(0, ItemsBelow(*first.steps_[first.levels_ - 1].node));
+  const Place first = PathInMemory(0);
+  const Node& node = *first.last().node;
+  RemoveItems(0, node.level == 0 ? ItemsBelow(node) : LeafOf(first).items);
 }
 
 bool PageTree::ForgetShared() {
@@ -500,7 +424,7 @@ bool PageTree::ForgetShared() {
                                           std::memory_order_relaxed))
       continue;
     root_ = {};
-    pages_ = allocated_bytes_ = 0;
+    totals_ = {};
     return true;
   }
   return false;
@@ -512,7 +436,8 @@ void PageTree::MergeThin(Place& place, size_t level) {
     Node* parent = place.steps_[level - 1].node;
     const size_t index = place.steps_[level - 1].index;
     const auto children_of = [parent](size_t i) {
-      return size_t{static_cast<const Node*>(parent->children()[i].below)->count};
+      const Child& child = parent->children()[i];  // A cold node counts as full.
+      return child.cold() ? kMostChildren : size_t{static_cast<const Node*>(child.below)->count};
     };
     const size_t count = children_of(index);
     if (count > kThinNode) continue;
@@ -522,7 +447,8 @@ void PageTree::MergeThin(Place& place, size_t level) {
       AbsorbNext(parent, index - 1);
     }
   }
-  for (auto* root = static_cast<Node*>(root_.below); root->count == 1 && root->level > 0;
+  for (auto* root = static_cast<Node*>(root_.below);
+       root->count == 1 && root->level > 0 && !root->children()[0].cold();
        root = static_cast<Node*>(root_.below)) {
     root_.below = root->children()[0].below;
     FreeShell(root);

@@ -6,44 +6,35 @@
 // copies those on the way to the change first, so a copy stays what it was: for a write to the live
 // tier, a snapshot's image, a reply, COPY.
 //
-// Each page has a place, by which the live tier knows it: places ascend, and a page that gets
-// another one is another page then, as is one that was changed. So the tier need be given only
-// pages that it has not, and the places that have none any more (`left`).
+// A tree that is backed by the cold tier may have cold children (tree_node.h); its root is always
+// in memory. A command's plan brings in the pages that it needs beforehand (page_wants.h). Should a
+// function here reach a cold child all the same, it reads the piece on the calling thread. That is
+// a *fault*: the result is right, but the caller waits for the disk with its locks held.
 //
 // A tree belongs to one thread at a time (a collection's: who holds its shard's lock); trees that
 // share nodes may belong to different threads.
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "holdfast/check.h"
 #include "holdfast/memory.h"
+#include "memtable/tree_node.h"
 
 namespace holdfast::memtable {
 
+class TreeHold;
+
 class PageTree {
  public:
-  struct Child {
-    uint64_t key = 0;       // the lowest that belongs here: at most that of any item below
-    uint64_t place = 0;     // of a page
-    uint64_t items = 0;     // below
-    void* below = nullptr;  // a Node, or on level 0 a page's CountedBlock
-  };
-  struct Node {
-    std::atomic<uint32_t> references;
-    uint16_t count;
-    uint8_t level;  // 0: its children are pages
-    uint8_t capacity;
-    Child* children() { return reinterpret_cast<Child*>(this + 1); }
-    const Child* children() const { return reinterpret_cast<const Child*>(this + 1); }
-  };
-  static_assert(sizeof(Node) == 8 && sizeof(Child) == 32);
+  using Child = TreeChild;
+  using Node = TreeNode;
 
   // Where a page stands. Void after a change of the tree, but for what says otherwise.
   class Place {
@@ -52,12 +43,17 @@ class PageTree {
 
    private:
     friend class PageTree;
+    friend class TreeResidency;
     struct Step {
       Node* node;
       size_t index;
     };
-    static constexpr size_t kMostLevels = 12;
-    std::array<Step, kMostLevels> steps_;  // from the root down
+    const Step& last() const { return steps_[levels_ - 1]; }
+    void Push(Node* node, size_t index) {
+      HF_DCHECK(index < node->count && levels_ < kMostTreeLevels);
+      steps_[levels_++] = {node, index};
+    }
+    std::array<Step, kMostTreeLevels> steps_;  // from the root down
     size_t levels_ = 0;
   };
 
@@ -72,11 +68,19 @@ class PageTree {
 
   bool empty() const { return root_.below == nullptr; }
   uint64_t items() const { return root_.items; }
-  uint64_t pages() const { return pages_; }
-  // Whether nothing was changed since one was copied from the other. While both are there.
+  uint64_t pages() const { return totals_.pages; }  // Those that are in memory.
+  bool HasColdParts() const { return totals_.cold != 0; }
+  // True only if nothing was changed since one was copied from the other. A part that has come in
+  // or left counts as a change too.
   bool SameAs(const PageTree& other) const { return root_.below == other.root_.below; }
   // Of nodes and pages, as the allocator handed them out, be they shared or not.
-  uint64_t allocated_bytes() const { return allocated_bytes_; }
+  uint64_t allocated_bytes() const { return totals_.bytes; }
+  // Null unless the tree is backed by the tier.
+  const std::shared_ptr<const TreeHold>& hold() const { return hold_; }
+  // Whether the tier has the tree as it is now.
+  bool IsStored() const { return empty() || PieceMark(RootNode()).landed(); }
+  const Child& root() const { return root_; }
+  uint8_t height() const { return static_cast<uint8_t>(empty() ? 0 : RootNode().level + 1); }
 
   Place First() const {
     return Descend([](const Node&) { return size_t{0}; });
@@ -87,6 +91,11 @@ class PageTree {
   // for (auto place = tree.First(); place; tree.Next(place))
   bool Next(Place& place) const;  // false: it was the last, and is void
   bool Previous(Place& place) const;
+  // The same, but they also return false instead of reaching a cold child.
+  bool NextInMemory(Place& place) const;
+  bool PreviousInMemory(Place& place) const;
+  static bool IsFirst(const Place& place);
+  static bool IsLast(const Place& place);
   // The last page to which `belongs(child, level)` says yes, else the first. Who is no page yet
   // asks FirstPage for the lowest item.
   template <typename Belongs>
@@ -109,16 +118,17 @@ class PageTree {
 
   std::string_view page(const Place& place) const { return Block(place)->view(); }
   CountedBlock* Block(const Place& place) const {  // to be shared
+    if (HasColdParts()) [[unlikely]]
+      return UsePage(place);
     return static_cast<CountedBlock*>(LeafOf(place).below);
   }
   uint64_t key(const Place& place) const { return LeafOf(place).key; }
-  uint64_t place(const Place& place) const { return LeafOf(place).place; }
-  // Of a tree that has pages: the first of all, and the first below a child of a node of that
-  // level.
-  std::string_view FirstPage() const {
-    return FirstPage(root_, static_cast<uint8_t>(static_cast<const Node*>(root_.below)->level + 1));
+  // Of an ordered tree that has pages: a run that begins with the first item of all, or with the
+  // first below a child of a node of that level. See FirstRunBelow.
+  std::string_view FirstPage() const { return FirstRunBelow(root_, height()); }
+  static std::string_view FirstPage(const Child& child, uint8_t level) {
+    return FirstRunBelow(child, level);
   }
-  static std::string_view FirstPage(const Child& child, uint8_t level);
 
   // ---- changes; a place is void afterwards unless it is said to stay
   // Takes a page out to be changed, and puts it, or what has taken its place, back. The place
@@ -134,52 +144,51 @@ class PageTree {
   void CountItems(Place& place, int64_t added);
   // A page of which bytes are to be written over, no more. The place stays.
   char* Overwrite(Place& place);
-  // Takes over one reference of the page. Into an empty tree with any place. kByKey: pages are
-  // found by their keys alone, which all differ: these are their places as well. Of one tree always
-  // the same.
-  enum class Places : uint8_t { kBetween, kByKey };
-  void InsertAfter(Place place, uint64_t key, CountedBlock* page, Places places = Places::kBetween);
-  void Append(uint64_t key, CountedBlock* page, Places places = Places::kBetween) {
-    InsertAfter(Last(), key, page, places);
-  }
+  // Takes over one reference of the page. Into an empty tree with any place.
+  void InsertAfter(Place place, uint64_t key, CountedBlock* page);
+  void Append(uint64_t key, CountedBlock* page) { InsertAfter(Last(), key, page); }
   // What belonged to the page belongs to the one before it from then on; to the next, if it was the
   // first.
-  void Remove(Place place, Places places = Places::kBetween);
+  void Remove(Place place);
 
   // Takes out pages that hold the items from that rank on, so many, and nothing else: whole nodes
-  // where they hold no others. Where pages are not found by their keys alone.
+  // where they hold no others. Cold children that lie within the range are not read.
   void RemoveItems(uint64_t first, uint64_t count);
   // The first pages, some dozen of them: for who has all day.
   void RemoveSome();
   // Lets go of all at once, unless it would have to be freed: false, and it is as it was.
   bool ForgetShared();
 
-  // From now on places that lose their page are noted; up to kMostLeft, then `lost_track()`.
-  void NoteLeft();
-  bool lost_track() const { return left_.size() > kMostLeft; }
-  const std::vector<uint64_t>& left() const { return left_; }
-  void ForgetLeft() { left_.clear(); }
-  static constexpr size_t kMostLeft = 4096;
+  // While a plan probes the tree, this is thrown in the place of a fault (page_wants.h).
+  struct Miss {
+    const PageTree* tree;
+    uint64_t rank;  // The first item below the cold child.
+  };
 
  private:
-  static constexpr size_t kMostChildren = 27;
+  friend class TreeResidency;
+  static constexpr size_t kMostChildren = kMostTreeChildren;
   static constexpr size_t kThinNode = kMostChildren / 4;
   static constexpr size_t kMergedNode = kMostChildren * 3 / 4;
   static constexpr size_t kNodeBytes = sizeof(Node) + kMostChildren * sizeof(Child);
   static constexpr size_t kFetchedPageBytes = 512;
 
+  const Node& RootNode() const { return *static_cast<const Node*>(root_.below); }
+  // The node or page at which a place, or the beginning of one, ends.
+  void* Below(const Place& place) const {
+    const Child& child = LeafOf(place);
+    if (child.cold()) [[unlikely]]
+      return Fault(place);
+    return child.below;
+  }
   template <typename Choose>
   Place Descend(const Choose& choose) const {
     Place place;
-    for (const Child* child = &root_; child->below != nullptr;) {
-      auto* node = static_cast<Node*>(child->below);
-      const size_t index = choose(*node);
-      HF_DCHECK(index < node->count && place.levels_ < Place::kMostLevels);
-      place.steps_[place.levels_++] = {node, index};
-      if (node->level == 0) break;
-      child = &node->children()[index];
+    if (empty()) return place;
+    for (auto* node = static_cast<Node*>(root_.below);; node = static_cast<Node*>(Below(place))) {
+      place.Push(node, choose(*node));
+      if (node->level == 0) return place;
     }
-    return place;
   }
   // The same where each node is looked at in several places, and then the page.
   template <typename Choose>
@@ -199,7 +208,7 @@ class PageTree {
   }
   static size_t IndexOfKey(const Node& node, uint64_t key);
   static const Child& LeafOf(const Place& place) {
-    const auto& [node, index] = place.steps_[place.levels_ - 1];
+    const auto& [node, index] = place.last();
     return node->children()[index];
   }
   static Child& At(Place& place, size_t level) {
@@ -208,40 +217,43 @@ class PageTree {
   // What holds the node of that step.
   Child& Above(Place& place, size_t level) { return level == 0 ? root_ : At(place, level - 1); }
 
+  // Ends at a page, or else at the cold child that has the item.
+  Place PathInMemory(uint64_t rank) const;
+  template <bool kForward>
+  bool Move(Place& place, bool only_in_memory) const;
+  CountedBlock* UsePage(const Place& place) const;
+  void* Fault(const Place& place) const;
+  const TreePart& Faulted(const Child& cold, uint8_t height) const;
+  void BringIn(Child& cold, uint8_t height);
+
   Node* NewNode(uint8_t level, size_t children);
   void FreeShell(Node* node);
   void Own(Place& place);
+  void OwnNodes(Place& place);
   void OwnNode(Child& child);
+  void Unshare(Child& child);
   void Widen(Child& child, size_t children);
   void Insert(Child& holder, size_t at, const Child& added);
   Node* Split(Node* node, size_t from);
   void RecountAbove(Place& place, size_t level);
-  uint64_t PlaceAfter(Place& place);
-  void RenumberPlaces();
-  void SpreadPlaces(Place place);
-  void GivePlace(Place& place, uint64_t to);
-  void Left(uint64_t place) {
-    if (notes_left_ && !lost_track()) left_.push_back(place);
-  }
   void LowerKey(Child& child, uint8_t level, uint64_t key);
-  void PassRange(Place& place, size_t level, uint64_t key, Places places);
+  void PassRange(Place& place, size_t level, uint64_t key);
   void RemoveBelow(Child& holder, uint64_t first, uint64_t count);
-  void Discount(const Child& child, uint8_t level);
   void MergeThin(Place& place, size_t level);
   void AbsorbNext(Node* parent, size_t index);
   void Swap(PageTree& other) noexcept {
     std::swap(root_, other.root_);
-    std::swap(pages_, other.pages_);
-    std::swap(allocated_bytes_, other.allocated_bytes_);
-    std::swap(notes_left_, other.notes_left_);
-    std::swap(left_, other.left_);
+    std::swap(totals_, other.totals_);
+    std::swap(hold_, other.hold_);
+    std::swap(faulted_, other.faulted_);
   }
 
   Child root_;  // its `below` is a node, or null
-  uint64_t pages_ = 0;
-  uint64_t allocated_bytes_ = 0;
-  bool notes_left_ = false;     // a copy notes nothing
-  std::vector<uint64_t> left_;  // places without a page
+  TreeTotals totals_;
+  mutable std::shared_ptr<const TreeHold> hold_;  // Copying a tree may give it a floor (N5).
+  // What faults have read, by number. Readers must not change nodes, which others may share.
+  mutable std::unique_ptr<std::map<uint64_t, TreePart>> faulted_;
+  bool probed_ = false;
 };
 
 }  // namespace holdfast::memtable

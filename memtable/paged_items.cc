@@ -41,12 +41,10 @@ size_t CutOf(const PageTree& tree, const PageOrder& order, const PageTree::Place
              const std::vector<PlacedItem>& items) {
   const std::string_view run = tree.page(place);
   if (!order.kind.hashed) {
-    PageTree::Place beside = place;
     const size_t last = static_cast<size_t>(items.back().item - run.data());
     // Behind what a group has pending there are records of other kinds.
-    if (at >= last && (order.kind.records || !tree.Next(beside))) return items.size() - 1;
-    beside = place;
-    if (at == kRunHeaderBytes && !tree.Previous(beside)) return 1;
+    if (at >= last && (order.kind.records || PageTree::IsLast(place))) return items.size() - 1;
+    if (at == kRunHeaderBytes && PageTree::IsFirst(place)) return 1;
   }
   size_t cut = 0;
   for (size_t bytes = 0; bytes < run.size() / 2 && cut + 1 < items.size(); ++cut)
@@ -73,7 +71,7 @@ void PartTwo(PageTree& tree, const PageOrder& order, PageTree::Place place,
   const uint64_t key = order.KeyOf(items[1].item);
   CountedBlock* page = PageOf(items, shorter, shorter + 1, order.kind);
   SplicePage(tree, place, at, texts[shorter].size(), 0, -1);
-  InsertBeside(tree, order, place, shorter == 0 ? Side::kBefore : Side::kBehind, key, page);
+  InsertBeside(tree, place, shorter == 0 ? Side::kBefore : Side::kBehind, key, page);
 }
 
 void DividePage(PageTree& tree, const PageOrder& order, PageTree::Place place, size_t at) {
@@ -91,7 +89,7 @@ void DividePage(PageTree& tree, const PageOrder& order, PageTree::Place place, s
                              halves[1]->size > kMostPageBytes && items.size() - cut > 1};
   BlockRef::Adopt(tree.Open(place)).Reset();
   tree.Close(place, halves[0]);
-  tree.InsertAfter(place, key, halves[1], PlacesOf(order));
+  tree.InsertAfter(place, key, halves[1]);
   // Where there are long elements.
   for (const size_t half : {0, 1}) {
     uint64_t rank = before + half * cut;
@@ -99,22 +97,18 @@ void DividePage(PageTree& tree, const PageOrder& order, PageTree::Place place, s
   }
 }
 
-void JoinNext(PageTree& tree, const PageOrder& order, PageTree::Place place) {
+void JoinNext(PageTree& tree, PageTree::Place place) {
   PageTree::Place next = place;
   const size_t size = tree.page(place).size();
-  if (!tree.Next(next) || size + tree.page(next).size() > kJoinedPageBytes) return;
+  if (!tree.NextInMemory(next) || size + tree.page(next).size() > kJoinedPageBytes) return;
   const BlockRef taken = BlockRef::Share(tree.Block(next));
   const std::string_view items = taken->view().substr(kRunHeaderBytes);
   char* out = SplicePage(tree, place, size, 0, items.size(), ItemsOfRun(taken->view()));
   std::memcpy(out, items.data(), items.size());
-  tree.Remove(next, PlacesOf(order));
+  tree.Remove(next);
 }
 
 }  // namespace
-
-PageTree::Places PlacesOf(const PageOrder& order) {
-  return order.kind.hashed ? PageTree::Places::kByKey : PageTree::Places::kBetween;
-}
 
 uint64_t KeyOfScore(double score) {
   const auto bits = std::bit_cast<uint64_t>(score);
@@ -169,22 +163,20 @@ char* SplicePage(PageTree& tree, PageTree::Place& place, size_t at, size_t erase
 void SettlePage(PageTree& tree, const PageOrder& order, PageTree::Place place, size_t at) {
   const std::string_view run = tree.page(place);
   const uint16_t items = ItemsOfRun(run);
-  if (items == 0) return tree.Remove(place, PlacesOf(order));
+  if (items == 0) return tree.Remove(place);
   if (run.size() > kMostPageBytes && items > 1) return DividePage(tree, order, place, at);
-  if (run.size() < kThinPageBytes) JoinNext(tree, order, place);
+  if (run.size() < kThinPageBytes) JoinNext(tree, place);
 }
 
-// A tree only inserts behind a page: to come before it the new one takes its place, and what was
-// there is another page, at another place, to the live tier.
-void InsertBeside(PageTree& tree, const PageOrder& order, PageTree::Place place, Side side,
-                  uint64_t key, CountedBlock* page) {
+// A tree only inserts behind a page: to come before it the new one takes its place.
+void InsertBeside(PageTree& tree, PageTree::Place place, Side side, uint64_t key,
+                  CountedBlock* page) {
   if (side == Side::kBefore) {
-    SplicePage(tree, place, kRunHeaderBytes, 0, 0, 0);
     CountedBlock* moved = tree.Open(place);
     tree.Close(place, page);
     page = moved;
   }
-  tree.InsertAfter(place, key, page, PlacesOf(order));
+  tree.InsertAfter(place, key, page);
 }
 
 void PageFiller::Add(std::string_view item) {
@@ -201,7 +193,7 @@ void PageFiller::Add(std::string_view item) {
 void PageFiller::Finish() {
   if (items_ == 0) return;
   PutItemsOfRun(page_.data(), items_);
-  tree_.Append(key_, MakeBlock(page_), PlacesOf(order_));
+  tree_.Append(key_, MakeBlock(page_));
   page_.resize(kRunHeaderBytes);
   items_ = 0;
 }

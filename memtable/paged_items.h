@@ -25,8 +25,6 @@ struct PageOrder {
   uint64_t KeyOf(const char* item) const;
 };
 
-PageTree::Places PlacesOf(const PageOrder& order);
-
 // A score as a number that sorts like it.
 uint64_t KeyOfScore(double score);
 
@@ -53,8 +51,8 @@ void SettlePage(PageTree& tree, const PageOrder& order, PageTree::Place place, s
 // Puts a page with items of its own before or behind one that stays whole; `key` is that of the
 // second then. `place` is void afterwards.
 enum class Side : uint8_t { kBefore, kBehind };
-void InsertBeside(PageTree& tree, const PageOrder& order, PageTree::Place place, Side side,
-                  uint64_t key, CountedBlock* page);
+void InsertBeside(PageTree& tree, PageTree::Place place, Side side, uint64_t key,
+                  CountedBlock* page);
 
 // Fills a tree with items in their order.
 class PageFiller {

@@ -89,7 +89,7 @@ char* SpliceInPlace(CountedBlock& block, size_t at, size_t erased, size_t insert
   const size_t behind = block.size - at - erased;
   if (behind > 0 && erased != inserted) std::memmove(out + inserted, out + erased, behind);
   block.size = size;
-  block.reserved = 0;  // it is not what anybody else has (PieceIdentity)
+  block.piece = 0;  // N2: it is no longer what the tier has.
   return out;
 }
 

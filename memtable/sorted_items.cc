@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -174,6 +175,13 @@ ScoredName At(const CollectionView& set, uint64_t rank) {
   return found;
 }
 
+// The first page may be cold, because its fence has the score too.
+double LowestScore(const CollectionView& set) {
+  const std::string_view run =
+      set.object() != nullptr ? set.object()->pages.FirstPage() : set.pack();
+  return ReadScore(run.data() + kRunHeaderBytes);
+}
+
 // Where scores differ texts are in no order. Of a small set it is what stands before the first that
 // is not, as in Redis, whose skiplists find anything in a large one; here the members alone decide,
 // whatever pages they lie in: replay must find the same.
@@ -201,9 +209,15 @@ uint64_t ItemsBeforeText(const CollectionView& set, const SortedCut& cut) {
 
 }  // namespace
 
+bool IsOutermost(const SortedCut& cut) {
+  constexpr double kInfinity = std::numeric_limits<double>::infinity();
+  return !cut.member && (!cut.score || *cut.score == (cut.behind ? kInfinity : -kInfinity));
+}
+
 uint64_t ItemsBefore(const CollectionView& set, const SortedCut& cut) {
-  const bool by_text = !cut.score && cut.member && set.size() != 0;
-  if (by_text && At(set, 0).score != At(set, set.size() - 1).score)
+  if (IsOutermost(cut)) return cut.behind ? set.size() : 0;
+  const bool by_text = !cut.score && set.size() != 0;
+  if (by_text && LowestScore(set) != At(set, set.size() - 1).score)
     return ItemsBeforeText(set, cut);
   const Spot spot = FindCut(set, cut);
   return spot.place ? set.object()->pages.ItemsBefore(spot.place) + spot.before : spot.before;
@@ -247,13 +261,17 @@ void EraseMember(CollectionEditor& set, std::string_view member, double score) {
   if (Collection* large = set.object()) ForgetScore(*large, set.order().seed, member);
 }
 
-// Of many members that go the others' scores are sorted anew, which takes less than to find each.
-void EraseRange(CollectionEditor& set, const PositionRange& range) {
+// If many members go, sorting the others anew takes less time than finding each of them.
+bool ErasingRemakesMembers(uint64_t erased, uint64_t size) {
   constexpr uint64_t kManyTimes = 4;
+  return erased * kManyTimes > size - erased;
+}
+
+void EraseRange(CollectionEditor& set, const PositionRange& range) {
   HF_CHECK(range.end <= set.view().size());
   Collection* const large = set.object();
   const uint64_t staying = set.view().size() - range.size();
-  const bool remakes = range.size() * kManyTimes > staying;
+  const bool remakes = ErasingRemakesMembers(range.size(), set.view().size());
   if (large != nullptr && !remakes) {
     ForEachIn(set.view(), range, false, [&](const ScoredName& member) {
       ForgetScore(*large, set.order().seed, ElementText(member.member()).view());

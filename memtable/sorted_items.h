@@ -31,6 +31,8 @@ bool StandsBefore(const ScoredName& first, const ScoredName& second);
 std::optional<double> ScoreOf(const CollectionView& set, const HashSeed& seed,
                               std::string_view member);
 
+// Whether the cut lies before or behind all members of any set. ItemsBefore reads no page for it.
+bool IsOutermost(const SortedCut& cut);
 uint64_t ItemsBefore(const CollectionView& set, const SortedCut& cut);
 
 struct PositionRange {
@@ -49,6 +51,8 @@ void PutScore(CollectionEditor& set, std::string_view member, std::optional<doub
               double score);
 void EraseMember(CollectionEditor& set, std::string_view member, double score);
 void EraseRange(CollectionEditor& set, const PositionRange& range);
+// Whether EraseRange rebuilds the second tree from all pages of the first.
+bool ErasingRemakesMembers(uint64_t erased, uint64_t size);
 
 // The value of a new key: at least one member, each there once, in their order.
 CollectionValue MakeSorted(std::span<const ScoredName> members, const HashSeed& seed,

@@ -1,7 +1,9 @@
 #include "memtable/stream_groups.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string>
+#include <utility>
 
 #include "holdfast/check.h"
 
@@ -148,16 +150,23 @@ void PutGroup(CollectionEditor& stream, const StreamGroup& group) {
   PutGroupFields(WritableAt(stream, RecordKey::Group(group.name)), group);
 }
 
+std::array<RecordRange, 3> RecordsOfGroup(uint32_t group) {
+  HF_CHECK(group <= kMostNumber);
+  return {{{RecordKey::ConsumerName(group, {}), RecordKey::ConsumerName(group + 1, {})},
+           {RecordKey::Consumer(group, 0), RecordKey::Consumer(group + 1, 0)},
+           {RecordKey::Pending(group, {}), RecordKey::Pending(group + 1, {})}}};
+}
+
+// All cuts are found first, because a search after an erasure may end in another, cold page.
 void EraseGroup(CollectionEditor& stream, const StreamGroup& group) {
-  const uint32_t number = group.number;
-  HF_CHECK(number <= kMostNumber);
-  const auto place = FindRecord(stream.view(), RecordKey::Group(group.name));
+  std::vector<std::pair<uint64_t, uint64_t>> ranks;
+  for (const auto& [from, to] : RecordsOfGroup(group.number))
+    ranks.emplace_back(RecordsBefore(stream.view(), from), RecordsBefore(stream.view(), to));
+  const std::string name(group.name);
+  for (const auto& [first, end] : std::views::reverse(ranks)) EraseRecords(stream, first, end);
+  const auto place = FindRecord(stream.view(), RecordKey::Group(name));
   HF_CHECK(place.has_value());
   EraseRecord(stream, *place);
-  EraseRecords(stream, RecordKey::Pending(number, {}), RecordKey::Pending(number + 1, {}));
-  EraseRecords(stream, RecordKey::Consumer(number, 0), RecordKey::Consumer(number + 1, 0));
-  EraseRecords(stream, RecordKey::ConsumerName(number, {}),
-               RecordKey::ConsumerName(number + 1, {}));
   StreamHead head = HeadOf(stream.view());
   HF_CHECK(head.groups > 0);
   --head.groups;
@@ -193,9 +202,7 @@ std::vector<StreamConsumer> ConsumersOf(const CollectionView& stream, uint32_t g
   return consumers;
 }
 
-namespace {
-
-uint32_t NextNumber(const CollectionView& stream, uint32_t group) {
+uint32_t NextConsumerNumber(const CollectionView& stream, uint32_t group) {
   const RecordCut cut = CutAt(stream, RecordKey::Consumer(group + 1, 0), false);
   const std::string_view last = RecordWalk(stream, cut).Previous();
   if (last.empty() || TagOf(last) != RecordTag::kConsumer || NumberAt(last, kGroupAt) != group)
@@ -204,12 +211,10 @@ uint32_t NextNumber(const CollectionView& stream, uint32_t group) {
   return highest < kMostNumber ? highest + 1 : FreeNumber(ConsumersOf(stream, group));
 }
 
-}  // namespace
-
 StreamConsumer AddConsumer(CollectionEditor& stream, StreamGroup& group, std::string_view name,
                            int64_t seen_ms) {
   const StreamConsumer consumer{.group = group.number,
-                                .number = NextNumber(stream.view(), group.number),
+                                .number = NextConsumerNumber(stream.view(), group.number),
                                 .seen_ms = seen_ms,
                                 .name = name};
   HF_CHECK(consumer.number <= kMostNumber && group.consumers < kMostNumber);

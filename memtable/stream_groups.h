@@ -6,6 +6,7 @@
 // a copy, but for names: those end with the next change. Who has changed a copy puts it back.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -57,6 +58,14 @@ std::optional<StreamGroup> FindGroup(const CollectionView& stream, std::string_v
 StreamGroup AddGroup(CollectionEditor& stream, std::string_view name, const StreamId& last_id,
                      int64_t entries_read);
 void PutGroup(CollectionEditor& stream, const StreamGroup& group);
+// The records from one key to before another.
+struct RecordRange {
+  RecordKey from;
+  RecordKey to;
+};
+// Where the consumers' names, the consumers and the pending entries of a group are, in this order.
+std::array<RecordRange, 3> RecordsOfGroup(uint32_t group);
+// Of the pages in those ranges, it reads only the ones at their ends.
 void EraseGroup(CollectionEditor& stream, const StreamGroup& group);
 // In the order of their names, as consumers.
 std::vector<StreamGroup> GroupsOf(const CollectionView& stream);
@@ -66,6 +75,8 @@ std::optional<StreamConsumer> FindConsumer(const CollectionView& stream, uint32_
                                            std::string_view name);
 std::optional<StreamConsumer> ConsumerAt(const CollectionView& stream, uint32_t group,
                                          uint32_t number);
+// The number that AddConsumer would assign.
+uint32_t NextConsumerNumber(const CollectionView& stream, uint32_t group);
 // There is none of that name. Counted in `group`, which the caller puts back.
 StreamConsumer AddConsumer(CollectionEditor& stream, StreamGroup& group, std::string_view name,
                            int64_t seen_ms);
@@ -88,6 +99,7 @@ class PendingWalk {
  public:
   PendingWalk(const CollectionView& stream, uint32_t group, const StreamId& from)
       : group_(group), records_(stream, CutAt(stream, RecordKey::Pending(group, from), false)) {}
+  PendingWalk(const RecordWalk& records, uint32_t group) : group_(group), records_(records) {}
   bool Next(PendingEntry& entry);
 
  private:

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "holdfast/check.h"
+#include "memtable/stream_parts.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -82,9 +83,9 @@ std::optional<StreamEntry> EntryIn(std::string_view block, const StreamId& id) {
 }
 
 RecordWalk BlocksFrom(const CollectionView& stream, const StreamId& first) {
-  const auto block = BlockFor(stream, first);
-  const StreamId from = block ? BlockHeader::Of(RecordAt(stream, *block)).first : StreamId();
-  return RecordWalk(stream, CutAt(stream, RecordKey::Entries(from), false));
+  RecordCut cut = CutAt(stream, RecordKey::Entries(first), true);
+  if (cut.last != nullptr && TagOf(RecordOf(cut.last)) == RecordTag::kEntries) cut.next = cut.last;
+  return RecordWalk(stream, cut);
 }
 
 RecordWalk BlocksUpTo(const CollectionView& stream, const StreamId& last) {
@@ -189,10 +190,16 @@ bool EraseEntry(CollectionEditor& stream, StreamHead& head, const StreamId& id) 
 
 namespace {
 
-// `length`: of what is left of the stream.
-bool GoesWhole(const BlockHeader& block, uint64_t length, const StreamTrim& trim) {
-  if (trim.max_length) return length >= *trim.max_length + block.entries;
-  return block.last < trim.min_id;
+// Whether the entries of all blocks before this rank are below `id`, as far as the first ID of the
+// block at that rank tells. It reads no cold page.
+bool AllBeforeAreBelow(const CollectionView& stream, uint64_t rank, const StreamId& id) {
+  if (rank == stream.size()) return false;
+  const RecordKey key = RecordKey::Entries(id);
+  if (const Collection* large = stream.object()) {
+    const StreamPart part = PartAtRank(large->pages, rank);
+    if (part.first == rank) return key.Compare(RecordOf(part.run().data() + kRunHeaderBytes)) <= 0;
+  }
+  return key.Compare(RecordOf(CutAtRank(stream, rank).next)) <= 0;
 }
 
 bool HasSomeToTrim(std::string_view block, uint64_t length, const StreamTrim& trim) {
@@ -229,39 +236,90 @@ uint64_t TrimWithin(CollectionEditor& stream, StreamHead& head, const StreamTrim
   return gone;
 }
 
+// Counts the blocks that go, from the first one on. A cold part is counted by its tally, without
+// being read, if each of its blocks would go. So the result does not depend on what is in memory.
+class TrimCounter {
+ public:
+  TrimCounter(const CollectionView& stream, const StreamHead& head, const StreamTrim& trim)
+      : stream_(stream), head_(head), trim_(trim) {}
+
+  TrimPlan Count() {
+    RecordCut cut = CutAt(stream_, RecordKey::Entries({}), false);
+    plan_.first = RankOf(stream_, cut);
+    while (plan_.end() < stream_.size() && !IsShortEnough(0)) {
+      if (cut.next == cut.run.data() + cut.run.size()) {
+        if (TakeColdPart()) continue;
+        cut = CutAtRank(stream_, plan_.end());
+      }
+      if (!TakeBlock(RecordOf(cut.next))) break;
+      cut.next += ElementBytes(cut.next);
+    }
+    return plan_;
+  }
+
+ private:
+  uint64_t Length() const { return head_.length - plan_.entries; }
+  // Whether MAXLEN would be met if this many more entries went.
+  bool IsShortEnough(uint64_t entries) const {
+    return trim_.max_length && Length() <= *trim_.max_length + entries;
+  }
+  bool ExceedsLimit(uint64_t entries) const {
+    return trim_.limit != 0 && plan_.entries + entries > trim_.limit;
+  }
+
+  // XSETID can lower the stream's last ID below a deleted one. The last ID of a block may therefore
+  // lie beyond the start of the next block, and cannot decide alone.
+  bool GoesWhole(const BlockHeader& block) const {
+    if (trim_.max_length) return Length() >= *trim_.max_length + block.entries;
+    return block.last < trim_.min_id || AllBeforeAreBelow(stream_, plan_.end() + 1, trim_.min_id);
+  }
+
+  bool TakeBlock(std::string_view block) {
+    const BlockHeader header = BlockHeader::Of(block);
+    if (ExceedsLimit(header.entries)) return false;
+    if (!GoesWhole(header)) {
+      plan_.within = !trim_.whole_blocks && HasSomeToTrim(block, Length(), trim_);
+      return false;
+    }
+    ++plan_.blocks;
+    plan_.entries += header.entries;
+    return true;
+  }
+
+  // A part that brings the length exactly to MAXLEN is read, as empty blocks at its end would stay.
+  bool TakeColdPart() {
+    if (!stream_.HasColdParts()) return false;
+    const StreamPart part = PartAtRank(stream_.object()->pages, plan_.end());
+    if (!part.cold() || part.first != plan_.end()) return false;
+    const uint64_t entries = part.Entries();
+    if (ExceedsLimit(entries) || IsShortEnough(entries)) return false;
+    if (!trim_.max_length && !AllBeforeAreBelow(stream_, part.end(), trim_.min_id)) return false;
+    plan_.blocks += part.child->items;
+    plan_.entries += entries;
+    return true;
+  }
+
+  const CollectionView& stream_;
+  const StreamHead& head_;
+  const StreamTrim& trim_;
+  TrimPlan plan_;
+};
+
 }  // namespace
 
 TrimPlan PlanTrim(const CollectionView& stream, const StreamHead& head, const StreamTrim& trim) {
-  TrimPlan plan;
-  if (head.length <= trim.max_length.value_or(0)) return plan;
-  RecordWalk blocks(stream, CutAt(stream, RecordKey::Entries({}), false));
-  for (std::string_view block = blocks.Next(); !block.empty(); block = blocks.Next()) {
-    const uint64_t length = head.length - plan.entries;
-    if (trim.max_length && length <= *trim.max_length) break;
-    const BlockHeader header = BlockHeader::Of(block);
-    if (trim.limit != 0 && plan.entries + header.entries > trim.limit) break;
-    if (!GoesWhole(header, length, trim)) {
-      plan.within = !trim.whole_blocks && HasSomeToTrim(block, length, trim);
-      break;
-    }
-    ++plan.blocks;
-    plan.entries += header.entries;
-  }
-  return plan;
+  if (head.length <= trim.max_length.value_or(0)) return {};
+  return TrimCounter(stream, head, trim).Count();
 }
 
 uint64_t TrimEntries(CollectionEditor& stream, StreamHead& head, const StreamTrim& trim,
                      const TrimPlan& plan) {
   HF_CHECK(plan.entries <= head.length);
   head.length -= plan.entries;
-  if (plan.blocks > 0)
-    stream.EraseItems(RecordsBefore(stream.view(), RecordKey::Entries({})), plan.blocks);
+  if (plan.blocks > 0) EraseRecords(stream, plan.first, plan.end());
   if (!plan.within) return plan.entries;
-  RecordWalk walk(stream.view(), CutAt(stream.view(), RecordKey::Entries({}), false));
-  const StreamId first = BlockHeader::Of(walk.Next()).first;
-  const auto place = FindRecord(stream.view(), RecordKey::Entries(first));
-  HF_CHECK(place.has_value());
-  return plan.entries + TrimWithin(stream, head, trim, *place);
+  const RecordPlace place = CutAtRank(stream.view(), plan.first).NextPlace();
+  return plan.entries + TrimWithin(stream, head, trim, place);
 }
 
 // ---- reading
@@ -282,9 +340,10 @@ std::optional<StreamId> FirstEntryId(const CollectionView& stream) {
 
 std::optional<StreamId> LastEntryId(const CollectionView& stream) {
   if (stream.size() == 0) return std::nullopt;
-  std::string_view block = RecordAt(stream, LastPlace(stream));
-  RecordWalk blocks(stream, CutAt(stream, RecordKey::Of(block), false));
-  for (; TagOf(block) == RecordTag::kEntries; block = blocks.Previous()) {
+  const RecordCut cut = CutAtRank(stream, stream.size() - 1);
+  RecordWalk blocks(stream, cut);
+  for (std::string_view block = RecordOf(cut.next); TagOf(block) == RecordTag::kEntries;
+       block = blocks.Previous()) {
     const BlockHeader header = BlockHeader::Of(block);
     if (header.entries == 0) continue;
     if (header.deleted == 0) return header.last;

@@ -50,12 +50,16 @@ struct StreamTrim {
 };
 // What would go.
 struct TrimPlan {
+  uint64_t first = 0;    // The rank of the first block; 0 if the stream is short enough already.
   uint64_t blocks = 0;   // whole ones
   uint64_t entries = 0;  // in them
   bool within = false;   // some of the next block's, too
 
+  uint64_t end() const { return first + blocks; }
   bool IsEmpty() const { return blocks == 0 && !within; }
 };
+// Cold pages that go as a whole are not read, neither here nor by TrimEntries. TrimEntries reads no
+// page that this function has not read.
 TrimPlan PlanTrim(const CollectionView& stream, const StreamHead& head, const StreamTrim& trim);
 // Returns how many have gone.
 uint64_t TrimEntries(CollectionEditor& stream, StreamHead& head, const StreamTrim& trim,

@@ -6,6 +6,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/stream_block.h"
+#include "memtable/stream_parts.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -154,6 +155,8 @@ uint64_t RecordKey::number() const {
   const uint64_t lead = static_cast<uint64_t>(tag()) << kTagShift;
   const auto in_group = [&](uint64_t rest) {
     const uint64_t group = std::min<uint64_t>(NumberAt(prefix, 1), UINT16_MAX);
+    // All groups from the highest number on share one key, so that their records stay in order.
+    if (group == UINT16_MAX) rest = kMostInGroup;
     return lead | group << kGroupShift | std::min(rest, kMostInGroup);
   };
   switch (tag()) {
@@ -176,18 +179,38 @@ uint64_t RecordKey::number() const {
 
 // ---- finding
 
+bool BeginsBeforeCut::BreakTie(const PageTree::Child& child, uint8_t level) const {
+  return StandsBefore(PageTree::FirstPage(child, level).data() + kRunHeaderBytes, key_, behind_);
+}
+
 RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind) {
   RecordCut cut{.place = {}, .run = stream.pack()};
   if (const Collection* large = stream.object()) {
-    const uint64_t number = key.number();
-    cut.place = large->pages.Find([&](const PageTree::Child& child, uint8_t level) {
-      if (child.key != number) return child.key < number;
-      return StandsBefore(PageTree::FirstPage(child, level).data() + kRunHeaderBytes, key, behind);
-    });
+    cut.place = large->pages.Find(BeginsBeforeCut(key, behind));
     if (cut.place) cut.run = large->pages.page(cut.place);
   }
   FindIn(cut, key, behind);
   return cut;
+}
+
+RecordCut CutAtRank(const CollectionView& stream, uint64_t rank) {
+  HF_CHECK(rank < stream.size());
+  RecordCut cut{.place = {}, .run = stream.pack(), .before = rank};
+  if (const Collection* large = stream.object()) {
+    cut.place = large->pages.AtRank(cut.before);
+    cut.run = large->pages.page(cut.place);
+  }
+  cut.next = cut.run.data() + kRunHeaderBytes;
+  for (uint64_t i = 0; i < cut.before; ++i) {
+    cut.last = cut.next;
+    cut.next += ElementBytes(cut.next);
+  }
+  return cut;
+}
+
+uint64_t RankOf(const CollectionView& stream, const RecordCut& cut) {
+  const Collection* large = stream.object();
+  return (large != nullptr && cut.place ? large->pages.ItemsBefore(cut.place) : 0) + cut.before;
 }
 
 std::string_view RecordAt(const CollectionView& stream, const RecordPlace& place) {
@@ -204,9 +227,7 @@ std::optional<RecordPlace> FindRecord(const CollectionView& stream, const Record
 }
 
 uint64_t RecordsBefore(const CollectionView& stream, const RecordKey& key) {
-  const RecordCut cut = CutAt(stream, key, false);
-  const Collection* large = stream.object();
-  return (large != nullptr && cut.place ? large->pages.ItemsBefore(cut.place) : 0) + cut.before;
+  return RankOf(stream, CutAt(stream, key, false));
 }
 
 // ---- changes
@@ -267,10 +288,30 @@ void EraseRecord(CollectionEditor& stream, const RecordPlace& place) {
   stream.Settle(page, place.at);
 }
 
-void EraseRecords(CollectionEditor& stream, const RecordKey& from, const RecordKey& to) {
-  const uint64_t first = RecordsBefore(stream.view(), from);
-  const uint64_t end = RecordsBefore(stream.view(), to);
+namespace {
+
+// Returns the nearest rank, in the given direction, at which a page begins or the stream ends.
+uint64_t PageBoundary(const PageTree& pages, uint64_t rank, bool forward) {
+  if (rank == pages.items() || PartAtRank(pages, rank).first == rank) return rank;
+  uint64_t index = rank;
+  const PageTree::Place place = pages.AtRank(index);
+  return rank - index + (forward && index > 0 ? ItemsOfRun(pages.page(place)) : 0);
+}
+
+}  // namespace
+
+// The whole pages go first, because EraseItems would read the first of them.
+void EraseRecords(CollectionEditor& stream, uint64_t first, uint64_t end) {
   HF_CHECK(first <= end && first > 0);  // the head stays
+  if (first == end) return;
+  if (Collection* large = stream.object()) {
+    const uint64_t from = PageBoundary(large->pages, first, true);
+    const uint64_t to = PageBoundary(large->pages, end, false);
+    if (from < to) {
+      large->pages.RemoveItems(from, to - from);
+      end -= to - from;
+    }
+  }
   stream.EraseItems(first, end - first);
 }
 
@@ -336,6 +377,16 @@ bool CheckRecords(std::string_view run) {
     before = RecordOf(item);
   }
   return true;
+}
+
+std::string_view FenceOfRecord(std::string_view record) {
+  if (TagOf(record) != RecordTag::kEntries) return record;
+  return record.substr(0, PrefixBytes(RecordTag::kEntries));
+}
+
+bool CheckFenceOfRecord(std::string_view fence) {
+  if (fence.empty() || TagOf(fence) != RecordTag::kEntries) return CheckRecord(fence);
+  return fence.size() == PrefixBytes(RecordTag::kEntries);
 }
 
 uint64_t EntriesInRun(std::string_view run) {

@@ -115,6 +115,27 @@ struct RecordCut {
 };
 // `behind`: a record that has this very place stands before the cut.
 RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind);
+// Returns the cut before the record with this rank, in that record's page.
+RecordCut CutAtRank(const CollectionView& stream, uint64_t rank);
+// Returns how many records stand before the cut.
+uint64_t RankOf(const CollectionView& stream, const RecordCut& cut);
+
+// The test with which CutAt chooses among the children of a node. It reads no cold page.
+class BeginsBeforeCut {
+ public:
+  BeginsBeforeCut(const RecordKey& key, bool behind)
+      : key_(key), number_(key.number()), behind_(behind) {}
+  bool operator()(const PageTree::Child& child, uint8_t level) const {
+    return child.key != number_ ? child.key < number_ : BreakTie(child, level);
+  }
+
+ private:
+  bool BreakTie(const PageTree::Child& child, uint8_t level) const;
+
+  const RecordKey& key_;
+  const uint64_t number_;
+  const bool behind_;
+};
 
 std::string_view RecordAt(const CollectionView& stream, const RecordPlace& place);
 std::optional<RecordPlace> FindRecord(const CollectionView& stream, const RecordKey& key);
@@ -135,8 +156,9 @@ char* SpliceRecord(CollectionEditor& stream, RecordPlace& place, size_t at, size
 // After a record has grown: its page may be too full now.
 void SettleRecord(CollectionEditor& stream, const RecordPlace& place);
 void EraseRecord(CollectionEditor& stream, const RecordPlace& place);
-// From one place to before the other.
-void EraseRecords(CollectionEditor& stream, const RecordKey& from, const RecordKey& to);
+// Erases the records with the ranks from `first` to before `end`. It reads only pages that keep
+// some of their records.
+void EraseRecords(CollectionEditor& stream, uint64_t first, uint64_t end);
 
 // Records one after the other, from a cut on. Nothing changes the stream meanwhile.
 class RecordWalk {
@@ -155,6 +177,9 @@ class RecordWalk {
 
 // What a run holds is records, in their order, and each is whole.
 bool CheckRecords(std::string_view run);
+// The part of a record that stands for it in a fence (tree_node.h): all of it, except for a block.
+std::string_view FenceOfRecord(std::string_view record);
+bool CheckFenceOfRecord(std::string_view fence);
 // How many entries a run has.
 uint64_t EntriesInRun(std::string_view run);
 

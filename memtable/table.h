@@ -102,6 +102,8 @@ class Table {
   // An entry is changed by a CollectionEditor: it leaves the accounts, and what has become of it
   // comes back. Its ticket is void then.
   void BeginEdit(const Entry& entry) { entry_bytes_ -= entry.EditedBytes(); }
+  // Pages of an entry have come from the tier, or have left. That is no change of its value.
+  void NoteResized(int64_t bytes) { entry_bytes_ += static_cast<size_t>(bytes); }
   // In between a pack became a tree.
   void HasGrownLarge(const Entry& entry) {
     entry_bytes_ += entry.AllocatedBytes() - entry.EditedBytes();

@@ -144,11 +144,11 @@ void BlockedClients::ServeKey(const KeyHandle& key, KeyAccess& access, LockedSha
       AskToRetry(next->waiter);
       if (!waiter.claimed() && Consumes(waiter)) at.ticket = kBehindAllOfKind;
     };
-    if (!access.Known(key)) {
+    const std::vector<std::string_view> args = waiter.Args();
+    if (!access.Known(key) || !thread_.loader.HasPages(key, waiter.entry(), args)) {
       ask_to_retry();
       continue;
     }
-    const std::vector<std::string_view> args = waiter.Args();
     if (!IsReady(waiter, args, access, key)) {
       // If only the type of the key decides, the others of its kind get nothing either.
       if (Consumes(waiter)) at.ticket = kBehindAllOfKind;
@@ -156,7 +156,11 @@ void BlockedClients::ServeKey(const KeyHandle& key, KeyAccess& access, LockedSha
     }
     std::vector<KeyHandle> keys;
     thread_.locker.Collect(waiter.database(), waiter.entry(), args, keys);
-    if (!LockOtherKeys(waiter, keys, access, locks)) {
+    const auto has_pages = [&](const KeyHandle& other) {
+      return !locks.Holds(*other.shard) || thread_.loader.HasPages(other, waiter.entry(), args);
+    };
+    if (!LockOtherKeys(waiter, keys, access, locks) ||
+        (keys.size() > 1 && !std::ranges::all_of(keys, has_pages))) {
       ask_to_retry();
     } else if (waiter.Claim()) {
       Serve(waiter, args, keys, access, locks);

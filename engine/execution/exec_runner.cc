@@ -130,9 +130,14 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
       break;
     WantKeysOfTransaction(thread_, session);
     if (swaps) WantKeysWatchedAcrossSwaps(thread_, session, locks);
-    const bool may_step = thread_.loader.wanted().size() > kMostKeysAtOnce &&
-                          thread_.batch.budget().limited() &&
-                          MayChangeThreads(session, kMayRunOnScriptThread);
+    const bool may_move = MayChangeThreads(session, kMayRunOnScriptThread);
+    const bool may_step = may_move && thread_.loader.wanted().size() > kMostKeysAtOnce &&
+                          thread_.batch.budget().limited();
+    if (may_move && !thread_.loader.PlansAreExact()) {
+      locks.Release();
+      thread_.loader.Unpin();
+      return RunStepwise(session, exec, reply);
+    }
     if (may_step && thread_.loader.WasDeclined(session)) {
       locks.Release();
       thread_.loader.Unpin();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/spec/plan_context.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/invoke.h"
 #include "engine/keyspace/eviction_action.h"
@@ -14,6 +15,7 @@
 #include "eviction/victim.h"
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
+#include "memtable/field_plans.h"
 
 namespace holdfast {
 
@@ -28,9 +30,15 @@ constexpr int kKeysPerLook = 16;  // The clock is read once for so many keys, as
 constexpr int kFruitless = 16;
 constexpr int kMostFruitless = 16 * kFruitless;
 
+constexpr size_t kFieldsPerStep = 128;  // They take about 100 us under the lock.
+
+void PlanDueFields(commands::PlanContext& ctx) {
+  if (ctx.view.Has(memtable::kFieldsExpire))
+    memtable::WantDueFields(ctx.wants, ctx.view, ctx.order.seed, ctx.now_ms, kFieldsPerStep);
+}
+
 ExpiryResult DeleteDueFields(KeyAccess& access, const KeyHandle& key, memtable::Entry* hash,
                              UnixMs now_ms) {
-  constexpr size_t kFieldsPerStep = 128;  // They take about 100 us under the lock.
   const std::vector<std::string> due =
       memtable::DueFields(memtable::CollectionView(hash), now_ms, kFieldsPerStep);
   if (due.empty()) return ExpiryResult::kNotDue;
@@ -55,17 +63,13 @@ EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
   EvictionEnd end = EvictionEnd::kReached;
   int fruitless = 0;
   for (int tried = 1; budget.staying() > target_bytes; ++tried) {
-    const keyspace::ShardPicker::Place place =
-        picker_.Pick(rules.policy.expiring_only, thread_.batch.eviction_random());
-    if (place.shard == nullptr) {
+    const Victim victim = EvictNext();
+    if (victim == Victim::kNoKeys) {
       end = EvictionEnd::kNothingLeft;
       break;
     }
-    const Victim victim = eviction::VictimPool::Serves(rules.policy)
-                              ? EvictFromPool(*place.shard, place.database)
-                              : EvictFromTable(*place.shard, place.database);
-    fruitless = victim == Victim::kEvicted ? 0 : fruitless + 1;
-    if (fruitless != 0 && fruitless % kFruitless == 0) {
+    if (victim != Victim::kPassed) fruitless = victim == Victim::kEvicted ? 0 : fruitless + 1;
+    if (victim != Victim::kPassed && fruitless != 0 && fruitless % kFruitless == 0) {
       // The keys may be elsewhere by now, unless it is only the queue of cold writes that is full.
       if (victim == Victim::kNone || budget.leaving() == 0) picker_.Forget();
       // They may also be on their way to the tier, wait for a snapshot, or be in use by a script.
@@ -89,6 +93,32 @@ EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
   if (tier != nullptr && budget.leaving() > 0 && budget.AboveLimit(0)) tier->Hurry();
   RecordEvictionLatency(started_ns);
   return end;
+}
+
+KeyRemover::Victim KeyRemover::EvictNext() {
+  const EvictionRules& rules = thread_.batch.rules();
+  if (rules.spills && pages_.PagesAreNext()) {
+    const keyspace::PagesShed shed = thread_.keyspace.paging().ShedNext(rules.policy.expiring_only);
+    pages_.NotePages(shed);
+    if (!shed.stuck) return VictimOf(shed);
+  }
+  const keyspace::ShardPicker::Place place =
+      picker_.Pick(rules.policy.expiring_only, thread_.batch.eviction_random());
+  victim_bytes_ = 0;
+  Victim victim = Victim::kNoKeys;
+  if (place.shard != nullptr) {
+    victim = eviction::VictimPool::Serves(rules.policy)
+                 ? EvictFromPool(*place.shard, place.database)
+                 : EvictFromTable(*place.shard, place.database);
+  }
+  pages_.NoteKey(victim_bytes_);
+  return victim;
+}
+
+// Sparing a page is progress too, because the hand takes it the next time.
+KeyRemover::Victim KeyRemover::VictimOf(const keyspace::PagesShed& shed) {
+  if (shed.freed_bytes > 0) thread_.batch.budget().NoteVictim(shed.freed_bytes);
+  return shed.freed_bytes + shed.spared_bytes > 0 ? Victim::kEvicted : Victim::kPassed;
 }
 
 void KeyRemover::RecordEvictionLatency(int64_t started_ns) {
@@ -144,6 +174,15 @@ KeyRemover::Victim KeyRemover::Evict(const KeyHandle& key, memtable::Entry* entr
   const bool spills = thread_.batch.rules().spills;
   HF_DCHECK(locks.Holds(*key.shard));
   HF_CHECK(spills || !key.shard->in_steps);
+  if (keyspace::Paging& paging = thread_.keyspace.paging(); spills && paging.ShedsPages(*entry)) {
+    const keyspace::PagesShed shed = paging.Shed(key, *entry);
+    // If no page can leave although nothing is changed, the roots alone are that large.
+    if (!shed.stuck || entry->Has(memtable::kDirty)) {
+      locks.Release();
+      victim_bytes_ = shed.freed_bytes;
+      return shed.stuck ? Victim::kMustStay : VictimOf(shed);
+    }
+  }
   const uint64_t bytes = entry->AllocatedBytes();
   std::optional<std::string> too_large;  // The key's name may be freed with its entry.
   if (LargeKeyWarnings::IsTooLarge(bytes, thread_.batch.budget().limit()))
@@ -154,6 +193,7 @@ KeyRemover::Victim KeyRemover::Evict(const KeyHandle& key, memtable::Entry* entr
   locks.Release();
   committer_.Finish();
   if (!evicted) return Victim::kMustStay;
+  victim_bytes_ = bytes;
   thread_.batch.budget().NoteVictim(bytes);
   // The last snapshot has the key, and a later DEL of it finds nothing to change.
   if (!spills) thread_.stats.counters().changes.Add(1);
@@ -217,7 +257,7 @@ KeyRemover::Lookup KeyRemover::LockWithHeader(KeyHandle& key,
     const memtable::Table* table = key.shard->table(key.database);
     if (only_cold && table != nullptr && table->Find(key.ref) != nullptr) return Lookup::kNoSuchKey;
     thread_.loader.ClearWanted();
-    thread_.loader.Want(key, keyspace::Need::kHeader);
+    thread_.loader.Want(key, keyspace::Need::kHeader, PlanDueFields);
     if (!thread_.loader.FetchInPlace(locks)) return Lookup::kUnreadable;
   } while (locks.HoldsNothing());
   return Lookup::kLocked;

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "engine/execution/committer.h"
+#include "engine/execution/page_eviction.h"
 #include "engine/execution/prepared_command.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/keyspace/keyspace.h"
@@ -35,7 +36,7 @@ enum class ExpiryResult : uint8_t {
 class KeyRemover {
  public:
   KeyRemover(ThreadState& thread, Committer& committer)
-      : thread_(thread), committer_(committer), picker_(thread.keyspace) {}
+      : thread_(thread), committer_(committer), picker_(thread.keyspace), pages_(thread.keyspace) {}
 
   // Evicts until at most `target_bytes` stay in memory, or for about `slice_ns` if that is not
   // negative.
@@ -56,10 +57,13 @@ class KeyRemover {
   bool MayDrop() const;
 
  private:
-  enum class Victim : uint8_t { kEvicted, kNone, kMustStay };
+  // kPassed: a hand has moved on through a large collection, but has evicted nothing yet.
+  enum class Victim : uint8_t { kEvicted, kPassed, kNone, kMustStay, kNoKeys };
   enum class Lookup : uint8_t { kLocked, kNoSuchKey, kUnreadable };
 
   bool MayEvict() const { return thread_.batch.rules().spills || MayDrop(); }
+  Victim EvictNext();
+  Victim VictimOf(const keyspace::PagesShed& shed);
   Victim EvictFromTable(keyspace::Shard& shard, int database);
   Victim EvictFromPool(keyspace::Shard& shard, int database);
   Victim Evict(const keyspace::KeyHandle& key, memtable::Entry* entry,
@@ -72,6 +76,8 @@ class KeyRemover {
   ThreadState& thread_;
   Committer& committer_;
   keyspace::ShardPicker picker_;
+  PageEviction pages_;
+  uint64_t victim_bytes_ = 0;  // The size of what the last turn of the keys has evicted.
   eviction::VictimPool pool_;
   uint64_t pool_generation_ = 0;  // The pool was filled under these eviction rules.
   int replays_until_eviction_ = 0;

@@ -14,7 +14,8 @@ void ReplayPins::NoteUse(const keyspace::KeyHandle& key) {
   const uint64_t least_bytes = std::max(kLeastBytes, keyspace_.budget().limit() / kPartOfLimit);
   const memtable::Table* table = key.shard->table(key.database);
   const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-  const uint64_t bytes = entry != nullptr ? entry->AllocatedBytes() : 0;
+  if (entry == nullptr || entry->object() != nullptr) return;
+  const uint64_t bytes = entry->AllocatedBytes();
   if (bytes <= least_bytes) return;
   const keyspace::SpaceId space = keyspace_.space(key.database);
   const std::lock_guard lock(mutex_);

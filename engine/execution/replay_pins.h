@@ -1,5 +1,6 @@
-// Keeps large values in memory while a replay or an import is changing them. A collection arrives
-// as many commands. If it were evicted between two of them, each would read and write all of it.
+// Keeps long strings in memory while a replay is changing them. If one were evicted between two
+// commands, each would read and write all of it. Collections need no pin, as they move page by
+// page.
 //
 // A value stays pinned until other commands have brought a quarter of `maxmemory` since its last
 // use. The pinned values together, apart from the largest, take at most half of `maxmemory`.

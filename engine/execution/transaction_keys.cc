@@ -69,7 +69,7 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
   bool transfers = false;
   DatabaseTracker databases(session.database, thread.keyspace.databases());
   for (const commands::QueuedCommand& queued : session.transaction.queue) {
-    const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+    const auto args = loader.Keep({queued.args.begin(), queued.args.end()});
     const size_t first = loader.wanted().size();
     if (NeedsScriptLock(*queued.entry)) {  // A script may do anything with its declared keys.
       std::vector<keyspace::KeyHandle> keys;
@@ -90,7 +90,10 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
   const auto wants_value = [](const WantedKey& wanted) { return wanted.need == Need::kValue; };
   if (!transfers || std::ranges::none_of(loader.wanted(), wants_value)) return;
   for (WantedKey& wanted : loader.wanted()) {
-    if (wanted.need == Need::kRow) wanted.need = Need::kValue;
+    if (wanted.need != Need::kRow) continue;
+    wanted.need = Need::kValue;
+    wanted.plan = [](commands::PlanContext&) {};  // The pages of a collection stay where they are.
+    wanted.may_move = true;
   }
 }
 

@@ -22,6 +22,7 @@
 #include "memtable/collection.h"
 #include "memtable/entry.h"
 #include "memtable/key.h"
+#include "memtable/stored_value.h"
 
 namespace holdfast::keyspace {
 
@@ -84,9 +85,9 @@ struct ColdItem {
   // Or this, of a large collection: what it is now, whoever changes it afterwards.
   std::shared_ptr<const memtable::CollectionImage> collection = {};
 
-  // Of what is shared with the keyspace, not copied.
+  // Of what is to be written and is shared with the keyspace, not copied.
   uint64_t SharedBytes() const {
-    if (collection != nullptr) return collection->AllocatedBytes();
+    if (collection != nullptr) return collection->unstored_bytes;
     return block ? block->AllocatedBytes() : 0;
   }
 };
@@ -110,6 +111,7 @@ struct ColdLanded {
   uint16_t ticket = 0;
   bool evict = false;
   uint64_t leaving_bytes = 0;
+  const memtable::CollectionImage* collection = nullptr;
 };
 
 // What a read found.
@@ -118,7 +120,8 @@ struct ColdValue {
   std::string_view bytes = {};  // of the value, unless only facts were asked for
   BlockRef block = {};          // or this, of a long value
   BlockRef reference = {};      // or what names it: a long value that was not asked for
-  std::shared_ptr<const memtable::Collection> collection = {};  // or this, of a large collection
+  // Or this, of a large collection. It may have cold parts.
+  std::shared_ptr<const memtable::Collection> collection = {};
   // The value is here though less was asked for: of a hash whose fields expire what a header says
   // may be wrong by now.
   bool whole = false;
@@ -154,7 +157,7 @@ class ColdStore {
   // before, if it probes, to Keyspace::Probed, with no lock held. The bytes are copied here.
   virtual void Queue(ColdItem item) = 0;
   // For a collection that goes to the tier in pieces; never given before.
-  virtual memtable::PieceIdentity NewPieces() = 0;
+  virtual std::shared_ptr<memtable::StoredValue> NewValue() = 0;
 
   // ---- no lock held; List, ReadEach and ReadReferenced inside EXEC: the gate, so they must not
   // wait for it
@@ -173,7 +176,8 @@ class ColdStore {
                                           memtable::KeyOrder end, size_t enough,
                                           const TakeName& take) = 0;
   // Shows those of the keys that there are, in any order: a few at a time, they are all in memory
-  // meanwhile. May take seconds. Unlike a load it leaves nothing behind.
+  // meanwhile. May take seconds. Unlike a load it leaves nothing behind. Of a paged collection only
+  // the roots are read.
   using TakeValue = std::function<void(const ColdAddress& key, const ColdValue& value)>;
   virtual Status ReadEach(std::span<const ColdAddress> keys, const TakeValue& take) = 0;
   // The value that an entry of form kReference has. May take seconds.

@@ -185,6 +185,8 @@ KeyAccess::Place KeyAccess::Prepare(const KeyHandle& key, Entry* existing) {
     return {.table = table, .created = true, .cold = true};
   }
   HF_DCHECK(!existing->Has(memtable::kTombstone));
+  if (const memtable::Collection* object = existing->object(); object && object->HasColdParts())
+    Keyspace::CountPartial(key, false);
   CutWalk::BeforeChange(shard, key.database, *existing);
   const bool cold = existing->Has(memtable::kCold);
   if (cold && !existing->Has(memtable::kDirty)) [[unlikely]] {
@@ -216,6 +218,8 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
   } else if (options_.touch || rule_.use == eviction::StateUse::kClock) {
     Touch(*entry);
   }
+  if (entry->object() != nullptr && key.shard->residency != nullptr)
+    keyspace_.paging().Note(key, *entry);
   CountChange(key, change);
   return entry;
 }
@@ -311,6 +315,13 @@ Entry* KeyAccess::CopyValue(const KeyHandle& key, Entry* existing, const Entry& 
   // A value that came from the tier must be able to return there under its new name.
   if (options_.fetched && HasNoRoom(keyspace_, key))
     key.shard->residency->postponed().insert(NameOf(key));
+  const memtable::Collection* object = from.object();
+  if (object != nullptr && key.shard->residency != nullptr && Paging::MustBeCopied(*object)) {
+    memtable::CollectionValue copy(
+        memtable::Collection::Of(memtable::JoinedRun(object->pages, object->shape),
+                                 memtable::PageOrder::Of(from.type(), keyspace_.seed())));
+    return CollectionChange::Replace(*this, key, existing, from.type(), std::move(copy), expiry_ms);
+  }
   const Place place = Prepare(key, existing);
   return Counted(key,
                  Changed(key, place.table.CopyValue(key.ref, place.entry, from, expiry_ms), place));

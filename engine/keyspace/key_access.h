@@ -98,7 +98,7 @@ class KeyAccess {
   // True if the key is there but its time has come: nobody deleted it yet.
   bool Expired(const KeyHandle& key);
   // For who has not asked for the key: whether the others may be called for it, and its value, if
-  // it has one, is in memory.
+  // it has one, is in memory. A large collection may still have cold pages.
   bool Known(const KeyHandle& key) const;
   // What Read found, or did not, was not looked at: the command runs again.
   static void Uncount(const KeyHandle& key, bool found = true) {

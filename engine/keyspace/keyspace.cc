@@ -78,6 +78,7 @@ Keyspace::DatabaseSize Keyspace::SizeOf(LockedShards& locks, int database) {
       sum.clean += cold.clean;
       sum.clean_bytes += cold.clean_bytes;
       sum.references += cold.references;
+      sum.partial += cold.partial;
       sum.unknown += cold.unknown;
     });
   }
@@ -207,8 +208,8 @@ uint64_t Keyspace::Flush(LockedShards& gate, int database, bool lazily) {
 uint64_t Keyspace::ForgetCold(Shard& shard, int database) {
   if (shard.residency == nullptr) return 0;
   const ColdCount forgotten = std::exchange(shard.residency->cold(database), {});
-  HF_CHECK(shard.cold_keys >= forgotten.keys + forgotten.references);
-  shard.cold_keys -= forgotten.keys + forgotten.references;
+  HF_CHECK(shard.cold_keys >= forgotten.keys + forgotten.references + forgotten.partial);
+  shard.cold_keys -= forgotten.keys + forgotten.references + forgotten.partial;
   return forgotten.keys;
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/keyspace/cold_store.h"
+#include "engine/keyspace/paging.h"
 #include "engine/keyspace/read_ahead_allowance.h"
 #include "engine/keyspace/shard.h"
 #include "engine/mail/wake_signal.h"
@@ -57,6 +58,7 @@ class Keyspace {
   memtable::Reclaimer& reclaimer() { return reclaimer_; }
   eviction::MemoryBudget& budget() { return budget_; }
   ReadAheadAllowance& read_ahead() { return read_ahead_; }
+  Paging& paging() { return paging_; }
 
   Shard& ShardOf(uint16_t slot) { return shards_[slot >> slot_shift_]; }
   Shard& ShardAt(memtable::KeyOrder order) {
@@ -81,15 +83,21 @@ class Keyspace {
   int DatabaseOf(SpaceId space) const;  // -1: of none any more
   SpaceId next_space() const { return next_space_; }
   // Queues the write of a dirty entry, or of a tombstone, that has no other on its way. It leaves
-  // memory when that has landed if `evict`. False: there is no room now. Lock held.
-  bool QueueWrite(const KeyHandle& key, memtable::Entry& entry, bool evict);
+  // memory when that has landed if `evict`. Otherwise `leaving_pages` says how many bytes of its
+  // pages may leave then. False: there is no room now. Lock held.
+  bool QueueWrite(const KeyHandle& key, memtable::Entry& entry, bool evict,
+                  uint64_t leaving_pages = 0);
+  // A larger write takes too long to make room for a writer that needs some now.
+  static constexpr uint64_t kMostLeavingBytes = uint64_t{8} << 20;
   // Queues some of the writes that found no room, see ShardResidency::postponed. The lock is held.
   void QueuePostponed(Shard& shard);
   // An entry became clean, or is about to be so no more. Lock held.
   static void CountClean(const KeyHandle& key, const memtable::Entry& entry, bool clean);
   // An entry has a reference for its value from now on, or is about to have it no more. Lock held.
   static void CountReference(Shard& shard, int database, bool has);
-  // The same for an entry as of a snapshot's cut, which goes even if there is no room: the caller
+  // The same for an entry whose collection has cold parts.
+  static void CountPartial(const KeyHandle& key, bool has);
+  // QueueWrite for an entry as of a snapshot's cut, which goes even if there is no room: the caller
   // sees to that. If it `changes` now, nothing of it will be clean. Lock held.
   void QueueImage(const KeyHandle& key, memtable::Entry& entry, bool changes);
   // From a snapshot's cut to its checkpoint the tier gets what was there at the cut, nothing newer
@@ -176,6 +184,7 @@ class Keyspace {
     uint64_t clean = 0;  // of the others, in the tier as they are
     uint64_t clean_bytes = 0;
     uint64_t references = 0;  // of these others, without their long values
+    uint64_t partial = 0;     // of these others, collections with cold parts
     uint64_t tombstones = 0;  // no keys: deletes that the tier has yet to see
     uint64_t unknown = 0;     // up to so many keys too many: see SettleSize
   };
@@ -224,8 +233,6 @@ class Keyspace {
   uint64_t ForgetCold(Shard& shard, int database);
   ColdItem ItemOf(const KeyHandle& key, const memtable::Entry& entry,
                   memtable::Entry::Scratch& scratch) const;
-  std::shared_ptr<const memtable::CollectionImage> ImageOf(memtable::Collection& object) const;
-  static void NoteQueued(memtable::Collection& object);
   void MarkProbe(Shard& shard, memtable::Entry& entry, ColdItem& item);
   bool QueueProbes(Shard& shard, int database, memtable::KeyOrder& next);
   void ProbedLocked(Shard& shard, const ColdProbed& probed);
@@ -249,6 +256,7 @@ class Keyspace {
   eviction::MemoryBudget budget_;
   ReadAheadAllowance read_ahead_;
   eviction::SharedRule rank_rule_;
+  Paging paging_{*this};  // It outlives all collections.
   memtable::Reclaimer reclaimer_;
   memtable::Discards discards_{[this](int64_t bytes) {
     budget_.Add(bytes);

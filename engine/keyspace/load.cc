@@ -43,7 +43,44 @@ void ReturnToTier(Keyspace& keyspace, const Load& load, LoadSet::SendBack which)
   }
 }
 
+// Returns null unless the key is in memory with a collection that has cold parts.
+memtable::Entry* PartlyCold(const KeyHandle& key) {
+  HF_DCHECK(key.shard->lock.Held());
+  const memtable::Table* table = key.shard->table(key.database);
+  memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  return entry != nullptr && entry->object() != nullptr && entry->IsPartial() ? entry : nullptr;
+}
+
+// Puts in what has arrived, and returns what the plan still lacks.
+std::vector<memtable::MissingPart> RunPlan(Keyspace& keyspace, const KeyHandle& key,
+                                           const LoadSet::Plan& plan) {
+  memtable::Entry* entry = key.shard->cold_keys != 0 ? PartlyCold(key) : nullptr;
+  if (entry == nullptr) return {};
+  const auto arrived = [&residency = *key.shard->residency](uint64_t number) {
+    const ShardResidency::PieceSlot* slot = residency.FindPiece(number);
+    const bool read = slot != nullptr && slot->load->state == Load::State::kInstalled;
+    return read ? &slot->load->pieces->parts[slot->index] : nullptr;
+  };
+  const Paging::Move move(keyspace, key, *entry);
+  memtable::PageWants wants(*entry->object(), arrived);
+  plan(wants, *entry);
+  return wants.TakeMissing();
+}
+
+// Whether the parts are so many that eviction would undo the work while they are being read.
+bool AreMany(std::span<const memtable::MissingPart> missing) {
+  constexpr size_t kMostParts = 64;
+  return missing.size() > kMostParts || std::ranges::any_of(missing, [](const auto& part) {
+           return part.extent == memtable::ReadExtent::kSubtree;
+         });
+}
+
 }  // namespace
+
+Status PieceLoad::Read() {
+  parts = HF_TRY(hold->source().Read(*hold, pieces, extent));
+  return {};
+}
 
 LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need need,
                                 std::optional<memtable::ValueType> type) {
@@ -86,9 +123,78 @@ LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need n
     load->need = std::max(load->need, need);
   }
   load->required |= !optional_;
-  load->waiting.push_back(shared_from_this());
-  outstanding_.fetch_add(1, std::memory_order_relaxed);
+  Await(*load);
   return Presence::kCold;
+}
+
+void LoadSet::Await(Load& load) {
+  HF_DCHECK(load.state == Load::State::kReading);
+  load.waiting.push_back(shared_from_this());
+  outstanding_.fetch_add(1, std::memory_order_relaxed);
+}
+
+LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
+  HF_CHECK(!started_);
+  const std::vector<memtable::MissingPart> missing = RunPlan(keyspace, key, plan);
+  if (missing.empty()) return Presence::kThere;
+  if (AreMany(missing)) kept_pages_.push_back(Paging::KeepPages(*PartlyCold(key)->object()));
+  return WantParts(keyspace, key, missing);
+}
+
+void LoadSet::WantPagesAhead(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
+  HF_CHECK(!started_ && optional_);
+  const std::vector<memtable::MissingPart> missing = RunPlan(keyspace, key, plan);
+  if (missing.empty() || AreMany(missing) || !keyspace.read_ahead().HasRoom(keyspace.budget()))
+    return;
+  if (WantParts(keyspace, key, missing) == Presence::kCold)
+    reserved_bytes_ += keyspace.read_ahead().Reserve();
+}
+
+bool LoadSet::HasPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
+  return RunPlan(keyspace, key, plan).empty();
+}
+
+// A piece that somebody is already reading is not read again. The others are divided into loads
+// that the tier's threads can read side by side.
+LoadSet::Presence LoadSet::WantParts(Keyspace& keyspace, const KeyHandle& key,
+                                     std::span<const memtable::MissingPart> missing) {
+  constexpr size_t kMostPiecesInLoad = 32;
+  ShardResidency& residency = *key.shard->residency;
+  PinResident(keyspace, key);
+  std::shared_ptr<Load> own;
+  for (const memtable::MissingPart& part : missing) {
+    if (const ShardResidency::PieceSlot* slot = residency.FindPiece(part.piece.number)) {
+      if (slot->load == own || slot->load == pinned_.back()) continue;
+      Pin(slot->load);
+      if (slot->load->state == Load::State::kFailed) {
+        error_ = slot->load->error;
+        return Presence::kFailed;
+      }
+      Await(*slot->load);
+      continue;
+    }
+    if (own == nullptr || own->pieces->hold != *part.hold || own->pieces->extent != part.extent ||
+        own->pieces->pieces.size() == kMostPiecesInLoad) {
+      own = std::make_shared<Load>();
+      own->shard = key.shard->index;
+      own->pieces = std::make_unique<PieceLoad>(*part.hold, part.extent);
+      Read(own, nullptr);
+      Pin(own);
+      Await(*own);
+    }
+    residency.AddPiece(own, part.piece);
+  }
+  return Presence::kCold;
+}
+
+void LoadSet::InheritPieces(LoadSet& previous) {
+  HF_CHECK(!started_ && first_pins_ == SIZE_MAX && previous.to_read_.empty());
+  std::erase_if(previous.pinned_, [this](std::shared_ptr<Load>& load) {
+    if (load->pieces == nullptr) return false;
+    pinned_.push_back(load);
+    return true;
+  });
+  for (auto& kept : std::exchange(previous.kept_pages_, {})) kept_pages_.push_back(std::move(kept));
 }
 
 void LoadSet::WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need) {
@@ -131,7 +237,7 @@ LoadSet::Standing LoadSet::StandingOf(const Keyspace& keyspace, const KeyHandle&
   const auto load = shard.residency->Find(keyspace.space(key.database), key.ref);
   const memtable::Table* table = shard.table(key.database);
   const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-  const bool there = entry != nullptr ? entry->reference() == nullptr
+  const bool there = entry != nullptr ? !entry->IsPartial()
                                       : shard.residency->cold(key.database).keys == 0 ||
                                             (load != nullptr && Satisfies(*load, Need::kValue));
   return {.there = there, .loaded = load != nullptr};
@@ -190,6 +296,7 @@ void LoadSet::Release(Keyspace& keyspace, SendBack send_back) {
   }
   for (const std::shared_ptr<Load>& load : std::exchange(pinned_, {}))
     Unpin(keyspace, *load, send_back);
+  kept_pages_.clear();
   if (reserved_bytes_ != 0) keyspace.read_ahead().GiveBack(std::exchange(reserved_bytes_, 0));
 }
 
@@ -198,6 +305,7 @@ void LoadSet::ReleaseFirst(Keyspace& keyspace, SendBack send_back) {
   const size_t count = std::min(std::exchange(first_pins_, 0), pinned_.size());
   for (size_t i = 0; i < count; ++i) Unpin(keyspace, *pinned_[i], send_back);
   pinned_.erase(pinned_.begin(), pinned_.begin() + static_cast<std::ptrdiff_t>(count));
+  kept_pages_.clear();
 }
 
 void LoadSet::Unpin(Keyspace& keyspace, Load& load, SendBack send_back) {
@@ -206,7 +314,8 @@ void LoadSet::Unpin(Keyspace& keyspace, Load& load, SendBack send_back) {
   HF_CHECK(load.pins > 0);
   --load.pins;
   shard.residency->DropIfIdle(load);
-  if (send_back != SendBack::kNone && load.pins == 0 && load.state == Load::State::kInstalled)
+  if (send_back != SendBack::kNone && load.pins == 0 && load.pieces == nullptr &&
+      load.state == Load::State::kInstalled)
     ReturnToTier(keyspace, load, send_back);
   shard.lock.Unlock();
 }

@@ -2,6 +2,9 @@
 // who need the key share it, and while somebody holds it (a pin) what it brought stays: an entry is
 // not evicted, the knowledge that the key is absent, or its header, is not forgotten.
 //
+// A Load can instead stand for some pieces of a collection. It keeps them while it is pinned, and
+// the plans of commands put them into the tree.
+//
 // A LoadSet is what one caller needs for a command, or for a few commands to come: it counts what
 // is still being read and tells the caller when nothing is. The caller then tries its command
 // again.
@@ -13,6 +16,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -24,10 +28,22 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/residency.h"
 #include "holdfast/result.h"
+#include "memtable/page_wants.h"
 
 namespace holdfast::keyspace {
 
 class LoadSet;
+
+// Pieces of one tree that are read together.
+struct PieceLoad {
+  std::shared_ptr<const memtable::TreeHold> hold;
+  memtable::ReadExtent extent = memtable::ReadExtent::kPiece;
+  std::vector<memtable::PieceRef> pieces;
+  std::vector<memtable::TreePart> parts;  // They belong to the reading thread until it reports.
+
+  // Reads the tier, so no lock is held.
+  Status Read();
+};
 
 struct Load {
   // Set once: any thread may read them.
@@ -43,6 +59,8 @@ struct Load {
   // If set: the key is in memory, and what is to be read is the value that this names. No row is
   // looked at, so no write of the key can be in the way.
   BlockRef reference;
+  // If this is set, the load has no key, and `shard` alone of the members above is valid.
+  std::unique_ptr<PieceLoad> pieces;
 
   enum class State : uint8_t {
     kReading,
@@ -104,6 +122,16 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   // The same for a key of a later command of the pipeline, as far as the allowance for reading
   // ahead permits. Long values are not read, and all that is wanted from now on is optional.
   void WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need);
+  // Runs a plan if the key is in memory and its collection has cold parts, and adds what is missing
+  // to this set. Its shard's lock is held.
+  using Plan = std::function<void(memtable::PageWants&, const memtable::Entry&)>;
+  Presence WantPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan);
+  // The same for a later command of the pipeline, after WantAhead. It reads only a few pages.
+  void WantPagesAhead(Keyspace& keyspace, const KeyHandle& key, const Plan& plan);
+  // Runs the plan without starting any read. Returns true if it lacks nothing.
+  static bool HasPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan);
+  // Takes over the pieces that the set of the command's previous try has pinned.
+  void InheritPieces(LoadSet& previous);
   // Values that are wanted from now on may be left in the tier if memory is short.
   void MakeOptional() { optional_ = true; }
   // Whether that has happened to a value.
@@ -136,9 +164,13 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   static void Unpin(Keyspace& keyspace, Load& load, SendBack send_back);
   void Read(const std::shared_ptr<Load>& load, CountedBlock* reference);
   bool IsToRead(const Load& load) const;
+  void Await(Load& load);
+  Presence WantParts(Keyspace& keyspace, const KeyHandle& key,
+                     std::span<const memtable::MissingPart> missing);
 
   std::vector<std::shared_ptr<Load>> pinned_;
   std::vector<std::shared_ptr<Load>> to_read_;
+  std::vector<std::shared_ptr<const void>> kept_pages_;  // See Paging::KeepPages.
   Error error_;
   bool started_ = false;
   bool optional_ = false;

@@ -18,8 +18,6 @@ using memtable::Entry;
 using memtable::Table;
 
 namespace {
-constexpr uint64_t kMostRowBytes = uint64_t{64} << 10;     // of a collection that is one run there
-constexpr uint64_t kMostLeavingBytes = uint64_t{8} << 20;  // of a collection, to count as such
 constexpr int kMostPostponed = 500;  // queued under one lock: some hundred microseconds
 }  // namespace
 
@@ -63,30 +61,6 @@ int Keyspace::DatabaseOf(SpaceId space) const {
   return -1;
 }
 
-void Keyspace::NoteQueued(memtable::Collection& object) {
-  object.pages.ForgetLeft();
-  object.pieces.named = true;
-}
-
-// With an id of its own if it is too large for its row. What it has left behind goes along only if
-// the item is queued, see NoteQueued.
-std::shared_ptr<const memtable::CollectionImage> Keyspace::ImageOf(
-    memtable::Collection& object) const {
-  const bool in_pieces = object.pages.allocated_bytes() > kMostRowBytes;
-  if (!in_pieces) {
-    object.pieces = {};
-  } else if (object.pieces.value_id == 0 || object.pages.lost_track()) {
-    object.pieces = cold_store_->NewPieces();
-    object.pages.NoteLeft();
-  }
-  auto image = std::make_shared<memtable::CollectionImage>();
-  image->shape = object.shape;
-  image->pages = object.pages;
-  image->pieces = object.pieces;
-  if (in_pieces) image->left = object.pages.left();
-  return image;
-}
-
 ColdItem Keyspace::ItemOf(const KeyHandle& key, const Entry& entry, Entry::Scratch& scratch) const {
   ColdItem item{.shard = key.shard->index,
                 .key = {space(key.database), key.ref.order(), key.name()},
@@ -104,7 +78,7 @@ ColdItem Keyspace::ItemOf(const KeyHandle& key, const Entry& entry, Entry::Scrat
     item.block = BlockRef::Share(reference);
     item.by_reference = true;
   } else if (memtable::Collection* object = entry.object()) {
-    item.collection = ImageOf(*object);
+    item.collection = Paging::ImageOf(*object);
   } else if (CountedBlock* block = entry.block(); block != nullptr) {
     item.block = BlockRef::Share(block);
   } else if (entry.type() != memtable::ValueType::kString) {
@@ -140,7 +114,22 @@ void Keyspace::CountReference(Shard& shard, int database, bool has) {
   --shard.cold_keys;
 }
 
-bool Keyspace::QueueWrite(const KeyHandle& key, Entry& entry, bool evict) {
+void Keyspace::CountPartial(const KeyHandle& key, bool has) {
+  Shard& shard = *key.shard;
+  HF_DCHECK(shard.lock.Held());
+  ColdCount& count = shard.residency->cold(key.database);
+  if (has) {
+    ++count.partial;
+    ++shard.cold_keys;
+    shard.residency->cold_key_flag->Raise();
+    return;
+  }
+  HF_CHECK(count.partial > 0 && shard.cold_keys >= count.partial);
+  --count.partial;
+  --shard.cold_keys;
+}
+
+bool Keyspace::QueueWrite(const KeyHandle& key, Entry& entry, bool evict, uint64_t leaving_pages) {
   Shard& shard = *key.shard;
   HF_DCHECK(shard.lock.Held() && cold_store_ != nullptr);
   HF_CHECK(entry.Has(memtable::kDirty) && entry.ticket() == 0);
@@ -153,14 +142,13 @@ bool Keyspace::QueueWrite(const KeyHandle& key, Entry& entry, bool evict) {
   item.evict = evict;
   // What takes seconds to land makes no room for who needs some now: others have to.
   const bool lasts = item.collection != nullptr && item.SharedBytes() > kMostLeavingBytes;
-  if ((evict && !lasts) || item.erase) item.leaving_bytes = entry.AllocatedBytes();
+  item.leaving_bytes = (evict && !lasts) || item.erase ? entry.AllocatedBytes() : leaving_pages;
   budget_.AddLeaving(item.leaving_bytes);
   MarkProbe(shard, entry, item);
   item.ticket = shard.residency->Queued();
   entry.set_ticket(item.ticket);
   entry.Mark(memtable::kCold, true);
   entry.Mark(memtable::kEpoch, shard.epoch);  // a snapshot need not visit it any more
-  if (memtable::Collection* object = entry.object()) NoteQueued(*object);
   cold_store_->Queue(std::move(item));
   return true;
 }
@@ -219,7 +207,6 @@ void Keyspace::QueueImage(const KeyHandle& key, Entry& entry, bool changes) {
     item.ticket = shard.residency->Queued();
     entry.set_ticket(item.ticket);
   }
-  if (memtable::Collection* object = entry.object()) NoteQueued(*object);
   cold_store_->Queue(std::move(item));
 }
 
@@ -230,6 +217,7 @@ void Keyspace::DropClean(const KeyHandle& key, Entry* entry) {
            !entry->Has(memtable::kTombstone));
   CountClean(key, *entry, false);
   if (entry->reference() != nullptr) CountReference(shard, key.database, false);
+  if (entry->object() != nullptr && entry->IsPartial()) CountPartial(key, false);
   ColdCount& cold = shard.residency->cold(key.database);
   ++cold.keys;
   ++shard.cold_keys;
@@ -299,6 +287,8 @@ void Keyspace::LandedLocked(Shard& shard, const ColdLanded& item, const KeyHandl
   if (database < 0) return;  // flushed since
   const Table* table = shard.table(database);
   Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  memtable::Collection* object = entry != nullptr ? entry->object() : nullptr;
+  if (object != nullptr && item.collection != nullptr) Paging::Landed(*object, *item.collection);
   if (item.ticket == 0 || entry == nullptr || entry->ticket() != item.ticket) return;
   entry->set_ticket(0);
   const std::shared_ptr<Load> load = shard.residency->Find(item.key.space, key.ref);
@@ -309,9 +299,11 @@ void Keyspace::LandedLocked(Shard& shard, const ColdLanded& item, const KeyHandl
     CountBytes(shard, database);
     return;
   }
+  const bool leaves = item.evict && load == nullptr;
+  if (!leaves && object != nullptr && !Paging::IsSettled(*object)) return;  // N6
   entry->Mark(memtable::kDirty, false);
   CountClean(key, *entry, true);
-  if (item.evict && load == nullptr) DropClean(key, entry);
+  if (leaves) DropClean(key, entry);
 }
 
 void Keyspace::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<ColdValue>> found,
@@ -320,10 +312,12 @@ void Keyspace::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<Co
   std::vector<std::shared_ptr<LoadSet>> waiting;
   shard.lock.Lock();
   HF_CHECK(load->state == Load::State::kReading);
-  ++shard.counters.cold_reads;
+  if (load->pieces == nullptr) ++shard.counters.cold_reads;
   if (found && *found && !IsKnown((*found)->facts.type))
     found = MakeError(ErrorCode::kUnsupported, "a value of a type that this version does not know");
-  if (DatabaseOf(load->space) < 0) {
+  if (load->pieces != nullptr && found) {
+    load->Settle(Load::State::kInstalled);  // Plans take the parts from the load.
+  } else if (load->pieces == nullptr && DatabaseOf(load->space) < 0) {
     load->Settle(Load::State::kAbsent);  // flushed since, its rows perhaps half gone
   } else if (load->overtaken) {
     load->Settle(Load::State::kInstalled);
@@ -428,6 +422,7 @@ void Keyspace::InstallReferenced(Shard& shard, Load& load, ColdValue& value) {
   entry = PutValue(table, key.ref, entry, value);
   entry->set_ticket(ticket);
   if (clean) CountClean(key, *entry, true);
+  if (entry->object() != nullptr) paging_.Note(key, *entry);
   ++shard.counters.loaded;
   CountBytes(shard, database);
 }
@@ -468,6 +463,7 @@ Entry* Keyspace::PutClean(const KeyHandle& key, ColdValue& value) {
   entry->Mark(memtable::kCold, true);
   CountClean(key, *entry, true);
   entry->Mark(memtable::kEpoch, key.shard->epoch);
+  if (entry->object() != nullptr) paging_.Note(key, *entry);
   return entry;
 }
 

@@ -31,6 +31,7 @@ struct ColdCount {
   uint64_t clean = 0;
   uint64_t clean_bytes = 0;
   uint64_t references = 0;  // entries in memory of form kReference
+  uint64_t partial = 0;     // entries in memory whose collections have cold parts
 };
 
 class ShardResidency {
@@ -51,6 +52,14 @@ class ShardResidency {
     return Find(space, ref) != nullptr;
   }
   size_t loads() const { return loads_.size(); }
+
+  // ---- pieces of collections that are being read, or that were read and are still pinned
+  struct PieceSlot {
+    std::shared_ptr<Load> load;
+    size_t index = 0;  // in PieceLoad::pieces
+  };
+  const PieceSlot* FindPiece(uint64_t number) const;  // Returns null if there is no such load.
+  void AddPiece(const std::shared_ptr<Load>& load, const memtable::PieceRef& piece);
 
   // So many writes at most are queued for a shard, as a ticket has 16 bits and none may be in use
   // twice.
@@ -116,6 +125,7 @@ class ShardResidency {
 
   std::vector<ColdCount> cold_;
   std::unordered_map<Name, std::shared_ptr<Load>, HashOfName> loads_;
+  std::unordered_map<uint64_t, PieceSlot, HashOfOrder> pieces_;  // by number
   SpacedNames postponed_;
   std::vector<CutCorrection> cut_corrections_;
   std::optional<std::unordered_set<memtable::KeyOrder, HashOfOrder>> watch_;

@@ -125,6 +125,7 @@ Status TierReclaimer::Sweep(const DiskBudget& budget, const std::function<Status
     value_id = HF_TRY(tier_.Sweep(value_id, kValuesPerStep));
     HF_TRY_STATUS(step());
   } while (value_id != 0);
+  HF_TRY_STATUS(tier_.SweepPieces());
   if (tier_.live_tier().Layout().hint_bytes < budget.limit / kHintsPartOfLimit) return {};
   std::string hint;
   do {

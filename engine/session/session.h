@@ -177,6 +177,7 @@ struct Session {
   // null: none. The listener hears when they are there; without one its caller waits for them.
   std::shared_ptr<keyspace::LoadSet> loads;
   keyspace::LoadListener* load_listener = nullptr;
+  std::optional<uint64_t> seed_of_picks;  // The command that waits for those reads keeps its seed.
   // Of its thread: where others leave letters for it. Null for embedded callers.
   std::shared_ptr<mail::Mailbox> mailbox;
   // What it hears of others by SUBSCRIBE and the like; null: it cannot.

@@ -31,6 +31,18 @@ bool IsNameEnough(const Load& load, const snapshot::ColdHeader& header) {
   return load.need == Need::kRow || (of_another_type && !header.fields_expire);
 }
 
+snapshot::ReadDepth DepthFor(Need need) {
+  return need >= Need::kRow ? snapshot::ReadDepth::kRow : snapshot::ReadDepth::kHeader;
+}
+
+uint64_t BytesToRead(const keyspace::PieceLoad& load) {
+  uint64_t bytes = 0;
+  for (const memtable::PieceRef& piece : load.pieces) {
+    if (piece.height == 0 || load.extent == memtable::ReadExtent::kSubtree) bytes += piece.bytes;
+  }
+  return bytes;
+}
+
 Error Closing() { return {ErrorCode::kUnavailable, "the store is closing"}; }
 
 }  // namespace
@@ -38,7 +50,8 @@ Error Closing() { return {ErrorCode::kUnavailable, "the store is closing"}; }
 // Here, and not under the shard's lock.
 Result<keyspace::ColdValue> ValueOf(snapshot::ColdValue& row, const memtable::HashSeed& seed) {
   keyspace::ColdValue value{.facts = FactsOf(row.header), .block = std::move(row.block)};
-  if (value.block) return value;
+  value.collection = std::move(row.collection);
+  if (value.block || value.collection != nullptr) return value;
   const std::string_view bytes = row.payload;
   if (value.facts.type != memtable::ValueType::kString) {
     const auto order = memtable::PageOrder::Of(value.facts.type, seed);
@@ -161,6 +174,9 @@ void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
       if (load->reference) {
         const snapshot::ColdHeader header = HeaderOfReference(*load->reference.get());
         waiting_long_.push_back({{std::move(load), now}, header});
+      } else if (load->pieces != nullptr && BytesToRead(*load->pieces) > kBriefBytes) {
+        const snapshot::ColdHeader header{.payload_bytes = BytesToRead(*load->pieces)};
+        waiting_long_.push_back({{std::move(load), now}, header});
       } else {
         waiting_.push_back({std::move(load), now});
       }
@@ -244,16 +260,31 @@ void ColdReads::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
 
 // Reports all but those whose values are long.
 std::vector<ColdReads::LongRequest> ColdReads::ReadBatch(std::span<const Request> batch) {
+  std::vector<Request> keys;
+  for (const Request& request : batch) {
+    request.load->pieces != nullptr ? ReadPieces(request) : keys.push_back(request);
+  }
+  return keys.empty() ? std::vector<LongRequest>() : ReadKeys(keys);
+}
+
+void ColdReads::ReadPieces(const Request& request) {
+  Status read = request.load->pieces->Read();
+  latencies_.Add(Clock::now() - request.asked);
+  if (read) return parts_.loaded(request.load, std::nullopt);
+  errors_.fetch_add(1, std::memory_order_relaxed);
+  parts_.loaded(request.load, std::unexpected(std::move(read).error()));
+}
+
+std::vector<ColdReads::LongRequest> ColdReads::ReadKeys(std::span<const Request> batch) {
   HF_CHECK(!batch.empty() && batch.size() <= kMostKeysABatch);
   std::vector<snapshot::ColdKey> keys;
   // Values cost hardly more than headers, which stand in the same block.
-  bool values = false;
+  Need most = Need::kNothing;
   for (const Request& request : batch) {
     keys.push_back(RowKeyOf(request.load->address()));
-    values = values || request.load->need >= Need::kRow;
+    most = std::max(most, request.load->need);
   }
-  const auto depth = values ? snapshot::ReadDepth::kRow : snapshot::ReadDepth::kHeader;
-  auto rows = parts_.rows->Read(keys, depth);
+  auto rows = parts_.rows->Read(keys, DepthFor(most));
   batches_.fetch_add(1, std::memory_order_relaxed);
   std::vector<LongRequest> longs;
   for (size_t i = 0; i < batch.size(); ++i) {
@@ -264,7 +295,7 @@ std::vector<ColdReads::LongRequest> ColdReads::ReadBatch(std::span<const Request
       row = std::unexpected(rows.error());
     } else {
       // One broken row is the error of the whole batch: which is it?
-      auto alone = parts_.rows->Read({&keys[i], 1}, depth);
+      auto alone = parts_.rows->Read({&keys[i], 1}, DepthFor(batch[i].load->need));
       if (alone) {
         row = std::move((*alone)[0]);
       } else {
@@ -283,6 +314,9 @@ std::optional<ColdReads::LongRequest> ColdReads::ReadRow(
     Report(request, std::unexpected(std::move(row).error()));
   } else if (!*row) {
     Report(request, std::nullopt);
+  } else if ((*row)->collection != nullptr &&
+             (request.load->need >= Need::kRow || (*row)->header.fields_expire)) {
+    ReportValue(request, **row);
   } else if ((*row)->header.fields_expire && IsAsked(request.load->need)) {
     return LongRequest{request, (*row)->header};
   } else if (request.load->need < Need::kRow) {
@@ -300,6 +334,7 @@ std::optional<ColdReads::LongRequest> ColdReads::ReadRow(
 }
 
 void ColdReads::ReadLong(const LongRequest& request) {
+  if (request.request.load->pieces != nullptr) return ReadPieces(request.request);
   long_values_.fetch_add(1, std::memory_order_relaxed);
   if (request.request.load->reference) {
     auto value = ReadNamed(*parts_.rows, request.header);

@@ -105,6 +105,8 @@ class ColdReads {
   void ReadLoop();
   void LongLoop(uint64_t longest);
   std::vector<LongRequest> ReadBatch(std::span<const Request> batch);
+  void ReadPieces(const Request& request);
+  std::vector<LongRequest> ReadKeys(std::span<const Request> batch);
   std::optional<LongRequest> ReadRow(const Request& request,
                                      Result<std::optional<snapshot::ColdValue>> row);
   void ReadLong(const LongRequest& request);

@@ -42,14 +42,11 @@ class ColdRows {
   virtual ~ColdRows() = default;
   virtual Status Land(std::span<const snapshot::ColdWrite> writes) = 0;
   // LiveTier::LandPieces. Who does nothing gets them together with the row.
-  virtual Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                                      memtable::PageTree::Place& next) {
+  virtual Result<bool> LandPieces(const memtable::CollectionImage& image) {
     static_cast<void>(image);
-    next = {};
-    return 0;
+    return true;
   }
   virtual bool Congested() const = 0;
-  virtual uint64_t NewValueId() = 0;  // under any lock
   virtual Status DropSpace(snapshot::SpaceId space) = 0;
   virtual Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) = 0;
@@ -75,12 +72,10 @@ class LiveTierRows final : public ColdRows {
   explicit LiveTierRows(snapshot::LiveTier& tier) : tier_(tier) {}
 
   Status Land(std::span<const snapshot::ColdWrite> writes) override { return tier_.Land(writes); }
-  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                              memtable::PageTree::Place& next) override {
-    return tier_.LandPieces(image, next);
+  Result<bool> LandPieces(const memtable::CollectionImage& image) override {
+    return tier_.LandPieces(image);
   }
   bool Congested() const override { return tier_.Congested(); }
-  uint64_t NewValueId() override { return tier_.NewValueId(); }
   Status DropSpace(snapshot::SpaceId space) override { return tier_.DropSpace(space); }
   Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override {

@@ -9,6 +9,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/stats/info_field.h"
 #include "holdfast/check.h"
+#include "memtable/tree_residency.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
@@ -31,7 +32,7 @@ constexpr uint64_t kWorkingPart = 16;
 }  // namespace
 
 ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
-    : core_(core), tier_(std::move(tier)), rows_(*tier_) {
+    : core_(core), tier_(std::move(tier)), rows_(*tier_), collector_(*tier_) {
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
@@ -66,9 +67,11 @@ void ColdTier::SetCompactionRate(int64_t bytes_per_s) {
 void ColdTier::Start() {
   writes_->Start();
   reads_->Start();
+  sweep_thread_.Start();
 }
 
 void ColdTier::Stop() {
+  sweep_thread_.Stop();
   reads_->Stop();
   writes_->Stop();
 }
@@ -170,6 +173,8 @@ Status ColdTier::ReadRows(
       if (!read) broken = std::unexpected(read.error());
       if (!read || !*read) return read.has_value();
       value = **std::move(read);
+      if (value.collection != nullptr) broken = memtable::ReadRest(*value.collection);
+      if (!broken) return false;
     }
     auto found = ValueOf(value, core_.keyspace().seed());
     if (!found) broken = std::unexpected(found.error());
@@ -225,11 +230,13 @@ void ColdTier::Add(commands::TierFields& fields) const {
   using commands::kBytesCounter, commands::kBytesGauge, commands::kCountGauge,
       commands::kEventCounter, commands::kMicrosecondsGauge, commands::kStatusGauge;
   const ColdWritesFigures writes = writes_->Figures();
+  const snapshot::LiveTierFigures tier = tier_->Figures();
   fields.emplace_back("cold_writes_queued", kCountGauge, writes.queued_items);
   fields.emplace_back("cold_writes_queued_bytes", kBytesGauge, writes.queued_bytes);
   fields.emplace_back("cold_probes", kEventCounter, writes.probed_items);
   fields.emplace_back("cold_writes_landed", kEventCounter, writes.landed_items);
-  fields.emplace_back("cold_writes_landed_bytes", kBytesCounter, writes.landed_bytes);
+  fields.emplace_back("cold_writes_landed_bytes", kBytesCounter,
+                      writes.landed_bytes + tier.piece_bytes_landed);
   fields.emplace_back("cold_landings", kEventCounter, writes.landings);
   fields.emplace_back("cold_landings_failed", kEventCounter, writes.failed_landings);
   fields.emplace_back("cold_landings_held_by_compaction", kEventCounter,
@@ -240,11 +247,15 @@ void ColdTier::Add(commands::TierFields& fields) const {
   fields.emplace_back("cold_reads_absent", kEventCounter, reads.absent);
   fields.emplace_back("cold_reads_failed", kEventCounter, reads.errors);
   fields.emplace_back("cold_reads_waiting", kCountGauge, reads.waiting);
-  fields.emplace_back("cold_read_bytes", kBytesCounter, reads.bytes);
+  fields.emplace_back("cold_read_bytes", kBytesCounter, reads.bytes + tier.piece_bytes_read);
   fields.emplace_back("cold_long_values_read", kEventCounter, reads.long_values);
   fields.emplace_back("cold_read_latency_p50_usec", kMicrosecondsGauge, reads.p50_us);
   fields.emplace_back("cold_read_latency_p99_usec", kMicrosecondsGauge, reads.p99_us);
-  const snapshot::LiveTierFigures tier = tier_->Figures();
+  fields.emplace_back("cold_pages_read", kEventCounter, tier.pieces_read);
+  fields.emplace_back("cold_pages_evicted_bytes", kBytesCounter,
+                      core_.keyspace().paging().evicted_bytes());
+  fields.emplace_back("cold_page_faults", kEventCounter, tier.faults);
+  fields.emplace_back("cold_pieces_swept", kEventCounter, collector_.pieces_deleted());
   fields.emplace_back("cold_memory_bytes", kBytesGauge, tier.memory_bytes);
   fields.emplace_back("cold_disk_bytes", kBytesGauge, tier.disk_bytes);
   fields.emplace_back("cold_compacted_bytes", kBytesCounter, tier.compacted_bytes);
@@ -306,9 +317,8 @@ void ColdTier::SweepSome() {
 
 // A row on its way brings its value along, or holds the reference to it.
 Result<uint64_t> ColdTier::Sweep(uint64_t from, size_t at_most) {
-  return tier_->SweepValues(from, at_most, [this](uint64_t value_id) {
-    return references_.Held(value_id) || writes_->IsLanding(value_id);
-  });
+  return tier_->SweepValues(from, at_most,
+                            [this](uint64_t value_id) { return references_.Held(value_id); });
 }
 
 }  // namespace holdfast

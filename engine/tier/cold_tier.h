@@ -16,6 +16,7 @@
 #include "engine/tier/cold_reads.h"
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
+#include "engine/tier/sweep_thread.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -42,9 +43,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // ---- ColdStore
   bool HasRoom(const keyspace::ColdItem& item) const override { return writes_->HasRoom(item); }
   void Queue(keyspace::ColdItem item) override { writes_->Queue(std::move(item)); }
-  memtable::PieceIdentity NewPieces() override {
-    return {.value_id = rows_.NewValueId(), .mark = next_mark_.fetch_add(1)};
-  }
+  std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
   void Hurry() override { writes_->Hurry(); }
   Status WaitUntilLanded() override { return writes_->WaitUntilLanded(); }
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override {
@@ -78,7 +77,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // Of others than these: loads that wait, and keys that were read so far.
   uint64_t ReadsWaiting() const { return reads_->Waiting(); }
   uint64_t KeysRead() const { return reads_->KeysRead(); }
-  uint64_t BytesRead() const { return reads_->BytesRead(); }
+  uint64_t BytesRead() const { return reads_->BytesRead() + tier_->Figures().piece_bytes_read; }
 
   // ---- snapshots; no lock held
   // See ColdWrites.
@@ -95,9 +94,14 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
 
   // Rows of spaces that no database has any more: a crash may have come before they were removed.
   void ForgetDeadSpaces();
-  void CancelReclaiming() { tier_->Cancel(); }
+  void CancelReclaiming() {
+    collector_.Cancel();
+    tier_->Cancel();
+  }
   // Frees long values that nothing names; see LiveTier::SweepValues.
   Result<uint64_t> Sweep(uint64_t from, size_t at_most);
+  // Deletes all pieces of collections that are no longer needed. It may take seconds.
+  Status SweepPieces() { return collector_.Collect(/*short_of_room=*/true); }
   snapshot::LiveTier& live_tier() { return *tier_; }
   // While this is set, commands that add data wait for room on the disk. Any thread.
   void HoldWriters(bool hold) { holds_writers_.store(hold, std::memory_order_relaxed); }
@@ -138,7 +142,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::optional<std::string> damage_;  // under damage_mutex_
   std::unique_ptr<snapshot::LiveTier> tier_;
   LiveTierRows rows_;
-  std::atomic<uint32_t> next_mark_{1};  // of pages
+  snapshot::PieceCollector collector_;
+  SweepThread sweep_thread_{collector_};
   ValueReferences references_;
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;

@@ -355,7 +355,8 @@ bool ColdWrites::LandTaken() {
   uint64_t bytes = 0;
   for (const snapshot::ColdWrite& write : writes) {
     bytes += write.key.name.size() + write.payload.size();
-    if (write.collection != nullptr) bytes += write.collection->MarkLanded();
+    if (write.collection != nullptr && !write.collection->InPieces())
+      bytes += write.collection->unstored_bytes;
   }
   const std::lock_guard lock(mutex_);
   landed_bytes_ += bytes;
@@ -465,7 +466,8 @@ void ColdWrites::ReportTaken() {
                         .key = record.address(),
                         .ticket = record.ticket,
                         .evict = record.evict,
-                        .leaving_bytes = record.leaving_bytes});
+                        .leaving_bytes = record.leaving_bytes,
+                        .collection = record.collection.get()});
     });
     ReportByShard(landed, parts_.landed);
     Release(batch);

@@ -6,7 +6,7 @@
 // taken meanwhile (HasRoom), so that memory stays full and writers are held back at its limit. It
 // goes on by itself once the disk does.
 //
-// A large collection that is new to the tier lands in pieces, its row last (long_landing.cc). What
+// A collection with many changed pages lands in batches, its row last (long_landing.cc). What
 // is queued for other shards meanwhile lands in between; its own shards' items keep their order.
 //
 // The queue's memory counts in the budget, as used and as leaving: it goes as soon as it has
@@ -59,7 +59,7 @@ struct ColdWritesFigures {
   uint64_t queued_bytes = 0;  // of memory for them, long values not counted
   uint64_t probed_items = 0;
   uint64_t landed_items = 0;
-  uint64_t landed_bytes = 0;  // of keys and values
+  uint64_t landed_bytes = 0;  // of keys and values, except for pieces of collections
   uint64_t landings = 0;
   uint64_t failed_landings = 0;
   uint64_t waits_for_compaction = 0;
@@ -106,8 +106,6 @@ class ColdWrites {
   // Why the last landing that failed did, in the words of the disk.
   Error LastError() const;
   ColdWritesFigures Figures() const;
-  // Its pieces are landing, and no row names them yet.
-  bool IsLanding(uint64_t value_id) const;
 
  private:
   // A few queues, so that threads that hold different shards' locks seldom meet. A shard's items
@@ -193,7 +191,6 @@ class ColdWrites {
   uint64_t landings_ = 0;
   uint64_t congestions_ = 0;
   Error last_error_{ErrorCode::kIoError, ""};
-  std::vector<uint64_t> landing_values_;  // IsLanding
   int holds_ = 0;
   std::vector<Forgotten> forgotten_;
   std::vector<keyspace::SpaceId> held_;  // forgotten since the first hold

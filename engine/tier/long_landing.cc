@@ -1,4 +1,4 @@
-// Large collections that the tier has nothing of: a gigabyte takes seconds to write, and whatever
+// Collections of which much has to be written: a gigabyte takes seconds to write, and whatever
 // else leaves memory would wait. So their pieces land some megabytes at a time, which nobody sees
 // before a row names them, and other shards' items in between. What was queued behind such a
 // collection waits for it, as no write may overtake another of its key.
@@ -15,8 +15,7 @@ constexpr uint64_t kLongBytes = uint64_t{16} << 20;
 
 bool IsLong(const ColdBatch::Record& record) {
   const memtable::CollectionImage* image = record.collection.get();
-  return image != nullptr && image->pieces.value_id != 0 && !image->pieces.named &&
-         image->AllocatedBytes() > kLongBytes;
+  return image != nullptr && image->InPieces() && image->unstored_bytes > kLongBytes;
 }
 
 }  // namespace
@@ -47,7 +46,6 @@ bool ColdWrites::LandLong() {
     taken_[static_cast<size_t>(batch - long_.begin())] = std::exchange(*batch, {});
     if (!LandAndReport()) return false;
     const std::lock_guard lock(mutex_);
-    landing_values_.clear();
     armed_.store(true, std::memory_order_relaxed);  // its queue was not looked at meanwhile
   }
   return true;
@@ -55,24 +53,14 @@ bool ColdWrites::LandLong() {
 
 // Not to the end if nobody will read it any more: a full disk may have no room for it.
 bool ColdWrites::LandPieces(const ColdBatch::Record& record) {
-  const memtable::CollectionImage& image = *record.collection;
-  {
-    const std::lock_guard lock(mutex_);
-    landing_values_.push_back(image.pieces.value_id);
-  }
-  for (memtable::PageTree::Place next = image.pages.First(); next && !IsForgotten(record.space);) {
-    uint64_t bytes = 0;
+  for (bool complete = false; !complete && !IsForgotten(record.space);) {
     const bool landed = Retry([&](bool) -> Status {
       if (Failing()) EmptyForgotten();
       if (IsForgotten(record.space)) return {};
       HF_TRY_STATUS(AwaitCompaction());
-      bytes = HF_TRY(parts_.rows->LandPieces(image, next));
+      complete = HF_TRY(parts_.rows->LandPieces(*record.collection));
       return {};
     });
-    {
-      const std::lock_guard lock(mutex_);
-      landed_bytes_ += bytes;
-    }
     if (!landed || !LandOthers()) return false;
   }
   return true;
@@ -82,11 +70,6 @@ bool ColdWrites::LandOthers() {
   if (!armed_.load(std::memory_order_relaxed)) return true;
   TakeQueued();
   return LandAndReport();
-}
-
-bool ColdWrites::IsLanding(uint64_t value_id) const {
-  const std::lock_guard lock(mutex_);
-  return std::ranges::find(landing_values_, value_id) != landing_values_.end();
 }
 
 }  // namespace holdfast

@@ -14,6 +14,8 @@
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/tier/cold_tier.h"
+#include "memtable/tree_residency.h"
+#include "snapshot/rocks/piece_format.h"
 
 namespace holdfast {
 
@@ -65,6 +67,11 @@ struct CleanCopy {
 // Of a collection: its items, as they are shown.
 std::string BytesOf(const memtable::CollectionView& view, const memtable::PageOrder& order) {
   std::string bytes;
+  // A collection in pieces is the same if it has the same roots, so its pages need not be read.
+  if (const memtable::Collection* object = view.object(); object && object->pages.hold()) {
+    return snapshot::EncodeRoots(
+        {memtable::RootRefOf(object->pages), memtable::RootRefOf(object->second)});
+  }
   view.ForEachItem(order, [&](const char* item) {
     bytes.append(item, static_cast<size_t>(memtable::NextItem(item, order.kind) - item));
   });
@@ -155,7 +162,7 @@ Status ColdTier::CheckCounts() {
                    "ERR the tier has keys that do not match the key counts");
 }
 
-// The same for entries that have a reference for their value.
+// The same for entries that have a reference for their value, or cold pages.
 bool ColdTier::CountsWrong(Shard& shard, int database, std::span<const std::string> rows) {
   keyspace::LockedShards locked(core_.keyspace());
   locked.LockOne(shard);
@@ -164,12 +171,14 @@ bool ColdTier::CountsWrong(Shard& shard, int database, std::span<const std::stri
     return table == nullptr || table->Find(core_.keyspace().Handle(database, name).ref) == nullptr;
   });
   uint64_t references = 0;
+  uint64_t partial = 0;
   if (table != nullptr) {
-    table->Scan(0, table->size() + 1,
-                [&](const Entry& entry) { references += entry.reference() != nullptr ? 1 : 0; });
+    table->Scan(0, table->size() + 1, [&](const Entry& entry) {
+      if (entry.IsPartial()) ++(entry.reference() != nullptr ? references : partial);
+    });
   }
   const keyspace::ColdCount& count = shard.residency->cold(database);
-  return references != count.references ||
+  return references != count.references || partial != count.partial ||
          (count.unknown == 0 && static_cast<uint64_t>(cold) != count.keys);
 }
 

@@ -23,10 +23,8 @@ snapshot::ColdHeader HeaderOfReference(const CountedBlock& reference) {
           .pieces_sum = named.pieces_sum};
 }
 
-// The pieces of a collection change under their id while it is in memory. Who asked for the key
-// before it was written may read a row of that time: he is not believed (R10), but what he was
-// given can still be here.
 BlockRef ValueReferences::To(const snapshot::ColdHeader& header) {
+  HF_CHECK(!header.paged);
   const memtable::ValueReference named{.value_id = header.value_id,
                                        .size = header.size,
                                        .payload_bytes = header.payload_bytes,

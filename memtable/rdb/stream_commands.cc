@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +12,7 @@
 #include "memtable/rdb/filling_command.h"
 #include "memtable/stream_groups.h"
 #include "memtable/stream_items.h"
+#include "memtable/tree_residency.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -42,12 +45,32 @@ class StreamCommand {
 
 class StreamWriter {
  public:
+  // `stream` has all records that stand before the entries. It need not have the entries.
   StreamWriter(std::string_view key, const CollectionView& stream, const UseCommand& use)
-      : key_(key), stream_(stream), use_(use), head_(HeadOf(stream)), groups_(GroupsOf(stream)) {}
+      : key_(key), stream_(stream), use_(use), head_(HeadOf(stream)), groups_(GroupsOf(stream)) {
+    CollectPending();
+  }
 
-  void Write() {
-    FindMissing();
-    AddEntries();
+  // Takes the next entries: all of the stream's, or those of one page.
+  void AddEntries(const CollectionView& records) {
+    EntryWalk entries(records, {}, kLastStreamId);
+    for (StreamEntry entry; entries.Next(entry);) {
+      for (; !pending_.empty() && pending_.back() <= entry.id; pending_.pop_back()) {
+        if (pending_.back() != entry.id) AddMissing(pending_.back());
+      }
+      if (!first_) first_ = entry.id;
+      Begin("XADD").AddId(entry.id);
+      ForEachField(entry, [&](const char* name, const char* value) {
+        command_.AddElement(name).AddElement(value);
+      });
+      command_.Use(use_);
+    }
+  }
+
+  void Finish() {
+    for (; !pending_.empty(); pending_.pop_back()) AddMissing(pending_.back());
+    if (head_.length == 0 && missing_.empty())
+      Begin("XADD").Add("MAXLEN").Add("0").Add("0-1").Add("x").Add("y").Use(use_);
     for (const StreamGroup& group : groups_) AddGroupWithPending(group);
     RemoveMissing();
     SetRest();
@@ -56,41 +79,19 @@ class StreamWriter {
  private:
   StreamCommand& Begin(std::string_view name) { return command_.Add(name).Add(key_); }
 
-  // Ids that are pending and have no entry, ascending.
-  void FindMissing() {
+  void CollectPending() {
     for (const StreamGroup& group : groups_) {
-      PendingWalk pending(stream_, group.number, {});
-      PendingEntry waits;
-      if (!pending.Next(waits)) continue;
-      EntryWalk entries(stream_, waits.id, kLastStreamId);
-      StreamEntry entry;
-      bool more = entries.Next(entry);
-      do {
-        while (more && entry.id < waits.id) more = entries.Next(entry);
-        if (!more || entry.id != waits.id) missing_.push_back(waits.id);
-      } while (pending.Next(waits));
+      PendingWalk walk(stream_, group.number, {});
+      for (PendingEntry entry; walk.Next(entry);) pending_.push_back(entry.id);
     }
-    std::ranges::sort(missing_);
-    const auto twice = std::ranges::unique(missing_);
-    missing_.erase(twice.begin(), twice.end());
+    std::ranges::sort(pending_, std::greater());
+    pending_.erase(std::ranges::unique(pending_).begin(), pending_.end());
   }
 
-  void AddMissing(const StreamId& id) { Begin("XADD").AddId(id).Add("x").Add("y").Use(use_); }
-
-  void AddEntries() {
-    auto missing = missing_.begin();
-    EntryWalk entries(stream_, {}, kLastStreamId);
-    for (StreamEntry entry; entries.Next(entry);) {
-      for (; missing != missing_.end() && *missing < entry.id; ++missing) AddMissing(*missing);
-      Begin("XADD").AddId(entry.id);
-      ForEachField(entry, [&](const char* name, const char* value) {
-        command_.AddElement(name).AddElement(value);
-      });
-      command_.Use(use_);
-    }
-    for (; missing != missing_.end(); ++missing) AddMissing(*missing);
-    if (head_.length > 0 || !missing_.empty()) return;
-    Begin("XADD").Add("MAXLEN").Add("0").Add("0-1").Add("x").Add("y").Use(use_);
+  // An id that is pending but has no entry gets one until it has been claimed.
+  void AddMissing(const StreamId& id) {
+    missing_.push_back(id);
+    Begin("XADD").AddId(id).Add("x").Add("y").Use(use_);
   }
 
   void AddGroupWithPending(const StreamGroup& group) {
@@ -130,8 +131,7 @@ class StreamWriter {
   // XDEL leaves a trace that nothing takes away: what stands before all entries is trimmed.
   void RemoveMissing() {
     if (missing_.empty()) return;
-    const auto first = FirstEntryId(stream_);
-    auto behind = first ? std::ranges::lower_bound(missing_, *first) : missing_.end();
+    auto behind = first_ ? std::ranges::lower_bound(missing_, *first_) : missing_.end();
     while (behind != missing_.end()) {
       Begin("XDEL");
       for (size_t i = 0; i < kMostCommandItems && behind != missing_.end(); ++i, ++behind)
@@ -152,7 +152,9 @@ class StreamWriter {
   const UseCommand& use_;
   const StreamHead head_;
   const std::vector<StreamGroup> groups_;
+  std::vector<StreamId> pending_;  // The ids that the entries have not reached yet, descending.
   std::vector<StreamId> missing_;
+  std::optional<StreamId> first_;
   StreamCommand command_;
 };
 
@@ -160,7 +162,28 @@ class StreamWriter {
 
 void ForEachStreamCommand(std::string_view key, const CollectionView& stream,
                           const UseCommand& use) {
-  StreamWriter(key, stream, use).Write();
+  StreamWriter writer(key, stream, use);
+  writer.AddEntries(stream);
+  writer.Finish();
+}
+
+Status ForEachStreamCommand(std::string_view key, const PageTree& pages, const UseCommand& use) {
+  const PageOrder order = PageOrder::Of(ValueType::kStream, {});
+  Collection front;  // The pages up to the first one with entries.
+  const CollectionView view(front);
+  std::optional<StreamWriter> writer;
+  HF_TRY_STATUS(ForEachPage(pages, [&](std::string_view page) {
+    if (!writer) {
+      const uint64_t first = front.pages.empty() ? 0 : order.KeyOf(page.data() + kRunHeaderBytes);
+      front.pages.Append(first, MakeBlock(page));
+      if (EntriesInRun(page) > 0) writer.emplace(key, view, use);
+    }
+    if (writer) writer->AddEntries(CollectionView(page));
+    return Status();
+  }));
+  if (!writer) writer.emplace(key, view, use);
+  writer->Finish();
+  return {};
 }
 
 }  // namespace holdfast::memtable

@@ -10,6 +10,7 @@
 #include <span>
 #include <string_view>
 
+#include "holdfast/result.h"
 #include "memtable/collection.h"
 
 namespace holdfast::memtable {
@@ -19,5 +20,8 @@ using UseCommand = std::function<void(std::span<const std::string_view>)>;
 
 void ForEachStreamCommand(std::string_view key, const CollectionView& stream,
                           const UseCommand& use);
+// The same for a stream whose pages may be cold. They are read on this thread, and only those with
+// groups and pending entries are kept meanwhile.
+Status ForEachStreamCommand(std::string_view key, const PageTree& pages, const UseCommand& use);
 
 }  // namespace holdfast::memtable

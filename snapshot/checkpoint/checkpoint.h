@@ -34,7 +34,8 @@ namespace holdfast::snapshot {
 
 class LiveTier;
 
-inline constexpr uint32_t kCheckpointVersion = 1;  // stored on disk: never renumber
+// Stored on disk: never renumber. Version 2 has the same metadata as 1, but may have paged rows.
+inline constexpr uint32_t kCheckpointVersion = 2;
 using aof::kCheckpointFile;
 
 inline constexpr uint64_t kTableEndBytes = 4096;  // stored on disk: never change

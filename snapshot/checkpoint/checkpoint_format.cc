@@ -169,7 +169,7 @@ Result<CheckpointMetadata> ParseCheckpoint(std::string_view bytes, const std::st
                      fmt::format("checkpoint {}: format version {}; this program reads version {}",
                                  path, version, kCheckpointVersion));
   }
-  if (version != kCheckpointVersion) return wrong("has an invalid version");
+  if (version == 0) return wrong("has an invalid version");
   CheckpointMetadata metadata;
   if (!MetadataParser(start.rest()).Parse(metadata)) return wrong("has a bad length or number");
   if (const std::string_view reason = CheckRules(metadata); !reason.empty())

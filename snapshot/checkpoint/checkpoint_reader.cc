@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -11,8 +12,10 @@
 #include "holdfast/number.h"
 #include "memtable/collection.h"
 #include "memtable/rdb/filling_command.h"
+#include "memtable/rdb/stream_commands.h"
+#include "memtable/tree_residency.h"
 #include "snapshot/checkpoint/library_file.h"
-#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -56,6 +59,43 @@ class NoVisitor final : public aof::CheckpointVisitor {
     return {};
   }
 };
+
+// Passes commands on to a visitor until it fails.
+class CommandSink {
+ public:
+  explicit CommandSink(aof::CheckpointVisitor& visitor) : visitor_(visitor) {}
+  void operator()(std::span<const std::string_view> command) {
+    if (status_) status_ = visitor_.Command(command);
+  }
+  const Status& status() const { return status_; }
+
+ private:
+  aof::CheckpointVisitor& visitor_;
+  Status status_;
+};
+
+Status VisitCommands(ValueType type, std::string_view key, const memtable::CollectionView& items,
+                     const memtable::PageOrder& order, aof::CheckpointVisitor& visitor) {
+  CommandSink sink(visitor);
+  memtable::ForEachFillingCommand(type, key, items, order, std::ref(sink));
+  return sink.status();
+}
+
+// It keeps only a few pages in memory. The second tree yields no commands, and is only checked.
+Status ReadPaged(std::string_view key, const memtable::Collection& collection,
+                 const memtable::PageOrder& order, aof::CheckpointVisitor& visitor) {
+  const ValueType type = collection.pages.hold()->kind().type;
+  HF_TRY_STATUS(
+      memtable::ForEachPage(collection.second, [](std::string_view) { return Status(); }));
+  if (type == ValueType::kStream) {
+    CommandSink sink(visitor);
+    HF_TRY_STATUS(memtable::ForEachStreamCommand(key, collection.pages, std::ref(sink)));
+    return sink.status();
+  }
+  return memtable::ForEachPage(collection.pages, [&](std::string_view page) {
+    return VisitCommands(type, key, memtable::CollectionView(page), order, visitor);
+  });
+}
 
 uint64_t KeysIn(const CheckpointDatabase& database) {
   uint64_t keys = 0;
@@ -204,15 +244,13 @@ Status CheckpointReader::ReadCollection(const ColdKey& key, const ColdRow& row,
                      fmt::format("values of type {} are not supported", NameOfType(header.type)));
   }
   const auto order = memtable::PageOrder::Of(header.type, SeedOf(metadata_.hash_key));
-  const auto take = [&](const memtable::CollectionView& items) -> Status {
-    Status taken;
-    memtable::ForEachFillingCommand(header.type, key.name, items, order,
-                                    [&](std::span<const std::string_view> command) {
-                                      if (taken) taken = visitor.Command(command);
-                                    });
-    return taken;
+  const auto take = [&](const memtable::CollectionView& items) {
+    return VisitCommands(header.type, key.name, items, order, visitor);
   };
-  if (header.value_id != 0 && header.type == ValueType::kStream) {
+  if (header.paged) {
+    const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
+    HF_TRY_STATUS(ReadPaged(key.name, *HF_TRY(PieceStore::Open(header, holds)), order, visitor));
+  } else if (header.value_id != 0 && header.type == ValueType::kStream) {
     // Its commands do not come in the order of its pages.
     memtable::PageTree pages;
     HF_TRY_STATUS(

@@ -82,7 +82,8 @@ std::unexpected<Error> Broken(std::string_view what) {
 
 Status CheckSizes(const ColdRow& row) {
   const ColdHeader& header = row.header;
-  if (header.value_id != 0 && !row.payload.empty())
+  if (header.paged && (header.value_id == 0 || row.payload.empty())) return Broken("no roots");
+  if (header.value_id != 0 && !header.paged && !row.payload.empty())
     return Broken("both an inline and an external value");
   if (header.value_id == 0 && header.payload_bytes != row.payload.size())
     return Broken("a value of the wrong length");
@@ -98,13 +99,15 @@ Status CheckSizes(const ColdRow& row) {
   return {};
 }
 
-uint8_t VersionFor(ValueType type) {
-  return type == ValueType::kString ? kStringRowVersion : kColdRowVersion;
+uint8_t VersionFor(const ColdHeader& header) {
+  if (header.type == ValueType::kString) return kStringRowVersion;
+  return header.paged ? kPagedRowVersion : kColdRowVersion;
 }
 
-Status ReadPiecesSum(ByteParser& parser, ColdHeader& header) {
+Status ReadShapeAndSum(ByteParser& parser, ColdHeader& header) {
   uint64_t shape = 0;
-  if (!parser.Fixed(shape, 1) || !parser.Fixed(header.pieces_sum) || !parser.rest().empty())
+  if (!parser.Fixed(shape, 1) ||
+      (!header.paged && (!parser.Fixed(header.pieces_sum) || !parser.rest().empty())))
     return Broken("a missing or invalid checksum of its chunks");
   header.shape = static_cast<uint8_t>(shape);
   return {};
@@ -139,7 +142,7 @@ void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view 
   if (header.value_id != 0) flags |= kHasValueId;
   if (header.raw_string) flags |= kRawString;
   if (header.integer) flags |= kInteger;
-  out.push_back(static_cast<char>(VersionFor(header.type)));
+  out.push_back(static_cast<char>(VersionFor(header)));
   out.push_back(static_cast<char>(StoredType(header.type)));
   out.push_back(static_cast<char>(flags));
   out.push_back(static_cast<char>(header.rank));
@@ -149,7 +152,7 @@ void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view 
   AppendVarint(out, header.payload_bytes);
   if (header.type != ValueType::kString && header.value_id != 0) {
     out.push_back(static_cast<char>(header.shape));
-    AppendFixed(out, header.pieces_sum);
+    if (!header.paged) AppendFixed(out, header.pieces_sum);
   }
   out += payload;
 }
@@ -159,11 +162,12 @@ Result<ColdRow> DecodeColdRow(std::string_view bytes) {
   HF_TRY_STATUS(TakeName(bytes, row.name));
   if (bytes.size() < kFixedBytes) return Broken("too few bytes");
   const auto version = static_cast<uint8_t>(bytes[0]);
-  if (version > kColdRowVersion)
+  if (version > kPagedRowVersion)
     return MakeError(ErrorCode::kUnsupported, fmt::format("a cold row of version {}", version));
   ColdHeader& header = row.header;
   header.type = HF_TRY(TypeOfStored(static_cast<uint8_t>(bytes[1])));
-  if (version != VersionFor(header.type)) return Broken("a version that does not match its type");
+  header.paged = version == kPagedRowVersion;
+  if (version != VersionFor(header)) return Broken("a version that does not match its type");
   const auto flags = static_cast<uint8_t>(bytes[2]);
   if ((flags & ~kAllRowFlags) != 0) return Broken("unknown flags");
   header.raw_string = (flags & kRawString) != 0;
@@ -183,12 +187,12 @@ Result<ColdRow> DecodeColdRow(std::string_view bytes) {
   if (!parser.Varint(header.size) || !parser.Varint(header.payload_bytes))
     return Broken("an invalid length");
   if (header.type != ValueType::kString && header.value_id != 0)
-    HF_TRY_STATUS(ReadPiecesSum(parser, header));
+    HF_TRY_STATUS(ReadShapeAndSum(parser, header));
   row.payload = parser.rest();
   HF_TRY_STATUS(CheckSizes(row));
   if (header.type == ValueType::kHash) {
     uint8_t shape = header.shape;
-    if (!row.payload.empty()) shape = memtable::ShapeOfRun(row.payload);
+    if (header.value_id == 0 && !row.payload.empty()) shape = memtable::ShapeOfRun(row.payload);
     header.fields_expire = (shape & memtable::kFieldsExpire) != 0;
   }
   return row;

@@ -1,7 +1,8 @@
 // A row of the live tier: what is to be known of a key without its value (the header), and the
 // value (docs/formats.md, "Cold row"). A value over kInlineBytes does not stand in the row: the row
 // names a value id, whose bytes lie in immutable chunks, so that MOVE, COPY, RENAME and EXPIRE of a
-// huge value write a row of some bytes. Those of a collection are its pages, each a piece.
+// huge value write a row of some bytes. The row of a large collection is *paged*: it names the
+// roots of its trees, whose pages and nodes are pieces.
 //
 // Plain values and functions; any thread. Decoding trusts no byte: kCorruption, or kUnsupported for
 // a row of a newer version, with a reason that lacks key and file (the caller knows them).
@@ -18,9 +19,10 @@
 
 namespace holdfast::snapshot {
 
-// Stored on disk: never renumber. Of strings, and of collections.
+// Stored on disk: never renumber. Of strings, of other collections, and of paged ones.
 inline constexpr uint8_t kStringRowVersion = 1;
 inline constexpr uint8_t kColdRowVersion = 2;
+inline constexpr uint8_t kPagedRowVersion = 3;
 inline constexpr size_t kInlineBytes = size_t{64} << 10;
 inline constexpr size_t kChunkBytes = size_t{64} << 10;
 // Of a row, what is not payload: four bytes, two numbers of 8, two of up to 10, and what it says of
@@ -36,10 +38,11 @@ struct ColdHeader {
   uint64_t size = 0;           // of a string its length, of a collection the number of its elements
   uint64_t value_id = 0;       // 0: the value stands in the row
   uint64_t payload_bytes = 0;  // wherever it stands
-  // Of a collection with a value id: its shape (memtable/run.h), and the sum of the checksums of
-  // its pieces, which tells whether they are those that the row was written with.
+  // Of a collection with a value id: its shape (memtable/run.h). Unless it is paged, also the sum
+  // of the checksums of its pieces, which tells whether they are those of the row.
   uint8_t shape = 0;
   uint64_t pieces_sum = 0;
+  bool paged = false;  // The payload of the row is the roots (piece_format.h).
   // Of a row that was read: a hash with fields that expire, as its shape says wherever it stands.
   bool fields_expire = false;
 
@@ -49,7 +52,7 @@ struct ColdHeader {
 // Both texts refer to the row.
 struct ColdRow {
   ColdHeader header;
-  std::string_view payload;    // empty with a value id
+  std::string_view payload;    // empty with a value id, unless the row is paged
   std::string_view name = {};  // of the key, if that has not all of it (IsCut); else empty
 };
 
@@ -61,7 +64,7 @@ inline ColdKey WholeKey(ColdKey key, const ColdRow& row) {
 
 // Comes before the row of a key whose name is cut.
 void AppendRowName(std::string& out, std::string_view name);
-// `payload` is empty if the header has a value id; otherwise payload_bytes is its size.
+// Without a value id, payload_bytes is the size of `payload`.
 void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view payload);
 Result<ColdRow> DecodeColdRow(std::string_view bytes);
 // Of a collection whose value stands in the row: whether that is a run of such a type and size.

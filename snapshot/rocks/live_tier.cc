@@ -6,7 +6,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/table_cuts.h"
 
@@ -43,6 +43,31 @@ Result<std::unique_ptr<LiveTier>> LiveTier::Open(const LiveTierOptions& options)
 
 Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const ColdKey> keys,
                                                              ReadDepth depth) {
+  auto values = HF_TRY(ReadRows(keys, depth != ReadDepth::kHeader));
+  if (depth == ReadDepth::kHeader) return values;
+  for (size_t i = 0; i < keys.size(); ++i) HF_TRY_STATUS(ReadBehindRow(keys[i], depth, values[i]));
+  return values;
+}
+
+// The sweep may remove the pieces of a row that is replaced before they are held. So the row is
+// read again after that, until it is still the same.
+Status LiveTier::ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row) {
+  while (row && row->header.paged) {
+    const RootHolds holds = HF_TRY(database_->pieces->Hold(row->header, row->payload));
+    const ColdValue held = *std::exchange(row, HF_TRY(ReadRows({&key, 1}, true))[0]);
+    if (!row || row->header.value_id != held.header.value_id || row->payload != held.payload)
+      continue;
+    row->payload.clear();
+    row->collection = HF_TRY(PieceStore::Open(row->header, holds));
+    return {};
+  }
+  if (row && depth == ReadDepth::kValue && row->header.value_id != 0)
+    row = HF_TRY(ReadLong(key, row->header));
+  return {};
+}
+
+Result<std::vector<std::optional<ColdValue>>> LiveTier::ReadRows(std::span<const ColdKey> keys,
+                                                                 bool with_payloads) {
   std::vector<std::string> names;
   std::vector<rocksdb::Slice> slices;
   for (const ColdKey& key : keys) names.push_back(HF_TRY(database_->PlaceOf(kRows, key)));
@@ -65,10 +90,7 @@ Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const Col
     if (!row) return std::unexpected(At(row.error(), keys[i]));
     ColdValue& value = values[i].emplace();
     value.header = row->header;
-    if (depth == ReadDepth::kHeader) continue;
-    value.payload = row->payload;
-    if (depth == ReadDepth::kRow || value.header.value_id == 0) continue;
-    values[i] = HF_TRY(ReadLong(keys[i], row->header));
+    if (with_payloads) value.payload = row->payload;
   }
   return values;
 }
@@ -76,6 +98,7 @@ Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const Col
 // A row may go, and then its chunks, while they are read: only a row that still names them makes
 // that an error.
 Result<std::optional<ColdValue>> LiveTier::ReadLong(const ColdKey& key, const ColdHeader& header) {
+  if (header.paged) return HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0];
   if (header.type != memtable::ValueType::kString) return ReadCollection(key);
   for (ColdHeader named = header;;) {
     auto block = ReadValue(named);
@@ -84,14 +107,14 @@ Result<std::optional<ColdValue>> LiveTier::ReadLong(const ColdKey& key, const Co
       return std::unexpected(At(std::move(block).error(), key));
     std::optional<ColdValue> now = HF_TRY(Read({&key, 1}, ReadDepth::kRow))[0];
     if (!now || now->header.value_id == 0) return now;
-    if (now->header.type != memtable::ValueType::kString) return ReadCollection(key);
+    if (now->header.type != memtable::ValueType::kString) return ReadLong(key, now->header);
     if (now->header.value_id == named.value_id)
       return std::unexpected(At(std::move(block).error(), key));
     named = now->header;
   }
 }
 
-// Pieces change under their id, while the collection is in memory: row and pieces of one moment.
+// The row and its pieces of version 2 are read as of one moment, because both may be removed.
 Result<std::optional<ColdValue>> LiveTier::ReadCollection(const ColdKey& key) {
   rocksdb::ManagedSnapshot moment(database_->db.get());
   rocksdb::ReadOptions then = database_->read;
@@ -106,7 +129,8 @@ Result<std::optional<ColdValue>> LiveTier::ReadCollection(const ColdKey& key) {
   if (!decoded) return std::unexpected(At(decoded.error(), key));
   ColdValue value{.header = decoded->header, .payload = std::string(decoded->payload)};
   if (value.header.value_id == 0) return value;
-  if (value.header.type == memtable::ValueType::kString) return ReadLong(key, value.header);
+  if (value.header.paged || value.header.type == memtable::ValueType::kString)
+    return ReadLong(key, value.header);
   auto pages = ReadPages(value.header, moment.snapshot());
   if (!pages) return std::unexpected(At(std::move(pages).error(), key));
   value.pages = *std::move(pages);
@@ -229,6 +253,25 @@ Result<bool> LiveTier::Named(uint64_t value_id, std::vector<std::string>& refere
   return false;
 }
 
+Result<LiveTier::Namers> LiveTier::NamersOf(uint64_t value_id) {
+  HF_CHECK(value_id != 0);
+  Namers namers;
+  const std::string behind = BigEndianKey(value_id + 1);
+  const rocksdb::Slice bound = ToSlice(behind);
+  const auto hint = database_->Iterate(kReferences, &bound);
+  for (hint->Seek(ToSlice(BigEndianKey(value_id))); hint->Valid(); hint->Next()) {
+    const ColdKey key = HF_TRY(KeyOf(ToView(hint->key()).substr(sizeof(uint64_t))));
+    std::optional<ColdValue> row = std::move(HF_TRY(ReadRows({&key, 1}, true))[0]);
+    if (row && row->header.value_id == value_id) {
+      namers.rows.push_back(*std::move(row));
+    } else {
+      namers.stale_hints.emplace_back(ToView(hint->key()));
+    }
+  }
+  HF_TRY_STATUS(FromRocks(hint->status(), "looking for the keys of a long value"));
+  return namers;
+}
+
 Status LiveTier::Checkpoint(const std::string& path) {
   // Then the call is links.
   uint64_t in_memory = 0;
@@ -317,7 +360,11 @@ LiveTierFigures LiveTier::Figures() const {
   }
   for (size_t family = 0; family < kFamilies; ++family)
     figures.disk_bytes += database_->DiskBytes(static_cast<Family>(family));
-  figures.memory_bytes += database_->notes->MemoryBytes();
+  figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();
+  figures.pieces_read = database_->pieces->pieces_read();
+  figures.piece_bytes_read = database_->pieces->bytes_read();
+  figures.piece_bytes_landed = database_->piece_bytes_landed.load();
+  figures.faults = database_->pieces->faults();
   figures.newest_files = database_->NewestFiles();
   figures.compacted_bytes =
       static_cast<uint64_t>(database_->limiter->GetTotalBytesThrough(rocksdb::Env::IO_TOTAL));

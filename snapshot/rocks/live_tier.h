@@ -4,7 +4,7 @@
 // the tier itself is scratch: after a crash it is made again from a checkpoint (R14).
 //
 //   rows        cold key -> header and value, or value id
-//   chunks      (value id, n) -> 64 KiB of an immutable long value, or a page of a collection
+//   chunks      (value id, n) -> 64 KiB of an immutable long value, or a piece of a collection
 //   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
 //   references  (value id, cold key): who may name a value; a hint as well
 //
@@ -30,6 +30,7 @@
 #include "holdfast/memory.h"
 #include "holdfast/result.h"
 #include "memtable/collection.h"
+#include "memtable/stored_value.h"
 #include "snapshot/rocks/cold_key.h"
 #include "snapshot/rocks/cold_row.h"
 
@@ -57,8 +58,8 @@ struct ColdWrite {
   // kInlineBytes without one gets one.
   ColdHeader header = {};
   std::string_view payload = {};
-  // Instead of a payload: a large collection, whose header has the id of its pieces, if any. Only
-  // pages that are not marked are written.
+  // Instead of a payload: a large collection, of which only the parts that have not landed are
+  // written. They are marked as landed afterwards.
   const memtable::CollectionImage* collection = nullptr;
   // Of a hash: the key is to be found when the first of its fields expires.
   UnixMs first_field_expiry_ms = memtable::kNoExpiry;
@@ -68,9 +69,11 @@ struct ColdValue {
   ColdHeader header;
   std::string payload;            // if it stands in the row
   BlockRef block = {};            // if it was long
-  memtable::PageTree pages = {};  // or this, of a collection in pieces
+  memtable::PageTree pages = {};  // or this, of a collection in pieces of version 2
+  std::shared_ptr<memtable::Collection> collection = {};  // or this, of a paged row
 };
 
+// Of a paged collection, both kRow and kValue read the roots. All else stays cold.
 enum class ReadDepth {
   kHeader,
   kRow,    // the value, unless it is long: then its header names it, see ReadLong
@@ -85,6 +88,10 @@ struct LiveTierFigures {
   uint64_t filter_passes = 0;       // looks that a filter let through
   uint64_t filter_true_passes = 0;  // of these, found
   uint64_t filter_stops = 0;        // looks that ended at a filter
+  uint64_t pieces_read = 0;
+  uint64_t piece_bytes_read = 0;
+  uint64_t piece_bytes_landed = 0;
+  uint64_t faults = 0;  // See memtable/page_tree.h.
 };
 
 // The sizes of the tables that the tier uses.
@@ -113,13 +120,12 @@ class LiveTier {
   Result<memtable::PageTree> ReadPages(const ColdHeader& header,
                                        const rocksdb::Snapshot* moment = nullptr);  // null: now
   uint64_t NewValueId();
+  // For a collection that is going to be stored in pieces. It does not use the disk.
+  std::shared_ptr<memtable::StoredValue> NewValue();
   // In their order: of several writes of a key the last counts. All or nothing.
   Status Land(std::span<const ColdWrite> writes);
-  // Some pieces of a collection that no row names yet, from the page `next` on, which goes on to
-  // the first that is left: void, if none is. Until a row names them the caller keeps SweepValues
-  // from the value's id. Returns their bytes.
-  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                              memtable::PageTree::Place& next);
+  // Lands some megabytes of a collection's pieces ahead of its row. Returns true if none is left.
+  Result<bool> LandPieces(const memtable::CollectionImage& image);
   // True: writers should be held back, the files that landed are not compacted fast enough.
   bool Congested() const;
 
@@ -158,11 +164,12 @@ class LiveTier {
 
   // Removes a space's rows. Nothing writes to it any more.
   Status DropSpace(SpaceId space);
-  // Frees long values that no row names, but for those of which `is_held` says that memory, or a
-  // write on its way, may name them: asked while nothing lands, and before the rows are. Looks at
-  // `at_most` values, from `from` on; returns where to go on, 0: done.
+  // Frees long values that no row names, but for those that a tree holds or of which
+  // `is_referenced` says that memory, or a write on its way, may name them: asked while nothing
+  // lands, and before the rows are. Looks at `at_most` values, from `from` on; returns where to go
+  // on, 0: done.
   using IsHeld = std::function<bool(uint64_t value_id)>;
-  Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_held);
+  Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
   // How many ids were given to long values so far, and how many values were freed.
   uint64_t ValuesGiven() const;
   uint64_t ValuesFreed() const;
@@ -190,6 +197,7 @@ class LiveTier {
 
  private:
   friend class CheckpointReader;  // reads a checkpoint's rows where they lie
+  friend class PieceCollector;
   friend class PiecewiseCompaction;
   struct Database;
   class Landing;
@@ -200,6 +208,17 @@ class LiveTier {
     uint64_t end;
   };
   Result<std::string> WithWholeName(std::string_view cold_key);
+  // The rows that name a value, as ReadRows gives them, and the hints that name it in vain.
+  struct Namers {
+    std::vector<ColdValue> rows;
+    std::vector<std::string> stale_hints;
+  };
+  Result<Namers> NamersOf(uint64_t value_id);
+  // Reads nothing but the rows themselves.
+  Result<std::vector<std::optional<ColdValue>>> ReadRows(std::span<const ColdKey> keys,
+                                                         bool with_payloads);
+  Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
+  Status LookForLostRows(uint64_t value_id);
   Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
   uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
                         std::vector<uint64_t>& suspects);
@@ -209,8 +228,6 @@ class LiveTier {
   Status TakeIn(const std::function<void(Landing&)>& fill);
   void Fill(Landing& landing, std::span<const ColdWrite> writes);
   void PutString(Landing& landing, std::string_view payload, ColdHeader& header);
-  static void PutPieces(Landing& landing, const memtable::CollectionImage& image,
-                        ColdHeader& header);
   Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
   Status TakeInLocked(Landing& landing);
 

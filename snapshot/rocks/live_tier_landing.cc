@@ -10,7 +10,7 @@
 #include "holdfast/check.h"
 #include "snapshot/rocks/landing_files.h"
 #include "snapshot/rocks/live_tier.h"
-#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/piece_writer.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -18,7 +18,11 @@ namespace holdfast::snapshot {
 // What is to be in the files, gathered in any order. Files that were not taken in are removed.
 class LiveTier::Landing {
  public:
-  explicit Landing(Database& database) : database_(database) {}
+  explicit Landing(Database& database)
+      : database_(database),
+        pieces_(*database.pieces, [this](uint64_t id, uint64_t number, std::string_view bytes) {
+          PutView(kChunks, NumberedPieceKey(id, number), bytes);
+        }) {}
   ~Landing() {
     for (const Pending& pending : pending_) {
       if (!pending.path.empty()) static_cast<void>(database_.options.env->DeleteFile(pending.path));
@@ -55,6 +59,20 @@ class LiveTier::Landing {
     Add(family, false, [&](std::string& bytes) { bytes += key; }, [](std::string&) {});
     pending_[family].changes.back().view = value;
   }
+  // See PieceWriter::Add.
+  bool PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes) {
+    const uint64_t before = pieces_.bytes();
+    const bool complete = pieces_.Add(image, most_bytes);
+    written_.push_back({.image = &image, .piece_bytes = pieces_.bytes() - before});
+    return complete;
+  }
+  // Puts the pieces, completes the header, and returns the payload of the row.
+  std::string PutCollection(const memtable::CollectionImage& image, ColdHeader& header) {
+    HF_CHECK(PutPieces(image, UINT64_MAX));
+    std::string roots = PieceWriter::Describe(image, header);
+    written_.back().row_bytes = header.payload_bytes;
+    return roots;
+  }
   void Erase(Family family, std::string_view key) {
     Add(family, true, [&](std::string& bytes) { bytes += key; }, [](std::string&) {});
   }
@@ -66,6 +84,10 @@ class LiveTier::Landing {
   }
 
   Status Write() {
+    if (pieces_.bytes() > 0) {  // N7
+      counter_ = BigEndianKey(database_.pieces->NextNumber());
+      PutView(kReferences, PieceCounterKey(), counter_);
+    }
     for (size_t family = 0; family < kFamilies; ++family) {
       if (pending_[family].Empty()) continue;
       HF_TRY_STATUS(WriteFile(static_cast<Family>(family)));
@@ -87,7 +109,27 @@ class LiveTier::Landing {
     return files;
   }
 
+  // RocksDB has taken the files in.
+  void NoteLanded() {
+    pieces_.MarkLanded();
+    database_.piece_bytes_landed.fetch_add(pieces_.bytes());
+    for (const Written& written : written_) {
+      const memtable::TreeHold& hold = *written.image->pages.hold();
+      database_.garbage->NotePieces(hold.value()->id(), written.piece_bytes);
+      if (written.row_bytes == 0) continue;
+      const memtable::TreeHold* second = written.image->second.hold().get();
+      const uint64_t base_bytes =
+          hold.base().bytes + (second != nullptr ? second->base().bytes : 0);
+      database_.garbage->NoteRow(hold.value()->id(), base_bytes, written.row_bytes);
+    }
+  }
+
  private:
+  struct Written {
+    const memtable::CollectionImage* image = nullptr;
+    uint64_t piece_bytes = 0;
+    uint64_t row_bytes = 0;  // It is 0 if the row lands later.
+  };
   // Key and row lie in the family's `bytes`, one behind the other.
   struct Change {
     uint64_t prefix = 0;  // the first 8 bytes of the key, as a number that sorts like them
@@ -174,6 +216,9 @@ class LiveTier::Landing {
 
   Database& database_;
   std::array<Pending, kFamilies> pending_;
+  PieceWriter pieces_;
+  std::vector<Written> written_;
+  std::string counter_;
 };
 
 Status LiveTier::TakeIn(const std::function<void(Landing&)>& fill) {
@@ -199,7 +244,10 @@ Status LiveTier::TakeInLocked(Landing& landing) {
   // others, and a place in level 0.
   rocksdb::ManagedSnapshot newest(database_->db.get());
   HF_CHECK(newest.snapshot() != nullptr);
-  return FromRocks(database_->db->IngestExternalFiles(files), "ingesting files into the cold tier");
+  HF_TRY_STATUS(
+      FromRocks(database_->db->IngestExternalFiles(files), "ingesting files into the cold tier"));
+  landing.NoteLanded();
+  return {};
 }
 
 Status LiveTier::Land(std::span<const ColdWrite> writes) {
@@ -223,12 +271,12 @@ void LiveTier::Fill(Landing& landing, std::span<const ColdWrite> writes) {
     ColdHeader header = write.header;
     std::string joined;
     std::string_view payload = write.payload;
-    if (write.collection != nullptr && write.collection->pieces.value_id != 0) {
-      PutPieces(landing, *write.collection, header);
+    if (write.collection != nullptr && write.collection->InPieces()) {
+      payload = joined = landing.PutCollection(*write.collection, header);
     } else if (write.collection != nullptr) {
       payload = joined = memtable::JoinedRun(write.collection->pages, write.collection->shape);
     }
-    HF_CHECK(header.value_id == 0 || payload.empty());
+    HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
     if (header.value_id == 0) header.payload_bytes = payload.size();
     if (payload.size() > kInlineBytes) {
       PutString(landing, payload, header);
@@ -253,6 +301,10 @@ uint64_t LiveTier::NewValueId() {
   return value_id;
 }
 
+std::shared_ptr<memtable::StoredValue> LiveTier::NewValue() {
+  return database_->pieces->Value(NewValueId());
+}
+
 void LiveTier::PutString(Landing& landing, std::string_view payload, ColdHeader& header) {
   header.value_id = NewValueId();
   for (uint64_t at = 0; at < payload.size(); at += kChunkBytes) {
@@ -262,45 +314,11 @@ void LiveTier::PutString(Landing& landing, std::string_view payload, ColdHeader&
 }
 
 // In files of their own, which take some tens of milliseconds each.
-Result<uint64_t> LiveTier::LandPieces(const memtable::CollectionImage& image,
-                                      memtable::PageTree::Place& next) {
+Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image) {
   constexpr uint64_t kMostBytes = uint64_t{16} << 20;
-  HF_CHECK(image.pieces.value_id != 0 && !image.pieces.named);
-  size_t pages = 0;
-  uint64_t bytes = 0;
-  HF_TRY_STATUS(TakeIn([&](Landing& landing) {
-    for (memtable::PageTree::Place at = next; at && bytes < kMostBytes; image.pages.Next(at)) {
-      ++pages;
-      const CountedBlock& page = *image.pages.Block(at);
-      if (memtable::IsMarked(page, image.pieces)) continue;
-      const std::string key = PieceKey(image.pages.place(at));
-      landing.PutView(kChunks, BigEndianKey(image.pieces.value_id, key), page.view());
-      bytes += page.size;
-    }
-  }));
-  for (; pages > 0; --pages, image.pages.Next(next))
-    memtable::Mark(*image.pages.Block(next), image.pieces);
-  return bytes;
-}
-
-// What was left comes first: a place may have another page since. Of what no row has named yet
-// nothing was there that could be left.
-void LiveTier::PutPieces(Landing& landing, const memtable::CollectionImage& image,
-                         ColdHeader& header) {
-  header.value_id = image.pieces.value_id;
-  header.shape = image.shape;
-  if (image.pieces.named) {
-    for (const uint64_t place : image.left)
-      landing.Erase(kChunks, BigEndianKey(header.value_id, PieceKey(place)));
-  }
-  for (auto at = image.pages.First(); at; image.pages.Next(at)) {
-    const CountedBlock& page = *image.pages.Block(at);
-    const std::string key = PieceKey(image.pages.place(at));
-    header.payload_bytes += page.size;
-    header.pieces_sum += ChecksumOfPiece(key, page.view());
-    if (!memtable::IsMarked(page, image.pieces))
-      landing.PutView(kChunks, BigEndianKey(header.value_id, key), page.view());
-  }
+  bool complete = false;
+  HF_TRY_STATUS(TakeIn([&](Landing& landing) { complete = landing.PutPieces(image, kMostBytes); }));
+  return complete;
 }
 
 Status LiveTier::ForgetHints(std::span<const ExpiryHint> hints) {
@@ -381,6 +399,21 @@ Status LiveTier::DropSpace(SpaceId space) {
   return TakeIn([&](Landing& landing) { landing.EraseRange(kRows, from, end); });
 }
 
+// A paged collection that was copied has pieces which only the copy reached. When one of its rows
+// has gone, the value is swept.
+Status LiveTier::LookForLostRows(uint64_t value_id) {
+  if (HF_TRY(NamersOf(value_id)).stale_hints.empty()) return {};
+  Landing landing(*database_);
+  // A row may have landed under such a name since then, so they are checked again under the lock.
+  const std::lock_guard lock(database_->landing_mutex);
+  const Namers namers = HF_TRY(NamersOf(value_id));
+  if (namers.rows.empty()) return {};
+  for (const std::string& hint : namers.stale_hints) landing.Erase(kReferences, hint);
+  database_->garbage->NoteUnknownGarbage(value_id);
+  HF_TRY_STATUS(landing.Write());
+  return TakeInLocked(landing);
+}
+
 // What may be nameless, or have names that it lost. Others land meanwhile, so it is asked again.
 uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
                                 std::vector<uint64_t>& suspects) {
@@ -397,6 +430,10 @@ uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_
     const uint64_t value_id = FromBigEndian(ToView(chunk->key()));
     HF_CHECK(value_id >= next && value_id < database_->next_value_id.load());
     next = value_id + 1;
+    if (ToView(chunk->key()).starts_with(BigEndianKey(value_id) + kNumberedPiece)) {
+      if (const Status looked_for = LookForLostRows(value_id); !looked_for)
+        skip(looked_for.error());
+    }
     if (is_held(value_id)) continue;
     std::vector<std::string> references;
     const Result<bool> named = Named(value_id, references);
@@ -406,7 +443,10 @@ uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_
   return next;
 }
 
-Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHeld& is_held) {
+Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced) {
+  const IsHeld is_held = [&](uint64_t value_id) {
+    return database_->pieces->IsHeld(value_id) || is_referenced(value_id);
+  };
   std::vector<uint64_t> suspects;
   const uint64_t next = FindSuspects(from, at_most, is_held, suspects);
   HF_CHECK(next == 0 || next > from || at_most == 0);
@@ -435,6 +475,7 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
     const std::string first = BigEndianKey(range.first);
     const std::string end = BigEndianKey(range.end);
     database_->values_freed.fetch_add(range.end - range.first);
+    database_->garbage->Forget(range.first, range.end);
     database_->full_compaction->NoteDead(kChunks, database_->BytesBetween(kChunks, first, end));
     landing.EraseRange(kChunks, first, end);
   }

@@ -176,7 +176,25 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::Open(
     const uint64_t next = FromBigEndian(ToView(newest->key())) + 1;
     database->next_value_id = std::max(database->next_value_id.load(), next);
   }
+  database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
+  HF_TRY_STATUS(database->OpenPieces());
   return database;
+}
+
+Status LiveTier::Database::OpenPieces() {
+  std::string counter;
+  const rocksdb::Status found = db->Get(read, family(kReferences), PieceCounterKey(), &counter);
+  uint64_t next_number = 1;
+  if (!found.IsNotFound()) {
+    HF_TRY_STATUS(FromRocks(found, "reading the number of the next piece"));
+    next_number = counter.size() == sizeof(uint64_t) ? FromBigEndian(counter) : 0;
+  }
+  if (next_number == 0 || next_number > memtable::PieceMark::kMostNumber)
+    return MakeError(ErrorCode::kCorruption, "the number of the next piece is invalid");
+  RocksPieces::OnDamage on_damage;
+  if (errors != nullptr) on_damage = [noted = errors](const Error& error) { noted->Note(error); };
+  pieces = std::make_shared<RocksPieces>(*db, family(kChunks), next_number, std::move(on_damage));
+  return {};
 }
 
 Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::OpenForReading(
@@ -199,11 +217,13 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::OpenForReading(
                                         &handles, &opened);
   });
   HF_TRY_STATUS(database->Opened(status, opened, handles));
+  HF_TRY_STATUS(database->OpenPieces());
   return database;
 }
 
 LiveTier::Database::~Database() {
   if (db == nullptr) return;
+  if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
   rocksdb::CancelAllBackgroundWork(db.get(), false);
   full_compaction.reset();

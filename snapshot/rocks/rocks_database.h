@@ -23,6 +23,7 @@
 #include "snapshot/rocks/low_priority.h"
 #include "snapshot/rocks/memory_files.h"
 #include "snapshot/rocks/own_threads.h"
+#include "snapshot/rocks/rocks_pieces.h"
 #include "snapshot/rocks/table_cuts.h"
 #include "snapshot/rocks/timer_thread.h"
 
@@ -66,7 +67,8 @@ struct LiveTier::Database {
   // The chunks of a long value. kCorruption if they are not those that its header speaks of.
   using TakePiece = std::function<Status(std::string_view piece)>;
   Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
-  // The pieces of a collection: the place of a page, and the page. The same. `moment`: null, now.
+  // The pieces of a row of version 2: the place of a page, and the page. The same. `moment`: null,
+  // now.
   using TakePage = std::function<Status(uint64_t place, std::string_view page)>;
   Status ReadPages(const ColdHeader& header, const TakePage& take,
                    const rocksdb::Snapshot* moment = nullptr) const;
@@ -78,6 +80,7 @@ struct LiveTier::Database {
   Status Opened(const rocksdb::Status& status, rocksdb::DB* opened,
                 const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
   std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;
+  Status OpenPieces();
 
   // Once a compaction has met damage, each that takes its table in will: from now on few rows are
   // merged that need not be.
@@ -107,6 +110,9 @@ struct LiveTier::Database {
   std::atomic<uint64_t> values_freed{0};
   std::atomic<uint64_t> next_file{1};
   std::unique_ptr<FullCompaction> full_compaction;
+  std::shared_ptr<RocksPieces> pieces;
+  std::unique_ptr<GarbageLedger> garbage;
+  std::atomic<uint64_t> piece_bytes_landed{0};
   // Held while files are taken in: readers see a landing family by family, so whoever concludes
   // from one family what another does not have must not look in between.
   std::mutex landing_mutex;

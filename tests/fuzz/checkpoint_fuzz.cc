@@ -13,6 +13,19 @@
 #include "snapshot/rocks/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
+namespace {
+
+// Version 1 has the same metadata, but is no longer written.
+std::string WithCurrentVersion(std::string bytes) {
+  constexpr size_t kVersionOffset = 8;
+  bytes.resize(bytes.size() - sizeof(uint32_t));
+  bytes[kVersionOffset] = holdfast::snapshot::kCheckpointVersion;
+  holdfast::snapshot::AppendFixed(bytes, holdfast::aof::Crc32c(0, bytes), sizeof(uint32_t));
+  return bytes;
+}
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace holdfast;            // NOLINT(google-build-using-namespace)
   using namespace holdfast::snapshot;  // NOLINT(google-build-using-namespace)
@@ -31,7 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     HF_CHECK(!from_disk && from_disk.error().message == metadata.error().message);
     return 0;
   }
-  HF_CHECK(FormatCheckpoint(*metadata) == bytes);
+  HF_CHECK(FormatCheckpoint(*metadata) == WithCurrentVersion(bytes));
   HF_CHECK(metadata->cut_frame + 1 != 0 && metadata->cut_ms >= 0);
   for (const CheckpointDatabase& database : metadata->databases)
     HF_CHECK(database.shards.size() == metadata->shards && database.space < metadata->next_space);

@@ -1,4 +1,4 @@
-// The model's commands, and what goes on beside them.
+// The model's commands, and the shares, evictions, landings and sweeps that go on beside them.
 #include "tests/model/collection_model.h"
 
 #include <fmt/core.h>
@@ -18,78 +18,25 @@ using keyspace::KeyHandle;
 using keyspace::LoadSet;
 using keyspace::LockedShards;
 using keyspace::Need;
+using memtable::Collection;
 using memtable::Entry;
 using memtable::ValueType;
 
 namespace {
 
-constexpr ValueType kTypes[] = {ValueType::kHash, ValueType::kSet, ValueType::kSortedSet,
-                                ValueType::kList};
+// A collection of so many items is usually stored in pieces.
+constexpr size_t kItemsOfLarge = 50;
 
-// What a change leaves of pages that are in the tier, were their marks not taken away.
-class FormerMarks {
- public:
-  explicit FormerMarks(const Entry* entry) {
-    if (entry == nullptr || entry->object() == nullptr) return;
-    const memtable::PageTree& pages = entry->object()->pages;
-    for (auto at = pages.First(); at; pages.Next(at))
-      marks_[pages.place(at)] = pages.Block(at)->reserved;
-  }
-  void Restore(const Entry* entry) const {
-    if (entry == nullptr || entry->object() == nullptr) return;
-    const memtable::PageTree& pages = entry->object()->pages;
-    for (auto at = pages.First(); at; pages.Next(at)) {
-      const auto mark = marks_.find(pages.place(at));
-      if (mark != marks_.end()) pages.Block(at)->reserved = mark->second;
-    }
-  }
-
- private:
-  std::map<uint64_t, uint32_t> marks_;
-};
+// Sets take long to fill, because their long members have to be hashed.
+constexpr ValueType kTypes[] = {ValueType::kHash, ValueType::kHash,      ValueType::kHash,
+                                ValueType::kSet,  ValueType::kSortedSet, ValueType::kList,
+                                ValueType::kList, ValueType::kList};
 
 }  // namespace
 
-std::string_view NameOf(Fault fault) {
-  switch (fault) {
-    case Fault::kNone:
-      return "nothing left out";
-    case Fault::kLaterWriteOvertakes:
-      return "a later write of a key overtakes an earlier one";
-    case Fault::kNewerThanCut:
-      return "what changed after the cut is spilled before the checkpoint";
-    case Fault::kCopyTakesIdAlong:
-      return "RENAME and COPY take the value id along";
-    case Fault::kLoadTakesIdAlong:
-      return "who is read from the tier goes on with the row's value id";
-    case Fault::kSmallOneKeepsId:
-      return "a value that moved into its row keeps its id";
-    case Fault::kSavedWhenQueued:
-      return "pages are marked when they are queued, not when they have landed";
-    case Fault::kChangeLeavesPageSaved:
-      return "a change leaves the page's mark";
-    case Fault::kWrittenAsItIsLater:
-      return "a write takes the collection as it is when it lands";
-    case Fault::kPiecesLandAlone:
-      return "a landing that fails leaves pieces";
-    case Fault::kReadAtTwoMoments:
-      return "row and pieces are read at two moments";
-    case Fault::kPlacesForgotten:
-      return "pieces of pages that are gone are not removed";
-    case Fault::kRefusedTakesPlaces:
-      return "a write that finds no room takes the places along that are gone";
-    case Fault::kSweepAsksNobody:
-      return "the sweep does not ask who holds a value";
-    case Fault::kSweepForgetsLanding:
-      return "the sweep takes pieces that land ahead of their row";
-    case Fault::kFaults:
-      break;
-  }
-  return "";
-}
-
 CollectionModel::CollectionModel(uint64_t seed, Fault fault, ModelRows& rows)
     : random_(seed), fault_(fault), rows_(rows) {
+  rows_.report = [this](std::string text) { Violate(std::move(text)); };
   Checkpoint& nothing = kept_.emplace_back();
   for (auto& counts : nothing.counts) counts.resize(SteppedTier::kShards);
   Open(nothing);
@@ -109,56 +56,80 @@ int CollectionModel::Run(int most) {
   while (steps < most && violation_.empty()) {
     Step();
     ++steps;
-    if (violation_.empty() && Below(50) == 0) CheckAll();
+    if (violation_.empty() && Below(25) == 0) CheckTrees();
+    if (violation_.empty() && Below(10) == 0) CheckAccounts();
+    if (violation_.empty() && Below(250) == 0) CheckAll();
+    if (violation_.empty() && Below(1500) == 0) Settle();
   }
+  if (violation_.empty()) Settle();
   if (violation_.empty()) Crash();
+  if (violation_.empty()) Settle();
   return steps;
 }
 
 // Refers to the model's own name.
 KeyHandle CollectionModel::SomeKey() {
   static const std::string kAll = "abcdefgh";
-  if (Below(2) == 0) return keyspace_->Handle(busy_database_, busy_name_);
+  if (Below(3) != 0) return keyspace_->Handle(busy_database_, busy_name_);
   return keyspace_->Handle(Database(), std::string_view(kAll).substr(Below(kNames), 1));
 }
 
+// Rare orders of events come about where some steps are scarce.
+void CollectionModel::ChangeMixture() {
+  slow_reads_ = Below(5) == 0;
+  calm_ = slow_reads_ || Below(4) == 0 ? 1 : 1 + Below(6);
+  sweep_steps_ = Below(4) == 0 ? 0 : 1 + Below(4);
+  sheds_ = Below(4) != 0;
+  evicts_ = Below(2) == 0;
+  steady_ = Below(5) != 0;
+  if (Below(3) != 0) return;
+  busy_database_ = Database();
+  busy_name_ = Name();
+}
+
 void CollectionModel::Step() {
-  if (Below(100) == 0) {
-    slow_reads_ = Below(4) == 0;
-    calm_ = slow_reads_ || Below(3) == 0 ? 1 : 1 + Below(12);
-    sweeps_ = Below(3) == 0;
-    evicts_ = Below(3) != 0;
-    busy_database_ = Database();
-    busy_name_ = Name();
-  }
-  const size_t what = Below(16);
+  if (Below(100) == 0) ChangeMixture();
+  const size_t what = Below(20);
   if (what < 7 && Below(calm_) == 0) return Serve(clients_.at(Below(kClients)));
-  if (what < 11) return Residency();
-  if (what < 13 && slow_reads_) return Residency();
-  if (what < 13) return tier_->Read();
-  if (what == 13) return tier_->Look(SomeKey());
-  if (Below(300) == 0) return Crash();
+  if (what < 14 || (what < 18 && slow_reads_)) return Residency();
+  if (what < 18) return tier_->Read(true);
+  if (what == 18) return ShareStep();
+  if (Below(walk_ != nullptr ? 30 : 150) == 0) return Crash();
   SnapshotStep();
 }
 
 // ---- commands
 
 CollectionModel::Operation CollectionModel::Random() {
-  constexpr Kind kOften[] = {Kind::kRead,   Kind::kLook,  Kind::kEdit,   Kind::kEdit,
-                             Kind::kEdit,   Kind::kEdit,  Kind::kFill,   Kind::kFill,
-                             Kind::kBlind,  Kind::kErase, Kind::kExpire, Kind::kExpire,
-                             Kind::kExpire, Kind::kCopy,  Kind::kCopy,   Kind::kRename};
+  constexpr Kind kKeeping[] = {Kind::kRead,    Kind::kRead, Kind::kLook,   Kind::kShare,
+                               Kind::kPrepare, Kind::kEdit, Kind::kEdit,   Kind::kEdit,
+                               Kind::kEdit,    Kind::kEdit, Kind::kExpire, Kind::kCopy,
+                               Kind::kCopy};
+  constexpr Kind kReplacing[] = {Kind::kFill,  Kind::kFill,   Kind::kFill,  Kind::kBlind,
+                                 Kind::kErase, Kind::kRename, Kind::kRename};
   const KeyHandle key = SomeKey();
-  Operation op{.kind = kOften[Below(std::size(kOften))],
+  Operation op{.kind = Below(steady_ ? 25 : 3) == 0 ? kReplacing[Below(std::size(kReplacing))]
+                                                    : kKeeping[Below(std::size(kKeeping))],
                .database = key.database,
                .name = std::string(key.name()),
                .other_database = Database(),
                .other = Name(),
+               .plan = static_cast<Plan>(Below(8) == 0 ? 2 : Below(2)),
                .seed = random_.Next()};
   // Who needs nothing of a key overtakes those who wait for it.
-  if (slow_reads_ && Below(3) == 0) op.kind = Below(3) == 0 ? Kind::kBlind : Kind::kFill;
-  if (Below(60) == 0) op.kind = Below(2) == 0 ? Kind::kFlush : Kind::kSwap;
-  if (Below(3) != 0) op.expiry_ms = now_ms_ + static_cast<UnixMs>(Below(4) == 0 ? 100 : 1'000'000);
+  if (slow_reads_ && !steady_ && Below(3) == 0)
+    op.kind = Below(3) == 0 ? Kind::kBlind : Kind::kFill;
+  const PlainValue* value = Known(op.database, op.name);
+  const bool busy = op.database == busy_database_ && op.name == busy_name_;
+  const bool large = value != nullptr && value->size() >= kItemsOfLarge;
+  if (!large && Below(busy ? 3 : 12) == 0) op.kind = Kind::kFill;
+  if (prepared_ && Below(3) == 0) {
+    op = prepared_->op;
+    op.kind = Kind::kCommit;
+    return op;
+  }
+  if (Below(steady_ ? 300 : 30) == 0) op.kind = Below(2) == 0 ? Kind::kFlush : Kind::kSwap;
+  if (Below(3) != 0) op.expiry_ms = now_ms_ + static_cast<UnixMs>(Below(8) == 0 ? 30 : 1'000'000);
   const bool two = op.kind == Kind::kCopy || op.kind == Kind::kRename;
   if (two && op.name == op.other && op.database == op.other_database) op.kind = Kind::kRead;
   return op;
@@ -177,8 +148,9 @@ void CollectionModel::Serve(Client& client) {
   }
   const auto loads = std::make_shared<LoadSet>(&client);
   client.told = false;
-  client.sets.push_back(loads);
   const bool done = Try(op, *loads);
+  if (!client.sets.empty()) loads->InheritPieces(*client.sets.back());
+  client.sets.push_back(loads);
   loads->Start(*keyspace_);
   if (done) Leave(client);
 }
@@ -195,7 +167,8 @@ bool CollectionModel::Try(const Operation& op, LoadSet& loads) {
     if (!first || op.kind == Kind::kFill || op.kind == Kind::kErase) return Need::kExistence;
     if (op.kind == Kind::kBlind) return Need::kNothing;
     if (op.kind == Kind::kLook) return Need::kHeader;
-    return op.kind == Kind::kRead || op.kind == Kind::kEdit ? Need::kValue : Need::kRow;
+    const bool moves = op.kind == Kind::kCopy || op.kind == Kind::kRename;
+    return moves || op.kind == Kind::kExpire ? Need::kRow : Need::kValue;
   };
   std::vector<KeyHandle> keys{keyspace_->Handle(op.database, op.name)};
   if (op.kind == Kind::kCopy || op.kind == Kind::kRename)
@@ -205,7 +178,13 @@ bool CollectionModel::Try(const Operation& op, LoadSet& loads) {
   bool cold = false;
   bool failed = false;
   for (const KeyHandle& key : keys) {
-    const auto presence = loads.Want(*keyspace_, key, need_of(&key == keys.data()));
+    const Need need = need_of(&key == keys.data());
+    auto presence = loads.Want(*keyspace_, key, need);
+    if (presence == LoadSet::Presence::kThere && need == Need::kValue) {
+      presence = loads.WantPages(
+          *keyspace_, key,
+          [&](memtable::PageWants& wants, const Entry& entry) { WantPages(op, wants, entry); });
+    }
     cold |= presence == LoadSet::Presence::kCold;
     failed |= presence == LoadSet::Presence::kFailed;
   }
@@ -215,11 +194,24 @@ bool CollectionModel::Try(const Operation& op, LoadSet& loads) {
   return !cold;
 }
 
+// The plan for a change is rough. The change may still fault, and must be right all the same.
+void CollectionModel::WantPages(const Operation& op, memtable::PageWants& wants,
+                                const Entry& entry) {
+  if (op.plan == Plan::kAll) wants.All();
+  if (op.plan != Plan::kItems) return;
+  SeededRandom random(op.seed);
+  const PlainValue* value = Known(op.database, op.name);
+  if (op.kind != Kind::kEdit || value == nullptr)
+    return WantItem(wants, entry, keyspace_->seed(), RandomItem(random));
+  for (const Edit& edit : RandomEdits(*value, random))
+    WantItem(wants, entry, keyspace_->seed(), edit.at);
+}
+
 void CollectionModel::Now(const Operation& op) {
   if (op.kind == Kind::kFlush || op.kind == Kind::kSwap) return RunWithGate(op);
   std::vector<std::shared_ptr<LoadSet>> sets;
   for (bool done = false; !done && violation_.empty();) {
-    if (sets.size() > 5) Violate("a command asks for ever");
+    if (sets.size() > 12) Violate("a command asks for ever");
     sets.push_back(std::make_shared<LoadSet>(nullptr));
     done = Try(op, *sets.back());
     sets.back()->ReadInPlace(*keyspace_);
@@ -248,8 +240,12 @@ void CollectionModel::Execute(const Operation& op, std::span<const KeyHandle> ke
   const KeyHandle& key = keys[0];
   switch (op.kind) {
     case Kind::kRead:
-      Expect(access.Read(key), op.database, op.name);
-      return;
+      return ReadItems(op, access.Read(key));
+    case Kind::kShare:
+    case Kind::kPrepare:
+      return TakeShare(op, access.Read(key));
+    case Kind::kCommit:
+      return Commit(access, key);
     case Kind::kLook:
       Expect(access.Look(key), op.database, op.name);
       return;
@@ -264,7 +260,7 @@ void CollectionModel::Execute(const Operation& op, std::span<const KeyHandle> ke
       Entry* entry = access.ForWrite(key);
       PlainValue* value = Expect(entry, op.database, op.name);
       if (entry == nullptr || value == nullptr) break;
-      if (entry->reference() != nullptr) Saw("expiry of a reference");
+      if (entry->IsPartial()) Saw("expiry of a partly cold collection");
       access.SetExpiry(key, entry, op.expiry_ms);
       value->expiry_ms = op.expiry_ms;
       break;
@@ -286,12 +282,28 @@ void CollectionModel::Execute(const Operation& op, std::span<const KeyHandle> ke
   if (!replaying_ && access.changes() != 0) log_.push_back(op);
 }
 
+void CollectionModel::ReadItems(const Operation& op, const Entry* entry) {
+  const PlainValue* value = Expect(entry, op.database, op.name);
+  if (value == nullptr || value->type == ValueType::kString || !violation_.empty()) return;
+  SeededRandom random(op.seed);
+  const memtable::CollectionView view(entry);
+  const uint64_t faults = rows_.Faults();
+  const bool whole = op.plan == Plan::kAll || (op.plan == Plan::kNone && Below(4) == 0);
+  const std::string differs =
+      whole ? DifferenceOf(view, *value, Walk::kAsCommand)
+            : DifferenceAt(view, keyspace_->seed(), *value, RandomItem(random));
+  if (!differs.empty()) Violate(fmt::format("a read of {} finds {}", op.name, differs));
+  if (rows_.Faults() != faults && op.plan != Plan::kNone) Violate("a planned read has faulted");
+  if (entry->IsPartial())
+    Saw(rows_.Faults() != faults ? "read with faults" : "read without faults");
+}
+
 void CollectionModel::ChangeItems(const Operation& op, KeyAccess& access, const KeyHandle& key) {
   SeededRandom random(op.seed);
   Entry* entry = access.ForWrite(key);
   const PlainValue* value = Expect(entry, op.database, op.name);
   if ((entry == nullptr) != (value == nullptr)) return;
-  PlainValue next{.type = kTypes[random.Below(std::size(kTypes))]};
+  PlainValue next{.type = kTypes[op.seed % std::size(kTypes)]};
   std::vector<Edit> edits;
   if (op.kind == Kind::kFill) {
     if (entry != nullptr) access.Erase(key, entry);
@@ -302,15 +314,18 @@ void CollectionModel::ChangeItems(const Operation& op, KeyAccess& access, const 
     if (next.type == ValueType::kString) return;  // WRONGTYPE
     edits = RandomEdits(next, random);
   }
-  const FormerMarks marks(fault_ == Fault::kChangeLeavesPageSaved ? entry : nullptr);
+  const bool partial = entry != nullptr && entry->IsPartial();
+  const uint64_t faults = rows_.Faults();
   keyspace::CollectionChange change(access, key, entry, next.type);
   for (const Edit& edit : edits) {
-    Apply(edit, change, next.type);
+    Apply(edit, change.Edit(), next.type);
     Apply(edit, next);
+    if (partial && edit.what == Edit::What::kTrim) Saw("trim of a partly cold collection");
   }
   entry = change.Finish();
-  marks.Restore(entry);
-  if (entry != nullptr && entry->object() != nullptr) Saw("change of a tree");
+  if (partial) Saw(rows_.Faults() != faults ? "change with faults" : "change without faults");
+  if (partial && entry != nullptr && entry->object()->pages.height() > 2)
+    Saw("change of a partly cold tree of three levels");
   In(op.database)[op.name] = next;
   if (next.size() == 0) In(op.database).erase(op.name);
   Expect(entry, op.database, op.name);
@@ -324,16 +339,15 @@ void CollectionModel::Transfer(const Operation& op, KeyAccess& access,
   Entry* target = access.ForWrite(keys[1]);
   Expect(target, op.other_database, op.other);
   const Entry* source = access.ForWrite(keys[0]);
-  if (source->reference() != nullptr) Saw("transfer of a reference");
-  const memtable::Collection* object = source->object();
-  const memtable::PieceIdentity pieces =
-      object != nullptr ? object->pieces : memtable::PieceIdentity();
-  const Entry* copy = access.CopyValue(keys[1], target, *source, source->expiry_ms());
-  if (pieces.value_id != 0) Saw("transfer of a collection in pieces");
-  if (pieces.value_id != 0 && fault_ == Fault::kCopyTakesIdAlong) {
-    copy->object()->pieces = pieces;
-    copy->object()->pages.NoteLeft();
+  if (const memtable::Collection* object = source->object()) {
+    if (object->HasColdParts()) Saw("transfer of a partly cold collection");
+    if (object->pages.hold() == nullptr) {
+      Saw("transfer of a small tree");
+    } else {
+      Saw(object->pages.IsStored() ? "transfer of a stored tree" : "transfer of a changed tree");
+    }
   }
+  access.CopyValue(keys[1], target, *source, source->expiry_ms());
   In(op.other_database)[op.other] = moved;
   if (op.kind == Kind::kCopy) return;
   access.Erase(keys[0], access.ForWrite(keys[0]));
@@ -359,24 +373,9 @@ PlainValue* CollectionModel::Expect(const Entry* entry, int database, const std:
   if (entry == nullptr && value != nullptr) Violate(fmt::format("{} is lost", name));
   if (entry != nullptr && value == nullptr) Violate(fmt::format("{} is back", name));
   if (entry == nullptr || value == nullptr) return value;
-  if (const std::string differs = Differs(*entry, *value); !differs.empty())
+  if (const std::string differs = HeaderDiffers(*entry, *value); !differs.empty())
     Violate(fmt::format("{} has {}", name, differs));
   return value;
-}
-
-std::string CollectionModel::Differs(const Entry& entry, const PlainValue& value) {
-  if (entry.type() != value.type) return "another type";
-  const bool both_gone = entry.ExpiredAt(now_ms_) && value.ExpiredAt(now_ms_);
-  if (entry.expiry_ms() != value.expiry_ms && !both_gone) return "another expiry";
-  const bool is_string = value.type == ValueType::kString;
-  if (entry.Size() != (is_string ? TextOf(value.listed[0]).size() : value.size()))
-    return "another size";
-  const bool at_hand = entry.form() != memtable::ValueForm::kElsewhere &&
-                       entry.form() != memtable::ValueForm::kReference;
-  if (!at_hand) return "";
-  if (!is_string) return DifferenceOf(memtable::CollectionView(&entry), value);
-  Entry::Scratch scratch;
-  return entry.StringBytes(scratch) == TextOf(value.listed[0]) ? "" : "another text";
 }
 
 // An expired key that a command has met.
@@ -388,32 +387,102 @@ void CollectionModel::RecordBefore(int database, std::span<const std::string_vie
 }
 void CollectionModel::Record(int, std::span<const std::string_view>) { HF_CHECK(false); }
 
-// ---- residency
+// ---- shares and prepared changes
 
-void CollectionModel::Residency() {
-  switch (Below(10)) {
-    case 0:
-    case 1:
-    case 2:
-    case 3:
-      return tier_->Land(true);
-    case 4:
-    case 5:
-    case 6:
-      return Spill(evicts_);
-    case 7:
-      return Spill(false);
-    case 8:
-      if (sweeps_) tier_->Sweep();
-      return QueuePostponed();
-    default:
-      tier_->has_room = Below(4) != 0;
-      now_ms_ += static_cast<UnixMs>(Below(20));
+void CollectionModel::TakeShare(const Operation& op, const Entry* entry) {
+  const PlainValue* value = Expect(entry, op.database, op.name);
+  if (entry == nullptr || value == nullptr || entry->object() == nullptr) return;
+  const auto share = [&] { return Share{std::make_unique<Collection>(*entry->object()), *value}; };
+  if (op.kind == Kind::kPrepare && !prepared_) {
+    prepared_ = Prepared{.op = op, .before = share(), .after = share()};
+  } else if (shares_.size() < kMostShares) {
+    shares_.push_back(share());
   }
 }
 
-void CollectionModel::Spill(bool evict) {
+// Reads a key that is not in memory without loading it, as DEBUG DIGEST does.
+void CollectionModel::ShareRow() {
   const KeyHandle key = SomeKey();
+  const PlainValue* value = Known(key.database, std::string(key.name()));
+  if (value == nullptr || Find(key) != nullptr) return;
+  const auto row = rows_.ReadOne({keyspace_->space(key.database), key.ref.order(), key.name()},
+                                 snapshot::ReadDepth::kValue);
+  if (!row || !*row) return Violate(fmt::format("the row of {} cannot be read", key.name()));
+  if ((*row)->collection != nullptr)
+    shares_.push_back({std::make_unique<Collection>(*(*row)->collection), *value});
+}
+
+void CollectionModel::ShareStep() {
+  if (prepared_ && !prepared_->edited) return EditPrepared();
+  if (Below(4) != 0) return;
+  const size_t index = Below(kMostShares);
+  if (index >= shares_.size()) return ShareRow();
+  Share& share = shares_[index];
+  CheckShare(share);
+  if (share.object->HasColdParts()) Saw("share with cold parts read");
+  keyspace_->LetGo(std::move(share.object));
+  shares_.erase(shares_.begin() + static_cast<ptrdiff_t>(index));
+}
+
+// It makes the same edits as the operation would as a kEdit, which is how it is replayed.
+void CollectionModel::EditPrepared() {
+  Share& after = prepared_->after;
+  SeededRandom random(prepared_->op.seed);
+  memtable::CollectionEditor editor(*after.object,
+                                    memtable::PageOrder::Of(after.value.type, keyspace_->seed()));
+  for (const Edit& edit : RandomEdits(prepared_->before.value, random)) {
+    Apply(edit, editor, after.value.type);
+    Apply(edit, after.value);
+  }
+  prepared_->edited = true;
+}
+
+// This follows commands::NextStepOf.
+void CollectionModel::Commit(KeyAccess& access, const KeyHandle& key) {
+  if (!prepared_ || prepared_->op.database != key.database || prepared_->op.name != key.name())
+    return;
+  if (!prepared_->edited) EditPrepared();
+  Prepared prepared = *std::exchange(prepared_, std::nullopt);
+  Operation& op = prepared.op;
+  Entry* entry = access.ForWrite(key);
+  PlainValue* value = Expect(entry, op.database, op.name);
+  const Collection* object = entry != nullptr && value != nullptr ? entry->object() : nullptr;
+  const Collection& before = *prepared.before.object;
+  if (object == nullptr || object->shape != before.shape || !object->pages.SameAs(before.pages))
+    return;
+  if (prepared.after.object->pages.SameAs(before.pages)) return;
+  keyspace::CollectionChange change(access, key, entry, value->type);
+  change.Edit().Swap(*prepared.after.object);
+  entry = change.Finish();
+  Saw("prepared change swapped in");
+  prepared.after.value.expiry_ms = value->expiry_ms;
+  std::swap(*value, prepared.after.value);
+  if (value->size() == 0) In(op.database).erase(op.name);
+  Expect(entry, op.database, op.name);
+  op.kind = Kind::kEdit;
+  log_.push_back(op);
+  // The command keeps the former trees until it has ended.
+  if (shares_.size() < kMostShares) shares_.push_back(std::move(prepared.after));
+}
+
+// ---- residency
+
+void CollectionModel::Residency() {
+  const size_t what = Below(20);
+  if (what < 9) return tier_->Land(true);
+  if (what < 12) return Spill(SomeKey(), evicts_ && Below(3) != 0);
+  if (what < 15) return Shed();
+  if (what < 18) {
+    for (size_t left = sweep_steps_; left > 0 && violation_.empty(); --left)
+      rows_.SweepStep(random_);
+    return;
+  }
+  if (what == 18) return Below(2) == 0 ? QueuePostponed() : FreeDiscarded();
+  tier_->has_room = Below(5) != 0;
+  now_ms_ += static_cast<UnixMs>(Below(20));
+}
+
+void CollectionModel::Spill(const KeyHandle& key, bool evict) {
   LockedShards locks(*keyspace_);
   locks.LockOne(*key.shard);
   Entry* entry = Find(key);
@@ -426,6 +495,35 @@ void CollectionModel::Spill(bool evict) {
   }
 }
 
+// One turn evicts only a small part of a collection, so this takes several.
+void CollectionModel::Shed() {
+  if (!sheds_) return;
+  keyspace::Paging& paging = keyspace_->paging();
+  const uint64_t evicted = paging.evicted_bytes();
+  const uint64_t faults = rows_.Faults();
+  const bool in_turn = Below(2) == 0;
+  size_t turns = 1 + Below(Below(3) == 0 ? 24 : 4);
+  if (in_turn) {
+    for (; turns > 0; --turns) paging.ShedNext(Below(8) == 0);
+  } else {
+    const KeyHandle key = SomeKey();
+    LockedShards locks(*keyspace_);
+    locks.LockOne(*key.shard);
+    Entry* entry = Find(key);
+    if (entry == nullptr || entry->object() == nullptr || entry->object()->listing == nullptr)
+      return;
+    for (; turns > 0; --turns) paging.Shed(key, *entry);
+  }
+  if (paging.evicted_bytes() != evicted) Saw(in_turn ? "pages shed in turn" : "pages shed");
+  if (rows_.Faults() != faults) Violate("eviction has read a cold page");
+}
+
+void CollectionModel::FreeDiscarded() {
+  const uint64_t faults = rows_.Faults();
+  keyspace_->FreeDiscarded();
+  if (rows_.Faults() != faults) Violate("freeing a collection has read a cold page");
+}
+
 void CollectionModel::QueuePostponed() {
   for (keyspace::Shard& shard : keyspace_->shards()) {
     LockedShards locks(*keyspace_);
@@ -434,65 +532,25 @@ void CollectionModel::QueuePostponed() {
   }
 }
 
-std::string CollectionModel::Differs(Result<std::optional<snapshot::ColdValue>> row,
-                                     const PlainValue* value) {
-  if (!row) return row.error().message;
-  if (!*row || value == nullptr) return *row || value != nullptr ? "not one of both" : "";
-  const snapshot::ColdValue& found = **row;
-  if (found.header.type != value->type) return "another type";
-  if (found.header.expiry_ms != value->expiry_ms && !value->ExpiredAt(now_ms_))
-    return "another expiry";
-  if (value->type == ValueType::kString)
-    return found.payload == TextOf(value->listed[0]) ? "" : "another text";
-  if (found.header.value_id == 0)
-    return DifferenceOf(memtable::CollectionView(std::string_view(found.payload)), *value);
-  const memtable::Collection object(found.header.shape, found.pages);
-  return DifferenceOf(memtable::CollectionView(object), *value);
-}
-
-// Memory over tier: what is clean is the same in both, what is not in memory is in the tier.
-void CollectionModel::CheckKey(int database, const std::string& name) {
-  const KeyHandle key = keyspace_->Handle(database, name);
-  const auto found = In(database).find(name);
-  const PlainValue* value = found != In(database).end() ? &found->second : nullptr;
-  const snapshot::ColdKey row_key{keyspace_->space(database), key.ref.order(), name};
-  auto rows = rows_.Read({&row_key, 1}, snapshot::ReadDepth::kValue);
-  if (!rows) return Violate(fmt::format("the row of {}: {}", name, rows.error().message));
-  const Entry* entry = Find(key);
-  if (entry != nullptr && entry->Has(memtable::kTombstone)) {
-    if (value != nullptr) Violate(fmt::format("{} is buried alive", name));
-    return;
-  }
-  if (entry != nullptr && value == nullptr) return Violate(fmt::format("{} is back", name));
-  if (entry != nullptr) {
-    std::string differs = Differs(*entry, *value);
-    if (const CountedBlock* reference = entry->reference(); reference && differs.empty()) {
-      auto named = ReadNamed(rows_, HeaderOfReference(*reference));
-      if (named) named->header.expiry_ms = value->expiry_ms;
-      differs = Differs(named ? Result<std::optional<snapshot::ColdValue>>(*std::move(named))
-                              : std::unexpected(std::move(named).error()),
-                        value);
-    }
-    if (!differs.empty()) return Violate(fmt::format("{} in memory: {}", name, differs));
-    if (entry->Has(memtable::kDirty)) return;
-  }
-  const std::string differs = Differs(std::move((*rows)[0]), value);
-  if (!differs.empty()) Violate(fmt::format("{} in the tier: {}", name, differs));
-}
-
-void CollectionModel::CheckAll() {
-  for (int database = 0; database < kDatabases; ++database) {
-    for (size_t i = 0; i < kNames; ++i)
-      CheckKey(database, std::string(1, static_cast<char>('a' + i)));
-  }
-  if (Below(8) != 0) return;
-  const int database = Database();
+// Ends all activity and writes all keys. After that, a sweep must leave only what the rows reach.
+void CollectionModel::Settle() {
+  if (walk_ != nullptr) EndSnapshot();
+  tier_->ReadAll();
+  for (Client& client : clients_) Leave(client);
+  for (const Share& share : std::exchange(shares_, {})) CheckShare(share);
+  prepared_.reset();
   tier_->has_room = true;
-  LockedShards none(*keyspace_);
-  const auto size = keyspace_->SettleSize(none, database);
-  HF_CHECK(size);
-  if (size->keys != In(database).size())
-    Violate(fmt::format("{} keys are counted as {}", In(database).size(), size->keys));
+  // A write that was already on its way may leave its key dirty (N6), but the next one may not.
+  tier_->LandAll();
+  for (const KeyHandle& key : AllKeys()) Spill(key, Below(2) == 0);
+  tier_->LandAll();
+  // A flushed table is freed only in the second round.
+  FreeDiscarded();
+  FreeDiscarded();
+  if (violation_.empty()) CheckIdle();
+  if (violation_.empty()) rows_.SweepAll(random_);
+  if (violation_.empty()) CheckAll();
+  Saw("settled");
 }
 
 }  // namespace holdfast::model

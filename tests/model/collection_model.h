@@ -1,14 +1,16 @@
-// Large collections in and out of the cold tier, in random steps: the keyspace, its collections and
-// the walk of a snapshot are the product's own, what lies behind them is taken step by step
-// (stepped_tier.h). Keys of all types are changed by single items and by many, renamed, copied,
-// given an expiry, erased, overwritten blindly; they are spilled, loaded and dropped; databases are
-// flushed and swapped; writes find no room, fail, land late; snapshots are made and given up; and
-// any step may be a crash, in recovery too, which begins again with any checkpoint that is kept and
-// the log since.
+// Tests the rules N0 to N9 of docs/residency.md on the real code, in random steps. The keyspace,
+// its collections, their paging and the walk of a snapshot are the product's. The tier behind them
+// advances step by step (stepped_tier.h).
 //
-// After each step what a command sees is what a plain reference says; from time to time all there
-// is, in memory and in the tier; at a checkpoint what there was at its cut; after a crash what
-// there was before it.
+// Keys of four collection types are read and changed with and without plans, shared, copied,
+// renamed, given an expiry, erased and overwritten. Their pages are evicted and read back, late or
+// in vain. Writes find no room, fail or land in parts. The sweep runs beside all that, databases
+// are flushed and swapped, and snapshots are made or given up. Any step may be a crash, even during
+// recovery, which starts from a checkpoint and replays the log.
+//
+// Every read must give what a plain reference says. From time to time the model compares all data
+// in memory and in the tier, and checks the accounts and that no needed piece is missing. Once
+// everything has been written and swept, no garbage may be left.
 #pragma once
 
 #include <array>
@@ -32,28 +34,28 @@
 
 namespace holdfast::model {
 
-std::string_view NameOf(Fault fault);
-
 class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeLog {
  public:
   CollectionModel(uint64_t seed, Fault fault, ModelRows& rows);
   ~CollectionModel() override;
-  // Takes steps until something is wrong, `most` at most, then crashes a last time. How many it
-  // took.
+  // Takes up to `most` steps, or fewer if something goes wrong, and then crashes a last time.
+  // Returns the number of steps.
   int Run(int most);
   const std::string& violation() const { return violation_; }
-  using Events = std::map<std::string, uint64_t, std::less<>>;
-  const Events& events() const { return events_; }
 
  private:
   static constexpr int kDatabases = 2;
   static constexpr size_t kNames = 4;
   static constexpr size_t kClients = 6;
+  static constexpr size_t kMostShares = 3;
   static constexpr size_t kKeptCheckpoints = 2;
 
   using Contents = std::array<std::map<std::string, PlainValue>, kDatabases>;
   enum class Kind : uint8_t {
     kRead,
+    kShare,    // The collection is copied, and the copy is read much later.
+    kPrepare,  // A change is made to a copy, as in engine/commands/shared/long_change.h.
+    kCommit,   // That copy is swapped in.
     kLook,
     kEdit,
     kFill,   // in the place of whatever was there
@@ -65,12 +67,15 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
     kFlush,
     kSwap,
   };
+  // Without the right plan, a command reads cold pages by faults.
+  enum class Plan : uint8_t { kNone, kItems, kAll };
   struct Operation {
     Kind kind = Kind::kErase;
     int database = 0;
     std::string name = {};
     int other_database = 0;  // kRename, kCopy
     std::string other = {};
+    Plan plan = Plan::kNone;
     uint64_t seed = 0;  // what is random in it
     UnixMs expiry_ms = memtable::kNoExpiry;
   };
@@ -80,6 +85,16 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
     std::optional<Operation> under_way;
     std::vector<std::shared_ptr<keyspace::LoadSet>> sets;
     bool told = true;
+  };
+  struct Share {
+    std::unique_ptr<memtable::Collection> object;
+    PlainValue value;
+  };
+  struct Prepared {
+    Operation op;
+    Share before;
+    Share after;
+    bool edited = false;
   };
   struct Checkpoint {
     int saved = 0;
@@ -99,36 +114,59 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
     return truth_[static_cast<size_t>(database)];
   }
   memtable::Entry* Find(const keyspace::KeyHandle& key);
-  void Saw(std::string_view event) { ++events_[std::string(event)]; }
+  void Saw(std::string_view event) { ++rows_.events[std::string(event)]; }
   void Violate(std::string text);
 
   // ---- commands
   Operation Random();
+  void ChangeMixture();
   void Step();
-  void Residency();
   void Serve(Client& client);
   void Leave(Client& client);
   // False: a key has to be read first.
   bool Try(const Operation& op, keyspace::LoadSet& loads);
+  void WantPages(const Operation& op, memtable::PageWants& wants, const memtable::Entry& entry);
   void Now(const Operation& op);  // waits for what it needs
   void RunWithGate(const Operation& op);
   void Execute(const Operation& op, std::span<const keyspace::KeyHandle> keys);
+  void ReadItems(const Operation& op, const memtable::Entry* entry);
   void ChangeItems(const Operation& op, keyspace::KeyAccess& access,
                    const keyspace::KeyHandle& key);
   void Transfer(const Operation& op, keyspace::KeyAccess& access,
                 std::span<const keyspace::KeyHandle> keys);
   PlainValue* Known(int database, const std::string& name);
   PlainValue* Expect(const memtable::Entry* entry, int database, const std::string& name);
-  std::string Differs(const memtable::Entry& entry, const PlainValue& value);
   void Record(int database, std::span<const std::string_view> command) override;
   void RecordBefore(int database, std::span<const std::string_view> command) override;
 
+  // ---- shares and prepared changes
+  void TakeShare(const Operation& op, const memtable::Entry* entry);
+  void ShareRow();
+  void ShareStep();
+  void EditPrepared();
+  void Commit(keyspace::KeyAccess& access, const keyspace::KeyHandle& key);
+
   // ---- residency
-  void Spill(bool evict);
+  void Residency();
+  void Spill(const keyspace::KeyHandle& key, bool evict);
+  void Shed();
+  void FreeDiscarded();
   void QueuePostponed();
-  void CheckKey(int database, const std::string& name);
-  std::string Differs(Result<std::optional<snapshot::ColdValue>> row, const PlainValue* value);
+  std::vector<keyspace::KeyHandle> AllKeys();
+  void Settle();
+
+  // ---- checks. The functions that return a string say what differs, or return an empty one.
+  std::string HeaderDiffers(const memtable::Entry& entry, const PlainValue& value) const;
+  std::string Differs(const memtable::Collection& object, const PlainValue& value) const;
+  std::string Differs(const memtable::Entry& entry, const PlainValue& value) const;
+  std::string Differs(Result<std::optional<snapshot::ColdValue>> row,
+                      const PlainValue* value) const;
+  void CheckKey(const keyspace::KeyHandle& key);
+  void CheckShare(const Share& share);
+  void CheckTrees();
+  void CheckAccounts();
   void CheckAll();
+  void CheckIdle();
 
   // ---- snapshots and crashes
   void SnapshotStep();
@@ -147,12 +185,13 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   const Fault fault_;
   ModelRows& rows_;
   std::string violation_;
-  Events events_;
-  // For a while:
-  size_t calm_ = 1;          // so rare are commands
-  bool slow_reads_ = false;  // none ends
-  bool sweeps_ = true;
-  bool evicts_ = true;     // else what is written stays in memory
+  // These make up the mixture of steps, which changes from time to time.
+  size_t calm_ = 1;          // The higher it is, the rarer commands are.
+  bool slow_reads_ = false;  // No read ends.
+  size_t sweep_steps_ = 1;   // The sweep takes up to so many steps at once.
+  bool sheds_ = true;
+  bool evicts_ = true;     // Otherwise keys stay in memory when they have been written.
+  bool steady_ = false;    // Keys are seldom replaced, so that their trees have long histories.
   int busy_database_ = 0;  // half of all is about one key
   std::string busy_name_ = "a";
   UnixMs now_ms_ = 1000;
@@ -166,6 +205,8 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   std::array<Client, kClients> clients_;
   std::unique_ptr<keyspace::CutWalk> walk_;
   Checkpoint cut_;
+  std::vector<Share> shares_;
+  std::optional<Prepared> prepared_;
 };
 
 }  // namespace holdfast::model

@@ -1,29 +1,270 @@
-// The model's snapshots, crashes and recovery.
+// The model's checks, snapshots, crashes and recovery. No check may change a tree or its hold,
+// because that could hide a fault. In particular, none copies a tree of the keyspace.
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <set>
 #include <utility>
 
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/check.h"
+#include "memtable/tree_residency.h"
 #include "tests/model/collection_model.h"
 
 namespace holdfast::model {
 
 using keyspace::CutWalk;
+using keyspace::KeyHandle;
 using keyspace::LockedShards;
 using keyspace::Shard;
+using memtable::Collection;
+using memtable::Entry;
+using memtable::ValueType;
+
+namespace {
+
+// A landed part may become cold at any time, so the tier must have it even while it is in memory.
+std::string FlawOfPart(const ModelRows& rows, const memtable::TreeChild& child, uint8_t height,
+                       memtable::TreeKind kind, bool parent_landed) {
+  const bool landed = child.cold() || memtable::PieceMark::Of(child, height).landed();
+  if (parent_landed && !landed) return "a changed part below a landed node";
+  if (landed && !rows.MayHave(memtable::RefOf(child, height, kind).number))
+    return "a landed part whose piece is missing";
+  if (child.cold() || height == 0) return "";
+  const auto& node = *static_cast<const memtable::TreeNode*>(child.below);
+  for (const memtable::TreeChild& below : node.all()) {
+    std::string flaw = FlawOfPart(rows, below, node.level, kind, landed);
+    if (!flaw.empty()) return flaw;
+  }
+  return "";
+}
+
+// Returns whether `is_held` is true of the numbers of all landed and cold parts.
+template <typename IsHeld>
+bool LandedPartsAre(const IsHeld& is_held, const memtable::TreeChild& child, uint8_t height,
+                    memtable::TreeKind kind) {
+  if (child.cold() || memtable::PieceMark::Of(child, height).landed()) {
+    if (!is_held(memtable::RefOf(child, height, kind).number)) return false;
+  }
+  if (child.cold() || height == 0) return true;
+  const auto& node = *static_cast<const memtable::TreeNode*>(child.below);
+  return std::ranges::all_of(node.all(), [&](const memtable::TreeChild& below) {
+    return LandedPartsAre(is_held, below, node.level, kind);
+  });
+}
+
+// N4: the tree's own hold must cover its pieces, even while other holds or rows happen to do so.
+bool HoldCovers(const ModelRows& rows, const memtable::PageTree& tree) {
+  const memtable::TreeHold& hold = *tree.hold();
+  if (tree.IsStored() && memtable::RootRefOf(tree).number == hold.base().number) return true;
+  const auto reached = rows.ReachedBy(hold);
+  if (!reached) return true;
+  // A hold does not tell its floor, so this takes the lowest of all holds with the same base.
+  uint64_t floor = memtable::HeldPieces::kNoFloor;
+  for (const memtable::HeldPieces& held : hold.value()->Holds()) {
+    if (hold.has_floor() && held.base == hold.base()) floor = std::min(floor, held.floor);
+  }
+  const auto is_held = [&](uint64_t number) {
+    return number >= floor || reached->contains(number);
+  };
+  return LandedPartsAre(is_held, tree.root(), tree.height(), hold.kind());
+}
+
+std::string FlawOfTree(const ModelRows& rows, const memtable::PageTree& tree) {
+  if (tree.empty()) return tree.allocated_bytes() == 0 ? "" : "an empty tree that takes memory";
+  const memtable::TreeTotals totals = memtable::TotalsOf(tree.root(), tree.height());
+  if (totals.bytes != tree.allocated_bytes() || totals.pages != tree.pages() ||
+      (totals.cold != 0) != tree.HasColdParts())
+    return "wrong totals";
+  if (tree.hold() == nullptr) return totals.cold != 0 ? "cold parts but no hold" : "";
+  if (!HoldCovers(rows, tree)) return "a landed part that its hold does not cover";
+  return FlawOfPart(rows, tree.root(), tree.height(), tree.hold()->kind(), false);
+}
+
+std::string FlawOfTrees(const ModelRows& rows, const Collection& object) {
+  // Only the first tree is checked here. A share of a small hash may still have the same second
+  // tree as the hash, which has grown and has been stored in pieces since then.
+  if (object.pages.hold() == nullptr && !object.pages.empty() && object.pages.IsStored())
+    return "a landed root but no hold";
+  const std::string flaw = FlawOfTree(rows, object.pages);
+  return flaw.empty() ? FlawOfTree(rows, object.second) : flaw;
+}
+
+// Returns the name of an account that does not match the entries of the table.
+std::string_view WrongAccountOf(const memtable::Table& table, const keyspace::ColdCount& counted) {
+  keyspace::ColdCount found;
+  uint64_t bytes = table.index_bytes();
+  table.Scan(0, SIZE_MAX, [&](const Entry& entry) {
+    bytes += entry.AllocatedBytes();
+    if (entry.object() != nullptr && entry.object()->HasColdParts()) ++found.partial;
+    if (entry.Has(memtable::kDirty)) return;
+    ++found.clean;
+    found.clean_bytes += entry.AllocatedBytes();
+  });
+  if (bytes != table.allocated_bytes()) return "the memory of a table";
+  if (found.partial != counted.partial) return "the number of partly cold keys";
+  if (found.clean != counted.clean) return "the number of clean keys";
+  return found.clean_bytes != counted.clean_bytes ? "the memory of clean keys" : "";
+}
+
+}  // namespace
+
+// ---- checks
+
+std::vector<KeyHandle> CollectionModel::AllKeys() {
+  constexpr std::string_view kLetters = "abcdefgh";
+  std::vector<KeyHandle> keys;
+  for (int database = 0; database < kDatabases; ++database) {
+    for (size_t i = 0; i < kNames; ++i)
+      keys.push_back(keyspace_->Handle(database, kLetters.substr(i, 1)));
+  }
+  return keys;
+}
+
+// It also compares the text of a string that is in memory.
+std::string CollectionModel::HeaderDiffers(const Entry& entry, const PlainValue& value) const {
+  if (entry.type() != value.type) return "another type";
+  const bool both_gone = entry.ExpiredAt(now_ms_) && value.ExpiredAt(now_ms_);
+  if (entry.expiry_ms() != value.expiry_ms && !both_gone) return "another expiry";
+  const bool is_string = value.type == ValueType::kString;
+  if (entry.Size() != (is_string ? TextOf(value.listed[0]).size() : value.size()))
+    return "another size";
+  if (!is_string || entry.form() == memtable::ValueForm::kElsewhere) return "";
+  Entry::Scratch scratch;
+  return entry.StringBytes(scratch) == TextOf(value.listed[0]) ? "" : "another text";
+}
+
+std::string CollectionModel::Differs(const Collection& object, const PlainValue& value) const {
+  const std::string flaw = FlawOfTrees(rows_, object);
+  return flaw.empty() ? DifferenceOf(memtable::CollectionView(object), value, Walk::kUnnoticed)
+                      : flaw;
+}
+
+std::string CollectionModel::Differs(const Entry& entry, const PlainValue& value) const {
+  std::string differs = HeaderDiffers(entry, value);
+  if (!differs.empty() || value.type == ValueType::kString) return differs;
+  if (entry.object() != nullptr) return Differs(*entry.object(), value);
+  return DifferenceOf(memtable::CollectionView(&entry), value, Walk::kUnnoticed);
+}
+
+std::string CollectionModel::Differs(Result<std::optional<snapshot::ColdValue>> row,
+                                     const PlainValue* value) const {
+  if (!row) return row.error().message;
+  if (!*row) return value != nullptr ? "no row" : "";
+  if (value == nullptr) return "a row that should be gone";
+  const snapshot::ColdValue& found = **row;
+  if (found.header.type != value->type) return "another type";
+  if (found.header.expiry_ms != value->expiry_ms && !value->ExpiredAt(now_ms_))
+    return "another expiry";
+  if (value->type == ValueType::kString)
+    return found.payload == TextOf(value->listed[0]) ? "" : "another text";
+  if (found.collection != nullptr) return Differs(*found.collection, *value);
+  return DifferenceOf(memtable::CollectionView(std::string_view(found.payload)), *value,
+                      Walk::kUnnoticed);
+}
+
+// A clean key is the same in memory and in the tier, and a key that is not in memory is in the
+// tier.
+void CollectionModel::CheckKey(const KeyHandle& key) {
+  const std::string name(key.name());
+  const auto found = In(key.database).find(name);
+  const PlainValue* value = found != In(key.database).end() ? &found->second : nullptr;
+  if (const Entry* entry = Find(key)) {
+    if (entry->Has(memtable::kTombstone) != (value == nullptr))
+      return Violate(fmt::format("{} is {}", name, value == nullptr ? "back" : "lost"));
+    if (value == nullptr) return;
+    const std::string differs = Differs(*entry, *value);
+    if (!differs.empty()) return Violate(fmt::format("{} in memory has {}", name, differs));
+    if (entry->Has(memtable::kDirty)) return;
+  }
+  const snapshot::ColdKey row_key{keyspace_->space(key.database), key.ref.order(), name};
+  const std::string differs = Differs(rows_.ReadOne(row_key, snapshot::ReadDepth::kValue), value);
+  if (!differs.empty()) Violate(fmt::format("{} in the tier has {}", name, differs));
+}
+
+void CollectionModel::CheckShare(const Share& share) {
+  const std::string differs = Differs(*share.object, share.value);
+  if (!differs.empty()) Violate("a share has " + differs);
+}
+
+// This reads no page, so it can run often.
+void CollectionModel::CheckTrees() {
+  const auto check = [this](std::string_view name, const Collection* object) {
+    const std::string flaw = object != nullptr ? FlawOfTrees(rows_, *object) : "";
+    if (!flaw.empty()) Violate(fmt::format("{} has {}", name, flaw));
+  };
+  for (const KeyHandle& key : AllKeys()) {
+    if (const Entry* entry = Find(key)) check(key.name(), entry->object());
+  }
+  for (const Share& share : shares_) check("a share", share.object.get());
+  if (prepared_) check("a prepared change", prepared_->after.object.get());
+}
+
+void CollectionModel::CheckAccounts() {
+  for (const keyspace::Shard& shard : keyspace_->shards()) {
+    uint64_t cold_keys = 0;
+    for (int database = 0; database < kDatabases; ++database) {
+      const keyspace::ColdCount& cold = shard.residency->cold(database);
+      cold_keys += cold.keys + cold.references + cold.partial;
+      const memtable::Table* table = shard.table(database);
+      const std::string_view wrong = table != nullptr ? WrongAccountOf(*table, cold) : "";
+      if (!wrong.empty()) Violate(fmt::format("{} is counted wrongly", wrong));
+    }
+    if (cold_keys != shard.cold_keys) Violate("the cold keys of a shard are counted wrongly");
+  }
+}
+
+void CollectionModel::CheckAll() {
+  for (const KeyHandle& key : AllKeys()) CheckKey(key);
+  CheckAccounts();
+  if (Below(2) != 0 || !violation_.empty()) return;
+  const int database = Database();
+  tier_->has_room = true;
+  LockedShards none(*keyspace_);
+  const auto size = keyspace_->SettleSize(none, database);
+  HF_CHECK(size);
+  if (size->keys != In(database).size())
+    Violate(fmt::format("{} keys are counted as {}", In(database).size(), size->keys));
+}
+
+// Nothing is under way any more, and every key has been written.
+void CollectionModel::CheckIdle() {
+  uint64_t backed = 0;
+  for (const KeyHandle& key : AllKeys()) {
+    const Entry* entry = Find(key);
+    if (entry != nullptr && entry->Has(memtable::kDirty))
+      Violate(fmt::format("{} stays dirty although it has been written", key.name()));
+    if (entry != nullptr && entry->object() != nullptr && entry->object()->listing != nullptr)
+      ++backed;
+  }
+  if (backed == 0 && keyspace_->paging().bytes() != 0) Violate("an empty ring counts memory");
+  for (const keyspace::Shard& shard : keyspace_->shards()) {
+    if (shard.residency->loads() != 0 || shard.residency->queued() != 0)
+      Violate("a load or a write is left over");
+  }
+  const eviction::MemoryBudget& budget = keyspace_->budget();
+  if (budget.leaving() != 0) Violate(fmt::format("{} bytes never leave", budget.leaving()));
+  LockedShards none(*keyspace_);
+  const uint64_t used = keyspace_->AllocatedBytes(none) + keyspace_->PolicyBytes(none);
+  // Each shard may keep one grain to itself.
+  if (std::abs(static_cast<int64_t>(used - budget.used())) >
+      budget.grain() * int64_t{SteppedTier::kShards})
+    Violate(fmt::format("{} bytes of memory are counted as {}", used, budget.used()));
+}
+
+// ---- snapshots and crashes
 
 void CollectionModel::SnapshotStep() {
   if (walk_ == nullptr) {
-    if (Below(4) == 0) TakeCut();
+    if (Below(6) == 0) TakeCut();
     return;
   }
   if (walk_->aborted() || Below(60) == 0) {
     Saw("snapshot given up");
     return EndSnapshot();
   }
-  if (walk_->Step()) return;
+  if (walk_->Step() && walk_->Step()) return;
   if (!tier_->Idle()) return tier_->Land(true);
   CorrectCounts();
   CheckCut();
@@ -84,11 +325,9 @@ void CollectionModel::CheckCut() {
       const std::string name(1, static_cast<char>('a' + i));
       const snapshot::ColdKey key{cut_.spaces[database], keyspace_->Handle(0, name).ref.order(),
                                   name};
-      auto rows = rows_.Read({&key, 1}, snapshot::ReadDepth::kValue);
-      if (!rows) return Violate(fmt::format("{} in a checkpoint: {}", name, rows.error().message));
       const auto value = contents.find(name);
-      const std::string differs =
-          Differs(std::move((*rows)[0]), value != contents.end() ? &value->second : nullptr);
+      const std::string differs = Differs(rows_.ReadOne(key, snapshot::ReadDepth::kValue),
+                                          value != contents.end() ? &value->second : nullptr);
       if (!differs.empty()) Violate(fmt::format("{} in a checkpoint: {}", name, differs));
     }
   }
@@ -117,13 +356,8 @@ void CollectionModel::EndSnapshot() {
 void CollectionModel::Close() {
   if (walk_ != nullptr) EndSnapshot();
   for (Client& client : clients_) client = Client();
-  if (tier_ != nullptr) {
-    events_["landing that failed"] += tier_->failed_landings;
-    events_["collection landed in pieces"] += tier_->landed_pieces;
-    events_["collection read in pieces"] += tier_->loaded_pieces;
-    events_["pieces landed ahead of their row"] += tier_->steps_ahead;
-    events_["reference read too late"] += tier_->late_references;
-  }
+  shares_.clear();
+  prepared_.reset();
   tier_.reset();
   keyspace_.reset();
 }
@@ -132,12 +366,11 @@ void CollectionModel::Open(const Checkpoint& from) {
   rows_.Restore(from.saved);
   keyspace_ = std::make_unique<keyspace::Keyspace>(keyspace::KeyspaceOptions{
       .seed = {7, 11}, .databases = kDatabases, .shards = SteppedTier::kShards});
-  tier_ = std::make_unique<SteppedTier>(
-      SteppedTier::Parts{.rows = &rows_,
-                         .keyspace = keyspace_.get(),
-                         .random = &random_,
-                         .fault = fault_,
-                         .damaged = [this](std::string text) { Violate(std::move(text)); }});
+  tier_ = std::make_unique<SteppedTier>(SteppedTier::Parts{
+      .rows = &rows_, .keyspace = keyspace_.get(), .random = &random_, .fault = fault_});
+  // The limit decides which collections take turns to shed pages, and when they are written.
+  constexpr uint64_t kLimits[] = {0, 200 << 10, 4 << 20, 4 << 20};
+  keyspace_->budget().SetLimit(kLimits[Below(std::size(kLimits))]);
   keyspace_->AttachColdStore(*tier_);
   for (size_t database = 0; database < kDatabases; ++database)
     keyspace_->RestoreCold(static_cast<int>(database), from.spaces[database],
@@ -152,7 +385,7 @@ void CollectionModel::Open(const Checkpoint& from) {
 void CollectionModel::Crash() {
   Saw(walk_ != nullptr ? "crash during a snapshot" : "crash");
   const Contents before = truth_;
-  if (kept_.size() > 1 && Below(4) == 0) {
+  if (kept_.size() > 1 && Below(2) == 0) {
     Saw("restored from an older checkpoint");
     rows_.Forget(kept_.back().saved);
     kept_.pop_back();
@@ -169,8 +402,9 @@ void CollectionModel::Crash() {
 bool CollectionModel::Replay(const Checkpoint& from) {
   replaying_ = true;
   for (size_t next = from.log; next < log_.size() && violation_.empty(); ++next) {
-    for (size_t more = Below(3); more > 0; --more) Residency();
-    if (Below(300) == 0) {
+    for (size_t more = Below(3); more > 0 && violation_.empty(); --more) Residency();
+    if (!violation_.empty()) break;
+    if (Below(200) == 0) {
       Saw("crash in recovery");
       return false;
     }

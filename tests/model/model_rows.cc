@@ -1,15 +1,16 @@
 #include "tests/model/model_rows.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "holdfast/check.h"
-#include "memtable/run.h"
-#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/piece_format.h"
 
 namespace holdfast::model {
 
 using memtable::CollectionImage;
-using memtable::PageTree;
+using memtable::HeldPieces;
 using snapshot::ColdHeader;
 using snapshot::ColdKey;
 using snapshot::ColdValue;
@@ -17,69 +18,99 @@ using snapshot::ColdWrite;
 using snapshot::ReadDepth;
 using snapshot::SpaceId;
 
-// ---- in memory
+namespace {
 
-void MemoryRows::PutPieces(const CollectionImage& image, ColdHeader& header) {
-  const uint64_t id = header.value_id = image.pieces.value_id;
-  header.shape = image.shape;
-  if (image.pieces.named) {
-    for (const uint64_t place : image.left) now_.pieces.erase({id, place});
-  }
-  for (auto at = image.pages.First(); at; image.pages.Next(at)) {
-    const CountedBlock& page = *image.pages.Block(at);
-    const uint64_t place = image.pages.place(at);
-    header.payload_bytes += page.size;
-    header.pieces_sum += snapshot::ChecksumOfPiece(snapshot::PieceKey(place), page.view());
-    if (memtable::IsMarked(page, image.pieces)) continue;
-    now_.pieces[{id, place}] = std::make_shared<const std::string>(page.view());
-  }
+int Patience(SeededRandom& random) { return random.Below(3) == 0 ? 40 : 0; }
+
+snapshot::ColdRow DecodedRow(const std::string& bytes) {
+  const auto row = snapshot::DecodeColdRow(bytes);
+  HF_CHECK(row);
+  return *row;
 }
 
-// Some pages.
-Result<uint64_t> MemoryRows::LandPieces(const CollectionImage& image, PageTree::Place& next) {
-  constexpr int kMostPages = 8;
-  uint64_t bytes = 0;
-  for (int pages = 0; next && pages < kMostPages; ++pages, image.pages.Next(next)) {
-    CountedBlock& page = *image.pages.Block(next);
-    if (memtable::IsMarked(page, image.pieces)) continue;
-    now_.pieces[{image.pieces.value_id, image.pages.place(next)}] =
-        std::make_shared<const std::string>(page.view());
-    memtable::Mark(page, image.pieces);
-    bytes += page.size;
+}  // namespace
+
+Result<std::optional<ColdValue>> ModelRows::ReadLong(const ColdKey&, const ColdHeader&) {
+  return MakeError(ErrorCode::kUnsupported, "the model has no long strings");
+}
+
+Result<BlockRef> ModelRows::ReadValue(const ColdHeader&) {
+  return MakeError(ErrorCode::kUnsupported, "the model has no long strings");
+}
+
+Result<memtable::PageTree> ModelRows::ReadPages(const ColdHeader&) {
+  return MakeError(ErrorCode::kUnsupported, "the model has no pieces of version 2");
+}
+
+Result<std::optional<ColdValue>> ModelRows::ReadOne(const ColdKey& key, ReadDepth depth) {
+  return std::move(HF_TRY(Read({&key, 1}, depth))[0]);
+}
+
+// ---- landing in memory
+
+snapshot::PieceWriter& MemoryRows::Writer() {
+  if (writer_) return *writer_;
+  return writer_.emplace(*pieces_, [this](uint64_t id, uint64_t number, std::string_view bytes) {
+    pieces_->Announce(id, number, bytes);
+    numbered_.push_back(number);
+  });
+}
+
+void MemoryRows::Number(const CollectionImage& image, bool ahead) {
+  Writer().Add(image, ahead ? kMostBytesAhead : UINT64_MAX);
+}
+
+void MemoryRows::FailToLand() {
+  if (fault_ == Fault::kMarkedAfterFailure) Writer().MarkLanded();
+  if (!numbered_.empty()) ++events["landing of pieces that failed"];
+  numbered_.clear();
+  writer_.reset();
+}
+
+void MemoryRows::TakeInPieces() {
+  if (!numbered_.empty()) stored_counter_ = pieces_->NextNumber();
+  if (fault_ == Fault::kRowBeforePieces) numbered_.swap(late_pieces_);
+  for (const uint64_t number : std::exchange(numbered_, {})) pieces_->Store(number);
+  Writer().MarkLanded();
+  writer_.reset();
+}
+
+Result<bool> MemoryRows::LandPieces(const CollectionImage& image) {
+  const bool complete = Writer().Add(image, kMostBytesAhead);
+  TakeInPieces();
+  return complete;
+}
+
+void MemoryRows::PutRow(const ColdWrite& write) {
+  ColdHeader header = write.header;
+  std::string payload(write.payload);
+  if (write.collection != nullptr && write.collection->InPieces()) {
+    HF_CHECK(Writer().Add(*write.collection));
+    payload = snapshot::PieceWriter::Describe(*write.collection, header);
+  } else if (write.collection != nullptr) {
+    payload = memtable::JoinedRun(write.collection->pages, write.collection->shape);
   }
-  return bytes;
+  if (!header.paged) header.payload_bytes = payload.size();
+  HF_CHECK(payload.size() <= snapshot::kInlineBytes);
+  auto row = std::make_shared<std::string>();
+  snapshot::AppendColdRow(*row, header, payload);
+  rows_[KeyOf(write.key)] = std::move(row);
 }
 
 Status MemoryRows::Land(std::span<const ColdWrite> writes) {
   for (const ColdWrite& write : writes) {
     if (write.erase) {
-      now_.rows.erase(KeyOf(write.key));
-      continue;
+      rows_.erase(KeyOf(write.key));
+    } else {
+      PutRow(write);
     }
-    Row row{write.header, std::string(write.payload)};
-    if (write.collection != nullptr && write.collection->pieces.value_id != 0) {
-      PutPieces(*write.collection, row.header);
-    } else if (write.collection != nullptr) {
-      row.payload = memtable::JoinedRun(write.collection->pages, write.collection->shape);
-    }
-    if (row.header.value_id == 0) row.header.payload_bytes = row.payload.size();
-    HF_CHECK(row.payload.size() <= snapshot::kInlineBytes);  // no long strings here
-    now_.rows[KeyOf(write.key)] = std::move(row);
   }
+  TakeInPieces();
   return {};
 }
 
-void MemoryRows::FailToLand(std::span<const ColdWrite> writes) {
-  if (!lands_by_halves) return;
-  for (const ColdWrite& write : writes) {
-    ColdHeader header = write.header;
-    if (write.collection != nullptr && write.collection->pieces.value_id != 0)
-      PutPieces(*write.collection, header);
-  }
-}
-
 Status MemoryRows::DropSpace(SpaceId space) {
-  std::erase_if(now_.rows, [space](const auto& row) { return row.first.first == space; });
+  std::erase_if(rows_, [space](const auto& row) { return row.first.first == space; });
   return {};
 }
 
@@ -87,76 +118,192 @@ Result<std::vector<std::optional<ColdValue>>> MemoryRows::Read(std::span<const C
                                                                ReadDepth depth) {
   std::vector<std::optional<ColdValue>> values(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
-    const auto row = now_.rows.find(KeyOf(keys[i]));
-    if (row == now_.rows.end()) continue;
+    const auto found = rows_.find(KeyOf(keys[i]));
+    if (found == rows_.end()) continue;
+    const snapshot::ColdRow row = DecodedRow(*found->second);
     ColdValue& value = values[i].emplace();
-    value.header = row->second.header;
+    value.header = row.header;
     if (depth == ReadDepth::kHeader) continue;
-    value.payload = row->second.payload;
-    if (depth == ReadDepth::kValue && value.header.value_id != 0)
-      value.pages = HF_TRY(ReadPages(value.header));
+    if (!row.header.paged) {
+      value.payload = row.payload;
+      continue;
+    }
+    const snapshot::RootHolds holds = HF_TRY(pieces_->Hold(row.header, row.payload));
+    value.collection = HF_TRY(snapshot::PieceStore::Open(row.header, holds));
+    if (fault_ == Fault::kHoldNeverReleased) leaked_holds_.push_back(holds);
   }
   return values;
 }
 
-Result<std::optional<ColdValue>> MemoryRows::ReadLong(const ColdKey& key,
-                                                      const ColdHeader& header) {
-  if (!reads_twice) return std::move(HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0]);
-  ColdValue value{.header = header, .payload = {}};
-  value.pages = HF_TRY(ReadPages(header));
-  return value;
-}
+// ---- sweeping in memory
 
-Result<BlockRef> MemoryRows::ReadValue(const ColdHeader&) {
-  return MakeError(ErrorCode::kCorruption, "no such value");
-}
-
-Result<PageTree> MemoryRows::ReadPages(const ColdHeader& header) {
-  ColdHeader found = header;
-  found.size = found.payload_bytes = found.pieces_sum = 0;
-  PageTree pages;
-  for (auto piece = now_.pieces.lower_bound({header.value_id, 0});
-       piece != now_.pieces.end() && piece->first.first == header.value_id; ++piece) {
-    const uint64_t place = piece->first.second;
-    const std::string& page = *piece->second;
-    found.size += memtable::ItemsOfRun(page);
-    found.payload_bytes += page.size();
-    found.pieces_sum += snapshot::ChecksumOfPiece(snapshot::PieceKey(place), page);
-    snapshot::AppendPiece(pages, header.type, place, page);
+std::vector<HeldPieces> MemoryRows::RootsOfRows(uint64_t value_id) const {
+  std::vector<HeldPieces> roots;
+  for (const auto& [key, bytes] : rows_) {
+    const snapshot::ColdRow row = DecodedRow(*bytes);
+    if (row.header.value_id != value_id) continue;
+    const auto trees = snapshot::DecodeRoots(row.payload);
+    HF_CHECK(trees);
+    roots.push_back({.kind = {row.header.type, false}, .base = (*trees)[0]});
+    roots.push_back({.kind = {row.header.type, true}, .base = (*trees)[1]});
   }
-  if (found == header) return pages;
-  return MakeError(ErrorCode::kCorruption, "row and pieces do not fit together");
+  return roots;
 }
 
-void MemoryRows::Sweep(const std::function<bool(uint64_t)>& is_held) {
-  std::set<uint64_t> named;
-  for (const auto& [key, row] : now_.rows) named.insert(row.header.value_id);
-  std::erase_if(now_.pieces, [&](const auto& piece) {
-    const uint64_t id = piece.first.first;
-    return !is_held(id) && !named.contains(id);
-  });
+void MemoryRows::BeginSweep(uint64_t value_id) {
+  sweeping_ = Sweeping{.value = pieces_->Value(value_id), .early_rows = RootsOfRows(value_id)};
 }
+
+// Says whether this is a dangerous moment for the next step of the sweep. Before it has its roots,
+// that is when only a new row protects the value. Afterwards it is when new pieces have landed.
+bool MemoryRows::IsOvertaken() const {
+  const memtable::StoredValue& value = *sweeping_->value;
+  if (sweeping_->roots) {
+    const auto piece = pieces_->CursorOf(value.id())->From(sweeping_->roots->next_number);
+    return piece && piece->number != 0;
+  }
+  return value.Holds().empty() &&
+         !std::ranges::equal(RootsOfRows(value.id()), sweeping_->early_rows, {}, &HeldPieces::base,
+                             &HeldPieces::base);
+}
+
+// This is one step, because the product lets nothing land meanwhile.
+void MemoryRows::TakeRoots() {
+  snapshot::SweepRoots roots{.next_number = pieces_->NextNumber(),
+                             .holds = sweeping_->value->Holds(),
+                             .rows = RootsOfRows(sweeping_->value->id())};
+  if (fault_ == Fault::kSweepReadsRowsFirst) roots.rows = sweeping_->early_rows;
+  if (fault_ == Fault::kSweepIgnoresHolds) roots.holds.clear();
+  if (fault_ == Fault::kSweepIgnoresSecondTrees)
+    std::erase_if(roots.rows, [](const HeldPieces& row) { return row.kind.second; });
+  for (HeldPieces& hold : roots.holds) {
+    if (fault_ == Fault::kSweepIgnoresBases) hold.base = {};
+    if (fault_ == Fault::kSweepIgnoresFloors) hold.floor = HeldPieces::kNoFloor;
+  }
+  sweeping_->roots = std::move(roots);
+}
+
+// The garbage that a cancelled sweep has found is deleted too.
+void MemoryRows::FindGarbage(SeededRandom& random, bool may_fail) {
+  Sweeping sweeping = *std::exchange(sweeping_, std::nullopt);
+  if (fault_ == Fault::kSweepReadsCounterLate) sweeping.roots->next_number = pieces_->NextNumber();
+  snapshot::PieceSweep::Options options;
+  const bool in_passes = random.Below(4) == 0;
+  if (in_passes)
+    options.most_numbers = random.Below(12) == 0 ? 1 + random.Below(8) : 20 + random.Below(40);
+  const bool cancels = may_fail && random.Below(8) == 0;
+  if (cancels) options.cancelled = [&random] { return random.Below(30) == 0; };
+  const uint64_t value_id = sweeping.value->id();
+  snapshot::PieceSweep sweep(*pieces_, value_id, *std::move(sweeping.roots), std::move(options));
+  const auto result = sweep.Run(*pieces_->CursorOf(value_id), [this](uint64_t number) -> Status {
+    garbage_.push_back(number);
+    return {};
+  });
+  if (!result && !cancels) report("a sweep has failed: " + result.error().message);
+  if (!result) ++events["sweep that was cancelled"];
+  if (result && in_passes && result->garbage_bytes > 0) ++events["sweep in several passes"];
+  if (result && result->held_bytes > 0) ++events["sweep that spared held pieces"];
+}
+
+void MemoryRows::DeleteGarbage(size_t most) {
+  for (; most > 0 && !garbage_.empty(); --most, garbage_.pop_back()) {
+    pieces_->Erase(garbage_.back());
+    ++events["piece swept"];
+  }
+}
+
+// This stands for LiveTier::SweepValues.
+void MemoryRows::FreeUnnamedValues() {
+  for (const uint64_t value_id : pieces_->ValueIds()) {
+    const bool held = pieces_->IsHeld(value_id) && fault_ != Fault::kSweepFreesHeldValue;
+    if (held || !RootsOfRows(value_id).empty()) continue;
+    pieces_->EraseValue(value_id);
+    ++events["value freed"];
+  }
+}
+
+void MemoryRows::SweepStep(SeededRandom& random) {
+  if (!garbage_.empty() && random.Below(2) == 0)
+    return DeleteGarbage(random.Below(2) == 0 ? garbage_.size() : 1 + garbage_.size() / 2);
+  if (sweeping_) {
+    if (sweeping_->patience-- > 0 && !IsOvertaken()) return;
+    if (sweeping_->roots) return FindGarbage(random, true);
+    sweeping_->patience = Patience(random);
+    return TakeRoots();
+  }
+  if (random.Below(4) == 0) FreeUnnamedValues();
+  if (pieces_->stored().empty()) return;
+  // Recent pieces belong to the values that are changing.
+  const auto& stored = pieces_->stored();
+  const uint64_t last = stored.rbegin()->first;
+  const uint64_t number = random.Below(3) != 0 ? last : random.Below(last + 1);
+  BeginSweep(stored.lower_bound(number)->second.value_id);
+  sweeping_->patience = Patience(random);
+}
+
+// This does not use PieceSweep, whose result it serves to check.
+void MemoryRows::AddReached(const HeldPieces& root, std::set<uint64_t>& reached) const {
+  if (root.base.number == 0 || !reached.insert(root.base.number).second) return;
+  const auto found = pieces_->stored().find(root.base.number);
+  if (found == pieces_->stored().end())
+    return report(fmt::format("a root reaches the piece {}, which is missing", root.base.number));
+  if (root.base.height == 0) return;
+  const auto children = snapshot::DecodeNode(*found->second.bytes, root.base, root.kind);
+  if (!children) return report(children.error().message);
+  for (const snapshot::StoredChild& child : *children)
+    AddReached({.kind = root.kind, .base = child.piece}, reached);
+}
+
+std::optional<std::set<uint64_t>> MemoryRows::ReachedBy(const memtable::TreeHold& hold) const {
+  std::set<uint64_t> reached;
+  AddReached({.kind = hold.kind(), .base = hold.base()}, reached);
+  return reached;
+}
+
+void MemoryRows::SweepAll(SeededRandom& random) {
+  if (sweeping_ && !sweeping_->roots) TakeRoots();
+  if (sweeping_) FindGarbage(random, false);
+  DeleteGarbage(garbage_.size());
+  FreeUnnamedValues();
+  std::set<uint64_t> reached;
+  for (const uint64_t value_id : pieces_->ValueIds()) {
+    BeginSweep(value_id);
+    TakeRoots();
+    FindGarbage(random, false);
+    DeleteGarbage(garbage_.size());
+    for (const HeldPieces& root : RootsOfRows(value_id)) AddReached(root, reached);
+  }
+  if (pieces_->stored().size() > reached.size())
+    report(fmt::format("{} pieces are left over", pieces_->stored().size() - reached.size()));
+}
+
+// ---- checkpoints in memory
 
 std::set<SpaceId> MemoryRows::Spaces(SpaceId end) {
   std::set<SpaceId> spaces;
-  for (const auto& [key, row] : now_.rows) {
+  for (const auto& [key, row] : rows_) {
     if (key.first < end) spaces.insert(key.first);
   }
   return spaces;
 }
 
 int MemoryRows::Save() {
-  saved_[++last_saved_] = now_;
+  saved_[++last_saved_] = {.rows = rows_, .pieces = pieces_->stored(), .counter = stored_counter_};
   return last_saved_;
 }
 
-// What is unnamed may have had a number that is given again.
+// The id of a value that has no pieces left may be used again.
 void MemoryRows::Restore(int saved) {
-  now_ = saved == 0 ? Contents() : saved_.at(saved);
-  next_value_id_ = 1;
-  if (!now_.pieces.empty()) next_value_id_ = now_.pieces.rbegin()->first.first + 1;
-  for (const auto& [key, row] : now_.rows)
-    next_value_id_ = std::max(next_value_id_, row.header.value_id + 1);
+  Saved from = saved == 0 ? Saved() : saved_.at(saved);
+  writer_.reset();
+  sweeping_.reset();
+  numbered_ = garbage_ = late_pieces_ = {};
+  leaked_holds_.clear();
+  rows_ = std::move(from.rows);
+  stored_counter_ = fault_ == Fault::kCounterNotRestored ? 1 : from.counter;
+  pieces_ = std::make_shared<MapPieces>(std::move(from.pieces), stored_counter_, report);
+  const std::set<uint64_t> ids = pieces_->ValueIds();
+  next_value_id_ = ids.empty() ? 1 : *ids.rbegin() + 1;
 }
 
 // ---- on a disk
@@ -164,7 +311,6 @@ void MemoryRows::Restore(int saved) {
 DiskRows::DiskRows(std::filesystem::path folder) : folder_(std::move(folder)) {
   std::filesystem::remove_all(folder_);
   std::filesystem::create_directories(folder_);
-  Restore(0);
 }
 
 DiskRows::~DiskRows() {
@@ -172,13 +318,21 @@ DiskRows::~DiskRows() {
   std::filesystem::remove_all(folder_);
 }
 
-void DiskRows::Sweep(const std::function<bool(uint64_t)>& is_held) {
+void DiskRows::SweepStep(SeededRandom& random) {
+  if (random.Below(4) == 0) SweepAll(random);
+}
+
+void DiskRows::SweepAll(SeededRandom& /*random*/) {
   uint64_t next = 0;
   do {
-    const auto swept = tier_->SweepValues(next, 100, is_held);
+    const auto swept = tier_->SweepValues(next, 100, [](uint64_t) { return false; });
     HF_CHECK(swept);
     next = *swept;
   } while (next != 0);
+  snapshot::PieceCollector collector(*tier_);
+  const Status collected = collector.Collect(true);
+  HF_CHECK(collected);
+  events["piece swept"] += collector.pieces_deleted();
 }
 
 std::set<SpaceId> DiskRows::Spaces(SpaceId end) {

@@ -1,81 +1,140 @@
-// The rows and pieces of the live tier, for the model of collections: in memory, where the rules
-// about them can be left out, or the live tier itself on a disk. What is saved is a checkpoint.
+// The rows and pieces of the live tier, for the model of collections. MemoryRows keeps them in
+// maps, lands and sweeps them with the product's PieceWriter and PieceSweep in separate steps, and
+// can plant faults. DiskRows is the live tier itself. A saved state stands for a checkpoint.
 //
-// Owned by the test; one thread. Errors as of LiveTier.
+// The test owns them, and uses them on one thread. The errors are those of LiveTier.
 #pragma once
 
 #include <filesystem>
-#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/tier/cold_rows.h"
+#include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/piece_collector.h"
+#include "snapshot/rocks/piece_writer.h"
+#include "tests/model/collection_fault.h"
+#include "tests/model/map_pieces.h"
 
 namespace holdfast::model {
+
+// How often each event that is worth testing has happened.
+using Events = std::map<std::string, uint64_t, std::less<>>;
 
 class ModelRows : public ColdRows {
  public:
   bool Congested() const override { return false; }
-  // As Land, but that the disk is full.
-  virtual void FailToLand(std::span<const snapshot::ColdWrite> /*writes*/) {}
-  // Frees values that no row names and nobody holds.
-  virtual void Sweep(const std::function<bool(uint64_t value_id)>& is_held) = 0;
-  // Spaces below `end` that have rows.
+  // The model has no long strings, and no rows of version 2 with pieces.
+  Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey&,
+                                                      const snapshot::ColdHeader&) override;
+  Result<BlockRef> ReadValue(const snapshot::ColdHeader&) override;
+  Result<memtable::PageTree> ReadPages(const snapshot::ColdHeader&) override;
+  Result<std::optional<snapshot::ColdValue>> ReadOne(const snapshot::ColdKey& key,
+                                                     snapshot::ReadDepth depth);
+
+  virtual std::shared_ptr<memtable::StoredValue> NewValue() = 0;
+  // Numbers the parts that the next call of Land, or of LandPieces if `ahead`, is going to store.
+  virtual void Number(const memtable::CollectionImage& /*image*/, bool /*ahead*/) {}
+  // The landing for which parts were numbered fails.
+  virtual void FailToLand() {}
+  virtual void SweepStep(SeededRandom& random) = 0;
+  // Sweeps every value to the end, and reports any piece that is left although no row reaches it.
+  virtual void SweepAll(SeededRandom& random) = 0;
+  // Returns true if the tier has the piece, or if it cannot tell.
+  virtual bool MayHave(uint64_t /*number*/) const { return true; }
+  // Returns the numbers of the pieces that a hold's base reaches, or nothing if it cannot tell.
+  virtual std::optional<std::set<uint64_t>> ReachedBy(const memtable::TreeHold& /*hold*/) const {
+    return std::nullopt;
+  }
+  virtual uint64_t Faults() const = 0;
+  // Returns the spaces below `end` that have rows.
   virtual std::set<snapshot::SpaceId> Spaces(snapshot::SpaceId end) = 0;
   virtual int Save() = 0;
-  virtual void Restore(int saved) = 0;  // 0: nothing
+  virtual void Restore(int saved) = 0;  // 0 stands for an empty tier.
   virtual void Forget(int saved) = 0;
+
+  ReportViolation report;  // It is set before the first call of Restore.
+  Events events;
 };
 
 class MemoryRows final : public ModelRows {
  public:
-  // R20 left out: a landing that fails has written pieces; who reads a long value goes by the row
-  // that it saw before.
-  bool lands_by_halves = false;
-  bool reads_twice = false;
+  explicit MemoryRows(Fault fault) : fault_(fault) {}
 
   Status Land(std::span<const snapshot::ColdWrite> writes) override;
-  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                              memtable::PageTree::Place& next) override;
-  void FailToLand(std::span<const snapshot::ColdWrite> writes) override;
-  uint64_t NewValueId() override { return next_value_id_++; }
+  Result<bool> LandPieces(const memtable::CollectionImage& image) override;
   Status DropSpace(snapshot::SpaceId space) override;
   Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override;
-  Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
-                                                      const snapshot::ColdHeader& header) override;
-  Result<BlockRef> ReadValue(const snapshot::ColdHeader& header) override;
-  Result<memtable::PageTree> ReadPages(const snapshot::ColdHeader& header) override;
 
-  void Sweep(const std::function<bool(uint64_t value_id)>& is_held) override;
+  std::shared_ptr<memtable::StoredValue> NewValue() override {
+    return pieces_->Value(next_value_id_++);
+  }
+  void Number(const memtable::CollectionImage& image, bool ahead) override;
+  void FailToLand() override;
+  void SweepStep(SeededRandom& random) override;
+  void SweepAll(SeededRandom& random) override;
+  bool MayHave(uint64_t number) const override { return pieces_->stored().contains(number); }
+  std::optional<std::set<uint64_t>> ReachedBy(const memtable::TreeHold& hold) const override;
+  uint64_t Faults() const override { return pieces_->faults(); }
   std::set<snapshot::SpaceId> Spaces(snapshot::SpaceId end) override;
   int Save() override;
   void Restore(int saved) override;
   void Forget(int saved) override { saved_.erase(saved); }
 
  private:
+  static constexpr uint64_t kMostBytesAhead = uint64_t{24} << 10;
   using Key = std::pair<snapshot::SpaceId, std::string>;
-  struct Row {
-    snapshot::ColdHeader header;
-    std::string payload;
+  using Rows = std::map<Key, std::shared_ptr<const std::string>>;
+  struct Saved {
+    Rows rows;
+    MapPieces::Pieces pieces;
+    uint64_t counter = 1;
   };
-  struct Contents {
-    std::map<Key, Row> rows;
-    // By value id and place; shared with what is saved.
-    std::map<std::pair<uint64_t, uint64_t>, std::shared_ptr<const std::string>> pieces;
+  // A sweep whose value has been chosen.
+  struct Sweeping {
+    std::shared_ptr<memtable::StoredValue> value;
+    std::vector<memtable::HeldPieces> early_rows;  // These were its rows when it was chosen.
+    std::optional<snapshot::SweepRoots> roots = std::nullopt;
+    int patience = 0;  // It waits for up to so many steps until IsOvertaken.
   };
-  static Key KeyOf(const snapshot::ColdKey& key) { return {key.space, std::string(key.name)}; }
-  void PutPieces(const memtable::CollectionImage& image, snapshot::ColdHeader& header);
 
-  Contents now_;
+  static Key KeyOf(const snapshot::ColdKey& key) { return {key.space, std::string(key.name)}; }
+  snapshot::PieceWriter& Writer();
+  void TakeInPieces();
+  void PutRow(const snapshot::ColdWrite& write);
+
+  std::vector<memtable::HeldPieces> RootsOfRows(uint64_t value_id) const;
+  void BeginSweep(uint64_t value_id);
+  bool IsOvertaken() const;
+  void TakeRoots();
+  void FindGarbage(SeededRandom& random, bool may_fail);
+  void DeleteGarbage(size_t most);
+  void FreeUnnamedValues();
+  void AddReached(const memtable::HeldPieces& root, std::set<uint64_t>& reached) const;
+
+  const Fault fault_;
+  Rows rows_;
+  std::shared_ptr<MapPieces> pieces_;
+  uint64_t stored_counter_ = 1;
   uint64_t next_value_id_ = 1;
-  std::map<int, Contents> saved_;
+  std::map<int, Saved> saved_;
   int last_saved_ = 0;
+
+  std::optional<snapshot::PieceWriter> writer_;
+  std::vector<uint64_t> numbered_;  // The writer has put these pieces, and they have not landed.
+  std::optional<Sweeping> sweeping_;
+  std::vector<uint64_t> garbage_;  // These pieces are yet to be deleted.
+
+  // Only planted faults use these two.
+  std::vector<uint64_t> late_pieces_;
+  std::vector<snapshot::RootHolds> leaked_holds_;
 };
 
 class DiskRows final : public ModelRows {
@@ -84,28 +143,20 @@ class DiskRows final : public ModelRows {
   ~DiskRows() override;
 
   Status Land(std::span<const snapshot::ColdWrite> writes) override { return tier_->Land(writes); }
-  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                              memtable::PageTree::Place& next) override {
-    return tier_->LandPieces(image, next);
+  Result<bool> LandPieces(const memtable::CollectionImage& image) override {
+    return tier_->LandPieces(image);
   }
-  uint64_t NewValueId() override { return tier_->NewValueId(); }
   Status DropSpace(snapshot::SpaceId space) override { return tier_->DropSpace(space); }
   Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override {
     return tier_->Read(keys, depth);
   }
-  Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
-                                                      const snapshot::ColdHeader& header) override {
-    return tier_->ReadLong(key, header);
-  }
-  Result<BlockRef> ReadValue(const snapshot::ColdHeader& header) override {
-    return tier_->ReadValue(header);
-  }
-  Result<memtable::PageTree> ReadPages(const snapshot::ColdHeader& header) override {
-    return tier_->ReadPages(header);
-  }
 
-  void Sweep(const std::function<bool(uint64_t value_id)>& is_held) override;
+  std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
+  void SweepStep(SeededRandom& random) override;
+  // It cannot look for pieces that are left.
+  void SweepAll(SeededRandom& random) override;
+  uint64_t Faults() const override { return tier_->Figures().faults; }
   std::set<snapshot::SpaceId> Spaces(snapshot::SpaceId end) override;
   int Save() override;
   void Restore(int saved) override;

@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <charconv>
-#include <set>
+#include <functional>
+#include <optional>
+#include <utility>
 
 #include "memtable/hashed_items.h"
 #include "memtable/list_items.h"
 #include "memtable/sorted_items.h"
+#include "memtable/tree_residency.h"
 
 namespace holdfast::model {
 
@@ -24,6 +27,17 @@ constexpr uint64_t kTexts = 400;
 constexpr uint64_t kScores = 30;
 
 std::string FieldOf(int number) { return fmt::format("f{}", number); }
+
+// Only a few fields expire, so that the second tree of a hash comes and goes. None is ever due.
+UnixMs ExpiryOf(int name, int text) {
+  constexpr UnixMs kFarFuture = UnixMs{1} << 40;
+  return name < static_cast<int>(kRestlessNames) && text % 8 == 0 ? kFarFuture + text % 3
+                                                                  : memtable::kNoExpiry;
+}
+
+std::string NameIn(ValueType type, int number) {
+  return type == ValueType::kHash ? FieldOf(number) : TextOf(number);
+}
 
 int Below(SeededRandom& random, size_t bound) { return static_cast<int>(random.Below(bound)); }
 
@@ -57,7 +71,7 @@ Edit EditOfNames(const PlainValue& value, SeededRandom& random) {
 Edit EditToGrow(const PlainValue& value, int near, SeededRandom& random) {
   if (value.type != ValueType::kList)
     return {Edit::What::kPut, Below(random, kNames), NewText(value.type, random)};
-  // All in one place: the places of pages get near to each other there.
+  // All go to one place, so that its nodes split.
   const int at = std::min(near, static_cast<int>(value.listed.size()));
   return {Edit::What::kInsert, at, Below(random, kTexts)};
 }
@@ -70,9 +84,25 @@ Edit EditToShrink(const PlainValue& value, SeededRandom& random) {
   return {Edit::What::kErase, found->first, 0};
 }
 
-void EditList(const Edit& edit, keyspace::CollectionChange& change) {
+Edit EditToTrim(size_t size, SeededRandom& random) {
+  const int count = 1 + Below(random, size);
+  const int last = static_cast<int>(size) - count;
+  const int starts[] = {0, last, Below(random, static_cast<size_t>(last) + 1)};
+  return {Edit::What::kTrim, starts[random.Below(std::size(starts))], count};
+}
+
+void TrimSortedSet(const Edit& edit, PlainValue& value) {
+  std::vector<std::pair<int, int>> members(value.named.begin(), value.named.end());
+  std::ranges::sort(members, {}, [](const std::pair<int, int>& member) {
+    return std::pair(member.second, std::string_view(TextOf(member.first)));
+  });
+  for (int rank = edit.at; rank < edit.at + edit.text; ++rank)
+    value.named.erase(members.at(static_cast<size_t>(rank)).first);
+}
+
+void EditList(const Edit& edit, CollectionEditor& list) {
   const auto at = static_cast<uint64_t>(edit.at);
-  CollectionEditor& list = change.Edit();
+  if (edit.what == Edit::What::kTrim) return list.EraseItems(at, static_cast<uint64_t>(edit.text));
   if (edit.what == Edit::What::kSet) return memtable::SetElement(list, at, TextOf(edit.text));
   if (edit.what == Edit::What::kCut) return list.EraseItems(at, 1);
   const uint64_t size = list.view().size();
@@ -83,25 +113,77 @@ void EditList(const Edit& edit, keyspace::CollectionChange& change) {
   memtable::InsertElement(list, at, TextOf(edit.text));
 }
 
-void EditSortedSet(const Edit& edit, keyspace::CollectionChange& change) {
+void EditSortedSet(const Edit& edit, CollectionEditor& editor) {
+  if (edit.what == Edit::What::kTrim) {
+    const auto first = static_cast<uint64_t>(edit.at);
+    return memtable::EraseRange(editor, {first, first + static_cast<uint64_t>(edit.text)});
+  }
   const std::string& member = TextOf(edit.at);
-  const auto old = memtable::ScoreOf(change.view(), change.order().seed, member);
+  const auto old = memtable::ScoreOf(editor.view(), editor.order().seed, member);
   if (edit.what == Edit::What::kErase) {
-    if (old) memtable::EraseMember(change.Edit(), member, *old);
+    if (old) memtable::EraseMember(editor, member, *old);
   } else if (old != edit.text) {
-    memtable::PutScore(change.Edit(), member, old, edit.text);
+    memtable::PutScore(editor, member, old, edit.text);
   }
 }
 
 // Its number, if it is the text that this stands for; else -1.
-int NumberOf(const char* code, bool field) {
-  const memtable::ElementText element(memtable::ReadElement(code));
+int NumberOf(const memtable::Element& found, bool field) {
+  const memtable::ElementText element(found);
   const std::string_view text = element.view();
   int number = -1;
   if (text.size() < 2) return -1;
   std::from_chars(text.data() + 1, text.data() + text.size(), number);
   if (number < 0 || static_cast<uint64_t>(number) >= std::max(kNames, kTexts)) return -1;
   return text == (field ? FieldOf(number) : TextOf(number)) ? number : -1;
+}
+
+int NumberOf(const char* code, bool field) { return NumberOf(memtable::ReadElement(code), field); }
+
+// Returns an error message, or an empty string.
+std::string ForEachItemOf(const memtable::PageTree& tree, memtable::ItemKind kind,
+                          const std::function<void(const char* item)>& take) {
+  const Status walked = memtable::ForEachPage(tree, [&](std::string_view run) -> Status {
+    for (const char* item : memtable::ItemsIn(run, kind)) take(item);
+    return {};
+  });
+  return walked ? "" : walked.error().message;
+}
+
+std::string DifferenceOfSecond(const memtable::PageTree& tree, const PlainValue& value) {
+  const bool of_hash = value.type == ValueType::kHash;
+  std::map<int, double> expected;
+  for (const auto& [name, text] : value.named) {
+    if (value.type == ValueType::kSortedSet) expected[name] = text;
+    if (of_hash && ExpiryOf(name, text) != memtable::kNoExpiry)
+      expected[name] = static_cast<double>(ExpiryOf(name, text));
+  }
+  std::map<int, double> found;
+  const auto kind = memtable::KindOf(of_hash ? ValueType::kSortedSet : ValueType::kHash);
+  std::string error = ForEachItemOf(tree, kind, [&](const char* item) {
+    const char* behind = item + memtable::ElementBytes(item);
+    found[NumberOf(of_hash ? behind : item, of_hash)] =
+        memtable::ReadScore(of_hash ? item : behind);
+  });
+  if (!error.empty()) return error;
+  return found == expected && tree.items() == found.size() ? "" : "other items in its second tree";
+}
+
+// Returns the text, the score or 0 of the item, or nothing if there is no such item.
+std::optional<int> ReadItem(const CollectionView& view, const memtable::PageOrder& order,
+                            ValueType type, int item) {
+  if (type == ValueType::kList)
+    return NumberOf(memtable::SpotAt(view, static_cast<uint64_t>(item) % view.size()).item(),
+                    false);
+  const std::string name = NameIn(type, item % static_cast<int>(kNames));
+  if (type == ValueType::kSet)
+    return memtable::HasName(view, order, name) ? std::optional(0) : std::nullopt;
+  if (type == ValueType::kHash) {
+    const auto found = memtable::ValueOfField(view, order.seed, name, memtable::kNoExpiry);
+    return found ? std::optional(NumberOf(*found, false)) : std::nullopt;
+  }
+  const std::optional<double> score = memtable::ScoreOf(view, order.seed, name);
+  return score ? std::optional(static_cast<int>(*score)) : std::nullopt;
 }
 
 }  // namespace
@@ -126,12 +208,15 @@ std::vector<Edit> RandomEdits(const PlainValue& value, SeededRandom& random) {
     Apply(edit, then);
     edits.push_back(edit);
   };
-  const size_t style = random.Below(12);
+  const size_t style = random.Below(18);
   const int near = Below(random, value.size() + 1);
   if (style == 0) {
     for (size_t more = random.Below(70); more > 0; --more) add(EditToGrow(then, near, random));
   } else if (style == 1) {
     for (size_t left = random.Below(60); then.size() > left;) add(EditToShrink(then, random));
+  } else if (style == 2 && value.size() > 0 &&
+             (value.type == ValueType::kList || value.type == ValueType::kSortedSet)) {
+    add(EditToTrim(value.size(), random));
   } else {
     for (size_t more = 1 + random.Below(3); more > 0; --more) {
       if (!edits.empty() && then.size() == 0) break;  // the key is gone
@@ -143,11 +228,16 @@ std::vector<Edit> RandomEdits(const PlainValue& value, SeededRandom& random) {
 }
 
 std::vector<Edit> EditsToFill(ValueType type, SeededRandom& random) {
-  constexpr size_t kSizes[] = {5, 60, 200, 200};
+  constexpr size_t kItemsOfThreeLevels = 1100;
+
   std::vector<Edit> edits;
-  const PlainValue nothing{.type = type};
-  for (size_t left = 1 + random.Below(kSizes[random.Below(std::size(kSizes))]); left > 0; --left)
-    edits.push_back(EditToGrow(nothing, 0, random));
+  // Some are small, and some are about to outgrow their row.
+  size_t size = random.Below(3) == 0 ? 1 + random.Below(60) : kNames - random.Below(40);
+  if (type == ValueType::kList && random.Below(8) == 0) size += kItemsOfThreeLevels;
+  for (int name = 0; std::cmp_less(name, size); ++name) {
+    edits.push_back({type == ValueType::kList ? Edit::What::kInsert : Edit::What::kPut, name,
+                     NewText(type, random)});
+  }
   return edits;
 }
 
@@ -169,45 +259,84 @@ void Apply(const Edit& edit, PlainValue& value) {
     case Edit::What::kCut:
       value.listed.erase(at);
       return;
+    case Edit::What::kTrim:
+      if (value.type != ValueType::kList) return TrimSortedSet(edit, value);
+      value.listed.erase(at, at + edit.text);
+      return;
   }
 }
 
-// As commands do: who finds that nothing differs changes nothing.
-void Apply(const Edit& edit, keyspace::CollectionChange& change, ValueType type) {
-  if (type == ValueType::kList) return EditList(edit, change);
-  if (type == ValueType::kSortedSet) return EditSortedSet(edit, change);
-  const std::string name = type == ValueType::kHash ? FieldOf(edit.at) : TextOf(edit.at);
-  const bool there = memtable::HasName(change.view(), change.order(), name);
+void Apply(const Edit& edit, CollectionEditor& editor, ValueType type) {
+  if (type == ValueType::kList) return EditList(edit, editor);
+  if (type == ValueType::kSortedSet) return EditSortedSet(edit, editor);
+  const std::string name = NameIn(type, edit.at);
+  const bool there = memtable::HasName(editor.view(), editor.order(), name);
   if (edit.what == Edit::What::kErase) {
-    if (there) memtable::EraseName(change.Edit(), name);
+    if (there) memtable::EraseName(editor, name);
   } else if (type == ValueType::kHash) {
-    memtable::PutField(change.Edit(), name, TextOf(edit.text));
+    memtable::PutField(editor, name, TextOf(edit.text), ExpiryOf(edit.at, edit.text));
   } else if (!there) {
-    memtable::AddMember(change.Edit(), name);
+    memtable::AddMember(editor, name);
   }
 }
 
-std::string DifferenceOf(const CollectionView& view, const PlainValue& value) {
+int RandomItem(SeededRandom& random) { return Below(random, 20 * kNames); }
+
+void WantItem(memtable::PageWants& wants, const memtable::Entry& entry,
+              const memtable::HashSeed& seed, int item) {
+  using memtable::WhichTree;
+  const CollectionView view(&entry);
+  const auto ahead = static_cast<memtable::ReadAhead>(item % 3);
+  if (item / 3 % 3 == 0) {
+    const auto order = memtable::PageOrder::Of(entry.type(), seed);
+    wants.Probe([&] { static_cast<void>(ReadItem(view, order, entry.type(), item)); }, ahead);
+  } else if (entry.type() == ValueType::kList) {
+    const uint64_t rank = static_cast<uint64_t>(item) % view.size();
+    wants.Ranks(WhichTree::kFirst, rank, rank + 1, ahead);
+  } else {
+    const std::string name = NameIn(entry.type(), item % static_cast<int>(kNames));
+    wants.Key(entry.type() == ValueType::kSortedSet ? WhichTree::kSecond : WhichTree::kFirst,
+              memtable::HashOfElement(seed, {.bytes = name}));
+  }
+}
+
+std::string DifferenceAt(const CollectionView& view, const memtable::HashSeed& seed,
+                         const PlainValue& value, int item) {
+  std::optional<int> expected;
+  if (value.type == ValueType::kList) {
+    expected = value.listed[static_cast<size_t>(item) % value.size()];
+  } else if (const auto found = value.named.find(item % static_cast<int>(kNames));
+             found != value.named.end()) {
+    expected = found->second;
+  }
+  const auto order = memtable::PageOrder::Of(value.type, seed);
+  return ReadItem(view, order, value.type, item) == expected ? "" : "another item";
+}
+
+std::string DifferenceOf(const CollectionView& view, const PlainValue& value, Walk walk) {
   if (view.size() != value.size()) return fmt::format("{} items for {}", view.size(), value.size());
   const memtable::ItemKind kind = memtable::KindOf(value.type);
   std::vector<int> listed;
   std::map<int, int> named;
-  std::string wrong;
-  view.ForEachRun([&](std::string_view run) {
-    for (const char* item : memtable::ItemsIn(run, kind)) {
-      const char* name = memtable::NameOfItem(item, kind);
-      const int number = NumberOf(name, value.type == ValueType::kHash);
-      if (number < 0) wrong = "an item that nobody put there";
-      if (value.type == ValueType::kList) {
-        listed.push_back(number);
-      } else if (value.type == ValueType::kHash) {
-        named[number] = NumberOf(item + memtable::ElementBytes(item), false);
-      } else {
-        named[number] = kind.scored ? static_cast<int>(memtable::ReadScore(item)) : 0;
-      }
+  const auto take = [&](const char* item) {
+    const int number = NumberOf(memtable::NameOfItem(item, kind), value.type == ValueType::kHash);
+    if (value.type == ValueType::kList) {
+      listed.push_back(number);
+    } else if (value.type == ValueType::kHash) {
+      named[number] = NumberOf(item + memtable::ElementBytes(item), false);
+    } else {
+      named[number] = kind.scored ? static_cast<int>(memtable::ReadScore(item)) : 0;
     }
-  });
-  if (!wrong.empty()) return wrong;
+  };
+  if (const memtable::Collection* object = view.object(); object && walk == Walk::kUnnoticed) {
+    std::string wrong = ForEachItemOf(object->pages, kind, take);
+    if (wrong.empty()) wrong = DifferenceOfSecond(object->second, value);
+    if (!wrong.empty()) return wrong;
+  } else {
+    view.ForEachRun([&](std::string_view run) {
+      for (const char* item : memtable::ItemsIn(run, kind)) take(item);
+    });
+  }
   return listed == value.listed && named == value.named ? "" : "other items";
 }
 

@@ -10,9 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/keyspace/collection_change.h"
 #include "holdfast/random.h"
+#include "memtable/collection.h"
 #include "memtable/entry.h"
+#include "memtable/page_wants.h"
 
 namespace holdfast::model {
 
@@ -37,6 +38,7 @@ struct Edit {
     kInsert,  // into a list: `text` is at `at` then
     kSet,     // in a list
     kCut,     // the element at `at` goes
+    kTrim,    // `text` items of a list or sorted set go, from the rank `at` on
   };
   What what;
   int at = 0;
@@ -47,9 +49,22 @@ std::vector<Edit> RandomEdits(const PlainValue& value, SeededRandom& random);
 // To fill an empty one.
 std::vector<Edit> EditsToFill(memtable::ValueType type, SeededRandom& random);
 void Apply(const Edit& edit, PlainValue& value);
-void Apply(const Edit& edit, keyspace::CollectionChange& change, memtable::ValueType type);
+void Apply(const Edit& edit, memtable::CollectionEditor& editor, memtable::ValueType type);
 
-// What differs; empty: nothing.
-std::string DifferenceOf(const memtable::CollectionView& view, const PlainValue& value);
+// One item is a name, or an index of a list, which is taken modulo its size.
+int RandomItem(SeededRandom& random);
+// Asks for the pages that DifferenceAt reads.
+void WantItem(memtable::PageWants& wants, const memtable::Entry& entry,
+              const memtable::HashSeed& seed, int item);
+
+// These functions say what differs, or return an empty string.
+// This one reads one item as a command does.
+std::string DifferenceAt(const memtable::CollectionView& view, const memtable::HashSeed& seed,
+                         const PlainValue& value, int item);
+enum class Walk : uint8_t {
+  kAsCommand,  // Cold pages cause faults, and all pages count as used.
+  kUnnoticed,  // The collection stays exactly as it is. Its second tree is checked too.
+};
+std::string DifferenceOf(const memtable::CollectionView& view, const PlainValue& value, Walk walk);
 
 }  // namespace holdfast::model

@@ -1,7 +1,5 @@
 #include "tests/model/stepped_tier.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -15,16 +13,16 @@ using keyspace::ColdAddress;
 using keyspace::ColdItem;
 using keyspace::Load;
 using keyspace::Need;
-using memtable::Collection;
-using memtable::CollectionImage;
-using snapshot::ColdHeader;
-using snapshot::ColdValue;
 using snapshot::ColdWrite;
 using snapshot::ReadDepth;
 
 namespace {
 
 Error Unused() { return {ErrorCode::kUnsupported, "not in this model"}; }
+
+bool IsInPieces(const ColdWrite& write) {
+  return write.collection != nullptr && write.collection->InPieces();
+}
 
 eviction::AccessRule Rule() {
   return eviction::AccessRule::At(1000, eviction::StateUse::kClock, {});
@@ -34,39 +32,9 @@ eviction::AccessRule Rule() {
 
 // ---- writes
 
-Collection* SteppedTier::ObjectOf(const ColdAddress& key) const {
-  const int database = parts_.keyspace->DatabaseOf(key.space);
-  if (database < 0) return nullptr;
-  const keyspace::KeyHandle handle = parts_.keyspace->Handle(database, key.name);
-  const memtable::Table* table = handle.shard->table(database);
-  const memtable::Entry* entry = table != nullptr ? table->Find(handle.ref) : nullptr;
-  return entry != nullptr ? entry->object() : nullptr;
-}
+bool SteppedTier::HasRoom(const ColdItem& /*item*/) const { return has_room && !failing_; }
 
-bool SteppedTier::HasRoom(const ColdItem& item) const {
-  if (has_room && !failing_) return true;
-  if (Collection* object = ObjectOf(item.key); object != nullptr && Has(Fault::kRefusedTakesPlaces))
-    object->pages.ForgetLeft();
-  return false;
-}
-
-void SteppedTier::BreakRuleOfQueue(const ColdItem& item) {
-  if (item.collection == nullptr) return;
-  if (Has(Fault::kSavedWhenQueued)) item.collection->MarkLanded();
-  if (!Has(Fault::kSmallOneKeepsId)) return;
-  Collection* object = ObjectOf(item.key);
-  memtable::PieceIdentity& former = former_[object];
-  if (item.collection->pieces.value_id == 0) {
-    object->pieces = former;
-  } else {
-    former = item.collection->pieces;
-  }
-}
-
-void SteppedTier::Queue(ColdItem item) {
-  BreakRuleOfQueue(item);
-  queues_.at(item.shard).Append(std::move(item));
-}
+void SteppedTier::Queue(ColdItem item) { queues_.at(item.shard).Append(std::move(item)); }
 
 Status SteppedTier::WaitUntilLanded() {
   LandAll();
@@ -91,7 +59,8 @@ void SteppedTier::Land(bool may_fail) {
     case Stage::kTaken:
       return Probe();
     case Stage::kProbed:
-      if (next_ahead_) return LandAhead();
+      return Number();
+    case Stage::kNumbered:
       return Write(may_fail && parts_.random->Below(5) == 0);
     case Stage::kLanded:
       return ReportLanded();
@@ -104,10 +73,14 @@ void SteppedTier::LandAll() {
   } while (!Idle());
 }
 
+// Sometimes the writes of one shard overtake those of another, as they do in a long landing.
 void SteppedTier::Take() {
   if (Idle() && forgotten_.empty()) return;
-  dropped_ = std::exchange(forgotten_, {});
-  for (size_t i = 0; i < kShards; ++i) taken_[i] = std::exchange(queues_[i], {});
+  const size_t waiting_shard = parts_.random->Below(3 * kShards);
+  if (waiting_shard >= kShards) dropped_ = std::exchange(forgotten_, {});
+  for (size_t i = 0; i < kShards; ++i) {
+    if (i != waiting_shard) taken_[i] = std::exchange(queues_[i], {});
+  }
   stage_ = Stage::kTaken;
 }
 
@@ -124,53 +97,22 @@ void SteppedTier::Probe() {
       parts_.keyspace->Probed({&probed, 1});
     });
   }
-  ChooseAhead();
+  // The product lands pieces ahead only if they amount to many megabytes.
+  for (const ColdWrite& write : WritesTaken()) {
+    if (IsInPieces(write) && parts_.random->Below(5) == 0) ahead_.push_back(write.collection);
+  }
   stage_ = Stage::kProbed;
 }
 
-// The product does so with those of many megabytes.
-void SteppedTier::ChooseAhead() {
-  for (const ColdBatch& batch : taken_) {
-    batch.ForEach([&](const ColdBatch::Record& record) {
-      const CollectionImage* image = record.collection.get();
-      const bool unnamed = image != nullptr && image->pieces.value_id != 0 && !image->pieces.named;
-      if (unnamed && parts_.random->Below(4) == 0) ahead_.push_back(image);
-    });
+void SteppedTier::Number() {
+  stage_ = Stage::kNumbered;
+  if (!ahead_.empty()) return parts_.rows->Number(*ahead_.back(), true);
+  for (const ColdWrite& write : WritesTaken()) {
+    if (IsInPieces(write)) parts_.rows->Number(*write.collection, false);
   }
-  if (!ahead_.empty()) next_ahead_ = ahead_.front()->pages.First();
 }
 
-void SteppedTier::LandAhead() {
-  HF_CHECK(parts_.rows->LandPieces(*ahead_[landed_ahead_], next_ahead_));
-  ++steps_ahead;
-  if (next_ahead_) return;
-  if (++landed_ahead_ < ahead_.size()) next_ahead_ = ahead_[landed_ahead_]->pages.First();
-}
-
-bool SteppedTier::IsLanding(uint64_t value_id) const {
-  if (Has(Fault::kSweepForgetsLanding)) return false;
-  return std::ranges::any_of(ahead_, [value_id](const CollectionImage* image) {
-    return image->pieces.value_id == value_id;
-  });
-}
-
-const CollectionImage* SteppedTier::ImageOf(const ColdBatch::Record& record) {
-  const CollectionImage* image = record.collection.get();
-  if (image == nullptr || image->pieces.value_id == 0) return image;
-  const Collection* object = ObjectOf(record.address());
-  auto other = std::make_shared<CollectionImage>(*image);
-  if (Has(Fault::kPlacesForgotten)) {
-    other->left.clear();
-  } else if (Has(Fault::kWrittenAsItIsLater) && object != nullptr) {
-    other->pages = object->pages;
-  } else {
-    return image;
-  }
-  other_images_.push_back(std::move(other));
-  return other_images_.back().get();
-}
-
-std::vector<ColdWrite> SteppedTier::WritesTaken() {
+std::vector<ColdWrite> SteppedTier::WritesTaken() const {
   std::vector<ColdWrite> writes;
   for (const ColdBatch& batch : taken_) {
     batch.ForEach([&](const ColdBatch::Record& record) {
@@ -180,55 +122,49 @@ std::vector<ColdWrite> SteppedTier::WritesTaken() {
                         .erase = record.erase,
                         .header = RowHeaderOf(record),
                         .payload = record.value(),
-                        .collection = ImageOf(record)});
+                        .collection = record.collection.get()});
     });
   }
-  if (Has(Fault::kLaterWriteOvertakes)) std::ranges::reverse(writes);
+  if (parts_.fault == Fault::kLaterWriteOvertakes) std::ranges::reverse(writes);
   return writes;
 }
 
 void SteppedTier::Write(bool fails) {
   const std::vector<ColdWrite> writes = WritesTaken();
   failing_ = fails;
-  if (fails) {
-    ++failed_landings;
-    return parts_.rows->FailToLand(writes);
+  stage_ = Stage::kProbed;
+  if (fails) return parts_.rows->FailToLand();
+  if (!ahead_.empty()) {
+    const Result<bool> complete = parts_.rows->LandPieces(*ahead_.back());
+    HF_CHECK(complete);
+    if (*complete) ahead_.pop_back();
+    return Saw("pieces landed ahead of their row");
   }
-  if (!writes.empty()) HF_CHECK(parts_.rows->Land(writes));
-  for (const ColdWrite& write : writes) {
-    if (write.collection == nullptr) continue;
-    write.collection->MarkLanded();
-    if (write.collection->pieces.value_id != 0) ++landed_pieces;
-  }
-  other_images_.clear();
-  ahead_.clear();
-  landed_ahead_ = reported_ = 0;
+  HF_CHECK(parts_.rows->Land(writes));
+  if (std::ranges::any_of(writes, IsInPieces)) Saw("collection landed in pieces");
+  reported_shards_ = 0;
   stage_ = Stage::kLanded;
 }
 
-// What landed of a shard; behind the last one what is done once all has landed.
+// Reports the writes of one shard. After the last shard, the forgotten spaces are dropped.
 void SteppedTier::ReportLanded() {
-  ColdBatch& batch = taken_.at(reported_);
+  ColdBatch& batch = taken_.at(reported_shards_);
   batch.ForEach([&](const ColdBatch::Record& record) {
     if (!record.write) return;
-    const keyspace::ColdLanded item{.shard = record.shard,
-                                    .key = record.address(),
-                                    .ticket = record.ticket,
-                                    .evict = record.evict,
-                                    .leaving_bytes = record.leaving_bytes};
+    keyspace::ColdLanded item{.shard = record.shard,
+                              .key = record.address(),
+                              .ticket = record.ticket,
+                              .evict = record.evict,
+                              .leaving_bytes = record.leaving_bytes,
+                              .collection = record.collection.get()};
+    if (parts_.fault == Fault::kHoldNotMoved) item.collection = nullptr;
     parts_.keyspace->Landed({&item, 1});
   });
   batch.Clear();
-  if (++reported_ < kShards) return;
+  if (++reported_shards_ < kShards) return;
   for (const keyspace::SpaceId space : std::exchange(dropped_, {}))
     HF_CHECK(parts_.rows->DropSpace(space));
   stage_ = Stage::kQueued;
-}
-
-void SteppedTier::Sweep() {
-  parts_.rows->Sweep([this](uint64_t id) {
-    return (!Has(Fault::kSweepAsksNobody) && references_.Held(id)) || IsLanding(id);
-  });
 }
 
 // ---- reads
@@ -243,92 +179,57 @@ void SteppedTier::StartReads(std::vector<std::shared_ptr<Load>> loads) {
 }
 
 void SteppedTier::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
-  const std::vector<Reading> others = std::exchange(reads_, {});
   for (const std::shared_ptr<Load>& load : loads) {
-    ReadRow({load});
-    if (!reads_.empty()) ReadLong(reads_.front());
-    reads_.clear();
+    Reading reading{load};
+    Fetch(reading);
+    Report(reading);
   }
-  reads_ = others;
 }
 
-void SteppedTier::Read() {
+void SteppedTier::Read(bool may_fail) {
   if (reads_.empty()) return;
   const auto at = reads_.begin() + static_cast<ptrdiff_t>(parts_.random->Below(reads_.size()));
+  if (!at->fetched) return Fetch(*at);
   Reading reading = std::move(*at);
   reads_.erase(at);
-  if (parts_.random->Below(40) == 0) {
-    const Error error{ErrorCode::kIoError, "the disk is on fire"};
-    return parts_.keyspace->Loaded(reading.load, std::unexpected(error), Rule());
-  }
-  reading.header ? ReadLong(reading) : ReadRow(std::move(reading));
+  if (may_fail && parts_.random->Below(40) == 0)
+    reading.row = MakeError(ErrorCode::kIoError, "the disk has failed");
+  Report(reading);
 }
 
-// As the pool of readers does it.
-void SteppedTier::ReadRow(Reading reading) {
-  const std::shared_ptr<Load>& load = reading.load;
-  if (load->reference) {
-    reading.header = HeaderOfReference(*load->reference.get());
-    return reads_.push_back(std::move(reading));
-  }
-  const snapshot::ColdKey key = RowKeyOf(load->address());
-  const bool value = load->need >= Need::kRow;
-  auto rows = parts_.rows->Read({&key, 1}, value ? ReadDepth::kRow : ReadDepth::kHeader);
-  HF_CHECK(rows);
-  std::optional<ColdValue>& row = (*rows)[0];
-  if (!row) return parts_.keyspace->Loaded(load, std::nullopt, Rule());
-  if (!value || (row->header.value_id != 0 && load->need == Need::kRow)) {
-    keyspace::ColdValue facts{.facts = FactsOf(row->header)};
-    if (value) facts.reference = references_.To(row->header);
-    if (value && load->overtaken) ++late_references;
-    return parts_.keyspace->Loaded(load, std::move(facts), Rule());
-  }
-  if (row->header.value_id == 0) return Loaded(load, *std::move(row));
-  reading.header = row->header;
-  reads_.push_back(std::move(reading));
+void SteppedTier::ReadAll() {
+  while (!reads_.empty()) Read(false);
 }
 
-void SteppedTier::ReadLong(const Reading& reading) {
-  const std::shared_ptr<Load> load = reading.load;
-  if (load->reference) return Loaded(load, ReadNamed(*parts_.rows, *reading.header));
-  auto found = parts_.rows->ReadLong(RowKeyOf(load->address()), *reading.header);
-  if (found && !*found) return parts_.keyspace->Loaded(load, std::nullopt, Rule());
-  Loaded(load,
-         found ? Result<ColdValue>(**std::move(found)) : std::unexpected(std::move(found).error()));
+void SteppedTier::Fetch(Reading& reading) const {
+  Load& load = *reading.load;
+  HF_CHECK(!load.reference);
+  reading.fetched = true;
+  if (load.pieces == nullptr) {
+    reading.row = parts_.rows->ReadOne(RowKeyOf(load.address()), ReadDepth::kRow);
+  } else if (const Status read = load.pieces->Read(); !read) {
+    reading.row = std::unexpected(read.error());
+  } else {
+    Saw(load.pieces->extent == memtable::ReadExtent::kPiece ? "pieces read" : "subtrees read");
+  }
+  if (!reading.row) parts_.rows->report("a load has failed: " + reading.row.error().message);
 }
 
-void SteppedTier::Loaded(const std::shared_ptr<Load>& load, Result<ColdValue> row) {
-  if (!row) {
-    parts_.damaged(fmt::format("loading {}: {}", load->name, row.error().message));
-    return parts_.keyspace->Loaded(load, std::unexpected(row.error()), Rule());
-  }
-  const uint64_t value_id = row->header.value_id;
-  if (value_id != 0) ++loaded_pieces;
-  auto value = ValueOf(*row, parts_.keyspace->seed());
+// This follows ColdReads::ReadRow.
+void SteppedTier::Report(Reading& reading) const {
+  const auto loaded = [&](Result<std::optional<keyspace::ColdValue>> found) {
+    parts_.keyspace->Loaded(reading.load, std::move(found), Rule());
+  };
+  if (!reading.row) return loaded(std::unexpected(reading.row.error()));
+  if (!*reading.row) return loaded(std::nullopt);
+  snapshot::ColdValue& row = **reading.row;
+  if (reading.load->need < Need::kRow && !row.header.fields_expire)
+    return loaded(keyspace::ColdValue{.facts = FactsOf(row.header)});
+  if (row.header.paged) Saw(reading.load->overtaken ? "roots read too late" : "roots read");
+  auto value = ValueOf(row, parts_.keyspace->seed());
   HF_CHECK(value);
-  parts_.keyspace->Loaded(load, *std::move(value), Rule());
-  if (!Has(Fault::kLoadTakesIdAlong) || value_id == 0) return;
-  Collection* object = ObjectOf(load->address());
-  if (object == nullptr || object->pieces.value_id != 0) return;
-  object->pieces = {.value_id = value_id, .mark = ++last_mark_};
-  object->pages.NoteLeft();
-}
-
-void SteppedTier::Look(const keyspace::KeyHandle& key) {
-  if (glance_) {
-    const Glance glance = *std::exchange(glance_, std::nullopt);
-    const snapshot::ColdKey seen{glance.key.space, glance.key.order, glance.name};
-    const auto value = parts_.rows->ReadLong(seen, glance.header);
-    if (!value)
-      parts_.damaged(fmt::format("looking at {}: {}", glance.name, value.error().message));
-    return;
-  }
-  const snapshot::ColdKey row_key{parts_.keyspace->space(key.database), key.ref.order(),
-                                  key.name()};
-  const auto rows = parts_.rows->Read({&row_key, 1}, ReadDepth::kRow);
-  HF_CHECK(rows);
-  if (!(*rows)[0] || (*rows)[0]->header.value_id == 0) return;
-  glance_ = Glance{std::string(key.name()), row_key, (*rows)[0]->header};
+  value->whole = true;
+  loaded(*std::move(value));
 }
 
 Result<memtable::KeyOrder> SteppedTier::List(keyspace::SpaceId, memtable::KeyOrder,

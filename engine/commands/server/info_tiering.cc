@@ -34,6 +34,7 @@ constexpr InfoFieldSpec kTiering[] = {
     {"clean_keys", kCountGauge, [](View v) { return Sum(v, &Size::clean); }},
     {"clean_bytes", kBytesGauge, [](View v) { return Sum(v, &Size::clean_bytes); }},
     {"reference_keys", kCountGauge, [](View v) { return Sum(v, &Size::references); }},
+    {"partly_cold_keys", kCountGauge, [](View v) { return Sum(v, &Size::partial); }},
     {"dirty_keys", kCountGauge, [](View v) { return HotKeys(v) - Sum(v, &Size::clean); }},
     {"cold_keys", kCountGauge, [](View v) { return Sum(v, &Size::cold); }},
     {"unknown_keys", kCountGauge, [](View v) { return Sum(v, &Size::unknown); }},

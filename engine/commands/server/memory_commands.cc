@@ -9,6 +9,7 @@
 #include "engine/commands/server/handlers.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/config/config.h"
+#include "memtable/tree_residency.h"
 
 namespace holdfast::commands {
 namespace {
@@ -80,8 +81,12 @@ std::vector<std::string> Findings(const InfoView& v) {
   return findings;
 }
 
-// With what the value would take here if only a header or a reference of it is in memory.
+// With what the value would take here if only a header, a reference or some pages of it are in
+// memory.
 uint64_t BytesInUse(const memtable::Entry& entry) {
+  if (const memtable::Collection* object = entry.object())
+    return entry.AllocatedBytes() + memtable::ColdBytes(object->pages) +
+           memtable::ColdBytes(object->second);
   const bool is_here = entry.form() != memtable::ValueForm::kElsewhere &&
                        entry.form() != memtable::ValueForm::kReference;
   if (is_here) return entry.AllocatedBytes();

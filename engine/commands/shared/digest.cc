@@ -8,6 +8,7 @@
 #include "engine/keyspace/names_walk.h"
 #include "memtable/field_expiry.h"
 #include "memtable/stream_items.h"
+#include "memtable/tree_residency.h"
 
 namespace holdfast::commands {
 namespace {
@@ -90,15 +91,28 @@ void MixCollection(Host& host, Digest& digest, memtable::ValueType type,
   });
 }
 
-void MixValue(Host& host, Digest& digest, const keyspace::ColdValue& value, bool expires,
-              UnixMs due_ms) {
-  MixNumber(host, digest, NumberOf(value.facts.type));
-  if (value.facts.type == memtable::ValueType::kString) {
-    Mix(host, digest, value.block ? value.block->view() : value.bytes);
+// Cold pages are read a few at a time. Returns false for a hash whose fields have all expired.
+Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& value, bool expires,
+                      UnixMs due_ms) {
+  const memtable::ValueType type = value.facts.type;
+  MixNumber(host, digest, NumberOf(type));
+  bool exists = type != memtable::ValueType::kHash;
+  const auto mix_run = [&](std::string_view run) {
+    const memtable::CollectionView items(run);
+    exists = exists || !memtable::AllAreDue(items, due_ms);
+    MixCollection(host, digest, type, items, due_ms);
+    return Status();
+  };
+  const std::string_view bytes = value.block ? value.block->view() : value.bytes;
+  if (type == memtable::ValueType::kString) {
+    Mix(host, digest, bytes);
   } else {
-    MixCollection(host, digest, value.facts.type, value.View(), due_ms);
+    HF_TRY_STATUS(value.collection != nullptr
+                      ? memtable::ForEachPage(value.collection->pages, mix_run)
+                      : mix_run(bytes));
   }
   if (expires) Combine(host, digest, "!!expire!!");
+  return exists;
 }
 
 void MixValue(Host& host, Digest& digest, const memtable::Entry& entry, UnixMs due_ms) {
@@ -122,22 +136,18 @@ class Sum {
   Status Add() {
     memtable::KeyOrder next = 0;
     keyspace::MemoryStretch stretch;
-    std::vector<Referenced> referenced;
+    std::vector<Partial> partial;
     while (next < memtable::kOrderEnd) {
-      stretch.Take(
-          keyspace_, locks_, database_, next, kEntriesPerStep, [&](const memtable::Entry& entry) {
-            if (CountedBlock* reference = entry.reference()) {
-              referenced.push_back({std::string(entry.key()), entry.Has(memtable::kHasExpiry),
-                                    BlockRef::Share(reference)});
-              return;
-            }
-            if (memtable::AllFieldsDue(entry, due_ms_)) return;
-            Digest digest{};
-            Mix(host_, digest, entry.key());
-            MixValue(host_, digest, entry, due_ms_);
-            Count(digest);
-          });
-      HF_TRY_STATUS(AddReferenced(referenced));
+      stretch.Take(keyspace_, locks_, database_, next, kEntriesPerStep,
+                   [&](const memtable::Entry& entry) {
+                     if (entry.IsPartial()) return partial.push_back(Partial::Of(entry));
+                     if (memtable::AllFieldsDue(entry, due_ms_)) return;
+                     Digest digest{};
+                     Mix(host_, digest, entry.key());
+                     MixValue(host_, digest, entry, due_ms_);
+                     Count(digest);
+                   });
+      HF_TRY_STATUS(AddPartial(partial));
       if (stretch.cold()) HF_TRY_STATUS(AddCold(stretch, next));
       next = stretch.end();
     }
@@ -154,22 +164,39 @@ class Sum {
     uint64_t size;
   };
 
-  // In memory, but for its value.
-  struct Referenced {
+  // The key is in memory, but its value is a reference or has cold pages.
+  struct Partial {
     std::string name;
     bool expires;
-    BlockRef reference;
+    keyspace::ColdValue value;
+
+    static Partial Of(const memtable::Entry& entry) {
+      Partial key{std::string(entry.key()), entry.Has(memtable::kHasExpiry), {}};
+      key.value.facts.type = entry.type();
+      if (const memtable::Collection* object = entry.object()) {
+        key.value.collection = std::make_shared<memtable::Collection>(object->shape, object->pages);
+      } else {
+        key.value.reference = BlockRef::Share(entry.reference());
+      }
+      return key;
+    }
   };
 
-  Status AddReferenced(std::vector<Referenced>& keys) {
-    for (const Referenced& key : keys) {
-      const auto value = HF_TRY(keyspace_.cold_store()->ReadReferenced(*key.reference.get()));
-      Digest digest{};
-      Mix(host_, digest, key.name);
-      MixValue(host_, digest, value, key.expires, due_ms_);
-      Count(digest);
+  Status AddPartial(std::vector<Partial>& keys) {
+    for (Partial& key : keys) {
+      keyspace::ColdValue value = std::move(key.value);
+      if (value.reference)
+        value = HF_TRY(keyspace_.cold_store()->ReadReferenced(*value.reference.get()));
+      HF_TRY_STATUS(AddValue(key.name, value, key.expires));
     }
     keys.clear();
+    return {};
+  }
+
+  Status AddValue(std::string_view name, const keyspace::ColdValue& value, bool expires) {
+    Digest digest{};
+    Mix(host_, digest, name);
+    if (HF_TRY(MixValue(host_, digest, value, expires, due_ms_))) Count(digest);
     return {};
   }
 
@@ -200,16 +227,13 @@ class Sum {
         piece.push_back({names[i].space, names[i].order, names[i].name});
         bytes += names[i].size;
       }
+      Status added;
       HF_TRY_STATUS(keyspace_.cold_store()->ReadEach(
           piece, [&](const keyspace::ColdAddress& key, const keyspace::ColdValue& value) {
-            if (value.facts.type == memtable::ValueType::kHash &&
-                memtable::AllAreDue(value.View(), due_ms_))
-              return;
-            Digest digest{};
-            Mix(host_, digest, key.name);
-            MixValue(host_, digest, value, value.facts.expiry_ms != memtable::kNoExpiry, due_ms_);
-            Count(digest);
+            const bool expires = value.facts.expiry_ms != memtable::kNoExpiry;
+            if (added) added = AddValue(key.name, value, expires);
           }));
+      HF_TRY_STATUS(added);
     }
     return {};
   }

@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "engine/config/config.h"
-#include "memtable/listpack_size.h"
 
 namespace holdfast::commands {
 namespace {
@@ -44,6 +43,17 @@ void NoteShrunkList(const CommandContext& ctx, memtable::CollectionEditor& list)
   const bool small = limits.elements ? view.size() <= *limits.elements / 2
                                      : !memtable::ListpackExceeds(view, limits.bytes / 2);
   if (small) list.SetShape(memtable::kLargeEncoding, false);
+}
+
+void WantForGrowingList(PlanContext& ctx, const memtable::ListPart& part) {
+  if (ctx.view.Has(memtable::kLargeEncoding)) return;
+  memtable::WantListpackFront(ctx.wants, ctx.view, part, LimitsOfLists(ctx.config).bytes);
+}
+
+// The list's encoding is not looked at here, because the same command may make it the large one.
+void WantForShrunkList(PlanContext& ctx, const memtable::ListPart& part) {
+  const ListpackLimits limits = LimitsOfLists(ctx.config);
+  if (!limits.elements) memtable::WantListpackFront(ctx.wants, ctx.view, part, limits.bytes / 2);
 }
 
 }  // namespace holdfast::commands

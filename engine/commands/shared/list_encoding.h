@@ -10,7 +10,9 @@
 #include <string_view>
 
 #include "engine/commands/context.h"
+#include "engine/commands/spec/plan_context.h"
 #include "memtable/collection.h"
+#include "memtable/listpack_size.h"
 
 namespace holdfast::commands {
 
@@ -19,5 +21,9 @@ void NoteGrowingList(const CommandContext& ctx, memtable::CollectionEditor& list
                      std::span<const std::string_view> added);
 // After elements went or were replaced.
 void NoteShrunkList(const CommandContext& ctx, memtable::CollectionEditor& list);
+
+// Plans call these to want what the two functions above read when this part of the list is left.
+void WantForGrowingList(PlanContext& ctx, const memtable::ListPart& part);
+void WantForShrunkList(PlanContext& ctx, const memtable::ListPart& part);
 
 }  // namespace holdfast::commands

@@ -91,6 +91,38 @@ void ReplyRandomItems(CommandContext& ctx, const Sample& sample, const RandomIte
   }
 }
 
+std::optional<int64_t> PlannedCount(const PlanContext& ctx) {
+  if (ctx.args.size() == 2) return 1;
+  const auto count = ParseInteger(ctx.args[2]);
+  return count && *count >= -kMostPicks ? count : std::nullopt;
+}
+
+void WantPicks(PlanContext& ctx, int64_t count) {
+  WantPicks(ctx, count, ctx.view.size(), [](uint64_t pick) { return pick; });
+}
+
+void WantPicks(PlanContext& ctx, int64_t count, uint64_t size,
+               const std::function<uint64_t(uint64_t pick)>& rank_of) {
+  // A sample this dense touches most pages, and drawing it would hold the lock for too long.
+  constexpr uint64_t kDenseOneIn = 16;
+  const uint64_t picks = ItemsAnswered(count, size);
+  if (picks == 0) return;
+  if (picks >= size || (picks > kManyItems && picks >= size / kDenseOneIn)) {
+    ctx.wants.Ranks(memtable::WhichTree::kFirst, 0, ctx.view.size());
+    return;
+  }
+  if (ctx.random == nullptr) return;
+  const auto want = [&](uint64_t pick) {
+    const uint64_t rank = rank_of(pick);
+    ctx.wants.Ranks(memtable::WhichTree::kFirst, rank, rank + 1);
+  };
+  if (count > 1) {
+    for (const uint64_t pick : PickRanks(*ctx.random, size, picks)) want(pick);
+  } else {
+    for (uint64_t i = 0; i < picks; ++i) want(ctx.random->Below(size));
+  }
+}
+
 void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items,
                       const memtable::PageOrder& order, uint64_t cursor) {
   // As in Redis, whose answer for an absent key comes before the options are looked at.
@@ -115,6 +147,20 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
     for (int i = 0; i < order.kind.elements; ++i, item += memtable::ElementBytes(item))
       ReplyElement(ctx, memtable::ReadElement(item));
   }
+}
+
+// The cursor may lie anywhere in its page, and the item behind the last one gives the next cursor.
+void WantScanStep(PlanContext& ctx, memtable::WhichTree which) {
+  const auto cursor = ParseCursor(ctx.args[2]);
+  const auto hash = cursor ? memtable::HashAtCursor(*cursor) : std::nullopt;
+  const auto options = ReadScanOptions(ctx.args.subspan(3), false);
+  if (!hash || !options || !ctx.wants.Key(which, *hash)) return;
+  const memtable::Collection& items = *ctx.view.object();
+  const memtable::PageTree& tree =
+      which == memtable::WhichTree::kFirst ? items.pages : items.second;
+  const memtable::PageTree::Place place = tree.FindKey(*hash);
+  const uint64_t behind = tree.ItemsBefore(place) + memtable::ItemsOfRun(tree.page(place));
+  ctx.wants.Ranks(which, behind, behind + static_cast<uint64_t>(options->count) + 1);
 }
 
 }  // namespace holdfast::commands

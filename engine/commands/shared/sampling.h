@@ -1,5 +1,5 @@
 // Replies of commands that answer some of a collection's items: HRANDFIELD, SRANDMEMBER and
-// ZRANDMEMBER with a count, HSCAN and SSCAN.
+// ZRANDMEMBER with a count, HSCAN and SSCAN. The parts that their plans share are here too.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/commands/context.h"
+#include "engine/commands/spec/plan_context.h"
 #include "memtable/collection.h"
 
 namespace holdfast::commands {
@@ -37,8 +38,20 @@ struct RandomItems {
 // million, where Redis goes on until its memory ends.
 void ReplyRandomItems(CommandContext& ctx, const Sample& sample, const RandomItems& items);
 
+// Returns the count in args[2], or 1 if the command has none: a single pick is drawn like a sample
+// of one. Returns null if the count is invalid.
+std::optional<int64_t> PlannedCount(const PlanContext& ctx);
+// Wants the pages of the first tree with the items that ReplyRandomItems is going to draw for this
+// count. It wants nothing if the handler's generator is not known yet.
+void WantPicks(PlanContext& ctx, int64_t count);
+// The same for a sample of only `size` of the items. `rank_of` gives a pick's rank among all items.
+void WantPicks(PlanContext& ctx, int64_t count, uint64_t size,
+               const std::function<uint64_t(uint64_t pick)>& rank_of);
+
 // A step of a scan of a hash or set: options from args[3] on, next cursor, items.
 void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items,
                       const memtable::PageOrder& order, uint64_t cursor);
+// Wants the pages that the step in the arguments reads from a tree that is in the order of hashes.
+void WantScanStep(PlanContext& ctx, memtable::WhichTree which);
 
 }  // namespace holdfast::commands

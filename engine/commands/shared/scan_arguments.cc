@@ -4,9 +4,9 @@
 
 #include "engine/commands/arguments.h"
 #include "holdfast/glob.h"
+#include "holdfast/number.h"
 
 namespace holdfast::commands {
-namespace {
 
 // Redis reads cursors with strtoul: nothing, a sign and leading zeros are fine, spaces are not.
 std::optional<uint64_t> ParseCursor(std::string_view argument) {
@@ -20,8 +20,6 @@ std::optional<uint64_t> ParseCursor(std::string_view argument) {
   return negative ? 0 - cursor : cursor;
 }
 
-}  // namespace
-
 bool ScanOptions::Matches(std::string_view name) const {
   return pattern == "*" || GlobMatch(pattern, name);
 }
@@ -32,28 +30,32 @@ std::optional<uint64_t> CursorArgument(CommandContext& ctx, size_t index) {
   return cursor;
 }
 
-std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, bool knows_type) {
+std::expected<ScanOptions, std::string_view> ReadScanOptions(std::span<const std::string_view> args,
+                                                             bool knows_type) {
   ScanOptions options;
-  for (size_t i = first; i < ctx.args.size(); ++i) {
-    const bool has_value = i + 1 < ctx.args.size();
-    if (has_value && IsToken(ctx.args[i], "count")) {
-      const auto count = IntegerArgument(ctx, ++i);
-      if (!count) return std::nullopt;
-      if (*count < 1) {
-        ctx.reply.Error(errors::kSyntax);
-        return std::nullopt;
-      }
+  for (size_t i = 0; i < args.size(); i += 2) {
+    if (i + 1 == args.size()) return std::unexpected(errors::kSyntax);
+    if (IsToken(args[i], "count")) {
+      const auto count = ParseInteger(args[i + 1]);
+      if (!count) return std::unexpected(errors::kNotInteger);
+      if (*count < 1) return std::unexpected(errors::kSyntax);
       options.count = *count;
-    } else if (has_value && IsToken(ctx.args[i], "match")) {
-      options.pattern = ctx.args[++i];
-    } else if (has_value && knows_type && IsToken(ctx.args[i], "type")) {
-      options.type = ctx.args[++i];
+    } else if (IsToken(args[i], "match")) {
+      options.pattern = args[i + 1];
+    } else if (knows_type && IsToken(args[i], "type")) {
+      options.type = args[i + 1];
     } else {
-      ctx.reply.Error(errors::kSyntax);
-      return std::nullopt;
+      return std::unexpected(errors::kSyntax);
     }
   }
   return options;
+}
+
+std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, bool knows_type) {
+  const auto options = ReadScanOptions(ctx.args.subspan(first), knows_type);
+  if (options) return *options;
+  ctx.reply.Error(options.error());
+  return std::nullopt;
 }
 
 }  // namespace holdfast::commands

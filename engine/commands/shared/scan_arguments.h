@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "engine/commands/context.h"
@@ -17,6 +19,11 @@ struct ScanOptions {
 
   bool Matches(std::string_view name) const;
 };
+
+std::optional<uint64_t> ParseCursor(std::string_view argument);
+// Returns the options, or the text of the error.
+std::expected<ScanOptions, std::string_view> ReadScanOptions(std::span<const std::string_view> args,
+                                                             bool knows_type);
 
 std::optional<uint64_t> CursorArgument(CommandContext& ctx, size_t index);
 // The options from args[first] on.

@@ -3,6 +3,7 @@
 #include "engine/commands/shared/tier_error.h"
 #include "engine/keyspace/load.h"
 #include "memtable/hashed_items.h"
+#include "memtable/tree_residency.h"
 
 namespace holdfast::commands {
 
@@ -69,14 +70,19 @@ NamedValues::Value NamedValues::ValueIn(const Entry* entry, const KeyPattern& pa
 }
 
 // The bytes are gone soon.
-NamedValues::Value NamedValues::ValueIn(const keyspace::ColdValue& value,
-                                        const KeyPattern& pattern) {
+Result<NamedValues::Value> NamedValues::ValueIn(const keyspace::ColdValue& value,
+                                                const KeyPattern& pattern) {
   const ValueType wanted = pattern.field() ? ValueType::kHash : ValueType::kString;
   if (value.facts.type != wanted) return std::nullopt;
   Value found = Element{.bytes = value.block ? value.block->view() : value.bytes};
-  if (pattern.field()) {
-    found = FieldIn(value.View(), *pattern.field());
+  std::optional<memtable::Collection> hash;
+  if (value.collection != nullptr) {
+    const uint64_t key =
+        memtable::ElementCode(*pattern.field()).Hash(ctx_.access.keyspace().seed());
+    HF_TRY_STATUS(memtable::TreeResidency(hash.emplace(*value.collection).pages).ReadKey(key));
   }
+  if (pattern.field())
+    found = FieldIn(hash ? memtable::CollectionView(*hash) : value.View(), *pattern.field());
   if (found && !found->is_integer) found->bytes = kept_.emplace_back(found->bytes);
   return found;
 }
@@ -95,18 +101,27 @@ Status NamedValues::ReadInPlace(const KeyPattern& pattern, const ColdKeys& cold,
     if (entry == nullptr) {
       addresses.push_back({keyspace.space(key.key.database), key.key.ref.order(), name});
     } else if (const Entry* live = ctx_.access.Read(key.key)) {
-      HF_CHECK(live->reference() != nullptr);
-      take(key,
-           ValueIn(HF_TRY(keyspace.cold_store()->ReadReferenced(*live->reference())), pattern));
+      HF_CHECK(live->IsPartial());
+      keyspace::ColdValue value{.facts = {.type = live->type()}};
+      if (live->object() != nullptr) {
+        value.collection = std::make_shared<memtable::Collection>(*live->object());
+      } else {
+        value = HF_TRY(keyspace.cold_store()->ReadReferenced(*live->reference()));
+      }
+      take(key, HF_TRY(ValueIn(value, pattern)));
     }
   }
-  return keyspace.cold_store()->ReadEach(
+  Status taken;
+  HF_TRY_STATUS(keyspace.cold_store()->ReadEach(
       addresses, [&](const keyspace::ColdAddress& key, const keyspace::ColdValue& value) {
         const UnixMs expiry_ms = value.facts.expiry_ms;
         const bool expired = expiry_ms != memtable::kNoExpiry && expiry_ms <= ctx_.now_ms;
-        if (!expired || ctx_.access.replaying())
-          take(cold.at(std::string(key.name)), ValueIn(value, pattern));
-      });
+        if (expired && !ctx_.access.replaying()) return;
+        const Result<Value> found = ValueIn(value, pattern);
+        if (found) return take(cold.at(std::string(key.name)), *found);
+        taken = std::unexpected(found.error());
+      }));
+  return taken;
 }
 
 }  // namespace holdfast::commands

@@ -45,7 +45,7 @@ class NamedValues {
 
   Value FieldIn(const memtable::CollectionView& hash, std::string_view field) const;
   Value ValueIn(const memtable::Entry* entry, const KeyPattern& pattern) const;
-  Value ValueIn(const keyspace::ColdValue& value, const KeyPattern& pattern);
+  Result<Value> ValueIn(const keyspace::ColdValue& value, const KeyPattern& pattern);
   Status ReadInPlace(const KeyPattern& pattern, const ColdKeys& cold, std::vector<Value>& values);
 
   CommandContext& ctx_;

@@ -24,7 +24,9 @@ struct KeyHandle;
 namespace holdfast::commands {
 
 struct CommandContext;
+struct PlanContext;
 using Handler = void (*)(CommandContext&);
+using Plan = void (*)(PlanContext&);
 using keyspace::Need;
 
 // In the order in which COMMAND INFO lists them.
@@ -228,6 +230,9 @@ struct CommandSpec {
   Locking (*refine_locking)(std::span<const std::string_view> args) = nullptr;
   LogRule log_rule = LogRule::kNever;
   Handler handler = nullptr;  // null for a container that always needs a subcommand, and for EXEC
+  // Names the pages of a partly cold collection that the handler touches (plan_context.h). Without
+  // a plan, a command that needs the value gets all of them.
+  Plan plan = nullptr;
   std::string_view summary = {};
   std::string_view since = {};
   std::string_view complexity = {};

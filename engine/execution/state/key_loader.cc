@@ -2,12 +2,17 @@
 
 #include <fmt/core.h>
 
+#include <functional>
+#include <set>
 #include <utility>
 
+#include "engine/commands/spec/plan_context.h"
 #include "engine/core/core.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/execution/execution.h"
+#include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
+#include "memtable/field_expiry.h"
 
 namespace holdfast {
 
@@ -18,7 +23,47 @@ using keyspace::LoadSet;
 using keyspace::LockedShards;
 using keyspace::Need;
 
-KeyLoader::KeyLoader(Execution& execution, const BatchState& batch, const ScriptLock& script)
+// Asks for the pages that a command needs of one partly cold collection.
+struct KeyLoader::Planner {
+  const KeyLoader& loader;
+  const WantedKey& wanted;
+  SeededRandom* random;
+
+  // A replay has to read the pages that a write has read, so they count towards its duration.
+  void operator()(memtable::PageWants& wants, const memtable::Entry& entry) const {
+    const uint64_t before = entry.object()->TreeBytes();
+    Run(wants, entry);
+    const uint64_t after = entry.object()->TreeBytes();
+    if (wanted.writes && after > before)
+      wanted.key.shard->residency->NoteNeededBytes(after - before);
+  }
+
+  void Run(memtable::PageWants& wants, const memtable::Entry& entry) const {
+    const memtable::CollectionView view(&entry);
+    const UnixMs now_ms = loader.batch_.now_ms();
+    const UnixMs due_ms = loader.batch_.loading() ? memtable::kNoExpiry : now_ms;
+    // Every access to a hash checks whether all its fields have expired.
+    if (view.Has(memtable::kFieldsExpire)) wants.Probe([&] { memtable::FieldsDue(view, due_ms); });
+    if (wanted.type && *wanted.type != entry.type()) return;
+    if (wanted.plan == nullptr) {
+      if (wanted.need == Need::kValue) wants.All();
+      return;
+    }
+    commands::PlanContext context{
+        .args = wanted.args,
+        .key_argument = wanted.argument,
+        .wants = wants,
+        .view = view,
+        .order = memtable::PageOrder::Of(entry.type(), loader.keyspace_.seed()),
+        .now_ms = now_ms,
+        .due_ms = due_ms,
+        .random = random,
+        .config = loader.execution_.core().config()};
+    wanted.plan(context);
+  }
+};
+
+KeyLoader::KeyLoader(Execution& execution, BatchState& batch, const ScriptLock& script)
     : execution_(execution),
       keyspace_(execution.core().keyspace()),
       batch_(batch),
@@ -31,7 +76,7 @@ bool KeyLoader::AllHot(const CommandEntry& entry, std::span<const KeyHandle> key
            if (key.shard->cold_keys == 0) return true;
            const memtable::Table* table = key.shard->table(key.database);
            const memtable::Entry* found = table != nullptr ? table->Find(key.ref) : nullptr;
-           return found != nullptr && found->reference() == nullptr;
+           return found != nullptr && !found->IsPartial();
          });
 }
 
@@ -59,8 +104,13 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
       need = Need::kExistence;
     }
     if (need == Need::kHeader && entry.Has(commands::kWrite)) need = Need::kRow;
-    wanted_.push_back(
-        {keyspace_.Handle(database, args[position.argument]), need, entry.value_type});
+    wanted_.push_back({.key = keyspace_.Handle(database, args[position.argument]),
+                       .need = need,
+                       .type = entry.value_type,
+                       .plan = need == Need::kValue ? entry.spec->plan : nullptr,
+                       .args = args,
+                       .argument = position.argument,
+                       .writes = entry.Has(commands::kWrite)});
   }
   constexpr size_t kKeptPositions = 4096;
   if (positions_.capacity() > kKeptPositions) std::vector<commands::KeyPosition>().swap(positions_);
@@ -71,12 +121,16 @@ void KeyLoader::WantWatched(const Session& session) {
     Want(keyspace_.Handle(watch.database, watch.key), Need::kHeader);
 }
 
-LoadSet::Presence KeyLoader::Ask(LoadSet& set) {
+LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random) {
   using Presence = LoadSet::Presence;
   Presence worst = Presence::kThere;
   for (const WantedKey& wanted : wanted_) {
     HF_DCHECK(wanted.key.shard->lock.Held());
-    const Presence presence = set.Want(keyspace_, wanted.key, wanted.need, wanted.type);
+    Presence presence = set.Want(keyspace_, wanted.key, wanted.need, wanted.type);
+    if (presence == Presence::kThere) {
+      const Planner planner{*this, wanted, &random};
+      presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
+    }
     if (presence == Presence::kFailed || (presence == Presence::kCold && worst == Presence::kThere))
       worst = presence;
   }
@@ -88,7 +142,15 @@ Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply
   const bool parks = script_.MustPark(session);
   auto set = std::make_shared<LoadSet>(parks ? session.load_listener : nullptr);
   if (optional) set->MakeOptional();
-  const LoadSet::Presence presence = Ask(*set);
+  // A command that picks random items must pick the same ones after it was parked for their pages.
+  // Other clients use the thread's generator meanwhile, so the command gets a seed of its own.
+  if (parks && !session.seed_of_picks) session.seed_of_picks = batch_.random().Next();
+  const SeededRandom random = parks ? SeededRandom(*session.seed_of_picks) : batch_.random();
+  const LoadSet::Presence presence = Ask(*set, random);
+  if (presence != LoadSet::Presence::kCold) {
+    batch_.random() = random;
+    session.seed_of_picks.reset();
+  }
   if (presence == LoadSet::Presence::kFailed) {
     if (set->error().code == ErrorCode::kNoSpace) {
       reply.Error(commands::errors::kNoMemory);
@@ -107,6 +169,7 @@ Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply
     return Fetched::kLookAgain;
   }
   locks.Release();
+  if (session.loads != nullptr) set->InheritPieces(*session.loads);
   set.swap(session.loads);
   if (set != nullptr) pins_.push_back(std::move(set));
   return Fetched::kMustPark;
@@ -126,7 +189,7 @@ Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
 Status KeyLoader::FetchInPlace(LockedShards& locks) {
   if (wanted_.empty()) return {};
   auto set = std::make_shared<LoadSet>(nullptr);
-  const LoadSet::Presence presence = Ask(*set);
+  const LoadSet::Presence presence = Ask(*set, batch_.random());
   if (presence == LoadSet::Presence::kFailed) {
     const Error error = set->error();
     Abandon(std::move(set), locks);
@@ -139,6 +202,31 @@ Status KeyLoader::FetchInPlace(LockedShards& locks) {
     pins_.push_back(std::move(set));
   }
   return {};
+}
+
+bool KeyLoader::HasPages(const KeyHandle& key, const CommandEntry& entry,
+                         std::span<const std::string_view> args) {
+  if (key.shard->cold_keys == 0) [[likely]]
+    return true;
+  ClearWanted();
+  WantKeysOf(key.database, entry, args);
+  return std::ranges::all_of(wanted_, [&](const WantedKey& wanted) {
+    const Planner planner{*this, wanted, nullptr};
+    return wanted.key.name() != key.name() || LoadSet::HasPages(keyspace_, key, std::cref(planner));
+  });
+}
+
+bool KeyLoader::PlansAreExact() const {
+  std::set<const memtable::Entry*> changed;
+  return std::ranges::all_of(wanted_, [&](const WantedKey& wanted) {
+    const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
+    const memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+    if (wanted.plan == nullptr && wanted.need == Need::kValue) return true;  // It gets all pages.
+    if (entry == nullptr || entry->object() == nullptr || !entry->IsPartial()) return true;
+    if (wanted.may_move || (wanted.plan != nullptr && changed.contains(entry))) return false;
+    if (wanted.writes) changed.insert(entry);
+    return true;
+  });
 }
 
 bool KeyLoader::WasDeclined(const Session& session) const {
@@ -191,8 +279,11 @@ void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
   for (const WantedKey& wanted : wanted_) {
     LockedShards locks(keyspace_);
     locks.LockOne(*wanted.key.shard);
-    if (wanted.key.shard->cold_keys != 0)
-      session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
+    if (wanted.key.shard->cold_keys == 0) continue;
+    session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
+    const Planner planner{*this, wanted, nullptr};
+    if (wanted.plan != nullptr)
+      session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
   }
 }
 

@@ -40,9 +40,15 @@ class KeyLoader {
     keyspace::KeyHandle key;
     keyspace::Need need;
     std::optional<memtable::ValueType> type = std::nullopt;  // A value of another type is not read.
+    // Without a plan, Need::kValue wants all pages of a collection.
+    commands::Plan plan = nullptr;
+    std::span<const std::string_view> args = {};
+    size_t argument = 0;
+    bool writes = false;
+    bool may_move = false;  // A later command may want the value under another name.
   };
 
-  KeyLoader(Execution& execution, const BatchState& batch, const ScriptLock& script);
+  KeyLoader(Execution& execution, BatchState& batch, const ScriptLock& script);
 
   // These two are quick tests under the locks of the keys.
   static bool MayBeCold(std::span<const keyspace::KeyHandle> keys) {
@@ -51,8 +57,17 @@ class KeyLoader {
   static bool AllHot(const commands::CommandEntry& entry,
                      std::span<const keyspace::KeyHandle> keys);
 
-  void ClearWanted() { wanted_.clear(); }
-  void Want(const keyspace::KeyHandle& key, keyspace::Need need) { wanted_.push_back({key, need}); }
+  void ClearWanted() {
+    wanted_.clear();
+    kept_args_.clear();
+  }
+  void Want(const keyspace::KeyHandle& key, keyspace::Need need, commands::Plan plan = nullptr) {
+    wanted_.push_back({.key = key, .need = need, .plan = plan});
+  }
+  // The arguments must stay valid until the keys are fetched. Keep returns a span that does.
+  std::span<const std::string_view> Keep(std::vector<std::string_view> args) {
+    return kept_args_.emplace_back(std::move(args));
+  }
   void WantKeysOf(int database, const commands::CommandEntry& entry,
                   std::span<const std::string_view> args);
   // Wants the headers of the keys that the session watches.
@@ -67,6 +82,12 @@ class KeyLoader {
   Fetched FetchFound(const commands::CommandContext& context);
   // Reads on this thread. The locks are released if anything had to be read, or on an error.
   Status FetchInPlace(keyspace::LockedShards& locks);
+  // Whether a command could use this locked key now, without reading a page of its collection.
+  bool HasPages(const keyspace::KeyHandle& key, const commands::CommandEntry& entry,
+                std::span<const std::string_view> args);
+  // Plans see the state before the first command. They are not exact if a partly cold collection is
+  // changed or moved, and then wanted again.
+  bool PlansAreExact() const;
   // Whether an optional fetch has left values in the tier.
   bool WasDeclined(const commands::Session& session) const;
 
@@ -85,7 +106,8 @@ class KeyLoader {
 
  private:
   // Returns the worst presence of all wanted keys.
-  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set);
+  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random);
+  struct Planner;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void ReleasePins();
@@ -94,9 +116,10 @@ class KeyLoader {
 
   Execution& execution_;
   keyspace::Keyspace& keyspace_;
-  const BatchState& batch_;
+  BatchState& batch_;
   const ScriptLock& script_;
   std::vector<WantedKey> wanted_;
+  std::vector<std::vector<std::string_view>> kept_args_;
   std::vector<commands::OtherKey> other_keys_;
   std::vector<commands::KeyPosition> positions_;
   std::vector<std::shared_ptr<keyspace::LoadSet>> pins_;

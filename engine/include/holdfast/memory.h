@@ -41,6 +41,7 @@ struct CountedBlock {
   uint32_t reserved;  // for whoever made the block; 0 at first
   uint64_t size;      // bytes in use
   uint64_t capacity;  // bytes that fit
+  uint64_t piece;     // Says where the cold tier has this page of a collection; 0 at first.
 
   char* data() { return reinterpret_cast<char*>(this + 1); }
   std::string_view view() const { return {reinterpret_cast<const char*>(this + 1), size}; }

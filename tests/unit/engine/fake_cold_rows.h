@@ -3,12 +3,15 @@
 
 #include <condition_variable>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
 
 #include "engine/tier/cold_rows.h"
+#include "tests/unit/snapshot/fake_pieces.h"
 
 namespace holdfast {
 
@@ -90,6 +93,12 @@ class FakeColdRows final : public ColdRows {
     const std::lock_guard lock(mutex_);
     return failures_;
   }
+  snapshot::FakePieces& pieces() { return *pieces_; }
+  // Whether LandPieces was called for this value, with success or not.
+  bool HasBegunPieces(uint64_t value_id) const {
+    const std::lock_guard lock(mutex_);
+    return begun_values_.contains(value_id);
+  }
 
   // ---- ColdRows
   Status Land(std::span<const snapshot::ColdWrite> writes) override {
@@ -98,6 +107,8 @@ class FakeColdRows final : public ColdRows {
     HF_TRY_STATUS(Disk());
     for (const snapshot::ColdWrite& write : writes) {
       const Key key = KeyOf(write.key);
+      if (write.collection != nullptr && write.collection->InPieces())
+        pieces_->Land(*write.collection);
       landed_.push_back({key, write.erase, std::string(write.payload)});
       if (write.erase) {
         rows_.erase(key);
@@ -110,23 +121,19 @@ class FakeColdRows final : public ColdRows {
     landings_.push_back(writes.size());
     return {};
   }
-  // A hundred pages at a time.
-  Result<uint64_t> LandPieces(const memtable::CollectionImage& image,
-                              memtable::PageTree::Place& next) override {
+  // It lands about a hundred of ListImage's pages at a time.
+  Result<bool> LandPieces(const memtable::CollectionImage& image) override {
+    constexpr uint64_t kMostBytes = 700;
     std::unique_lock lock(mutex_);
+    begun_values_.insert(image.pages.hold()->value()->id());
     Pass(kPiecesDoor, lock);
     HF_TRY_STATUS(Disk());
-    for (int i = 0; i < 100 && next; ++i) image.pages.Next(next);
-    return 100;
+    return pieces_->Land(image, kMostBytes);
   }
   bool Congested() const override {
     const std::lock_guard lock(mutex_);
     ++looks_at_congestion_;
     return congested_;
-  }
-  uint64_t NewValueId() override {
-    const std::lock_guard lock(mutex_);
-    return 1'000'000 + ++new_ids_;
   }
   Status DropSpace(snapshot::SpaceId space) override {
     const std::lock_guard lock(mutex_);
@@ -217,7 +224,8 @@ class FakeColdRows final : public ColdRows {
   std::vector<size_t> landings_;
   std::vector<snapshot::SpaceId> dropped_;
   size_t failures_ = 0;
-  uint64_t new_ids_ = 0;
+  const std::shared_ptr<snapshot::FakePieces> pieces_ = std::make_shared<snapshot::FakePieces>();
+  std::set<uint64_t> begun_values_;
 };
 
 }  // namespace holdfast

@@ -32,11 +32,12 @@ void FakeColdStore::Queue(ColdItem item) {
   EXPECT_TRUE(item.ticket == 0 ? !item.write || takes_images : item.write);
   const std::lock_guard lock(mutex_);
   Row row{.facts = item.facts};
+  const bool in_pieces = item.collection != nullptr && item.collection->InPieces();
   if (item.by_reference) {
     row.value_id = memtable::ReferenceIn(*item.block.get()).value_id;
     EXPECT_TRUE(values_.contains(row.value_id)) << "of " << item.key.name;
     row.bytes = values_[row.value_id];
-  } else {
+  } else if (!in_pieces) {
     row.bytes = item.collection != nullptr
                     ? memtable::JoinedRun(item.collection->pages, item.collection->shape)
                 : item.block ? std::string(item.block->view())
@@ -58,7 +59,15 @@ void FakeColdStore::Queue(ColdItem item) {
                                  .probe = item.probe,
                                  .write = item.write,
                                  .row = std::move(row),
-                                 .reference = item.by_reference ? item.block : BlockRef()});
+                                 .reference = item.by_reference ? item.block : BlockRef(),
+                                 .collection = in_pieces ? item.collection : nullptr});
+}
+
+void FakeColdStore::LandPieces(const memtable::CollectionImage& image, Row& row) {
+  EXPECT_TRUE(pieces_->Land(image));
+  row.paged = {.type = row.facts.type, .size = row.facts.size};
+  row.paged->fields_expire = (image.shape & memtable::kFieldsExpire) != 0;
+  row.bytes = snapshot::PieceWriter::Describe(image, *row.paged);
 }
 
 bool FakeColdStore::Land(size_t shard) {
@@ -83,7 +92,9 @@ bool FakeColdStore::Land(size_t shard) {
     rows_.erase(write.key);
   } else {
     rows_[write.key] = write.row;
-    if (write.reference) {
+    if (write.collection != nullptr) {
+      LandPieces(*write.collection, rows_[write.key]);
+    } else if (write.reference) {
       EXPECT_TRUE(values_.contains(write.row.value_id)) << "of " << name;
     } else if (write.row.value_id != 0) {
       values_[write.row.value_id] = write.row.bytes;
@@ -98,7 +109,8 @@ bool FakeColdStore::Land(size_t shard) {
                           .key = {space, order, name},
                           .ticket = write.ticket,
                           .evict = write.evict,
-                          .leaving_bytes = write.leaving_bytes};
+                          .leaving_bytes = write.leaving_bytes,
+                          .collection = write.collection.get()};
   keyspace_->Landed({&landed, 1});
   return true;
 }
@@ -136,7 +148,7 @@ void FakeColdStore::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
 }
 
 void FakeColdStore::CheckRead(const std::shared_ptr<Load>& load) {
-  EXPECT_TRUE(load->overtaken || load->reference ||
+  EXPECT_TRUE(load->overtaken || load->reference || load->pieces != nullptr ||
               LastQueued(load->shard, KeyOf(load->address())) == nullptr)
       << load->name;
   ++reads_started_;
@@ -156,7 +168,7 @@ bool FakeColdStore::Finish(size_t index, bool fails) {
 void FakeColdStore::SeeNow() {
   const std::lock_guard lock(mutex_);
   for (const std::shared_ptr<Load>& load : reads_) {
-    if (load->reference) continue;
+    if (load->reference || load->pieces != nullptr) continue;
     const Row* row = Find(load->address());
     seen_.emplace(load.get(), row != nullptr ? std::optional(*row) : std::nullopt);
   }
@@ -171,6 +183,10 @@ void FakeColdStore::Report(const std::shared_ptr<Load>& load, bool fails) {
   if (fails) {
     return keyspace_->Loaded(
         load, std::unexpected(Error{ErrorCode::kIoError, "the disk is on fire"}), rule);
+  }
+  if (load->pieces != nullptr) {
+    EXPECT_TRUE(load->pieces->Read());
+    return keyspace_->Loaded(load, std::nullopt, rule);
   }
   if (load->reference) {
     ++values_read_;
@@ -192,11 +208,12 @@ ColdValue FakeColdStore::ValueOf(const Row& row, Need need) {
   ColdValue value{.facts = row.facts};
   const bool fields_expire = row.facts.first_field_expiry_ms != memtable::kNoExpiry;
   if (fields_expire && (need == Need::kHeader || need == Need::kRow)) {
-    value = Whole(row.facts, row.bytes);
+    value = row.paged ? Roots(row) : Whole(row.facts, row.bytes);
     value.whole = true;
     return value;
   }
   if (need < Need::kRow) return value;
+  if (row.paged) return Roots(row);
   if (row.value_id != 0 && need == Need::kRow) {
     value.reference = references_.To({.type = row.facts.type,
                                       .size = row.facts.size,
@@ -206,6 +223,10 @@ ColdValue FakeColdStore::ValueOf(const Row& row, Need need) {
   }
   if (row.value_id != 0) ++values_read_;
   return Whole(row.facts, row.bytes);
+}
+
+ColdValue FakeColdStore::Roots(const Row& row) const {
+  return {.facts = row.facts, .collection = pieces_->OpenRow(*row.paged, row.bytes).value()};
 }
 
 ColdValue FakeColdStore::Whole(const ColdFacts& facts, std::string_view bytes) const {
@@ -271,7 +292,7 @@ Status FakeColdStore::ReadEach(std::span<const ColdAddress> keys, const TakeValu
   for (const ColdAddress& key : keys) {
     const std::optional<Row> row = Copy(key);
     if (!row) continue;
-    take(key, Whole(row->facts, row->bytes));
+    take(key, row->paged ? Roots(*row) : Whole(row->facts, row->bytes));
   }
   return {};
 }

@@ -23,6 +23,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/tier/value_references.h"
 #include "eviction/access_rule.h"
+#include "tests/unit/snapshot/fake_pieces.h"
 
 namespace holdfast::keyspace {
 
@@ -32,6 +33,8 @@ class FakeColdStore final : public ColdStore {
     ColdFacts facts = {};
     std::string bytes = {};
     uint64_t value_id = 0;  // of a long value
+    // This is set if the row is that of a collection in pieces. Its `bytes` are the roots then.
+    std::optional<snapshot::ColdHeader> paged = std::nullopt;
   };
   using RowKey = std::tuple<SpaceId, memtable::KeyOrder, std::string>;
   struct Write {
@@ -46,6 +49,7 @@ class FakeColdStore final : public ColdStore {
     bool write;
     Row row;
     BlockRef reference;  // the row names a value that is there
+    std::shared_ptr<const memtable::CollectionImage> collection = {};  // if it is in pieces
   };
 
   // The keyspace that it reports to; once.
@@ -102,8 +106,8 @@ class FakeColdStore final : public ColdStore {
   // ---- ColdStore
   bool HasRoom(const ColdItem& item) const override;
   void Queue(ColdItem item) override;
-  memtable::PieceIdentity NewPieces() override {
-    return {.value_id = 1'000'000 + ++pieces_, .mark = static_cast<uint32_t>(pieces_)};
+  std::shared_ptr<memtable::StoredValue> NewValue() override {
+    return pieces_->Value(++last_paged_id_);
   }
   void Hurry() override { ++hurried; }
   Status WaitUntilLanded() override;
@@ -125,6 +129,8 @@ class FakeColdStore final : public ColdStore {
   ColdValue ValueOf(const Row& row, Need need);
   // Refers to `bytes`.
   ColdValue Whole(const ColdFacts& facts, std::string_view bytes) const;
+  ColdValue Roots(const Row& row) const;
+  void LandPieces(const memtable::CollectionImage& image, Row& row);
   void CheckRead(const std::shared_ptr<Load>& load);
   std::optional<Row> Copy(const ColdAddress& key) const;
 
@@ -133,7 +139,8 @@ class FakeColdStore final : public ColdStore {
   std::map<RowKey, Row> rows_;
   std::map<uint64_t, std::string> values_;  // long ones, by their numbers
   uint64_t last_value_id_ = 0;
-  std::atomic<uint64_t> pieces_{0};
+  const std::shared_ptr<snapshot::FakePieces> pieces_ = std::make_shared<snapshot::FakePieces>();
+  std::atomic<uint64_t> last_paged_id_{0};
   ValueReferences references_;
   std::set<std::pair<UnixMs, RowKey>> hints_;
   std::map<size_t, std::deque<Write>> queues_;

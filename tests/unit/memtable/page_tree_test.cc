@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -145,14 +144,15 @@ TEST(PageTree, WhatIsWrittenOverIsNoLongerWhatOthersHave) {
     const PageTree copy = shared ? tree : PageTree();
     uint64_t rank = 1001;
     PageTree::Place place = tree.AtRank(rank);
-    tree.Block(place)->reserved = 7;
+    PieceMark(*tree.Block(place)).SetNumber(7);
     const std::string before(tree.page(place));
     char* page = tree.Overwrite(place);
-    EXPECT_EQ(tree.Block(place)->reserved, 0U);
+    EXPECT_EQ(PieceMark(*tree.Block(place)).number(), 0U);
     page[kRunHeaderBytes] ^= 1;
     EXPECT_NE(tree.page(place), before);
     if (shared) {
       EXPECT_EQ(copy.page(copy.AtRank(rank = 1001)), before);
+      EXPECT_EQ(PieceMark(*copy.Block(copy.AtRank(rank = 1001))).number(), 7U);
     }
     EXPECT_EQ(tree.allocated_bytes(), allocated);
   }
@@ -178,74 +178,6 @@ TEST(PageTree, GrowsAtItsEndWithFullNodes) {
     pages += tree.Block(place)->AllocatedBytes();
   // 27 nodes of 27 children, and one above them.
   EXPECT_LE(tree.allocated_bytes() - pages, 28u * 1024);
-}
-
-// What the tier has: by place.
-using Stored = std::map<uint64_t, std::pair<uint64_t, const CountedBlock*>>;
-
-// Writes what is new since the last time, as a landing does, and compares all.
-void Store(PageTree& tree, Stored& stored, std::vector<PageTree>& held) {
-  for (const uint64_t place : tree.left()) stored.erase(place);
-  tree.ForgetLeft();
-  uint64_t last = 0;
-  Stored wanted;
-  PageTree::Place at = tree.First();
-  for (bool more = static_cast<bool>(at); more; more = tree.Next(at)) {
-    ASSERT_TRUE(wanted.empty() || tree.place(at) > last) << "places ascend";
-    last = tree.place(at);
-    CountedBlock* page = tree.Block(at);
-    wanted[last] = {page->size, page};
-    if (page->reserved == 0) stored[last] = {page->size, page};
-    page->reserved = 1;
-  }
-  ASSERT_EQ(stored, wanted);
-  held.emplace_back(tree);  // so that no other page gets the address of one that was stored
-}
-
-// As after 2^31 pages that came at the end of a list, and went at its beginning.
-TEST(PageTree, WhereNoPlacesAreLeftAllBeginAnew) {
-  for (const uint64_t left : {uint64_t{5} << 32, uint64_t{7}}) {
-    PageTree tree;
-    tree.NoteLeft();
-    tree.Append(UINT64_MAX - left, Page(0, 1), PageTree::Places::kByKey);
-    Stored stored;
-    std::vector<PageTree> held;
-    for (uint64_t i = 1; i < 100; ++i) {
-      tree.InsertAfter(i % 3 == 0 ? tree.First() : tree.Last(), i, Page(i, 1));
-      ASSERT_NO_FATAL_FAILURE(Store(tree, stored, held)) << i;
-    }
-  }
-}
-
-TEST(PageTree, WhoIsGivenNewPagesAndLeftPlacesHasAllOfIt) {
-  for (const PageTree::Places places : {PageTree::Places::kByKey, PageTree::Places::kBetween}) {
-    SeededRandom random(3);
-    PageTree tree;
-    tree.NoteLeft();
-    Stored stored;
-    std::vector<PageTree> held;
-    uint64_t key = 0;
-    for (int round = 0; round < 300; ++round) {
-      for (int i = 0; i < 60 && !tree.lost_track(); ++i) {
-        uint64_t rank = tree.empty() ? 0 : random.Below(tree.items());
-        // Often at the same place: there places become scarce.
-        PageTree::Place at = tree.empty()     ? PageTree::Place()
-                             : round % 3 == 0 ? tree.AtRank(rank)
-                             : round % 3 == 1 ? tree.First()
-                                              : tree.AtRank(rank = tree.items() / 2);
-        if (random.Below(5) < (round % 50 < 25 ? 4 : 1) || tree.empty()) {
-          key = places == PageTree::Places::kByKey ? random.Next() | 1 : 0;
-          if (places == PageTree::Places::kByKey && !tree.empty()) at = tree.FindKey(key);
-          if (places == PageTree::Places::kByKey && !tree.empty() && key <= tree.key(at)) continue;
-          tree.InsertAfter(at, tree.empty() ? 0 : key, Page(1, 1 + random.Below(9)), places);
-        } else {
-          tree.Remove(at, places);
-        }
-      }
-      Store(tree, stored, held);
-      if (testing::Test::HasFatalFailure()) return;
-    }
-  }
 }
 
 }  // namespace

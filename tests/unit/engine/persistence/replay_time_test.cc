@@ -82,12 +82,13 @@ class ReplayTimeTest : public TierFixture<aof::PosixFileSystem> {
     ASSERT_TRUE(Eventually([&] { return scheduler.polls() >= before + 2; }));
   }
   std::string Rewrites() { return Persistence(*session_, "aof_rewrites"); }
-  // Leaves a cold string and a cold hash of 4 MB each, and allows a replay 50 ms.
+  // Leaves a cold string and a cold list of 4 MB each, and allows a replay 50 ms.
   void OpenWithLargeColdValues() {
     Open({{"max-replay-time", "0"}});
     ASSERT_EQ(Run("SETRANGE string 4000000 x"), "4000001");
     for (int i = 0; i < 400; ++i)
-      ASSERT_EQ(Run("HSET hash " + Key(i) + " " + std::string(10'000, 'v')), "1");
+      ASSERT_EQ(Run("RPUSH list " + std::string(10'000, 'v')), std::to_string(i + 1));
+    ASSERT_EQ(Run("RPUSH list last"), "401");
     ASSERT_EQ(Run("SAVE"), "OK");
     ASSERT_EQ(Run("DEBUG SPILL"), "OK");
     ASSERT_EQ(Run("CONFIG SET max-replay-time 50"), "OK");
@@ -105,8 +106,9 @@ TEST_F(ReplayTimeTest, AChangedColdStringCountsByItsSize) {
   ExpectSnapshotAfter("SETBIT string 7 1");
 }
 
+// The search for the last element needs every page.
 TEST_F(ReplayTimeTest, AChangedColdCollectionCountsByItsSize) {
-  ExpectSnapshotAfter("HINCRBY hash counter 1");
+  ExpectSnapshotAfter("LINSERT list BEFORE last new");
 }
 
 TEST_F(ReplayTimeTest, AColdSourceCountsByItsSize) { ExpectSnapshotAfter("BITOP OR copy string"); }
@@ -114,7 +116,7 @@ TEST_F(ReplayTimeTest, AColdSourceCountsByItsSize) { ExpectSnapshotAfter("BITOP 
 TEST_F(ReplayTimeTest, ColdValuesThatAreOnlyReadDoNotCount) {
   OpenWithLargeColdValues();
   ASSERT_EQ(Run("GETBIT string 7"), "0");
-  ASSERT_EQ(Run("HEXISTS hash key1"), "1");
+  ASSERT_EQ(Run("LPOS list last"), "400");
   ASSERT_EQ(Run("SET small value"), "OK");
   LetItLook();
   EXPECT_EQ(Rewrites(), "1");

@@ -261,15 +261,13 @@ TEST_F(ColdWritesTest, ALongValueIsSharedUntilItHasLanded) {
   EXPECT_EQ(rows_.rows().begin()->second, block->view());
 }
 
-// A collection of 20 MB.
-ColdItem Long(ColdItem item, uint64_t value_id) {
-  auto image = std::make_shared<memtable::CollectionImage>();
-  image->shape = memtable::kTreeOrder;
-  image->pieces = {.value_id = value_id, .mark = 1};
-  std::string page = memtable::EmptyRun(memtable::kTreeOrder);
-  page.resize(20'000);
-  memtable::PutItemsOfRun(page.data(), 1);
-  for (int i = 0; i < 1000; ++i) image->pages.Append(0, memtable::MakeBlock(page));
+// A list whose image says that 20 MB have to be written.
+ColdItem Long(ColdItem item, FakeColdRows& rows, uint64_t value_id) {
+  constexpr int kPages = 1000;
+  auto image = std::make_shared<memtable::CollectionImage>(
+      snapshot::ListImage(rows.pieces().Value(value_id), kPages));
+  image->unstored_bytes = 20'000'000;
+  item.facts = {.type = memtable::ValueType::kList, .size = kPages};
   item.collection = std::move(image);
   return item;
 }
@@ -278,9 +276,9 @@ ColdItem Long(ColdItem item, uint64_t value_id) {
 TEST_F(ColdWritesTest, ALongCollectionLandsInPiecesAndOthersInBetween) {
   Make();
   rows_.Shut(FakeColdRows::kPiecesDoor);
-  writes_->Queue(Long(Put("long", {}), 5));
+  writes_->Queue(Long(Put("long", {}), rows_, 5));
   rows_.AwaitSomebodyAt(FakeColdRows::kPiecesDoor);
-  EXPECT_TRUE(writes_->IsLanding(5));
+  EXPECT_TRUE(rows_.pieces().IsHeld(5)) << "no row names its pieces yet";
   ColdItem block = Put("block", {}, 1);
   block.block = Block(200'000);
   EXPECT_TRUE(writes_->HasRoom(block)) << "it counts no longer";
@@ -291,7 +289,7 @@ TEST_F(ColdWritesTest, ALongCollectionLandsInPiecesAndOthersInBetween) {
   std::vector<std::string> names;
   for (const auto& write : rows_.landed()) names.push_back(std::get<2>(write.key));
   EXPECT_EQ(names, (std::vector<std::string>{"beside", "long", "behind"}));
-  EXPECT_FALSE(writes_->IsLanding(5));
+  EXPECT_FALSE(rows_.pieces().IsHeld(5));
   ExpectNothingCounted();
 }
 
@@ -299,7 +297,7 @@ TEST_F(ColdWritesTest, ALongCollectionLandsInPiecesAndOthersInBetween) {
 TEST_F(ColdWritesTest, LongCollectionsWithoutEndKeepNobodyWaiting) {
   Make();
   rows_.Shut(FakeColdRows::kPiecesDoor);
-  writes_->Queue(Long(Put("long", {}, 0), 1));
+  writes_->Queue(Long(Put("long", {}, 0), rows_, 1));
   rows_.AwaitSomebodyAt(FakeColdRows::kPiecesDoor);
   writes_->Queue(Put("before", "v", 1));
   writes_->ForgetSpace(7);
@@ -312,8 +310,8 @@ TEST_F(ColdWritesTest, LongCollectionsWithoutEndKeepNobodyWaiting) {
   uint64_t value_id = 1;
   for (bool progress = true; progress && !landed && value_id < 3000;) {
     const auto shard = static_cast<uint16_t>(++value_id % 2);
-    writes_->Queue(Long(Put("long", {}, shard), value_id));
-    progress = sim::Eventually([&] { return landed || writes_->IsLanding(value_id); });
+    writes_->Queue(Long(Put("long", {}, shard), rows_, value_id));
+    progress = sim::Eventually([&] { return landed || rows_.HasBegunPieces(value_id); });
   }
   EXPECT_TRUE(landed);
   waiter.join();
@@ -325,9 +323,9 @@ TEST_F(ColdWritesTest, ALongCollectionThatWasFlushedNeedsNoRoom) {
   rows_.Fail(true);
   ColdItem item = Put("long", {});
   item.key.space = 7;
-  writes_->Queue(Long(std::move(item), 5));
+  writes_->Queue(Long(std::move(item), rows_, 5));
   ASSERT_FALSE(writes_->WaitUntilLanded());
-  EXPECT_TRUE(writes_->IsLanding(5));
+  EXPECT_TRUE(rows_.HasBegunPieces(5));
   writes_->ForgetSpace(7);
   ASSERT_TRUE(sim::Eventually(
       [&] { return writes_->Figures().queued_items == 0 || rows_.failures() >= 50; }));

@@ -75,7 +75,7 @@ TEST_F(CollectionTierTest, AreTheSameFromMemoryFromTheTierAndAfterARestart) {
   ASSERT_EQ(Run("DEBUG SPILL"), "OK");  // compares what is clean with the tier, too
   EXPECT_EQ(Digest(), digest) << "read where it lies";
   ExpectAll();
-  EXPECT_EQ(Encodings(), encodings) << "of long ones there is but a reference";
+  EXPECT_EQ(Encodings(), encodings) << "only the roots of the large ones are in memory";
   EXPECT_EQ(Digest(), digest) << "some of them in memory again";
   Close();
   Open();
@@ -194,13 +194,14 @@ TEST_F(CollectionTierTest, ALargeOneIsNotReadForAnotherType) {
   Open();
   Fill(kFamilies[0], "h", 20'000);
   ASSERT_EQ(Run("DEBUG SPILL"), "OK");
-  const uint64_t before = Number("cold_long_values_read");
+  const uint64_t before = Number("cold_pages_read");
   for (const char* line :
        {"GET h", "LPUSH h x", "SADD h x", "ZADD h 1 x", "ZRANGE h 0 -1", "PFADD h x"})
     EXPECT_TRUE(Run(line).starts_with("WRONGTYPE")) << line;
-  EXPECT_EQ(Number("cold_long_values_read"), before);
+  const uint64_t refused = Number("cold_pages_read");
+  EXPECT_LE(refused, before + 1) << "at most the root is read";
   EXPECT_EQ(Run("HGET h f3"), "value:21");
-  EXPECT_EQ(Number("cold_long_values_read"), before + 1);
+  EXPECT_GT(Number("cold_pages_read"), refused);
   EXPECT_TRUE(Run("GET h").starts_with("WRONGTYPE"));
 }
 
@@ -259,6 +260,41 @@ TEST_F(CollectionTierTest, ALargeOneIsWrittenPageByPage) {
   }
 }
 
+TEST_F(CollectionTierTest, ReadingMakesNothingDirty) {
+  Open();
+  FillAll();
+  ASSERT_EQ(Run("DEBUG SPILL"), "OK");
+  const uint64_t landed = Number("cold_writes_landed");
+  const uint64_t landed_bytes = Number("cold_writes_landed_bytes");
+  EXPECT_EQ(Run("HGET hash:20000 f3"), "value:21");
+  EXPECT_EQ(Run("SISMEMBER set:20000 member:9"), "1");
+  EXPECT_EQ(Run("LINDEX list:20000 12345"), "element:12345");
+  EXPECT_EQ(Run("ZSCORE zset:20000 m3"), "1.5");
+  EXPECT_TRUE(Run("HGETALL hash:20000").contains("f19999,value:139993"));
+  EXPECT_EQ(Number("clean_keys"), 4U);
+  EXPECT_EQ(Number("dirty_keys"), 0U);
+  ASSERT_EQ(Run("DEBUG SPILL"), "OK");
+  EXPECT_EQ(Number("cold_writes_landed"), landed);
+  EXPECT_EQ(Number("cold_writes_landed_bytes"), landed_bytes);
+}
+
+TEST_F(CollectionTierTest, AChangeAfterAReadLandsOnePath) {
+  constexpr uint64_t kPathBytes = 2048 + 3 * 600;  // A page and up to three nodes.
+  Open();
+  Fill(kFamilies[0], "h", 20'000);
+  ASSERT_EQ(Run("DEBUG SPILL"), "OK");
+  for (const std::string read : {"HGET h f3", "HGETALL h"}) {
+    const uint64_t before = Number("cold_writes_landed_bytes");
+    EXPECT_TRUE(Run(read).contains("value:21"));
+    const std::string value = std::to_string(before);
+    ASSERT_EQ(Run("HSET h f10000 " + value), "0");
+    ASSERT_EQ(Run("DEBUG SPILL"), "OK");
+    EXPECT_GT(Number("cold_writes_landed_bytes"), before) << read;
+    EXPECT_LT(Number("cold_writes_landed_bytes"), before + kPathBytes) << read;
+    EXPECT_EQ(Run("HGET h f10000"), value);
+  }
+}
+
 // The value stays in the tier: only who needs an item reads it.
 TEST_F(CollectionTierTest, ColdOnesAreRenamedCopiedAndGivenAnExpiryUnread) {
   Open();
@@ -267,7 +303,7 @@ TEST_F(CollectionTierTest, ColdOnesAreRenamedCopiedAndGivenAnExpiryUnread) {
     Fill(family, key, 20'000);
     const std::string value = Run("DEBUG DIGEST-VALUE " + key);
     ASSERT_EQ(Run("DEBUG SPILL"), "OK");
-    const uint64_t read = Number("cold_long_values_read");
+    const uint64_t read = Number("cold_pages_read");
     EXPECT_EQ(Run(fmt::format("RENAME {} {}2", key, key)), "OK");
     EXPECT_EQ(Run(fmt::format("COPY {}2 {}3", key, key)), "1");
     EXPECT_EQ(Run(fmt::format("EXPIRE {}3 1000", key)), "1");
@@ -275,7 +311,7 @@ TEST_F(CollectionTierTest, ColdOnesAreRenamedCopiedAndGivenAnExpiryUnread) {
     EXPECT_EQ(Run(fmt::format("OBJECT ENCODING {}3", key)), family.encoding);
     EXPECT_GT(std::stoull(Run(fmt::format("MEMORY USAGE {}3", key))), 100'000U);
     EXPECT_EQ(Run(fmt::format("{} {}3", family.length, key)), "20000");
-    EXPECT_EQ(Number("cold_long_values_read"), read);
+    EXPECT_LE(Number("cold_pages_read"), read + 2) << "only the roots are read";
     ASSERT_EQ(Run("DEBUG SPILL"), "OK");
     EXPECT_EQ(Run(fmt::format("DEBUG DIGEST-VALUE {}2", key)), value);
     EXPECT_EQ(Run(fmt::format("PERSIST {}3", key)), "1");

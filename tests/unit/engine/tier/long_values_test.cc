@@ -58,7 +58,7 @@ TEST(ValueReferencesTest, ThoseThatNobodyHoldsAreForgotten) {
   EXPECT_FALSE(references.Held(9999));
 }
 
-// Of a collection that was in memory and changed since somebody read its row, too late.
+// A reference is shared only if it says the same about the value as the row.
 TEST(ValueReferencesTest, TheyAreToWhatTheNewestRowSays) {
   ValueReferences references;
   snapshot::ColdHeader row = Header(7);

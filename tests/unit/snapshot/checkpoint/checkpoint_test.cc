@@ -10,10 +10,12 @@
 #include <fstream>
 #include <map>
 
+#include "aof/format/crc32c.h"
 #include "aof/posix_file_system.h"
 #include "aof/read/log_recovery.h"
 #include "holdfast/random.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/rocks/byte_coding.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/simulated_file_system.h"
 
@@ -296,6 +298,25 @@ TEST(CheckpointFormatTest, EveryChangedByteIsFound) {
     EXPECT_EQ(ParseCheckpoint(damaged, "d").error().code, ErrorCode::kCorruption);
   }
   EXPECT_FALSE(ParseCheckpoint(bytes + '\0', "d"));
+}
+
+TEST(CheckpointFormatTest, Version2IsWrittenAndVersion1IsStillRead) {
+  constexpr size_t kVersionOffset = 8;
+  const CheckpointMetadata metadata = MetadataOf({{0, {{"a", {"1"}}}}});
+  const auto with_version = [&](char version) {
+    std::string bytes = FormatCheckpoint(metadata);
+    bytes.resize(bytes.size() - sizeof(uint32_t));
+    bytes[kVersionOffset] = version;
+    AppendFixed(bytes, aof::Crc32c(0, bytes), sizeof(uint32_t));
+    return bytes;
+  };
+  EXPECT_EQ(FormatCheckpoint(metadata), with_version(2));
+  EXPECT_EQ(ParseCheckpoint(with_version(1), "d").value(), metadata);
+  const auto invalid = ParseCheckpoint(with_version(0), "d");
+  const auto newer = ParseCheckpoint(with_version(3), "d");
+  ASSERT_FALSE(invalid || newer);
+  EXPECT_EQ(invalid.error().code, ErrorCode::kCorruption);
+  EXPECT_EQ(newer.error().code, ErrorCode::kUnsupported);
 }
 
 TEST(CheckpointFormatTest, IsDurableOnceSealed) {

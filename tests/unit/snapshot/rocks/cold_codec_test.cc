@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
+#include "memtable/run.h"
 #include "snapshot/rocks/cold_key.h"
 #include "snapshot/rocks/cold_row.h"
 
@@ -117,14 +118,43 @@ TEST(ColdRowTest, ChangedHeadersAreFoundOrAnotherRow) {
   }
 }
 
+// The roots are the rest of the row, so only DecodeRoots can tell where they end.
+TEST(ColdRowTest, APagedRowHasVersion3AndItsRoots) {
+  ColdHeader header{
+      .type = ValueType::kHash, .size = 7, .value_id = 9, .payload_bytes = 80, .paged = true};
+  header.shape = memtable::kTreeOrder | memtable::kFieldsExpire;
+  header.fields_expire = true;
+  std::string row;
+  AppendColdRow(row, header, "roots");
+  EXPECT_EQ(row[0], 3);
+  const auto decoded = DecodeColdRow(row);
+  ASSERT_TRUE(decoded) << decoded.error().message;
+  EXPECT_EQ(decoded->header, header);
+  EXPECT_EQ(decoded->payload, "roots");
+  for (size_t size = 0; size <= row.find("roots"); ++size)
+    EXPECT_FALSE(DecodeColdRow(std::string_view(row).substr(0, size))) << size;
+}
+
+TEST(ColdRowTest, OnlyACollectionWithAValueIdIsPaged) {
+  for (const auto& [header, payload] : Samples()) {
+    if (header.type != ValueType::kString && header.value_id != 0) continue;
+    std::string row;
+    AppendColdRow(row, header, payload);
+    row[0] = kPagedRowVersion;
+    const auto decoded = DecodeColdRow(row);
+    ASSERT_FALSE(decoded);
+    EXPECT_EQ(decoded.error().code, ErrorCode::kCorruption);
+  }
+}
+
 TEST(ColdRowTest, ANewerVersionIsNamed) {
   std::string row;
   AppendColdRow(row, {}, "");
-  row[0] = 3;
+  row[0] = 4;
   const auto decoded = DecodeColdRow(row);
   ASSERT_FALSE(decoded);
   EXPECT_EQ(decoded.error().code, ErrorCode::kUnsupported);
-  EXPECT_EQ(decoded.error().message, "a cold row of version 3");
+  EXPECT_EQ(decoded.error().message, "a cold row of version 4");
 }
 
 }  // namespace

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/run.h"
 #include "snapshot/rocks/live_tier.h"
+#include "tests/unit/snapshot/fake_pieces.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -445,12 +445,7 @@ TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
   const ColdWrite string{.key = key, .header = {.size = text.size()}, .payload = text};
   ASSERT_TRUE(tier->Land({&string, 1}));
   const ColdHeader header = (*tier->Read({&key, 1}, ReadDepth::kRow))[0]->header;
-  memtable::CollectionImage image;
-  image.shape = memtable::kTreeOrder;
-  image.pieces = {.value_id = tier->NewValueId(), .mark = 1};
-  std::string page = memtable::EmptyRun(memtable::kTreeOrder) + "\x07";
-  memtable::PutItemsOfRun(page.data(), 1);
-  for (int i = 0; i < 300; ++i) image.pages.Append(0, memtable::MakeBlock(page));
+  const memtable::CollectionImage image = ListImage(tier->NewValue(), 300);
   const ColdWrite list{.key = key,
                        .header = {.type = memtable::ValueType::kList, .size = 300},
                        .collection = &image};
@@ -459,7 +454,8 @@ TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
   EXPECT_EQ(tier->ValuesFreed(), 1u);
   const auto read = tier->ReadLong(key, header);
   ASSERT_TRUE(read && *read) << read.error().message;
-  EXPECT_EQ((*read)->pages.items(), 300u);
+  ASSERT_NE((*read)->collection, nullptr);
+  EXPECT_EQ((*read)->collection->pages.items(), 300u);
 }
 
 // RocksDB's own compactions do not know that it is dead.

@@ -1,6 +1,6 @@
-// A large collection in the live tier: each page of its tree is a piece, a row of `chunks` under
-// the value id and the page's place (docs/formats.md, "Pieces"). So a writer replaces only those
-// that changed.
+// The pieces of a collection whose row has version 2: each page is a row of `chunks` under the
+// value id and the page's place (docs/formats.md, "Pieces of version 2"). They are still read, but
+// no longer written.
 //
 // Plain functions; any thread. Private to snapshot/.
 #pragma once

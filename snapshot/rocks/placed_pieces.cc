@@ -1,4 +1,4 @@
-#include "snapshot/rocks/pieces.h"
+#include "snapshot/rocks/placed_pieces.h"
 
 #include <fmt/core.h>
 
@@ -48,7 +48,7 @@ void AppendPiece(memtable::PageTree& pages, memtable::ValueType type, uint64_t p
   uint64_t key = order.kind.hashed ? place : 0;
   if (!order.kind.hashed && !pages.empty())
     key = order.KeyOf(page.data() + memtable::kRunHeaderBytes);
-  pages.Append(key, memtable::MakeBlock(page), memtable::PlacesOf(order));
+  pages.Append(key, memtable::MakeBlock(page));
 }
 
 }  // namespace holdfast::snapshot

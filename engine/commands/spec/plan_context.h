@@ -1,0 +1,40 @@
+// What the plan of a command sees (CommandSpec::plan).
+//
+// A plan runs before the handler, once for each key that holds a partly cold collection of the
+// command's type. It asks `wants` for the pages that the handler is going to touch. It sends no
+// reply, and wants nothing if the arguments are invalid. The number of arguments fits the arity.
+//
+// A plan that forgets a page causes a fault (memtable/page_tree.h), not a wrong result. The context
+// lives on the stack of one thread, which holds the lock of the key's shard.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string_view>
+
+#include "holdfast/clock.h"
+#include "holdfast/random.h"
+#include "memtable/collection.h"
+#include "memtable/page_wants.h"
+
+namespace holdfast::config {
+class Config;
+}
+
+namespace holdfast::commands {
+
+struct PlanContext {
+  std::span<const std::string_view> args;
+  size_t key_argument;  // The position of this key in `args`.
+  memtable::PageWants& wants;
+  memtable::CollectionView view;
+  memtable::PageOrder order;
+  UnixMs now_ms;
+  UnixMs due_ms;  // Fields that expire up to this time are due. It is kNoExpiry during a replay.
+  // A copy of the generator that the handler is going to get. It is null if that is not known yet,
+  // because the plan only reads ahead for a later command of a pipeline.
+  SeededRandom* random;
+  const config::Config& config;
+};
+
+}  // namespace holdfast::commands

@@ -1,0 +1,281 @@
+#include "engine/keyspace/paging.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/locked_shards.h"
+#include "engine/keyspace/shard_residency.h"
+#include "holdfast/check.h"
+
+namespace holdfast::keyspace {
+
+using memtable::Collection;
+using memtable::Entry;
+using memtable::TreeResidency;
+
+namespace {
+
+// Changed pages are counted up to here. That is enough to tell a write that takes long.
+constexpr uint64_t kMostCountedBytes = uint64_t{17} << 20;
+
+uint64_t UnstoredBytesOf(const Collection& object, uint64_t most) {
+  return memtable::UnstoredBytes(object.pages, most) + memtable::UnstoredBytes(object.second, most);
+}
+
+}  // namespace
+
+// It belongs to one Collection object. The lock of the key's shard guards what is not constant.
+struct Paging::Listing {
+  Listing(std::atomic<uint64_t>& of_total, SpaceId of_space, std::string_view of_name)
+      : total(of_total), space(of_space), name(of_name) {}
+  ~Listing() { Count(0); }
+  Listing(const Listing&) = delete;
+  Listing& operator=(const Listing&) = delete;
+
+  void Count(uint64_t bytes) {
+    total.fetch_add(bytes - std::exchange(counted_bytes, bytes), std::memory_order_relaxed);
+  }
+
+  std::atomic<uint64_t>& total;
+  const SpaceId space;
+  const std::string name;
+  uint64_t counted_bytes = 0;
+  bool in_ring = false;
+  bool writing = false;  // The hand has queued a write that has not landed yet.
+  std::weak_ptr<const void> keepers;
+  // Where the hand is, and what it has met since it was at the beginning of the first tree.
+  bool in_second = false;
+  uint64_t hand = 0;
+  bool lap_had_effect = false;
+  bool last_lap_had_effect = true;
+};
+
+Paging::Listing& Paging::ListingOf(const Collection& object) {
+  HF_CHECK(object.listing != nullptr && object.pages.hold() != nullptr);
+  return *static_cast<Listing*>(object.listing.get());
+}
+
+Paging::Move::Move(Keyspace& keyspace, const KeyHandle& key, Entry& entry)
+    : keyspace_(keyspace),
+      key_(key),
+      entry_(entry),
+      bytes_(entry.object()->TreeBytes()),
+      partial_(entry.object()->HasColdParts()) {
+  HF_DCHECK(key.shard->lock.Held());
+}
+
+Paging::Move::~Move() {
+  const Collection& object = *entry_.object();
+  if (object.HasColdParts() != partial_) Keyspace::CountPartial(key_, !partial_);
+  const uint64_t grown = object.TreeBytes() - bytes_;  // It wraps if the collection has shrunk.
+  if (grown == 0) return;
+  if (!entry_.Has(memtable::kDirty))
+    key_.shard->residency->cold(key_.database).clean_bytes += grown;
+  key_.shard->table(key_.database)->NoteResized(static_cast<int64_t>(grown));
+  keyspace_.CountBytes(*key_.shard, key_.database);
+  keyspace_.paging().Recount(object);
+}
+
+// ---- connecting collections with the tier
+
+void Paging::Note(const KeyHandle& key, Entry& entry) {
+  Collection& object = *entry.object();
+  if (MustBeCopied(object)) return;
+  if (object.HasColdParts()) Keyspace::CountPartial(key, true);
+  if (object.listing == nullptr || (object.second.hold() == nullptr && !object.second.empty()))
+      [[unlikely]]
+    Back(key, entry);
+  Recount(object);
+}
+
+void Paging::Back(const KeyHandle& key, Entry& entry) {
+  Collection& object = *entry.object();
+  if (object.pages.hold() == nullptr) {
+    TreeResidency(object.pages).Back(keyspace_.cold_store()->NewValue(), {entry.type(), false});
+    // It was read in another form. Its pages can leave only after it has been written as pieces.
+    if (!entry.Has(memtable::kDirty)) {
+      Keyspace::CountClean(key, entry, false);
+      entry.Mark(memtable::kDirty, true);
+      entry.Mark(memtable::kEpoch, key.shard->epoch);
+    }
+  }
+  if (object.second.hold() == nullptr && !object.second.empty())
+    TreeResidency(object.second).Back(object.pages.hold()->value(), {entry.type(), true});
+  if (object.listing == nullptr)
+    object.listing = std::make_shared<Listing>(bytes_, keyspace_.space(key.database), key.name());
+}
+
+std::shared_ptr<const memtable::CollectionImage> Paging::ImageOf(Collection& object) {
+  auto image = std::make_shared<memtable::CollectionImage>();
+  image->shape = object.shape;
+  image->pages = object.pages;
+  image->unstored_bytes = object.pages.allocated_bytes();
+  if (!image->InPieces()) {
+    HF_CHECK(MustBeCopied(object));
+    return image;
+  }
+  HF_CHECK(object.listing != nullptr && (object.second.empty() || object.second.hold() != nullptr));
+  image->second = object.second;
+  image->unstored_bytes = UnstoredBytesOf(object, kMostCountedBytes);
+  image->next_number = object.pages.hold()->source().NextNumber();
+  image->listing = object.listing;
+  return image;
+}
+
+void Paging::Landed(Collection& object, const memtable::CollectionImage& image) {
+  if (object.listing == nullptr || object.listing != image.listing.lock()) return;
+  ListingOf(object).writing = false;
+  ListingOf(object).last_lap_had_effect = true;  // The next turns may find the landed pages.
+  TreeResidency(object.pages).Rebase(image.pages, image.next_number);
+  TreeResidency(object.second).Rebase(image.second, image.next_number);
+}
+
+bool Paging::IsSettled(const Collection& object) {
+  return std::ranges::all_of(
+      std::array{&object.pages, &object.second}, [](const memtable::PageTree* tree) {
+        return tree->hold() == nullptr || (tree->IsStored() && !tree->hold()->has_floor());
+      });
+}
+
+std::shared_ptr<const void> Paging::KeepPages(Collection& object) {
+  Listing& listing = ListingOf(object);
+  std::shared_ptr<const void> keepers = listing.keepers.lock();
+  if (keepers == nullptr) listing.keepers = keepers = std::make_shared<const char>();
+  return keepers;
+}
+
+// ---- the ring
+
+// Sampling meets a smaller collection often enough, so the eviction policy decides about it.
+bool Paging::BelongsInRing(const Collection& object) const {
+  constexpr uint64_t kPartOfLimit = 64;
+  constexpr uint64_t kBytesWithoutLimit = uint64_t{1} << 20;  // A limit may be set later.
+  if (object.HasColdParts()) return true;
+  const eviction::MemoryBudget& budget = keyspace_.budget();
+  const uint64_t least = budget.limited() ? budget.limit() / kPartOfLimit : kBytesWithoutLimit;
+  return object.TreeBytes() > std::max(least, kMostRowBytes);
+}
+
+void Paging::Recount(const Collection& object) {
+  constexpr uint64_t kGrainBytes = uint64_t{4} << 10;
+  Listing& listing = ListingOf(object);
+  if (!listing.in_ring) {
+    if (!BelongsInRing(object)) return;
+    listing.in_ring = true;
+    AddToRing(std::static_pointer_cast<Listing>(object.listing));
+  }
+  if (object.TreeBytes() / kGrainBytes != listing.counted_bytes / kGrainBytes)
+    listing.Count(object.TreeBytes());
+}
+
+void Paging::AddToRing(std::weak_ptr<Listing> listing) {
+  constexpr size_t kLeastToPrune = 64;
+  const MutexLock lock(mutex_);
+  if (ring_.size() >= prune_at_) {
+    std::erase_if(ring_, [](const std::weak_ptr<Listing>& listed) { return listed.expired(); });
+    prune_at_ = 2 * ring_.size() + kLeastToPrune;
+  }
+  ring_.push_back(std::move(listing));
+}
+
+std::shared_ptr<Paging::Listing> Paging::TakeFromRing() {
+  const MutexLock lock(mutex_);
+  std::shared_ptr<Listing> listing;
+  for (; listing == nullptr && !ring_.empty(); ring_.pop_front()) listing = ring_.front().lock();
+  return listing;
+}
+
+PagesShed Paging::ShedNext(bool expiring_only) {
+  const std::shared_ptr<Listing> listing = TakeFromRing();
+  if (listing == nullptr) return {.stuck = true};
+  KeyHandle key = keyspace_.Handle(0, listing->name);
+  LockedShards locks(keyspace_);
+  locks.LockOne(*key.shard);
+  key.database = keyspace_.DatabaseOf(listing->space);
+  const memtable::Table* table = key.database >= 0 ? key.shard->table(key.database) : nullptr;
+  Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  const Collection* object = entry != nullptr ? entry->object() : nullptr;
+  if (object == nullptr || object->listing != listing || !BelongsInRing(*object)) {
+    listing->in_ring = false;
+    listing->Count(0);
+    return {};
+  }
+  AddToRing(listing);
+  if (expiring_only && !entry->Has(memtable::kHasExpiry)) return {.stuck = true};
+  return Shed(key, *entry);
+}
+
+// ---- the hand
+
+bool Paging::ShedsPages(const Entry& entry) const {
+  const Collection* object = entry.object();
+  return object != nullptr && object->listing != nullptr && object->TreeBytes() > kMostRowBytes &&
+         BelongsInRing(*object);
+}
+
+// A turn is longer in a larger collection. Returns true if the hand has completed a lap.
+bool Paging::MoveHand(Collection& object, memtable::ShedResult& result) {
+  constexpr int kMostSteps = 32;
+  constexpr uint64_t kPartOfCollection = 32;
+  constexpr uint64_t kMostBytes = uint64_t{128} << 10;
+  const uint64_t enough = std::min(object.TreeBytes() / kPartOfCollection, kMostBytes);
+  Listing& listing = ListingOf(object);
+  for (int step = 0; step < kMostSteps && result.freed_bytes + result.spared_bytes <= enough;
+       ++step) {
+    memtable::PageTree& tree = listing.in_second ? object.second : object.pages;
+    TreeResidency residency(tree);
+    residency.ForgetFaults();
+    if (listing.hand < tree.items()) {
+      residency.Shed(listing.hand, result);
+      continue;
+    }
+    listing.hand = 0;
+    listing.in_second = !listing.in_second;
+    if (!listing.in_second) return true;
+  }
+  return false;
+}
+
+PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
+  Collection& object = *entry.object();
+  Listing& listing = ListingOf(object);
+  if (!listing.keepers.expired()) return {.stuck = true};
+  memtable::ShedResult result;
+  bool lap_ended = false;
+  {
+    const Move move(keyspace_, key, entry);
+    lap_ended = MoveHand(object, result);
+  }
+  evicted_bytes_.fetch_add(result.freed_bytes, std::memory_order_relaxed);
+  listing.lap_had_effect |= result.freed_bytes + result.spared_bytes > 0;
+  if (lap_ended) listing.last_lap_had_effect = std::exchange(listing.lap_had_effect, false);
+  const bool stuck = !listing.last_lap_had_effect && !listing.lap_had_effect;
+  const uint64_t leaving_bytes = WriteChangedPages(key, entry, stuck);
+  return {.freed_bytes = result.freed_bytes + leaving_bytes,
+          .spared_bytes = result.spared_bytes,
+          .stuck = stuck && leaving_bytes == 0};
+}
+
+// Changed pages are written ahead of need, so that the hand finds them landed. They count as
+// leaving only if the hand has little else to take, because eviction stops while enough is leaving.
+// Returns those bytes.
+uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuck) {
+  constexpr uint64_t kPartOfLimit = 16;
+  const Collection& object = *entry.object();
+  Listing& listing = ListingOf(object);
+  if (listing.writing || !entry.Has(memtable::kDirty) || entry.ticket() != 0) return 0;
+  const uint64_t much = std::min(object.TreeBytes() / 2, kMostCountedBytes);
+  const uint64_t unstored = UnstoredBytesOf(object, much);
+  const uint64_t enough = std::min(much / 2, keyspace_.budget().limit() / kPartOfLimit);
+  // A copy whose pages have landed with the original still has a floor, which holds garbage.
+  if (!stuck && (unstored == 0 ? IsSettled(object) : unstored < enough)) return 0;
+  const uint64_t leaving_bytes =
+      stuck || unstored >= much ? std::min(unstored, Keyspace::kMostLeavingBytes) : 0;
+  listing.writing = keyspace_.QueueWrite(key, entry, /*evict=*/false, leaving_bytes);
+  return listing.writing ? leaving_bytes : 0;
+}
+
+}  // namespace holdfast::keyspace

@@ -1,0 +1,37 @@
+#include "engine/tier/sweep_thread.h"
+
+#include <chrono>
+
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+
+namespace holdfast {
+
+void SweepThread::Start() {
+  HF_CHECK(!thread_.joinable());
+  thread_ = NewThread([this] {
+    NameThisThread("cold-sweep");
+    while (AwaitNextRound()) static_cast<void>(collector_.Collect(/*short_of_room=*/false));
+  });
+}
+
+void SweepThread::Stop() {
+  {
+    const MutexLock lock(mutex_);
+    stop_ = true;
+  }
+  collector_.Cancel();
+  stopped_.NotifyAll();
+  if (thread_.joinable()) thread_.join();
+}
+
+// Returns false once the thread has to stop.
+bool SweepThread::AwaitNextRound() {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  const MutexLock lock(mutex_);
+  while (!stop_ && stopped_.WaitUntil(mutex_, deadline)) continue;
+  return !stop_;
+}
+
+}  // namespace holdfast

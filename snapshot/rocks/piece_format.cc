@@ -1,0 +1,152 @@
+#include "snapshot/rocks/piece_format.h"
+
+#include <fmt/core.h>
+
+#include "holdfast/check.h"
+#include "memtable/run.h"
+#include "memtable/stream_record.h"
+#include "snapshot/rocks/byte_coding.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+using memtable::PieceRef;
+using memtable::TreeKind;
+using memtable::ValueType;
+
+// No sum over the children of a node can overflow.
+constexpr uint64_t kMostCount = uint64_t{1} << 56;
+
+std::unexpected<Error> WrongPiece(const PieceRef& piece) {
+  return MakeError(
+      ErrorCode::kCorruption,
+      fmt::format("the piece {} of a cold collection does not match its parent", piece.number));
+}
+
+void AppendCounts(std::string& out, const PieceRef& piece) {
+  HF_CHECK(piece.number != 0 && piece.items > 0 && piece.bytes > 0);
+  AppendVarint(out, piece.number);
+  AppendVarint(out, piece.items);
+  AppendVarint(out, piece.bytes);
+}
+
+bool ParseCounts(ByteParser& parser, PieceRef& piece) {
+  return parser.Varint(piece.number) && parser.Varint(piece.items) && parser.Varint(piece.bytes) &&
+         piece.number != 0 && piece.number <= memtable::PieceMark::kMostNumber && piece.items > 0 &&
+         piece.items < kMostCount && piece.bytes > 0 && piece.bytes < kMostCount;
+}
+
+// The second tree of a sorted set has names with scores, and that of a hash times with names.
+bool CheckSecondRun(std::string_view run, ValueType type) {
+  if (run.size() < memtable::kRunHeaderBytes) return false;
+  size_t items = 0;
+  for (std::string_view rest = run.substr(memtable::kRunHeaderBytes); !rest.empty(); ++items) {
+    const size_t first = memtable::CheckElement(rest);
+    if (first == 0) return false;
+    const bool is_hash = type == ValueType::kHash;
+    if (is_hash && !memtable::ReadElement(rest.data()).is_integer) return false;
+    rest.remove_prefix(first);
+    const size_t second = is_hash ? memtable::CheckElement(rest) : memtable::CheckScore(rest);
+    if (second == 0) return false;
+    rest.remove_prefix(second);
+  }
+  return items == memtable::ItemsOfRun(run);
+}
+
+bool CheckItems(std::string_view run, TreeKind kind) {
+  if (kind.second) return CheckSecondRun(run, kind.type);
+  const memtable::ItemKind items = memtable::KindOf(kind.type);
+  return memtable::CheckRun(run, items, items.expires ? memtable::kFieldsExpire : 0);
+}
+
+bool CheckFence(std::string_view fence, TreeKind kind) {
+  if (fence.size() <= memtable::kRunHeaderBytes || memtable::ItemsOfRun(fence) != 1) return false;
+  if (kind.type != ValueType::kStream) return CheckItems(fence, kind);
+  const std::string_view item = fence.substr(memtable::kRunHeaderBytes);
+  return memtable::CheckElement(item) == item.size() &&
+         !memtable::ReadElement(item.data()).is_integer &&
+         memtable::CheckFenceOfRecord(memtable::RecordOf(item.data()));
+}
+
+bool ParseChild(ByteParser& parser, TreeKind kind, StoredChild& child) {
+  PieceRef& piece = child.piece;
+  if (!ParseCounts(parser, piece)) return false;
+  if (kind.type != ValueType::kList && !parser.Fixed(piece.key)) return false;
+  if (kind.type == ValueType::kStream && (!parser.Varint(piece.tally) || piece.tally >= kMostCount))
+    return false;
+  if (!kind.ordered()) return true;
+  uint64_t length = 0;
+  return parser.Varint(length) && parser.Bytes(child.fence, length) &&
+         CheckFence(child.fence, kind);
+}
+
+}  // namespace
+
+std::string EncodeRoots(const TreeRoots& roots) {
+  HF_CHECK(roots[0].height > 0);
+  std::string out;
+  for (const PieceRef& root : roots) {
+    out.push_back(static_cast<char>(root.height));
+    if (root.height == 0) continue;
+    AppendCounts(out, root);
+    AppendVarint(out, root.tally);
+  }
+  return out;
+}
+
+Result<TreeRoots> DecodeRoots(std::string_view bytes) {
+  TreeRoots roots;
+  ByteParser parser(bytes);
+  bool valid = true;
+  for (PieceRef& root : roots) {
+    uint64_t height = 0;
+    valid = valid && parser.Fixed(height, 1) && height <= memtable::kMostTreeLevels &&
+            (height == 0 || (ParseCounts(parser, root) && parser.Varint(root.tally)));
+    root.height = static_cast<uint8_t>(height);
+  }
+  if (valid && roots[0].height > 0 && parser.rest().empty()) return roots;
+  return MakeError(ErrorCode::kCorruption, "a cold row with invalid roots");
+}
+
+void AppendChild(std::string& node, const StoredChild& child, TreeKind kind) {
+  HF_CHECK(child.fence.empty() != kind.ordered());
+  AppendCounts(node, child.piece);
+  if (kind.type != ValueType::kList) AppendFixed(node, child.piece.key);
+  if (kind.type == ValueType::kStream) AppendVarint(node, child.piece.tally);
+  if (!kind.ordered()) return;
+  AppendVarint(node, child.fence.size());
+  node += child.fence;
+}
+
+Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const PieceRef& piece,
+                                            TreeKind kind) {
+  HF_CHECK(piece.height > 0);
+  std::vector<StoredChild> children;
+  children.reserve(memtable::kMostTreeChildren);
+  PieceRef sum{.bytes = bytes.size()};
+  for (ByteParser parser(bytes); !parser.rest().empty();) {
+    StoredChild child{.piece = {.height = static_cast<uint8_t>(piece.height - 1)}, .fence = {}};
+    if (children.size() == memtable::kMostTreeChildren || !ParseChild(parser, kind, child) ||
+        child.piece.key < sum.key)
+      return WrongPiece(piece);
+    sum.key = child.piece.key;
+    sum.items += child.piece.items;
+    sum.bytes += child.piece.bytes;
+    sum.tally += child.piece.tally;
+    children.push_back(child);
+  }
+  if (sum.items != piece.items || sum.bytes != piece.bytes || sum.tally != piece.tally)
+    return WrongPiece(piece);
+  return children;
+}
+
+Status CheckPage(std::string_view run, const PieceRef& piece, TreeKind kind) {
+  HF_CHECK(piece.height == 0);
+  if (run.size() != piece.bytes || !CheckItems(run, kind) ||
+      memtable::ItemsOfRun(run) != piece.items ||
+      (kind.type == ValueType::kStream && memtable::EntriesInRun(run) != piece.tally))
+    return WrongPiece(piece);
+  return {};
+}
+
+}  // namespace holdfast::snapshot

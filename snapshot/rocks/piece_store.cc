@@ -1,0 +1,143 @@
+#include "snapshot/rocks/piece_store.h"
+
+#include <chrono>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "holdfast/check.h"
+#include "memtable/tree_residency.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+using memtable::PieceRef;
+using memtable::ReadExtent;
+using memtable::TreeHold;
+using memtable::TreePart;
+using memtable::ValueType;
+
+Result<TreePart> PartOf(std::string_view bytes, const PieceRef& piece, memtable::TreeKind kind) {
+  if (piece.height == 0) {
+    HF_TRY_STATUS(CheckPage(bytes, piece, kind));
+    return TreePart::OfPage(piece, bytes);
+  }
+  const std::vector<StoredChild> stored = HF_TRY(DecodeNode(bytes, piece, kind));
+  std::vector<memtable::TreeChild> children;
+  children.reserve(stored.size());
+  for (const StoredChild& child : stored)
+    children.push_back(memtable::ColdChild(child.piece, child.fence));
+  return TreePart::OfNode(piece, children);
+}
+
+bool RootsFitRow(const TreeRoots& roots, const ColdHeader& header) {
+  const uint64_t size = header.type == ValueType::kStream ? roots[0].tally : roots[0].items;
+  if (size != header.size || roots[0].bytes + roots[1].bytes != header.payload_bytes) return false;
+  if (header.type == ValueType::kSortedSet) return roots[1].items == size;
+  return roots[1].items <= size && (roots[1].items > 0) == header.fields_expire;
+}
+
+}  // namespace
+
+std::shared_ptr<memtable::StoredValue> PieceStore::Value(uint64_t value_id) {
+  constexpr size_t kLeastToPrune = 64;
+  HF_CHECK(value_id != 0);
+  const MutexLock lock(mutex_);
+  if (values_.size() >= prune_at_) {
+    std::erase_if(values_, [](const auto& known) { return known.second.expired(); });
+    prune_at_ = 2 * values_.size() + kLeastToPrune;
+  }
+  std::weak_ptr<memtable::StoredValue>& known = values_[value_id];
+  std::shared_ptr<memtable::StoredValue> value = known.lock();
+  if (value == nullptr)
+    known = value = std::make_shared<memtable::StoredValue>(value_id, shared_from_this());
+  return value;
+}
+
+bool PieceStore::IsHeld(uint64_t value_id) const {
+  const MutexLock lock(mutex_);
+  const auto found = values_.find(value_id);
+  return found != values_.end() && !found->second.expired();
+}
+
+Result<RootHolds> PieceStore::Hold(const ColdHeader& header, std::string_view roots) {
+  HF_CHECK(header.paged);
+  const TreeRoots decoded = HF_TRY(DecodeRoots(roots));
+  if (!RootsFitRow(decoded, header))
+    return MakeError(ErrorCode::kCorruption, "a cold row does not match its roots");
+  const std::shared_ptr<memtable::StoredValue> value = Value(header.value_id);
+  RootHolds holds;
+  for (size_t tree = 0; tree < holds.size() && decoded[tree].number != 0; ++tree) {
+    holds[tree] = std::make_shared<const TreeHold>(
+        value, memtable::HeldPieces{.kind = {header.type, tree == 1}, .base = decoded[tree]});
+  }
+  return holds;
+}
+
+Result<std::shared_ptr<memtable::Collection>> PieceStore::Open(const ColdHeader& header,
+                                                               const RootHolds& holds) {
+  // It needs an allocation of its own, because it asks the allocator for its size.
+  std::shared_ptr<memtable::Collection> collection = std::make_unique<memtable::Collection>();
+  collection->shape = header.shape | memtable::kTreeOrder;
+  HF_TRY_STATUS(memtable::TreeResidency(collection->pages).Open(holds[0]));
+  if (holds[1] != nullptr)
+    HF_TRY_STATUS(memtable::TreeResidency(collection->second).Open(holds[1]));
+  return collection;
+}
+
+uint64_t PieceStore::TakeNumber() {
+  const uint64_t number = next_number_.fetch_add(1);
+  HF_CHECK(number != 0 && number <= memtable::PieceMark::kMostNumber);
+  return number;
+}
+
+Result<std::vector<TreePart>> PieceStore::Read(const TreeHold& hold,
+                                               std::span<const PieceRef> pieces,
+                                               ReadExtent extent) {
+  std::vector<TreePart> parts;
+  parts.reserve(pieces.size());
+  uint64_t bytes_read = 0;
+  const Status read =
+      Get(hold.value()->id(), pieces, [&](const PieceRef& piece, std::string_view bytes) -> Status {
+        parts.push_back(HF_TRY(PartOf(bytes, piece, hold.kind())));
+        bytes_read += bytes.size();
+        return {};
+      });
+  if (!read && read.error().code == ErrorCode::kCorruption) NoteDamage(read.error());
+  HF_TRY_STATUS(read);
+  HF_CHECK(parts.size() == pieces.size());
+  pieces_read_.fetch_add(parts.size(), std::memory_order_relaxed);
+  bytes_read_.fetch_add(bytes_read, std::memory_order_relaxed);
+  if (extent == ReadExtent::kPiece) return parts;
+  for (TreePart& part : parts) HF_TRY_STATUS(ReadBelow(hold, part));
+  return parts;
+}
+
+Status PieceStore::ReadBelow(const TreeHold& hold, TreePart& part) {
+  if (part.height() == 0) return {};
+  std::vector<PieceRef> pieces;
+  for (const memtable::TreeChild& child : part.node().all())
+    pieces.push_back(memtable::RefOf(child, part.node().level, hold.kind()));
+  const std::vector<TreePart> children = HF_TRY(Read(hold, pieces, ReadExtent::kSubtree));
+  for (size_t i = 0; i < children.size(); ++i) part.Attach(i, children[i]);
+  HF_CHECK(part.totals().cold == 0);
+  return {};
+}
+
+// The log has every acknowledged write, and nothing of the command that is half done.
+TreePart PieceStore::Fault(const TreeHold& hold, const PieceRef& piece) {
+  constexpr int kMostTries = 50;
+  constexpr std::chrono::milliseconds kPause{100};
+  faults_.fetch_add(1, std::memory_order_relaxed);
+  for (int tries = 1;; ++tries) {
+    auto parts = Read(hold, {&piece, 1}, ReadExtent::kPiece);
+    if (parts) return std::move(parts->front());
+    if (tries == kMostTries || parts.error().code == ErrorCode::kCorruption) {
+      const std::string text = "a running command cannot read a page: " + parts.error().message;
+      CheckFailed(text.c_str(), __FILE__, __LINE__);
+    }
+    std::this_thread::sleep_for(kPause);
+  }
+}
+
+}  // namespace holdfast::snapshot

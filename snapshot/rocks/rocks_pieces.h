@@ -1,0 +1,50 @@
+// The pieces of collections in RocksDB's column family `chunks`. It is private to snapshot/.
+//
+// The tier's Database owns the RocksDB objects, and calls Close before it destroys them. Any thread
+// may read. Errors are those of LiveTier.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "snapshot/rocks/piece_store.h"
+#include "snapshot/rocks/piece_sweep.h"
+
+namespace holdfast::snapshot {
+
+// Stored on disk: never renumber. This byte follows the value id in the key of a piece.
+inline constexpr char kNumberedPiece = 2;
+
+std::string NumberedPieceKey(uint64_t value_id, uint64_t number);
+// N7: the next piece number is stored under this key in the column family `references`.
+std::string PieceCounterKey();
+
+class RocksPieces final : public PieceStore {
+ public:
+  using OnDamage = std::function<void(const Error&)>;
+  RocksPieces(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* chunks, uint64_t next_number,
+              OnDamage on_damage)
+      : PieceStore(next_number), db_(&db), chunks_(chunks), on_damage_(std::move(on_damage)) {}
+
+  // Nobody is reading, and later reads fail.
+  void Close() { db_.store(nullptr); }
+  Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+             const TakeBytes& take) override;
+  std::unique_ptr<PieceSweep::Cursor> CursorOf(uint64_t value_id) const;
+
+ private:
+  void NoteDamage(const Error& error) override;
+
+  std::atomic<rocksdb::DB*> db_;
+  rocksdb::ColumnFamilyHandle* const chunks_;
+  const OnDamage on_damage_;  // It may be null.
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,193 @@
+// The sweep on a real live tier: it deletes exactly the pieces that no row and no tree can reach.
+#include "snapshot/rocks/piece_collector.h"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "memtable/list_items.h"
+#include "tests/unit/memtable/backed_trees.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+// It has a list under the key "a" in the tier, with one element in each page.
+class PieceCollectorTest : public testing::Test {
+ protected:
+  using Collection = memtable::Collection;
+  static constexpr uint64_t kElements = 200;
+  static constexpr memtable::PageOrder kListOrder{};
+
+  void SetUp() override {
+    ASSERT_NE(::mkdtemp(folder_.data()), nullptr);
+    ASSERT_NO_FATAL_FAILURE(OpenTier(""));
+    const auto list = memtable::TreeOfOneItem(kListOrder, {memtable::ElementCode(ElementOf(0, 0))});
+    memtable::CollectionEditor editor(*list, kListOrder);
+    for (uint64_t i = 1; i < kElements; ++i)
+      memtable::PushElement(editor, memtable::ListEnd::kRight, ElementOf(i, 0));
+    ASSERT_EQ(list->pages.pages(), kElements);
+    memtable::BackTrees(*list, memtable::ValueType::kList, tier_->NewValue());
+    list_pieces_ = Land("a", *list);
+    ASSERT_GT(list_pieces_, kElements);
+  }
+  void TearDown() override {
+    collector_.reset();
+    tier_.reset();
+    std::filesystem::remove_all(folder_);
+  }
+
+  void OpenTier(const std::string& checkpoint) {
+    collector_.reset();
+    tier_.reset();
+    auto opened = LiveTier::Open({.directory = folder_ + "/tier", .checkpoint = checkpoint});
+    ASSERT_TRUE(opened) << opened.error().message;
+    tier_ = *std::move(opened);
+    collector_ = std::make_unique<PieceCollector>(*tier_);
+  }
+  static std::string ElementOf(uint64_t index, int version) {
+    return fmt::format("{:<1500}", fmt::format("element {} of version {}", index, version));
+  }
+  static void Overwrite(Collection& list, uint64_t count, int version) {
+    memtable::CollectionEditor editor(list, kListOrder);
+    for (uint64_t i = 0; i < count; ++i) memtable::SetElement(editor, i, ElementOf(i, version));
+  }
+  // The first `count` elements must have this version, and the others version 0.
+  static void ExpectElements(const Collection& list, uint64_t count, int version) {
+    uint64_t index = 0;
+    const Status read = memtable::ForEachPage(list.pages, [&](std::string_view page) {
+      EXPECT_TRUE(page.ends_with(ElementOf(index, index < count ? version : 0))) << index;
+      ++index;
+      return Status();
+    });
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_EQ(index, kElements);
+  }
+
+  std::shared_ptr<Collection> Load(std::string_view name) {
+    const ColdKey key{0, 1, name};
+    return tier_->Read({&key, 1}, ReadDepth::kRow).value()[0].value().collection;
+  }
+  // Returns the number of pieces that were written.
+  uint64_t Land(std::string_view name, Collection& list) {
+    const memtable::CollectionImage image = memtable::ImageOfTrees(list);
+    const ColdWrite write{.key = {0, 1, name},
+                          .header = {.type = memtable::ValueType::kList, .size = kElements},
+                          .collection = &image};
+    EXPECT_TRUE(tier_->Land({&write, 1}));
+    memtable::RebaseTrees(list, image);
+    return NextNumber(list) - image.next_number;
+  }
+  // Lands the list of "a" under that name, with its first elements overwritten. The shape of the
+  // tree stays, so each piece that is written replaces one.
+  uint64_t LandChanged(std::string_view name, uint64_t count, int version) {
+    const auto list = Load("a");
+    Overwrite(*list, count, version);
+    return Land(name, *list);
+  }
+  void EraseRow(std::string_view name) {
+    const ColdWrite erase{.key = {0, 1, name}, .erase = true};
+    ASSERT_TRUE(tier_->Land({&erase, 1}));
+    SweepValues();
+  }
+  void SweepValues() {
+    ASSERT_TRUE(tier_->SweepValues(0, 100, [](uint64_t) { return false; }));
+  }
+  // Returns the number of pieces that were deleted.
+  uint64_t Collect(bool short_of_room) {
+    const uint64_t before = collector_->pieces_deleted();
+    EXPECT_TRUE(collector_->Collect(short_of_room));
+    return collector_->pieces_deleted() - before;
+  }
+  static uint64_t NextNumber(const Collection& list) {
+    return list.pages.hold()->source().NextNumber();
+  }
+
+  std::string folder_ = std::filesystem::temp_directory_path() / "holdfast-pieces-XXXXXX";
+  std::unique_ptr<LiveTier> tier_;
+  std::unique_ptr<PieceCollector> collector_;
+  uint64_t list_pieces_ = 0;
+};
+
+TEST_F(PieceCollectorTest, OverwrittenPiecesAreDeleted) {
+  const memtable::PieceRef old_root = memtable::RootRefOf(Load("a")->pages);
+  for (int version = 1; version <= 3; ++version) {
+    const uint64_t replaced = LandChanged("a", 150, version);
+    EXPECT_EQ(Collect(/*short_of_room=*/false), replaced);
+    ExpectElements(*Load("a"), 150, version);
+  }
+  const auto hold = Load("a")->pages.hold();
+  EXPECT_FALSE(hold->source().Read(*hold, {&old_root, 1}, memtable::ReadExtent::kPiece));
+}
+
+TEST_F(PieceCollectorTest, ALittleGarbageStaysUntilTheDiskIsShortOfRoom) {
+  EXPECT_EQ(LandChanged("a", 1, 1), 3U) << "a page and the two nodes above it";
+  EXPECT_EQ(Collect(/*short_of_room=*/false), 0U);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), 3U);
+  ExpectElements(*Load("a"), 1, 1);
+}
+
+TEST_F(PieceCollectorTest, ThePiecesOfACopyAreDeletedWhenItsRowHasGone) {
+  const uint64_t own_pieces = LandChanged("copy", 20, 1);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), 0U);
+  ExpectElements(*Load("copy"), 20, 1);
+  EraseRow("copy");
+  EXPECT_EQ(Collect(/*short_of_room=*/false), own_pieces);
+  ExpectElements(*Load("a"), 0, 0);
+}
+
+TEST_F(PieceCollectorTest, AnOldTreeKeepsItsPiecesWhileItIsHeld) {
+  auto old = Load("a");
+  ASSERT_EQ(LandChanged("a", kElements, 1), list_pieces_);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), 0U);
+  ExpectElements(*old, 0, 0);
+  old.reset();
+  EXPECT_EQ(Collect(/*short_of_room=*/true), list_pieces_);
+  ExpectElements(*Load("a"), kElements, 1);
+}
+
+TEST_F(PieceCollectorTest, AValueWithoutARowStaysWhileATreeHoldsIt) {
+  auto list = Load("a");
+  EraseRow("a");
+  EXPECT_EQ(tier_->ValuesFreed(), 0U);
+  ExpectElements(*list, 0, 0);
+  list.reset();
+  SweepValues();
+  EXPECT_EQ(tier_->ValuesFreed(), 1U);
+}
+
+TEST_F(PieceCollectorTest, PiecesThatLandAheadOfTheirRowStay) {
+  const uint64_t replaced = LandChanged("a", 1, 1);
+  const auto list = Load("a");
+  Overwrite(*list, 50, 2);
+  ASSERT_TRUE(tier_->LandPieces(memtable::ImageOfTrees(*list)).value());
+  EXPECT_EQ(Collect(/*short_of_room=*/true), replaced);
+  EXPECT_EQ(Land("a", *list), 0U);
+  ExpectElements(*Load("a"), 50, 2);
+}
+
+// The pieces with the highest numbers are deleted, so only the stored counter remembers them.
+TEST_F(PieceCollectorTest, AReopenedCheckpointContinuesTheNumbers) {
+  const uint64_t own_pieces = LandChanged("copy", 20, 1);
+  EraseRow("copy");
+  ASSERT_EQ(Collect(/*short_of_room=*/true), own_pieces);
+  ASSERT_TRUE(tier_->Checkpoint(folder_ + "/checkpoint"));
+  ASSERT_NO_FATAL_FAILURE(OpenTier(folder_ + "/checkpoint"));
+  EXPECT_EQ(NextNumber(*Load("a")), 1 + list_pieces_ + own_pieces);
+}
+
+TEST_F(PieceCollectorTest, GarbageOfAnEarlierRunIsDeletedAfterTheNextWrite) {
+  const uint64_t earlier = LandChanged("a", 20, 1);
+  ASSERT_TRUE(tier_->Checkpoint(folder_ + "/checkpoint"));
+  ASSERT_NO_FATAL_FAILURE(OpenTier(folder_ + "/checkpoint"));
+  const uint64_t later = LandChanged("a", 20, 2);
+  EXPECT_EQ(Collect(/*short_of_room=*/false), earlier + later);
+  ExpectElements(*Load("a"), 20, 2);
+}
+
+}  // namespace
+}  // namespace holdfast::snapshot

@@ -39,13 +39,18 @@ std::optional<Entry*> HashToChange(CommandContext& ctx, Entry* found,
   return due.empty() ? found : ctx.access.EraseDueFields(ctx.keys[0], found, due);
 }
 
+std::optional<size_t> FieldsWordIn(std::span<const std::string_view> args, size_t first) {
+  for (size_t i = first; i + 1 < args.size(); ++i) {
+    if (IsToken(args[i], "fields")) return i;
+  }
+  return std::nullopt;
+}
+
 // As Valkey does it: the word first, then what stands before it.
 std::optional<size_t> FindFieldsWord(CommandContext& ctx, size_t first) {
-  for (size_t i = first; i + 1 < ctx.args.size(); ++i) {
-    if (IsToken(ctx.args[i], "fields")) return i;
-  }
-  ctx.reply.Error(kWrongNumberOfFields);
-  return std::nullopt;
+  const auto word = FieldsWordIn(ctx.args, first);
+  if (!word) ctx.reply.Error(kWrongNumberOfFields);
+  return word;
 }
 
 std::optional<std::span<const std::string_view>> FieldsArgument(CommandContext& ctx, size_t word,

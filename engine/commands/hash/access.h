@@ -37,6 +37,8 @@ inline UnixMs ExpiryOf(const std::optional<memtable::FieldValue>& field) {
 // arguments. Where the word stands, from args[first] on; null: it does not, and the error was
 // answered.
 std::optional<size_t> FindFieldsWord(CommandContext& ctx, size_t first);
+// This is the same search without a reply.
+std::optional<size_t> FieldsWordIn(std::span<const std::string_view> args, size_t first);
 // The fields behind the word, `step` arguments each; null: the number is wrong, which was answered.
 inline constexpr std::string_view kWrongNumberOfFields =
     "ERR numfields should be greater than 0 and match the provided number of fields";

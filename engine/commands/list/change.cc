@@ -102,9 +102,7 @@ void LTrim(CommandContext& ctx) {
   }
   const uint64_t microseconds = (size - kept.count) / kTrimmedPerMicrosecond;
   const auto trimmed = ChangeItems(ctx, change, microseconds, [&](auto& list) -> int64_t {
-    const uint64_t behind = kept.first + kept.count;
-    list.Edit().EraseItems(behind, size - behind);
-    list.Edit().EraseItems(0, kept.first);
+    memtable::KeepElements(list.Edit(), kept.first, kept.count);
     NoteShrunkList(ctx, list.Edit());
     return 0;
   });

@@ -18,12 +18,17 @@ constexpr std::optional<uint64_t> PositionOf(int64_t index, uint64_t size) {
   return static_cast<uint64_t>(index);
 }
 
+constexpr std::optional<memtable::ListEnd> ParseEnd(std::string_view argument) {
+  if (IsToken(argument, "left")) return memtable::ListEnd::kLeft;
+  if (IsToken(argument, "right")) return memtable::ListEnd::kRight;
+  return std::nullopt;
+}
+
 // LEFT or RIGHT. Null: the error was answered.
 inline std::optional<memtable::ListEnd> EndArgument(CommandContext& ctx, size_t index) {
-  if (IsToken(ctx.args[index], "left")) return memtable::ListEnd::kLeft;
-  if (IsToken(ctx.args[index], "right")) return memtable::ListEnd::kRight;
-  ctx.reply.Error(errors::kSyntax);
-  return std::nullopt;
+  const auto end = ParseEnd(ctx.args[index]);
+  if (!end) ctx.reply.Error(errors::kSyntax);
+  return end;
 }
 
 // Whatever the command was.

@@ -3,6 +3,7 @@
 
 #include "engine/commands/list/handlers.h"
 #include "engine/commands/list/positions.h"
+#include "engine/commands/list/search_options.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/index_range.h"
 
@@ -47,44 +48,9 @@ namespace {
 
 constexpr uint64_t kSearchedLikeOne = 16;  // elements take as long as one that is answered
 
-struct SearchOptions {
-  int64_t rank = 1;              // of the first match that counts; negative: from the right
-  std::optional<int64_t> count;  // 0: all
-  int64_t most_steps = 0;        // 0: no end
-};
-
-std::optional<SearchOptions> ParseSearchOptions(CommandContext& ctx) {
-  SearchOptions options;
-  for (size_t i = 3; i < ctx.args.size(); i += 2) {
-    const std::string_view name = ctx.args[i];
-    const bool has_value = i + 1 < ctx.args.size();
-    std::optional<int64_t> value;
-    if (has_value && IsToken(name, "rank")) {
-      value = RangedIntegerArgument(ctx, i + 1, -INT64_MAX, INT64_MAX);
-      if (value == 0) {
-        ctx.reply.Error(
-            "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
-            "or use negative to start from the end of the list");
-        return std::nullopt;
-      }
-      options.rank = value.value_or(0);
-    } else if (has_value && IsToken(name, "count")) {
-      value = PositiveArgument(ctx, i + 1, "ERR COUNT can't be negative");
-      options.count = value;
-    } else if (has_value && IsToken(name, "maxlen")) {
-      value = PositiveArgument(ctx, i + 1, "ERR MAXLEN can't be negative");
-      options.most_steps = value.value_or(0);
-    } else {
-      ctx.reply.Error(errors::kSyntax);
-    }
-    if (!value) return std::nullopt;
-  }
-  return options;
-}
-
 // Positions as LINDEX counts them.
 std::vector<uint64_t> Search(const CollectionView& list, std::string_view element,
-                             const SearchOptions& options) {
+                             const ListSearchOptions& options) {
   const bool right = options.rank > 0;
   const uint64_t size = list.size();
   const int64_t most = options.count.value_or(1);
@@ -106,8 +72,8 @@ std::vector<uint64_t> Search(const CollectionView& list, std::string_view elemen
 }  // namespace
 
 void LPos(CommandContext& ctx) {
-  const auto options = ParseSearchOptions(ctx);
-  if (!options) return;
+  const auto options = ParseListSearchOptions(ctx.args.subspan(3));
+  if (!options) return ctx.reply.Error(options.error());
   const auto list = ReadCollection(ctx, ctx.keys[0], ValueType::kList);
   if (!list) return;
   AnswerItems(ctx, *list, list->size() / kSearchedLikeOne, [&](const CollectionView& view) {

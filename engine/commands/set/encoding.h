@@ -32,6 +32,12 @@ class EncodingOfAddition {
   bool too_many_;       // arguments
 };
 
+// Like Redis, SPOP makes a new set of the remaining members if it takes nearly all of them.
+constexpr bool PopLeavesSetInPlace(uint64_t size, uint64_t taken) {
+  constexpr uint64_t kManyTimes = 5;
+  return (size - taken) * kManyTimes > taken;
+}
+
 // The shape of a set that got these members one by one. `integers`: it began as an intset.
 uint8_t ShapeOfNewSet(const CommandContext& ctx, const memtable::MemberList& members,
                       bool integers);

@@ -123,11 +123,8 @@ void SPop(CommandContext& ctx) {
   ctx.reply.Set(taken);
   if (taken == 0) return;
   if (taken == size) return PopAll(ctx, entry);
-  // Where Redis draws the line.
-  constexpr uint64_t kManyTimes = 5;
-  const uint64_t left = size - taken;
-  if (left * kManyTimes > taken) return PopSome(ctx, entry, taken);
-  PopAllBut(ctx, entry, left);
+  if (PopLeavesSetInPlace(size, taken)) return PopSome(ctx, entry, taken);
+  PopAllBut(ctx, entry, size - taken);
 }
 
 }  // namespace holdfast::commands

@@ -1,6 +1,7 @@
 // The rows of the set family.
 #include "engine/commands/set/arguments.h"
 #include "engine/commands/set/handlers.h"
+#include "engine/commands/set/plans.h"
 #include "engine/commands/spec/families.h"
 #include "engine/commands/spec/row_parts.h"
 
@@ -66,6 +67,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SAdd,
+     .plan = PlanSAdd,
      .summary = "Adds members to a set and returns the number of new members.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
@@ -155,6 +157,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SIsMember,
+     .plan = PlanSIsMember,
      .summary = "Returns whether a set has a member.",
      .since = "1.0.0",
      .complexity = "O(1)",
@@ -180,6 +183,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SMIsMember,
+     .plan = PlanSIsMember,
      .summary = "Returns whether each of the given members is in a set.",
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members given.",
@@ -193,6 +197,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SMove,
+     .plan = PlanSMove,
      .summary = "Moves a member from one set to another.",
      .since = "1.0.0",
      .complexity = "O(1)",
@@ -206,6 +211,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = SPop,
+     .plan = PlanSPop,
      .summary =
          "Removes and returns random members of a set. Removing the last member deletes the key.",
      .since = "1.0.0",
@@ -221,6 +227,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SRandMember,
+     .plan = PlanSRandMember,
      .summary = "Returns random members of a set.",
      .since = "1.0.0",
      .complexity =
@@ -237,6 +244,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SRem,
+     .plan = PlanSRem,
      .summary = "Removes members from a set. Removing the last member deletes the key.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
@@ -250,6 +258,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SScan,
+     .plan = PlanSScan,
      .summary = "Iterates over the members of a set with a cursor.",
      .since = "2.8.0",
      .complexity = "O(1) for each call with a fixed COUNT, O(N) for a complete iteration.",

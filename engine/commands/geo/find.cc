@@ -50,6 +50,13 @@ void Store(CommandContext& ctx, const KeyHandle& target, const std::vector<Found
   LogWhole(ctx, target);
 }
 
+geo::MemberScores ScoresIn(const CommandContext& ctx, const CollectionView& set) {
+  if (set.size() == 0) return nullptr;
+  return [&](std::string_view member) {
+    return memtable::ScoreOf(set, ctx.access.keyspace().seed(), member);
+  };
+}
+
 void Find(CommandContext& ctx, SearchForm form, size_t source) {
   // Who stores meets all keys as a writer, so that the DEL of an expired one is logged first. And
   // what is found lies in the source until the next change.
@@ -62,7 +69,7 @@ void Find(CommandContext& ctx, SearchForm form, size_t source) {
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kSortedSet)) return;
   Sources places(ctx, {&key, 1});
   places.Add(entry);
-  const auto request = geo::ReadSearch(ctx, form, places.views()[0]);
+  const auto request = geo::ReadSearch(ctx, form, ScoresIn(ctx, places.views()[0]));
   if (!request) return;
   const auto positions = geo::PositionsAround(places.views()[0], request->shape);
   uint64_t near = 0;

@@ -12,24 +12,6 @@ using memtable::CollectionView;
 using memtable::PositionRange;
 using memtable::ScoredName;
 
-// Those that stand there; false: `most` were found.
-bool FindIn(const CollectionView& set, const PositionRange& positions, const Shape& shape,
-            uint64_t most, std::vector<FoundMember>& found) {
-  constexpr uint64_t kStep = 128;  // looked at before it is asked whether that was enough
-  const uint64_t step = most == 0 ? positions.end : kStep;
-  for (uint64_t at = positions.first; at < positions.end; at += step) {
-    const PositionRange range{at, std::min(positions.end, at + step)};
-    memtable::ForEachIn(set, range, false, [&](const ScoredName& member) {
-      if (most != 0 && found.size() == most) return;
-      const Position position = PositionOf(member.score);
-      const auto distance = shape.DistanceTo(position);
-      if (distance) found.push_back({member, position, *distance});
-    });
-    if (most != 0 && found.size() == most) return false;
-  }
-  return true;
-}
-
 template <typename Order>
 void Sort(std::vector<FoundMember>& found, size_t wanted, const Order& order) {
   if (wanted == found.size()) {
@@ -49,6 +31,22 @@ std::vector<PositionRange> PositionsAround(const CollectionView& set, const Shap
                          .end = memtable::ItemsBefore(set, {.score = scores.max})});
   }
   return positions;
+}
+
+bool FindIn(const CollectionView& set, const PositionRange& positions, const Shape& shape,
+            uint64_t most, std::vector<FoundMember>& found) {
+  const uint64_t step = most == 0 ? positions.end : kSearchStep;
+  for (uint64_t at = positions.first; at < positions.end; at += step) {
+    const PositionRange range{at, std::min(positions.end, at + step)};
+    memtable::ForEachIn(set, range, false, [&](const ScoredName& member) {
+      if (most != 0 && found.size() == most) return;
+      const Position position = PositionOf(member.score);
+      const auto distance = shape.DistanceTo(position);
+      if (distance) found.push_back({member, position, *distance});
+    });
+    if (most != 0 && found.size() == most) return false;
+  }
+  return true;
 }
 
 std::vector<FoundMember> FindMembers(const CollectionView& set,

@@ -4,7 +4,6 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/geo/place_arguments.h"
-#include "memtable/sorted_items.h"
 
 namespace holdfast::commands::geo {
 namespace {
@@ -12,12 +11,12 @@ namespace {
 // Each function answers false if it has answered an error.
 class SearchReader {
  public:
-  SearchReader(CommandContext& ctx, SearchForm form, const memtable::CollectionView& set)
-      : ctx_(ctx), form_(form), set_(set) {}
+  SearchReader(const ArgumentReader& in, SearchForm form, const MemberScores& scores)
+      : in_(in), form_(form), scores_(scores) {}
 
   std::optional<SearchRequest> Read() {
     if (!ReadStart()) return std::nullopt;
-    for (; at_ < ctx_.args.size(); ++at_) {
+    for (; at_ < in_.args().size(); ++at_) {
       if (!ReadOption()) return std::nullopt;
     }
     if (!Check()) return std::nullopt;
@@ -28,11 +27,11 @@ class SearchReader {
   bool IsSearch() const {
     return form_ == SearchForm::kSearch || form_ == SearchForm::kSearchStore;
   }
-  bool Is(std::string_view option) const { return IsToken(ctx_.args[at_], option); }
+  bool Is(std::string_view option) const { return IsToken(in_.args()[at_], option); }
   // So many arguments follow the option's name.
-  bool Has(size_t arguments) const { return at_ + arguments < ctx_.args.size(); }
+  bool Has(size_t arguments) const { return at_ + arguments < in_.args().size(); }
   bool Refuse(std::string_view error) {
-    ctx_.reply.Error(error);
+    in_.Refuse(error);
     return false;
   }
 
@@ -48,9 +47,9 @@ class SearchReader {
   bool ReadBox(size_t index);
   bool Check();
 
-  CommandContext& ctx_;
+  const ArgumentReader& in_;
   const SearchForm form_;
-  const memtable::CollectionView& set_;
+  const MemberScores& scores_;
   SearchRequest request_;
   size_t at_ = 0;  // the option that is read
   bool from_member_ = false;
@@ -69,7 +68,7 @@ bool SearchReader::ReadStart() {
     case SearchForm::kByMember:
     case SearchForm::kByMemberReadOnly:
       at_ = 5;
-      return set_.size() == 0 || (ReadMember(2) && ReadCircle(3));
+      return !scores_ || (ReadMember(2) && ReadCircle(3));
     case SearchForm::kSearch:
       at_ = 2;
       return true;
@@ -100,7 +99,7 @@ bool SearchReader::ReadWord() {
 }
 
 bool SearchReader::ReadCount() {
-  const auto count = IntegerArgument(ctx_, ++at_);
+  const auto count = in_.Integer(++at_);
   if (!count) return false;
   if (*count <= 0) return Refuse("ERR COUNT must be > 0");
   request_.count = static_cast<uint64_t>(*count);
@@ -123,7 +122,7 @@ bool SearchReader::ReadSearchOption() {
   if (Is("frommember") && Has(1) && !from_position_) {
     at_ += 1;
     from_member_ = true;
-    return set_.size() == 0 || ReadMember(index);
+    return !scores_ || ReadMember(index);
   }
   if (Is("fromlonlat") && Has(2) && !from_member_) {
     at_ += 2;
@@ -144,23 +143,23 @@ bool SearchReader::ReadSearchOption() {
 }
 
 bool SearchReader::ReadMember(size_t index) {
-  const auto score = memtable::ScoreOf(set_, ctx_.access.keyspace().seed(), ctx_.args[index]);
+  const auto score = scores_(in_.args()[index]);
   if (!score) return Refuse("ERR could not decode requested zset member");
   request_.shape.centre = PositionOf(*score);
   return true;
 }
 
 bool SearchReader::ReadPosition(size_t index) {
-  const auto position = PositionArgument(ctx_, index);
+  const auto position = PositionArgument(in_, index);
   if (position) request_.shape.centre = *position;
   return position.has_value();
 }
 
 bool SearchReader::ReadCircle(size_t index) {
-  const auto radius = DoubleArgument(ctx_, index, "ERR need numeric radius");
+  const auto radius = in_.Double(index, "ERR need numeric radius");
   if (!radius) return false;
   if (*radius < 0) return Refuse("ERR radius cannot be negative");
-  const auto unit = UnitArgument(ctx_, index + 1);
+  const auto unit = UnitArgument(in_, index + 1);
   if (!unit) return false;
   request_.shape.radius = *radius;
   request_.shape.metres_per_unit = *unit;
@@ -168,12 +167,12 @@ bool SearchReader::ReadCircle(size_t index) {
 }
 
 bool SearchReader::ReadBox(size_t index) {
-  const auto width = DoubleArgument(ctx_, index, "ERR need numeric width");
+  const auto width = in_.Double(index, "ERR need numeric width");
   if (!width) return false;
-  const auto height = DoubleArgument(ctx_, index + 1, "ERR need numeric height");
+  const auto height = in_.Double(index + 1, "ERR need numeric height");
   if (!height) return false;
   if (*height < 0 || *width < 0) return Refuse("ERR height or width cannot be negative");
-  const auto unit = UnitArgument(ctx_, index + 2);
+  const auto unit = UnitArgument(in_, index + 2);
   if (!unit) return false;
   request_.shape.is_box = true;
   request_.shape.width = *width;
@@ -192,11 +191,11 @@ bool SearchReader::Check() {
   }
   if (IsSearch() && !from_member_ && !from_position_) {
     return Refuse(fmt::format("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {}",
-                              UntilNul(ctx_.args[0])));
+                              UntilNul(in_.args()[0])));
   }
   if (IsSearch() && !is_circle_ && !is_box_) {
     return Refuse(fmt::format("ERR exactly one of BYRADIUS and BYBOX can be specified for {}",
-                              UntilNul(ctx_.args[0])));
+                              UntilNul(in_.args()[0])));
   }
   if (request_.any && request_.count == 0)
     return Refuse("ERR the ANY argument requires COUNT argument");
@@ -208,9 +207,9 @@ bool SearchReader::Check() {
 
 }  // namespace
 
-std::optional<SearchRequest> ReadSearch(CommandContext& ctx, SearchForm form,
-                                        const memtable::CollectionView& set) {
-  return SearchReader(ctx, form, set).Read();
+std::optional<SearchRequest> ReadSearch(const ArgumentReader& in, SearchForm form,
+                                        const MemberScores& scores) {
+  return SearchReader(in, form, scores).Read();
 }
 
 }  // namespace holdfast::commands::geo

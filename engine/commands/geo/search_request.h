@@ -3,11 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string_view>
 
-#include "engine/commands/context.h"
 #include "engine/commands/geo/shape.h"
-#include "memtable/collection.h"
+#include "engine/commands/shared/argument_reader.h"
 
 namespace holdfast::commands::geo {
 
@@ -35,9 +36,12 @@ struct SearchRequest {
   bool store_distances = false;  // instead of the members' own scores
 };
 
-// Null: an error was answered. The searched set may be empty, which is the same as absent: the
-// arguments are checked all the same, but where a member has to say something about them.
-std::optional<SearchRequest> ReadSearch(CommandContext& ctx, SearchForm form,
-                                        const memtable::CollectionView& set);
+// Returns the score of a member of the searched set, or nullopt if there is no such member.
+using MemberScores = std::function<std::optional<double>(std::string_view member)>;
+
+// Returns nullopt after it has passed an error to the reader. `scores` is empty if the key does not
+// exist. The arguments are still checked then, except for those that depend on a member.
+std::optional<SearchRequest> ReadSearch(const ArgumentReader& in, SearchForm form,
+                                        const MemberScores& scores);
 
 }  // namespace holdfast::commands::geo

@@ -1,6 +1,7 @@
 // The rows of the geo family.
 #include "engine/commands/geo/arguments.h"
 #include "engine/commands/geo/handlers.h"
+#include "engine/commands/geo/plans.h"
 #include "engine/commands/spec/families.h"
 #include "engine/commands/spec/row_parts.h"
 
@@ -68,6 +69,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoAdd,
+     .plan = PlanGeoAdd,
      .summary = "Adds members with their positions to a sorted set.",
      .since = "3.2.0",
      .complexity = "O(log(N)) for each member, where N is the size of the sorted set.",
@@ -81,6 +83,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoDist,
+     .plan = PlanGeoDist,
      .summary = "Returns the distance between two members.",
      .since = "3.2.0",
      .complexity = "O(1)",
@@ -93,6 +96,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoHash,
+     .plan = PlanGeoPos,
      .summary = "Returns the positions of members as standard geohash strings.",
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
@@ -105,6 +109,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoPos,
+     .plan = PlanGeoPos,
      .summary = "Returns the positions of members.",
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
@@ -118,6 +123,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoRadius,
+     .plan = PlanGeoRadius,
      .summary = "Finds the members within a radius of a position, and returns or stores them.",
      .since = "3.2.0",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
@@ -134,6 +140,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoRadiusRo,
+     .plan = PlanGeoRadiusRo,
      .summary = "Returns the members within a radius of a position.",
      .since = "3.2.10",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
@@ -151,6 +158,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoRadiusByMember,
+     .plan = PlanGeoRadiusByMember,
      .summary = "Finds the members within a radius of another member, and returns or stores them.",
      .since = "3.2.0",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
@@ -168,6 +176,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoRadiusByMemberRo,
+     .plan = PlanGeoRadiusByMemberRo,
      .summary = "Returns the members within a radius of another member.",
      .since = "3.2.10",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
@@ -183,6 +192,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kGeo,
      .locking = Locking::kKeys,
      .handler = GeoSearch,
+     .plan = PlanGeoSearch,
      .summary = "Returns members within a circle or a box.",
      .since = "6.2.0",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
@@ -198,6 +208,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = GeoSearchStore,
+     .plan = PlanGeoSearchStore,
      .summary = "Stores members within a circle or a box as a sorted set.",
      .since = "6.2.0",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "

@@ -2,11 +2,10 @@
 #include <cmath>
 #include <vector>
 
-#include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/sorted_set/add_request.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/config/config.h"
-#include "holdfast/number.h"
 #include "memtable/sorted_items.h"
 
 namespace holdfast::commands {
@@ -14,84 +13,10 @@ namespace holdfast::commands {
 using keyspace::CollectionChange;
 using memtable::Entry;
 using memtable::ValueType;
+using sorted_set::Addition;
+using sorted_set::AddOptions;
 
 namespace {
-
-struct AddOptions {
-  bool only_new = false;       // NX
-  bool only_existing = false;  // XX
-  bool only_greater = false;   // GT
-  bool only_less = false;      // LT
-  bool counts_changed = false;
-  bool increments = false;
-  size_t first = 2;  // of the pairs
-};
-
-// ZADD key [NX|XX] [GT|LT] [CH] [INCR] score member ...: ZINCRBY, too, takes these for options.
-std::optional<AddOptions> ParseAddOptions(CommandContext& ctx, AddOptions options) {
-  for (; options.first < ctx.args.size(); ++options.first) {
-    const std::string_view option = ctx.args[options.first];
-    if (IsToken(option, "nx")) {
-      options.only_new = true;
-    } else if (IsToken(option, "xx")) {
-      options.only_existing = true;
-    } else if (IsToken(option, "ch")) {
-      options.counts_changed = true;
-    } else if (IsToken(option, "incr")) {
-      options.increments = true;
-    } else if (IsToken(option, "gt")) {
-      options.only_greater = true;
-    } else if (IsToken(option, "lt")) {
-      options.only_less = true;
-    } else {
-      break;
-    }
-  }
-  const size_t rest = ctx.args.size() - options.first;
-  const auto refuse = [&](std::string_view error) {
-    ctx.reply.Error(error);
-    return std::nullopt;
-  };
-  if (rest == 0 || rest % 2 != 0) return refuse(errors::kSyntax);
-  if (options.only_new && options.only_existing)
-    return refuse("ERR XX and NX options at the same time are not compatible");
-  if (options.only_new + options.only_greater + options.only_less > 1)
-    return refuse("ERR GT, LT, and/or NX options at the same time are not compatible");
-  if (options.increments && rest > 2)
-    return refuse("ERR INCR option supports a single increment-element pair");
-  return options;
-}
-
-// All of them, before anything changes.
-std::optional<std::vector<double>> ParseScores(CommandContext& ctx, size_t first) {
-  std::vector<double> scores;
-  scores.reserve((ctx.args.size() - first) / 2);
-  for (size_t i = first; i < ctx.args.size(); i += 2) {
-    const auto whole = ParseInteger(ctx.args[i]);
-    const auto score = whole ? static_cast<double>(*whole) : DoubleArgument(ctx, i);
-    if (!score) return std::nullopt;
-    scores.push_back(*score);
-  }
-  return scores;
-}
-
-// What becomes of one member.
-struct Addition {
-  std::optional<double> old;
-  double score = 0;
-  bool wanted = false;  // by the options
-
-  bool Changes() const { return wanted && (!old || *old != score); }
-};
-
-Addition Plan(const AddOptions& options, std::optional<double> old, double score) {
-  if (!old) return {.old = old, .score = score, .wanted = !options.only_existing};
-  if (options.only_new) return {.old = old, .score = *old, .wanted = false};
-  if (options.increments) score += *old;
-  const bool stays =
-      (options.only_less && score >= *old) || (options.only_greater && score <= *old);
-  return {.old = old, .score = score, .wanted = !stays};
-}
 
 class Additions {
  public:
@@ -102,7 +27,7 @@ class Additions {
 
   Addition Add(std::string_view member, double score) {
     const auto old = memtable::ScoreOf(change_.view(), change_.order().seed, member);
-    const Addition addition = Plan(options_, old, score);
+    const Addition addition = AdditionOf(options_, old, score);
     if (std::isnan(addition.score) || !addition.Changes()) return addition;
     memtable::PutScore(change_.Edit(), member, old, addition.score);
     ++changed_;
@@ -137,7 +62,7 @@ class Additions {
 void AddMembers(CommandContext& ctx, const AddOptions& named) {
   const auto options = ParseAddOptions(ctx, named);
   if (!options) return;
-  const auto scores = ParseScores(ctx, options->first);
+  const auto scores = sorted_set::ParseScores(ctx, options->first);
   if (!scores) return;
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kSortedSet)) return;

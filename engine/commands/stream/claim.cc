@@ -1,17 +1,13 @@
 // Pending entries that go to another consumer. Entries that have gone from the stream are pending
 // no longer: they are forgotten when somebody would claim them.
-#include <fmt/core.h>
-
-#include <algorithm>
 #include <vector>
 
-#include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/stream/group_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
-#include "holdfast/bytes.h"
 
 namespace holdfast::commands {
 
@@ -27,11 +23,6 @@ namespace {
 
 constexpr size_t kGroup = 2;
 constexpr size_t kConsumer = 3;
-
-std::optional<int64_t> LeastIdle(CommandContext& ctx, std::string_view error) {
-  const auto idle = IntegerArgument(ctx, 4, error);
-  return idle ? std::optional(std::max<int64_t>(*idle, 0)) : std::nullopt;
-}
 
 // The key's group; null: an error was answered.
 std::optional<StreamGroup> ClaimedGroup(CommandContext& ctx, const Entry* entry) {
@@ -63,76 +54,6 @@ void ReplyClaimed(CommandContext& ctx, const CollectionView& stream,
 }
 
 // ---- XCLAIM
-
-struct ClaimOptions {
-  int64_t least_idle_ms = 0;
-  std::vector<StreamId> ids;
-  std::optional<int64_t> delivered_ms;
-  int64_t deliveries = -1;  // below 0: one more than before
-  bool force = false;
-  bool only_ids = false;  // JUSTID
-  StreamId last_id;
-};
-
-class ClaimParser {
- public:
-  explicit ClaimParser(CommandContext& ctx) : ctx_(ctx) {}
-
-  std::optional<ClaimOptions> Parse() {
-    const auto idle = LeastIdle(ctx_, "ERR Invalid min-idle-time argument for XCLAIM");
-    if (!idle) return std::nullopt;
-    options_.least_idle_ms = *idle;
-    size_t at = 5;
-    for (; at < ctx_.args.size(); ++at) {
-      const auto id = ParseId(ctx_.args[at], IdForm::kPlain);
-      if (!id) break;
-      options_.ids.push_back(id->id);
-    }
-    for (; at < ctx_.args.size(); ++at) {
-      if (!ParseOption(at)) return std::nullopt;
-    }
-    return std::move(options_);
-  }
-
- private:
-  std::optional<int64_t> Number(size_t& at, std::string_view name) {
-    return IntegerArgument(ctx_, ++at,
-                           fmt::format("ERR Invalid {} option argument for XCLAIM", name));
-  }
-
-  // False: an error was answered.
-  bool ParseOption(size_t& at) {
-    const std::string_view option = ctx_.args[at];
-    const bool has_value = at + 1 < ctx_.args.size();
-    if (IsToken(option, "force")) {
-      options_.force = true;
-    } else if (IsToken(option, "justid")) {
-      options_.only_ids = true;
-    } else if (has_value && IsToken(option, "idle")) {
-      const auto idle = Number(at, "IDLE");
-      if (!idle) return false;
-      options_.delivered_ms = CheckedSub<int64_t>(ctx_.now_ms, *idle).value_or(-1);
-    } else if (has_value && IsToken(option, "time")) {
-      options_.delivered_ms = Number(at, "TIME");
-      return options_.delivered_ms.has_value();
-    } else if (has_value && IsToken(option, "retrycount")) {
-      const auto count = Number(at, "RETRYCOUNT");
-      options_.deliveries = count.value_or(0);
-      return count.has_value();
-    } else if (has_value && IsToken(option, "lastid")) {
-      const auto id = IdArgument(ctx_, ++at);
-      options_.last_id = id.value_or(StreamId());
-      return id.has_value();
-    } else {
-      ctx_.reply.Error(fmt::format("ERR Unrecognized XCLAIM option '{}'", UntilNul(option)));
-      return false;
-    }
-    return true;
-  }
-
-  CommandContext& ctx_;
-  ClaimOptions options_;
-};
 
 // True: the consumer has it now.
 bool Claim(CommandContext& ctx, const ClaimOptions& options, int64_t delivered_ms,
@@ -166,7 +87,7 @@ void XClaim(CommandContext& ctx) {
   Entry* entry = ctx.access.ReadForWrite(ctx.keys[0]);
   const auto group = ClaimedGroup(ctx, entry);
   if (!group) return;
-  const auto options = ClaimParser(ctx).Parse();
+  const auto options = ParseClaim(ctx);
   if (!options) return;
   const int64_t given_ms = options->delivered_ms.value_or(ctx.now_ms);
   const int64_t delivered_ms = given_ms < 0 || given_ms > ctx.now_ms ? ctx.now_ms : given_ms;
@@ -194,37 +115,6 @@ void XClaim(CommandContext& ctx) {
 
 namespace {
 
-struct AutoClaimOptions {
-  int64_t least_idle_ms = 0;
-  StreamId first;
-  uint64_t count = 100;
-  bool only_ids = false;
-};
-
-std::optional<AutoClaimOptions> ParseAutoClaim(CommandContext& ctx) {
-  constexpr int64_t kMostCount = INT64_MAX / 16;
-  AutoClaimOptions options;
-  const auto idle = LeastIdle(ctx, "ERR Invalid min-idle-time argument for XAUTOCLAIM");
-  if (!idle) return std::nullopt;
-  options.least_idle_ms = *idle;
-  const auto first = FirstOfRange(ctx, 5);
-  if (!first) return std::nullopt;
-  options.first = *first;
-  for (size_t i = 6; i < ctx.args.size(); ++i) {
-    if (i + 1 < ctx.args.size() && IsToken(ctx.args[i], "count")) {
-      const auto count = RangedIntegerArgument(ctx, ++i, 1, kMostCount, "ERR COUNT must be > 0");
-      if (!count) return std::nullopt;
-      options.count = static_cast<uint64_t>(*count);
-    } else if (IsToken(ctx.args[i], "justid")) {
-      options.only_ids = true;
-    } else {
-      ctx.reply.Error(errors::kSyntax);
-      return std::nullopt;
-    }
-  }
-  return options;
-}
-
 // What XAUTOCLAIM looks at, and where it goes on.
 struct Candidates {
   std::vector<PendingEntry> gone;  // from the stream
@@ -234,17 +124,15 @@ struct Candidates {
 
 Candidates FindCandidates(const CommandContext& ctx, const CollectionView& stream, uint32_t group,
                           const AutoClaimOptions& options) {
-  constexpr uint64_t kLooksForEach = 10;
   Candidates found;
   memtable::PendingWalk pending(stream, group, options.first);
-  uint64_t looks = options.count * kLooksForEach;
+  uint64_t looks = options.MostLooks();
   PendingEntry entry;
   for (uint64_t left = options.count; looks > 0 && left > 0 && pending.Next(entry); --looks) {
     if (!memtable::HasEntry(stream, entry.id)) {
       found.gone.push_back(entry);
       --left;
-    } else if (ctx.now_ms - entry.delivered_ms >= options.least_idle_ms ||
-               options.least_idle_ms == 0) {
+    } else if (options.IsIdle(entry, ctx.now_ms)) {
       found.claimed.push_back(entry);
       --left;
     }

@@ -29,20 +29,20 @@ std::optional<uint64_t> ParseUnsigned(std::string_view text) {
   return value;
 }
 
-std::optional<StreamId> EndOfRange(CommandContext& ctx, size_t index, bool first) {
-  const std::string_view argument = ctx.args[index];
+std::optional<StreamId> EndOfRange(const ArgumentReader& reader, size_t index, bool first) {
+  const std::string_view argument = reader.args()[index];
   const bool excluded = argument.size() > 1 && argument[0] == '(';
   const auto parsed = ParseId(excluded ? argument.substr(1) : argument,
                               excluded ? IdForm::kPlain : IdForm::kOfRange, first ? 0 : UINT64_MAX);
   if (!parsed) {
-    ReplyInvalidId(ctx);
+    ReplyInvalidId(reader);
     return std::nullopt;
   }
   if (!excluded) return parsed->id;
   const auto next = first ? parsed->id.Next() : parsed->id.Previous();
   if (!next)
-    ctx.reply.Error(first ? "ERR invalid start ID for the interval"
-                          : "ERR invalid end ID for the interval");
+    reader.Refuse(first ? "ERR invalid start ID for the interval"
+                        : "ERR invalid end ID for the interval");
   return next;
 }
 
@@ -64,33 +64,33 @@ std::optional<ParsedId> ParseId(std::string_view argument, IdForm form, uint64_t
   return ParsedId{{*ms, *seq}};
 }
 
-void ReplyInvalidId(CommandContext& ctx) {
-  ctx.reply.Error("ERR Invalid stream ID specified as stream command argument");
+void ReplyInvalidId(const ArgumentReader& reader) {
+  reader.Refuse("ERR Invalid stream ID specified as stream command argument");
 }
 
-std::optional<StreamId> IdArgument(CommandContext& ctx, size_t index, IdForm form) {
-  const auto parsed = ParseId(ctx.args[index], form);
+std::optional<StreamId> IdArgument(const ArgumentReader& reader, size_t index, IdForm form) {
+  const auto parsed = ParseId(reader.args()[index], form);
   if (parsed) return parsed->id;
-  ReplyInvalidId(ctx);
+  ReplyInvalidId(reader);
   return std::nullopt;
 }
 
-std::optional<std::vector<StreamId>> IdArguments(CommandContext& ctx, size_t first) {
+std::optional<std::vector<StreamId>> IdArguments(const ArgumentReader& reader, size_t first) {
   std::vector<StreamId> ids;
-  ids.reserve(ctx.args.size() - first);
-  for (size_t i = first; i < ctx.args.size(); ++i) {
-    const auto id = IdArgument(ctx, i);
+  ids.reserve(reader.args().size() - first);
+  for (size_t i = first; i < reader.args().size(); ++i) {
+    const auto id = IdArgument(reader, i);
     if (!id) return std::nullopt;
     ids.push_back(*id);
   }
   return ids;
 }
 
-std::optional<StreamId> FirstOfRange(CommandContext& ctx, size_t index) {
-  return EndOfRange(ctx, index, true);
+std::optional<StreamId> FirstOfRange(const ArgumentReader& reader, size_t index) {
+  return EndOfRange(reader, index, true);
 }
-std::optional<StreamId> LastOfRange(CommandContext& ctx, size_t index) {
-  return EndOfRange(ctx, index, false);
+std::optional<StreamId> LastOfRange(const ArgumentReader& reader, size_t index) {
+  return EndOfRange(reader, index, false);
 }
 
 void ReplyId(ReplySink& reply, const StreamId& id) {

@@ -1,5 +1,5 @@
 // Ids among a stream command's arguments, as Redis reads them, and entries in its replies. The
-// functions that take a context answer the error themselves and return nullopt.
+// functions that take a reader report the error to it and return nullopt.
 //
 // Plain functions; what answers entries is called under the locks of their key, or of what was
 // shared.
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "engine/commands/context.h"
+#include "engine/commands/shared/argument_reader.h"
 #include "memtable/stream_items.h"
 
 namespace holdfast::commands {
@@ -27,14 +28,15 @@ struct ParsedId {
 };
 // `missing_seq`: of an id without its second number.
 std::optional<ParsedId> ParseId(std::string_view argument, IdForm form, uint64_t missing_seq = 0);
-std::optional<memtable::StreamId> IdArgument(CommandContext& ctx, size_t index,
+std::optional<memtable::StreamId> IdArgument(const ArgumentReader& reader, size_t index,
                                              IdForm form = IdForm::kPlain);
-std::optional<std::vector<memtable::StreamId>> IdArguments(CommandContext& ctx, size_t first);
-void ReplyInvalidId(CommandContext& ctx);
+std::optional<std::vector<memtable::StreamId>> IdArguments(const ArgumentReader& reader,
+                                                           size_t first);
+void ReplyInvalidId(const ArgumentReader& reader);
 
 // The ends of a range, which it includes; "(" excludes one.
-std::optional<memtable::StreamId> FirstOfRange(CommandContext& ctx, size_t index);
-std::optional<memtable::StreamId> LastOfRange(CommandContext& ctx, size_t index);
+std::optional<memtable::StreamId> FirstOfRange(const ArgumentReader& reader, size_t index);
+std::optional<memtable::StreamId> LastOfRange(const ArgumentReader& reader, size_t index);
 
 void ReplyId(ReplySink& reply, const memtable::StreamId& id);
 void ReplyEntry(ReplySink& reply, const memtable::StreamEntry& entry);

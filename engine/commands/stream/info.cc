@@ -9,6 +9,7 @@
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
 #include "memtable/stream_groups.h"
 
 namespace holdfast::commands {
@@ -176,23 +177,6 @@ void ReplyFull(ReplySink& reply, const CollectionView& stream, uint64_t most) {
   const std::vector<StreamGroup> groups = memtable::GroupsOf(stream);
   reply.Array(groups.size());
   for (const StreamGroup& group : groups) ReplyFullGroup(reply, info, stream, group, most);
-}
-
-// FULL [COUNT count]. Null: an error was answered.
-std::optional<uint64_t> ParseFull(CommandContext& ctx) {
-  constexpr int64_t kUsualCount = 10;
-  constexpr size_t kFull = 3;
-  const size_t options = ctx.args.size() - kFull;
-  const bool valid = IsToken(ctx.args[kFull], "full") &&
-                     (options == 1 || (options == 3 && IsToken(ctx.args[kFull + 1], "count")));
-  if (!valid) {
-    ReplySubcommandSyntax(ctx);
-    return std::nullopt;
-  }
-  if (options == 1) return kUsualCount;
-  const auto count = IntegerArgument(ctx, kFull + 2);
-  if (!count) return std::nullopt;
-  return static_cast<uint64_t>(*count < 0 ? kUsualCount : *count);
 }
 
 }  // namespace

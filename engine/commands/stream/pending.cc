@@ -4,10 +4,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
 #include "holdfast/check.h"
 #include "memtable/stream_groups.h"
@@ -61,42 +61,6 @@ void XAck(CommandContext& ctx) {
 
 namespace {
 
-struct PendingRange {
-  int64_t least_idle_ms = 0;
-  StreamId first;
-  StreamId last;
-  uint64_t count = 0;
-  std::optional<std::string_view> consumer;
-};
-
-// XPENDING key group [IDLE ms] first last count [consumer]
-std::optional<PendingRange> ParsePendingRange(CommandContext& ctx) {
-  PendingRange range;
-  size_t at = 3;
-  if (IsToken(ctx.args[at], "idle")) {
-    const auto idle = IntegerArgument(ctx, at + 1);
-    if (!idle) return std::nullopt;
-    constexpr size_t kLeastArguments = 8;
-    if (ctx.args.size() < kLeastArguments) {
-      ctx.reply.Error(errors::kSyntax);
-      return std::nullopt;
-    }
-    range.least_idle_ms = *idle;
-    at += 2;
-  }
-  const auto count = IntegerArgument(ctx, at + 2);
-  if (!count) return std::nullopt;
-  range.count = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
-  const auto first = FirstOfRange(ctx, at);
-  if (!first) return std::nullopt;
-  const auto last = LastOfRange(ctx, at + 1);
-  if (!last) return std::nullopt;
-  range.first = *first;
-  range.last = *last;
-  if (at + 3 < ctx.args.size()) range.consumer = ctx.args[at + 3];
-  return range;
-}
-
 void ReplySummary(ReplySink& reply, const CollectionView& stream, const StreamGroup& group) {
   reply.Array(4);
   reply.Integer(static_cast<int64_t>(group.pending));
@@ -132,8 +96,7 @@ void ReplyRange(CommandContext& ctx, const CollectionView& stream, const StreamG
     if (entry.id > range.last) break;
     if (consumer && entry.consumer != consumer->number) continue;
     --left;
-    const bool rested = ctx.now_ms - entry.delivered_ms >= range.least_idle_ms;
-    if (range.least_idle_ms == 0 || rested) found.push_back(entry);
+    if (range.IsIdle(entry, ctx.now_ms)) found.push_back(entry);
   }
   ctx.reply.Array(found.size());
   for (const PendingEntry& entry : found) {
@@ -148,9 +111,7 @@ void ReplyRange(CommandContext& ctx, const CollectionView& stream, const StreamG
 }  // namespace
 
 void XPending(CommandContext& ctx) {
-  const size_t arguments = ctx.args.size();
-  const bool summary = arguments == 3;
-  if (!summary && (arguments < 6 || arguments > 9)) return ctx.reply.Error(errors::kSyntax);
+  const bool summary = ctx.args.size() == 3;
   std::optional<PendingRange> range;
   if (!summary) {
     range = ParsePendingRange(ctx);

@@ -8,12 +8,14 @@
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
 #include "engine/commands/stream/read_arguments.h"
 
 namespace holdfast::commands {
 
 using memtable::CollectionView;
 using memtable::Entry;
+using memtable::EntryRange;
 using memtable::EntryWalk;
 using memtable::RecordKey;
 using memtable::StreamId;
@@ -21,60 +23,32 @@ using memtable::ValueType;
 
 namespace {
 
-struct IdRange {
-  StreamId first;
-  StreamId last = memtable::kLastStreamId;
-};
-
-// About how many entries a range has, by how many blocks it spans.
-uint64_t GuessEntries(const CollectionView& stream, const IdRange& range) {
+// About how many entries a range has, by how many blocks it spans. No cold page is read for this.
+uint64_t GuessEntries(const CollectionView& stream, const EntryRange& range) {
   constexpr uint64_t kFew = 1000;
   const uint64_t length = memtable::HeadOf(stream).length;
-  if (length <= kFew || range.last < range.first) return length;
+  const uint64_t most = range.count == 0 ? length : std::min(range.count, length);
+  if (most <= kFew || range.last < range.first) return most;
+  if (stream.HasColdParts())
+    return std::min(most, memtable::SpanOfEntries(stream.object()->pages, range).entries);
   const uint64_t blocks = memtable::BlocksOf(stream);
   const uint64_t from = memtable::RecordsBefore(stream, RecordKey::Entries(range.first));
   const uint64_t to = memtable::RecordsBefore(stream, RecordKey::Entries(range.last));
-  return std::min(length, (to - from + 1) * (length / blocks + 1));
-}
-
-uint64_t AtMost(uint64_t count, uint64_t entries) {
-  return count == 0 ? entries : std::min(count, entries);
-}
-
-// COUNT; 0 stands for all, so none is told apart.
-struct RangeCount {
-  uint64_t count = 0;
-  bool none = false;
-};
-std::optional<RangeCount> ParseCount(CommandContext& ctx) {
-  RangeCount parsed;
-  for (size_t i = 4; i < ctx.args.size(); i += 2) {
-    if (!IsToken(ctx.args[i], "count") || i + 1 == ctx.args.size()) {
-      ctx.reply.Error(errors::kSyntax);
-      return std::nullopt;
-    }
-    const auto count = IntegerArgument(ctx, i + 1);
-    if (!count) return std::nullopt;
-    parsed = {static_cast<uint64_t>(std::max<int64_t>(*count, 0)), *count <= 0};
-  }
-  return parsed;
+  return std::min(most, (to - from + 1) * (length / blocks + 1));
 }
 
 void AnswerRange(CommandContext& ctx, bool backwards) {
-  const auto first = FirstOfRange(ctx, backwards ? 3 : 2);
-  if (!first) return;
-  const auto last = LastOfRange(ctx, backwards ? 2 : 3);
-  if (!last) return;
-  const auto parsed = ParseCount(ctx);
+  const auto parsed = ParseRange(ctx, backwards);
   if (!parsed) return;
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
   if (entry == nullptr) return ctx.reply.Array(0);
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kStream)) return;
   if (parsed->none) return ctx.reply.NullArray();
   const CollectionView stream(entry);
-  const uint64_t entries = AtMost(parsed->count, GuessEntries(stream, {*first, *last}));
-  AnswerItems(ctx, stream, entries, [&](const CollectionView& shared) {
-    ReplyEntries(ctx.reply, EntriesOf(EntryWalk(shared, *first, *last, backwards), parsed->count));
+  const EntryRange& range = parsed->range;
+  AnswerItems(ctx, stream, GuessEntries(stream, range), [&](const CollectionView& shared) {
+    const EntryWalk walk(shared, range.first, range.last, backwards);
+    ReplyEntries(ctx.reply, EntriesOf(walk, range.count));
   });
 }
 
@@ -137,7 +111,7 @@ void XRead(CommandContext& ctx) {
     const auto last = memtable::LastEntryId(stream);
     if (!last || *last <= (*ids)[i]) continue;
     found.push_back(i);
-    items += AtMost(parsed->count, GuessEntries(stream, {*(*ids)[i].Next()}));
+    items += GuessEntries(stream, {.first = *(*ids)[i].Next(), .count = parsed->count});
   }
   if (found.empty()) {
     const bool waits =

@@ -24,27 +24,27 @@ size_t ValuesOf(std::string_view option) {
 
 class ReadParser {
  public:
-  ReadParser(CommandContext& ctx, bool of_group) : ctx_(ctx), of_group_(of_group) {}
+  ReadParser(const ArgumentReader& reader, bool of_group) : reader_(reader), of_group_(of_group) {}
 
   std::optional<ReadArguments> Parse() {
     size_t at = 1;
     bool has_group = false;
-    for (; at < ctx_.args.size() && !IsToken(ctx_.args[at], "streams"); ++at) {
-      const std::string_view option = ctx_.args[at];
+    for (; at < reader_.args().size() && !IsToken(reader_.args()[at], "streams"); ++at) {
+      const std::string_view option = reader_.args()[at];
       const size_t values = ValuesOf(option);
-      if (!IsOption(option) || values >= ctx_.args.size() - at) return Refuse(errors::kSyntax);
+      if (!IsOption(option) || values >= reader_.args().size() - at) return Refuse(errors::kSyntax);
       if (!TakeOption(option, at)) return std::nullopt;
       has_group |= values == 2;
       at += values;
     }
-    if (at + 1 >= ctx_.args.size()) return Refuse(errors::kSyntax);
+    if (at + 1 >= reader_.args().size()) return Refuse(errors::kSyntax);
     parsed_.first_key = at + 1;
-    const size_t rest = ctx_.args.size() - parsed_.first_key;
+    const size_t rest = reader_.args().size() - parsed_.first_key;
     if (rest % 2 != 0) {
       return Refuse(
           fmt::format("ERR Unbalanced '{}' list of streams: for each stream key an ID or '{}' must "
                       "be specified.",
-                      ctx_.entry.spec->name, of_group_ ? '>' : '$'));
+                      of_group_ ? "xreadgroup" : "xread", of_group_ ? '>' : '$'));
     }
     if (of_group_ && !has_group) return Refuse("ERR Missing GROUP option for XREADGROUP");
     parsed_.streams = rest / 2;
@@ -53,26 +53,26 @@ class ReadParser {
 
  private:
   std::nullopt_t Refuse(std::string_view error) {
-    ctx_.reply.Error(error);
+    reader_.Refuse(error);
     return std::nullopt;
   }
 
   // False: an error was answered.
   bool TakeOption(std::string_view option, size_t at) {
     if (IsToken(option, "block")) {
-      if (ctx_.session.in_script) {
+      if (reader_.in_script()) {
         Refuse(fmt::format("ERR {} command is not allowed with BLOCK option from scripts",
-                           ctx_.args[0]));
+                           reader_.args()[0]));
         return false;
       }
-      parsed_.block_ms = RangedIntegerArgument(ctx_, at + 1, INT64_MIN, INT64_MAX,
-                                               "ERR timeout is not an integer or out of range");
+      parsed_.block_ms = reader_.IntegerIn(at + 1, INT64_MIN, INT64_MAX,
+                                           "ERR timeout is not an integer or out of range");
       if (parsed_.block_ms >= 0) return true;
       if (parsed_.block_ms) Refuse("ERR timeout is negative");
       return false;
     }
     if (IsToken(option, "count")) {
-      const auto count = IntegerArgument(ctx_, at + 1);
+      const auto count = reader_.Integer(at + 1);
       if (count) parsed_.count = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
       return count.has_value();
     }
@@ -86,20 +86,20 @@ class ReadParser {
       parsed_.acknowledged = true;
       return true;
     }
-    parsed_.group = ctx_.args[at + 1];
-    parsed_.consumer = ctx_.args[at + 2];
+    parsed_.group = reader_.args()[at + 1];
+    parsed_.consumer = reader_.args()[at + 2];
     return true;
   }
 
-  CommandContext& ctx_;
+  const ArgumentReader reader_;
   const bool of_group_;
   ReadArguments parsed_;
 };
 
 }  // namespace
 
-std::optional<ReadArguments> ParseReadArguments(CommandContext& ctx, bool of_group) {
-  return ReadParser(ctx, of_group).Parse();
+std::optional<ReadArguments> ParseReadArguments(const ArgumentReader& reader, bool of_group) {
+  return ReadParser(reader, of_group).Parse();
 }
 
 bool HasForReader(std::span<const std::string_view> args, keyspace::KeyAccess& access,

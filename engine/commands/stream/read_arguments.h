@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/commands/context.h"
+#include "engine/commands/shared/argument_reader.h"
 #include "memtable/stream_id.h"
 
 namespace holdfast::commands {
@@ -26,7 +27,7 @@ struct ReadArguments {
 };
 
 // All but the ids, which need the keys. Null: an error was answered.
-std::optional<ReadArguments> ParseReadArguments(CommandContext& ctx, bool of_group);
+std::optional<ReadArguments> ParseReadArguments(const ArgumentReader& reader, bool of_group);
 
 // Where the first key stands, for the key specs: what follows STREAMS, unless that is the value of
 // an option. 0: there is none.

@@ -19,13 +19,13 @@ namespace {
 
 class TrimParser {
  public:
-  TrimParser(CommandContext& ctx, bool adds) : ctx_(ctx), adds_(adds) {}
+  TrimParser(const ArgumentReader& reader, bool adds) : reader_(reader), adds_(adds) {}
 
   std::optional<TrimArguments> Parse() {
     constexpr size_t kFirstOption = 2;
-    for (at_ = kFirstOption; at_ < ctx_.args.size(); ++at_) {
-      const std::string_view option = ctx_.args[at_];
-      const bool has_value = at_ + 1 < ctx_.args.size();
+    for (at_ = kFirstOption; at_ < reader_.args().size(); ++at_) {
+      const std::string_view option = reader_.args()[at_];
+      const bool has_value = at_ + 1 < reader_.args().size();
       if (adds_ && UntilNul(option) == "*") break;
       if (has_value && (IsToken(option, "maxlen") || IsToken(option, "minid"))) {
         if (!ParseThreshold(IsToken(option, "maxlen"))) return std::nullopt;
@@ -36,7 +36,7 @@ class TrimParser {
       } else if (adds_) {
         parsed_.given_id = ParseId(option, IdForm::kOfEntry);
         if (parsed_.given_id) break;
-        ReplyInvalidId(ctx_);
+        ReplyInvalidId(reader_);
         return std::nullopt;
       } else {
         return Refuse(errors::kSyntax);
@@ -48,7 +48,7 @@ class TrimParser {
 
  private:
   std::nullopt_t Refuse(std::string_view error) {
-    ctx_.reply.Error(error);
+    reader_.Refuse(error);
     return std::nullopt;
   }
 
@@ -57,18 +57,18 @@ class TrimParser {
       Refuse("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
       return false;
     }
-    const std::string_view next = UntilNul(ctx_.args[at_ + 1]);
-    const bool has_operator = at_ + 2 < ctx_.args.size() && (next == "~" || next == "=");
+    const std::string_view next = UntilNul(reader_.args()[at_ + 1]);
+    const bool has_operator = at_ + 2 < reader_.args().size() && (next == "~" || next == "=");
     parsed_.trim.whole_blocks = has_operator && next == "~";
     at_ += has_operator ? 2 : 1;
     parsed_.threshold = at_;
     parsed_.trims = true;
     if (!by_length) {
-      const auto id = IdArgument(ctx_, at_);
+      const auto id = IdArgument(reader_, at_);
       parsed_.trim.min_id = id.value_or(StreamId());
       return id.has_value();
     }
-    const auto length = IntegerArgument(ctx_, at_);
+    const auto length = reader_.Integer(at_);
     if (!length) return false;
     if (*length < 0) {
       Refuse("ERR The MAXLEN argument must be >= 0.");
@@ -80,7 +80,7 @@ class TrimParser {
 
   bool ParseLimit() {
     parsed_.limits.push_back(at_);
-    const auto limit = IntegerArgument(ctx_, ++at_);
+    const auto limit = reader_.Integer(++at_);
     if (!limit) return false;
     if (*limit < 0) {
       Refuse("ERR The LIMIT argument must be >= 0.");
@@ -97,7 +97,7 @@ class TrimParser {
     if (!adds_ && !parsed_.trims)
       return Refuse("ERR syntax error, XTRIM must be called with a trimming strategy");
     // A log of Redis's has the limit that was given beside what resulted.
-    if (ctx_.access.replaying()) return parsed_;
+    if (reader_.replaying()) return parsed_;
     if (limit_ && !parsed_.trim.whole_blocks)
       return Refuse("ERR syntax error, LIMIT cannot be used without the special ~ option");
     if (parsed_.trim.whole_blocks)
@@ -109,11 +109,11 @@ class TrimParser {
   int64_t UsualLimit() const {
     constexpr int64_t kUnlimitedNodes = 10'000;
     constexpr int64_t kMost = 1'000'000;
-    const int64_t entries = ctx_.services.config->Integer("stream-node-max-entries");
+    const int64_t entries = reader_.config().Integer("stream-node-max-entries");
     return entries <= 0 ? kUnlimitedNodes : std::min(entries, kMost / 100) * 100;
   }
 
-  CommandContext& ctx_;
+  const ArgumentReader reader_;
   const bool adds_;
   size_t at_ = 0;
   std::optional<int64_t> limit_;
@@ -136,9 +136,9 @@ void LogWithId(const CommandContext& ctx, size_t at, std::string_view id) {
 
 }  // namespace
 
-std::optional<TrimArguments> ParseTrimArguments(CommandContext& ctx, bool adds) {
+std::optional<TrimArguments> ParseTrimArguments(const ArgumentReader& reader, bool adds) {
   constexpr size_t kFirst = 2;
-  if (!adds || ctx.args[kFirst] != "*") return TrimParser(ctx, adds).Parse();
+  if (!adds || reader.args()[kFirst] != "*") return TrimParser(reader, adds).Parse();
   std::optional<TrimArguments> parsed(std::in_place);  // as most streams grow
   parsed->id = kFirst;
   return parsed;
@@ -153,8 +153,8 @@ void LogWithResult(CommandContext& ctx, const TrimArguments& parsed,
   std::vector<std::string_view> command(ctx.args.begin(), ctx.args.end());
   if (!id.empty()) command[parsed.id] = id;
   const IntegerText length(static_cast<int64_t>(head.length));
-  const memtable::StreamIdText first(
-      memtable::FirstEntryId(stream).value_or(memtable::kLastStreamId));
+  const auto first_id = LogsFirstEntry(parsed) ? memtable::FirstEntryId(stream) : std::nullopt;
+  const memtable::StreamIdText first(first_id.value_or(memtable::kLastStreamId));
   command[parsed.threshold - 1] = "=";
   command[parsed.threshold] = parsed.trim.max_length ? length.view() : first.view();
   // LIMIT belongs to "~".

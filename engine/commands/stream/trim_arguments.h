@@ -23,8 +23,12 @@ struct TrimArguments {
 };
 
 // Null: an error was answered.
-std::optional<TrimArguments> ParseTrimArguments(CommandContext& ctx, bool adds);
+std::optional<TrimArguments> ParseTrimArguments(const ArgumentReader& reader, bool adds);
 
+// Whether LogWithResult looks up the first entry that is left.
+inline bool LogsFirstEntry(const TrimArguments& parsed) {
+  return parsed.trims && parsed.trim.whole_blocks && !parsed.trim.max_length;
+}
 // Logs the command with what resulted: `id` in the place of an XADD's (empty: it is none), and
 // exactly as many entries as are left.
 void LogWithResult(CommandContext& ctx, const TrimArguments& parsed,

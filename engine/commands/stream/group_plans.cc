@@ -1,0 +1,251 @@
+// The plans of the commands that work with consumer groups.
+#include <algorithm>
+#include <vector>
+
+#include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
+#include "engine/commands/stream/plans.h"
+#include "engine/commands/stream/read_arguments.h"
+#include "engine/commands/stream/stream_wants.h"
+
+namespace holdfast::commands {
+
+using memtable::PendingEntry;
+using memtable::ReadAhead;
+using memtable::RecordKey;
+using memtable::StreamConsumer;
+using memtable::StreamGroup;
+using memtable::StreamId;
+
+// ---- XGROUP subcommand key group [consumer]
+
+void PlanXGroupCreate(PlanContext& plan) {
+  StreamWants wants(plan);
+  wants.HeadPage();
+  wants.Group(plan.args[3]);
+  // After the highest number has been assigned, a free one is searched among all groups.
+  if (memtable::HeadOf(plan.view).next_group == UINT32_MAX) wants.AllGroups();
+}
+
+void PlanXGroupSetId(PlanContext& plan) { StreamWants(plan).Group(plan.args[3]); }
+
+void PlanXGroupDestroy(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[3]);
+  if (!group) return;
+  wants.HeadPage();
+  for (const auto& [from, to] : memtable::RecordsOfGroup(group->number)) {
+    wants.Cut(from, false);
+    wants.Cut(to, false);
+  }
+}
+
+void PlanXGroupCreateConsumer(PlanContext& plan) {
+  StreamWants wants(plan);
+  if (const auto group = wants.Group(plan.args[3]))
+    wants.ConsumerOrRoom(group->number, plan.args[4]);
+}
+
+void PlanXGroupDelConsumer(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[3]);
+  if (!group) return;
+  const auto consumer = wants.Consumer(group->number, plan.args[4]);
+  if (!consumer) return;
+  uint64_t left = consumer->pending;
+  wants.WalkPending(*group, {.expected = left}, [&](const PendingEntry& entry) {
+    if (entry.consumer == consumer->number) --left;
+    return left > 0;
+  });
+}
+
+// ---- XREADGROUP
+
+namespace {
+
+// Wants the pages in which the entries of the range become pending. If the group was set back, some
+// of them are pending already, and are taken from their consumers.
+void WantRoomForPending(StreamWants& wants, const StreamGroup& group,
+                        const memtable::EntryRange& range) {
+  uint64_t count = 0;
+  StreamId last;
+  memtable::EntryWalk walk(wants.view(), range.first, range.last);
+  for (memtable::StreamEntry entry;
+       (range.count == 0 || count < range.count) && walk.Next(entry);) {
+    last = entry.id;
+    ++count;
+  }
+  if (count == 0) return;
+  const RecordKey from = RecordKey::Pending(group.number, range.first);
+  const RecordKey to = RecordKey::Pending(group.number, last);
+  const bool has_first = wants.Cut(from, false);
+  if (!wants.Record(to) || !has_first) return;
+  const uint64_t pending = memtable::RankOf(wants.view(), memtable::CutAt(wants.view(), to, true)) -
+                           memtable::RecordsBefore(wants.view(), from);
+  if (pending == 0) return;
+  wants.WalkPending(group, {.first = range.first, .last = last, .expected = pending},
+                    [&](const PendingEntry& entry) {
+                      wants.Owner(group.number, entry);
+                      return entry.id < last;
+                    });
+}
+
+void WantNewEntries(StreamWants& wants, const StreamGroup& group, uint64_t count,
+                    bool acknowledged) {
+  if (group.last_id >= memtable::HeadOf(wants.view()).last_id) return;
+  const memtable::EntryRange range{.first = *group.last_id.Next(), .count = count};
+  const bool has_entries = wants.Entries(range, ReadAhead::kForward);
+  wants.FirstEntry();
+  if (acknowledged) return;
+  if (has_entries) return WantRoomForPending(wants, group, range);
+  wants.Cut(RecordKey::Pending(group.number, range.first), false);
+}
+
+void WantHistory(StreamWants& wants, const StreamGroup& group, const StreamConsumer& consumer,
+                 const StreamId& first, uint64_t count) {
+  uint64_t left = count == 0 ? consumer.pending : std::min(count, consumer.pending);
+  wants.WalkPending(group, {.first = first, .expected = left}, [&](const PendingEntry& pending) {
+    if (pending.consumer != consumer.number) return left > 0;
+    // The search for a deleted entry goes on to the next one that exists.
+    if (wants.Record(RecordKey::Entries(pending.id))) {
+      wants.Probe([&] {
+        memtable::StreamEntry entry;
+        memtable::EntryWalk(wants.view(), pending.id, pending.id).Next(entry);
+      });
+    }
+    return --left > 0;
+  });
+}
+
+}  // namespace
+
+void PlanXReadGroup(PlanContext& plan) {
+  const auto parsed = ParseReadArguments(plan, true);
+  if (!parsed) return;
+  StreamWants wants(plan);
+  if (parsed->block_ms) wants.LastEntry();  // HasForGroup reads it.
+  const auto group = wants.Group(parsed->group);
+  if (!group) return;
+  const auto consumer = wants.ConsumerOrRoom(group->number, parsed->consumer);
+  const std::string_view argument = plan.args[plan.key_argument + parsed->streams];
+  const auto id = UntilNul(argument) == ">" ? ParsedId{memtable::kLastStreamId}
+                                            : ParseId(argument, IdForm::kPlain);
+  if (!id) return;
+  if (const auto first = id->id.Next()) {
+    if (consumer) WantHistory(wants, *group, *consumer, *first, parsed->count);
+    return;
+  }
+  // A stream that is named several times is read further each time.
+  const auto times = static_cast<uint64_t>(std::ranges::count(
+      plan.args.subspan(parsed->first_key, parsed->streams), plan.args[plan.key_argument]));
+  const uint64_t count = parsed->count > UINT64_MAX / times ? 0 : parsed->count * times;
+  WantNewEntries(wants, *group, count, parsed->acknowledged);
+}
+
+// ---- XACK, XPENDING, XCLAIM and XAUTOCLAIM, which begin with key and group
+
+void PlanXAck(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[2]);
+  const auto ids = group ? IdArguments(plan, 3) : std::nullopt;
+  if (!ids) return;
+  std::vector<StreamId> erased;
+  bool complete = true;
+  for (const StreamId& id : *ids) {
+    if (!wants.Record(RecordKey::Pending(group->number, id))) {
+      complete = false;
+    } else if (const auto entry = memtable::FindPending(plan.view, group->number, id)) {
+      wants.Owner(group->number, *entry);
+      erased.push_back(id);
+    }
+  }
+  if (!complete || (erased.size() == ids->size() && !HasRepeatedId(erased))) return;
+  for (const StreamId& id : erased) wants.PageBefore(RecordKey::Pending(group->number, id));
+}
+
+namespace {
+
+void WantPendingSummary(StreamWants& wants, const StreamGroup& group) {
+  wants.WalkPending(group, {.expected = 1}, [](const PendingEntry&) { return false; });
+  if (group.pending == 0) return;
+  wants.Probe([&] { memtable::LastPending(wants.view(), group.number); });
+  wants.AllConsumers(group.number);
+}
+
+void WantPendingRange(StreamWants& wants, const StreamGroup& group, const PendingRange& range,
+                      UnixMs now_ms) {
+  std::optional<StreamConsumer> consumer;
+  if (range.consumer) {
+    consumer = wants.Consumer(group.number, *range.consumer);
+    if (!consumer) return;
+  }
+  uint64_t unseen = consumer ? consumer->pending : group.pending;
+  uint64_t left = std::min(range.count, unseen);
+  const PendingSearch search{.first = range.first, .last = range.last, .expected = left};
+  wants.WalkPending(group, search, [&](const PendingEntry& entry) {
+    if (left == 0) return false;
+    if (consumer && entry.consumer != consumer->number) return true;
+    if (range.IsIdle(entry, now_ms)) {
+      wants.Owner(group.number, entry);
+      --left;
+    }
+    return --unseen > 0 && left > 0;
+  });
+}
+
+}  // namespace
+
+void PlanXPending(PlanContext& plan) {
+  const bool summary = plan.args.size() == 3;
+  const auto range = summary ? std::nullopt : ParsePendingRange(plan);
+  if (!summary && !range) return;
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[2]);
+  if (!group) return;
+  if (summary) return WantPendingSummary(wants, *group);
+  WantPendingRange(wants, *group, *range, plan.now_ms);
+}
+
+void PlanXClaim(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[2]);
+  const auto options = group ? ParseClaim(plan) : std::nullopt;
+  if (!options) return;
+  wants.ConsumerOrRoom(group->number, plan.args[3]);
+  for (const StreamId& id : options->ids) {
+    const RecordKey key = RecordKey::Pending(group->number, id);
+    const bool has_block = wants.Record(RecordKey::Entries(id));
+    if (!wants.Record(key)) continue;
+    const auto entry = memtable::FindPending(plan.view, group->number, id);
+    if (!entry) continue;
+    wants.Owner(group->number, *entry);
+    // A pending entry is erased if the stream no longer has it.
+    if (has_block && !memtable::HasEntry(plan.view, id)) wants.PageBefore(key);
+  }
+}
+
+void PlanXAutoClaim(PlanContext& plan) {
+  const auto options = ParseAutoClaim(plan);
+  if (!options) return;
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[2]);
+  if (!group) return;
+  wants.ConsumerOrRoom(group->number, plan.args[3]);
+  uint64_t left = options->count;
+  uint64_t looks = options->MostLooks();
+  // The command also reads the entry behind the last one that it looks at, which is its cursor.
+  const PendingSearch search{.first = options->first, .expected = left + 1};
+  wants.WalkPending(*group, search, [&](const PendingEntry& entry) {
+    if (left == 0 || looks == 0) return false;
+    --looks;
+    const bool gone =
+        wants.Record(RecordKey::Entries(entry.id)) && !memtable::HasEntry(plan.view, entry.id);
+    if (gone || options->IsIdle(entry, plan.now_ms)) {
+      wants.Owner(group->number, entry);
+      --left;
+    }
+    return true;
+  });
+}
+
+}  // namespace holdfast::commands

@@ -1,0 +1,178 @@
+// The plans of the commands that add, remove, read and describe entries.
+#include "engine/commands/stream/plans.h"
+
+#include <algorithm>
+#include <unordered_map>
+
+#include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/options.h"
+#include "engine/commands/stream/read_arguments.h"
+#include "engine/commands/stream/stream_wants.h"
+#include "engine/commands/stream/trim_arguments.h"
+
+namespace holdfast::commands {
+
+using memtable::PendingEntry;
+using memtable::ReadAhead;
+using memtable::RecordKey;
+using memtable::StreamGroup;
+using memtable::StreamHead;
+using memtable::StreamId;
+
+// ---- changes
+
+namespace {
+
+// Wants what FirstEntryId reads once the blocks of `trim` have gone.
+void WantFirstEntryAfter(StreamWants& wants, const memtable::TrimPlan& trim) {
+  if (trim.blocks == 0) {
+    wants.FirstEntry();
+    return;
+  }
+  wants.Ranks(trim.first - 1, trim.first);
+  wants.Probe([&] {
+    for (uint64_t rank = trim.end(); rank < wants.view().size(); ++rank) {
+      const char* block = memtable::CutAtRank(wants.view(), rank).next;
+      if (memtable::BlockHeader::Of(memtable::RecordOf(block)).entries > 0) return;
+    }
+  });
+}
+
+// `head` has the length that the stream is going to have when it is trimmed.
+void WantTrim(StreamWants& wants, const TrimArguments& parsed, const StreamHead& head,
+              ReadAhead ahead) {
+  if (head.length <= parsed.trim.max_length.value_or(0)) return;
+  if (!wants.Cut(RecordKey::Entries({}), false)) return;
+  memtable::TrimPlan trim;
+  if (!wants.Probe([&] { trim = memtable::PlanTrim(wants.view(), head, parsed.trim); }, ahead))
+    return;
+  if (LogsFirstEntry(parsed)) WantFirstEntryAfter(wants, trim);
+}
+
+}  // namespace
+
+void PlanXAdd(PlanContext& plan) {
+  const auto parsed = ParseTrimArguments(plan, true);
+  if (!parsed) return;
+  StreamWants wants(plan);
+  wants.HeadPage();
+  // The last page must not be counted by its tally, which lacks the new entry.
+  if (!wants.LastPage() || !parsed->trims) return;
+  StreamHead head = memtable::HeadOf(plan.view);
+  ++head.length;
+  // A capped stream loses one block after another from its front.
+  WantTrim(wants, *parsed, head, ReadAhead::kForward);
+}
+
+void PlanXTrim(PlanContext& plan) {
+  const auto parsed = ParseTrimArguments(plan, false);
+  if (!parsed) return;
+  const StreamHead head = memtable::HeadOf(plan.view);
+  if (head.length <= parsed->trim.max_length.value_or(0)) return;
+  StreamWants wants(plan);
+  wants.HeadPage();
+  WantTrim(wants, *parsed, head, ReadAhead::kNone);
+}
+
+void PlanXDel(PlanContext& plan) {
+  const auto ids = IdArguments(plan, 2);
+  if (!ids) return;
+  StreamWants wants(plan);
+  wants.HeadPage();
+  bool complete = true;
+  for (const StreamId& id : *ids) complete &= wants.Record(RecordKey::Entries(id));
+  if (!complete || ids->size() == 1) return;
+  const auto exists = [&](const StreamId& id) { return memtable::HasEntry(plan.view, id); };
+  if (std::ranges::all_of(*ids, exists) && !HasRepeatedId(*ids)) return;
+  for (const StreamId& id : *ids) {
+    if (exists(id)) wants.PageBefore(RecordKey::Entries(id));
+  }
+}
+
+void PlanXSetId(PlanContext& plan) {
+  StreamWants wants(plan);
+  wants.HeadPage();
+  wants.LastEntry();
+}
+
+// ---- reads
+
+namespace {
+
+void PlanRange(PlanContext& plan, bool backwards) {
+  const auto parsed = ParseRange(plan, backwards);
+  if (parsed && !parsed->none) StreamWants(plan).Entries(parsed->range);
+}
+
+}  // namespace
+
+void PlanXRange(PlanContext& plan) { PlanRange(plan, false); }
+void PlanXRevRange(PlanContext& plan) { PlanRange(plan, true); }
+
+void PlanXRead(PlanContext& plan) {
+  const auto parsed = ParseReadArguments(plan, false);
+  if (!parsed) return;
+  StreamWants wants(plan);
+  wants.LastEntry();
+  const auto id = ParseId(plan.args[plan.key_argument + parsed->streams], IdForm::kPlain);
+  if (!id || id->id >= memtable::HeadOf(plan.view).last_id) return;
+  wants.Entries({.first = *id->id.Next(), .count = parsed->count}, ReadAhead::kForward);
+}
+
+// ---- XINFO
+
+namespace {
+
+// XINFO STREAM FULL lists up to `most` pending entries of the group and of each consumer.
+void WantFullGroup(StreamWants& wants, const StreamGroup& group, uint64_t most) {
+  if (!wants.AllConsumers(group.number)) return;
+  std::unordered_map<uint32_t, uint64_t> left_of_consumer;
+  uint64_t left = 0;
+  for (const auto& consumer : memtable::ConsumersOf(wants.view(), group.number)) {
+    const uint64_t listed = most == 0 ? consumer.pending : std::min(consumer.pending, most);
+    left_of_consumer[consumer.number] = listed;
+    left += listed;
+  }
+  // The group's own list is complete by the time that those of its consumers are.
+  wants.WalkPending(group, {.expected = left}, [&](const PendingEntry& entry) {
+    uint64_t& own = left_of_consumer[entry.consumer];
+    if (own == 0) return true;
+    --own;
+    return --left > 0;
+  });
+}
+
+}  // namespace
+
+void PlanXInfoStream(PlanContext& plan) {
+  constexpr size_t kNoOptions = 3;
+  StreamWants wants(plan);
+  if (plan.args.size() == kNoOptions) {
+    wants.FirstEntry();
+    wants.Entries({.count = 1});
+    wants.Entries({.count = 1, .backwards = true});
+    return;
+  }
+  const auto most = ParseFull(plan);
+  if (!most) return;
+  wants.FirstEntry();
+  wants.Entries({.count = *most});
+  if (!wants.AllGroups()) return;
+  for (const StreamGroup& group : memtable::GroupsOf(plan.view)) WantFullGroup(wants, group, *most);
+}
+
+void PlanXInfoGroups(PlanContext& plan) {
+  StreamWants wants(plan);
+  wants.FirstEntry();
+  wants.AllGroups();
+}
+
+void PlanXInfoConsumers(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[3]);
+  if (!group) return;
+  wants.FirstEntry();
+  wants.AllConsumers(group->number);
+}
+
+}  // namespace holdfast::commands

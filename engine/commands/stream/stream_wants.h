@@ -1,0 +1,93 @@
+// What the plans of the stream commands ask for, in terms of records instead of pages.
+//
+// As in memtable/page_wants.h, a function returns true if all that it was asked for is in memory.
+// One that returns a record returns nullopt both if there is none and if its page is still missing.
+// Names in such a record are void after the next call.
+//
+// The object lives on the stack of one plan.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <unordered_set>
+#include <vector>
+
+#include "engine/commands/spec/plan_context.h"
+#include "memtable/page_wants.h"
+#include "memtable/stream_groups.h"
+#include "memtable/stream_parts.h"
+
+namespace holdfast::commands {
+
+// The pending entries of a group that a command walks through.
+struct PendingSearch {
+  memtable::StreamId first = {};
+  memtable::StreamId last = memtable::kLastStreamId;
+  uint64_t expected = 0;  // So many are read in the first round. Later rounds double the window.
+};
+
+class StreamWants {
+ public:
+  using ReadAhead = memtable::ReadAhead;
+
+  explicit StreamWants(PlanContext& plan) : wants_(plan.wants), view_(plan.view) {}
+  const memtable::CollectionView& view() const { return view_; }
+
+  // A reference keeps std::function from allocating.
+  template <typename Read>
+  bool Probe(const Read& read, ReadAhead ahead = ReadAhead::kNone) {
+    return wants_.Probe(std::cref(read), ahead);
+  }
+  bool Ranks(uint64_t first, uint64_t end, ReadAhead ahead = ReadAhead::kNone) {
+    return wants_.Ranks(memtable::WhichTree::kFirst, first, end, ahead);
+  }
+  // Only a change of the head needs its page, because the fence of that page is a copy of the head.
+  bool HeadPage() { return Ranks(0, 1); }
+  bool LastPage() { return Ranks(view_.size() - 1, view_.size()); }
+
+  // Wants the page in which CutAt ends.
+  bool Cut(const memtable::RecordKey& key, bool behind, ReadAhead ahead = ReadAhead::kNone);
+  // Wants the page in which the record is found or would be inserted.
+  bool Record(const memtable::RecordKey& key) { return Cut(key, true); }
+  // Wants the records of the range and the one behind them, at which a walk stops.
+  bool Records(const memtable::RecordRange& range);
+  // If the first record of a page is erased, a later search for an absent key may end in the page
+  // before. This wants that page if the record at or before `key`, which is in memory, is the
+  // first.
+  bool PageBefore(const memtable::RecordKey& key);
+
+  bool FirstEntry();
+  bool LastEntry();
+  bool Entries(const memtable::EntryRange& range, ReadAhead ahead = ReadAhead::kNone);
+
+  std::optional<memtable::StreamGroup> Group(std::string_view name);
+  bool AllGroups();
+  std::optional<memtable::StreamConsumer> Consumer(uint32_t group, std::string_view name);
+  // The same, but if there is no such consumer, it wants the pages that adding one touches.
+  std::optional<memtable::StreamConsumer> ConsumerOrRoom(uint32_t group, std::string_view name);
+  bool AllConsumers(uint32_t group);
+  // Wants the consumer that has this pending entry.
+  bool Owner(uint32_t group, const memtable::PendingEntry& entry) {
+    return Record(memtable::RecordKey::Consumer(group, entry.consumer));
+  }
+  // Calls `visit` for each pending entry of the search until it returns false, or until a page is
+  // missing. `visit` may ask for other pages.
+  bool WalkPending(const memtable::StreamGroup& group, const PendingSearch& search,
+                   const std::function<bool(const memtable::PendingEntry&)>& visit);
+
+ private:
+  const memtable::PageTree& pages() const { return view_.object()->pages; }
+
+  memtable::PageWants& wants_;
+  const memtable::CollectionView view_;
+  // The first ranks of the cold parts that Cut has asked for. Many IDs of one command often lie in
+  // the same part, and each miss of a probe costs an exception.
+  std::unordered_set<uint64_t> missed_;
+};
+
+// Whether an ID occurs twice.
+bool HasRepeatedId(std::vector<memtable::StreamId> ids);
+
+}  // namespace holdfast::commands

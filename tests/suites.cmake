@@ -10,6 +10,8 @@
 # runs: docs/testing.md, "Longer campaigns".
 set(ARGUMENTS_crash/torn_group --step 7)
 set(ARGUMENTS_compat/eviction --megabytes 16)
+set(ARGUMENTS_compat/paging --steps 1500)
+set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
 # Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
 # difference between the two shows up in a campaign and not in the run for an unrelated change.
 foreach(suite acl events field_expiry streams)
@@ -26,7 +28,7 @@ function(add_suite name script)
                        ENVIRONMENT "HOLDFAST_BUILD=${PROJECT_BINARY_DIR}")
 endfunction()
 
-set(SUITE_TIMEOUT_S 600)
+set(SUITE_TIMEOUT_S 900)
 file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
      crash/*_test.py compat/*_test.py)
 foreach(suite ${suites})

@@ -197,8 +197,7 @@ def case_importing_large_values(start):
         expect("all is there", [client.must("LLEN", "RPUSH"), client.must("HLEN", "HSET"),
                                 client.must("DBSIZE")] == [16000, 8000, 21002])
         eventually("memory comes down", lambda: figure(client, "used_memory") <= MOST_USED)
-    expect("the log names the key once",
-           server.output().count('"RPUSH" in database 0 is too large to stay in memory') == 1)
+    expect("no key is too large", "too large to stay in memory" not in server.output())
 
 
 def case_evictions_are_saved(start):

@@ -90,7 +90,8 @@ def parse_options():
     parser.add_argument("--keep", action="store_true", help="keep the files of failed seeds")
     parser.add_argument("--verbose", action="store_true", help="print each step")
     parser.add_argument("--collection-share", type=float,
-                        help="size of the largest collection, as a share of the smallest maxmemory")
+                        help="size of the largest collection besides a seed's giant one, as a "
+                        "share of the smallest maxmemory")
     parser.add_argument("--scale", type=float, help="multiplies the data and the work of a seed")
     parser.add_argument("--time-factor", type=float, help="multiplies the bound for replies")
     parser.add_argument("--memory-factor", type=float, help="multiplies the memory margin")

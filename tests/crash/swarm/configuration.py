@@ -109,6 +109,10 @@ class Configuration(dict):
         return self["maxmemory-policy"].startswith("allkeys")
 
     @property
+    def evicts_any_page(self):
+        return self["eviction-action"] == "spill" and self.evicts_any_key
+
+    @property
     def drops(self):
         if self["max-disk"] and self["max-disk-policy"] == "drop-coldest":
             return DROPS_ALL

@@ -71,6 +71,9 @@ class DataType:
             return value, before[1] if before else NEVER
         return None
 
+    def element_bytes(self, shape):
+        return shape.item_bytes
+
     def fill(self, target):
         """The operations that bring an absent key to its full size."""
         raise NotImplementedError
@@ -191,6 +194,9 @@ class Stream(DataType):
 
     def entries(self, shape):
         return min(shape.items, self.MOST_ENTRIES)
+
+    def element_bytes(self, shape):
+        return shape.bytes // self.entries(shape)
 
     def fill(self, target):
         return [self.add(target) for _ in range(self.entries(target.shape))]

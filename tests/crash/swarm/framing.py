@@ -37,6 +37,7 @@ class Request:
 
     operations = ()
     bytes = 0  # The size of the keys that the server needs at one time for this request.
+    paged_bytes = 0  # The same for a server that keeps only some pages of a collection in memory.
 
     def __init__(self, *commands):
         self.commands = commands

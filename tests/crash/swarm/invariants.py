@@ -26,6 +26,7 @@ MEMORY_MARGIN_BYTES = 2 * MB
 MEMORY_MARGIN_SHARE = 1 / 8
 # A command under way also needs its keys in memory, whatever the limit is. They may be there three
 # times: as the value, as its old image or the copy that is being written, and in the log or in Lua.
+# Of a collection, most commands need only a few pages (`paged_bytes` in traffic.py).
 COPIES_UNDER_WAY = 3
 
 PROBE = (b"SET", SCRATCH + b"probe", b"1")

@@ -20,6 +20,8 @@ from swarm.traffic import PATTERNS, Traffic, subset
 ROUNDS = 7
 RESTART_SHARE = 0.14
 SMALLEST_LIMIT = 8 * MB
+# These shares of the seeds have a giant collection. It tests most where pages can be evicted.
+GIANT_SHARE, GIANT_SHARE_WITH_PAGING = 0.1, 0.7
 
 
 class Life:
@@ -38,9 +40,11 @@ class Life:
         self.counts = collections.Counter()
         self.refused = 0
         self.first = Configuration.draw(self.rng)
+        pages = self.first.evicts_any_page and self.first["maxmemory"]
+        with_giant = self.rng.random() < (GIANT_SHARE_WITH_PAGING if pages else GIANT_SHARE)
         # A later configuration may have the smallest limit, so collections are sized for that one.
         self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
-                               options.scale)
+                               with_giant, options.scale)
         self.disturbances = subset(self.rng, DISTURBANCES, 0.5)
         self.embedded = embedding.is_embedded(seed, options.embedded)
         self.routes = embedding.draw_routes(seed)

@@ -17,6 +17,9 @@ VOLUMES = (2 * MB, 12 * MB, 24 * MB, 32 * MB, 32 * MB)
 # 64 KiB differently, so the ranges lie on both sides of that size.
 STRING_SIZES = ((1, 300), (1, LARGEST_VALUE), (1, LARGEST_VALUE), (60_000, 200_000),
                 (4000, 60_000), (4000, 60_000), (20_000, 60_000), (20_000, 60_000))
+# Some seeds put most of their volume into one giant collection, which is then two or three times as
+# large as the usual maxmemory.
+GIANT_LEAST_VOLUME, GIANT_ITEMS = 24 * MB, (1500, 6000)
 
 ITEM_OVERHEAD = 48  # An item takes about this much memory besides its bytes.
 _POOL = random.Random(0).randbytes(2 * LARGEST_VALUE)  # Random bytes do not compress on disk.
@@ -34,8 +37,8 @@ def random_bytes(rng, size):
 class Shape:
     """A key's name, type and size. Its twin is the destination of RENAME, COPY and the like."""
 
-    def __init__(self, kind, number, items, item_bytes):
-        self.kind, self.items, self.item_bytes = kind, items, item_bytes
+    def __init__(self, kind, number, items, item_bytes, giant=False):
+        self.kind, self.items, self.item_bytes, self.giant = kind, items, item_bytes, giant
         self.name = b"%s:%d" % (kind.encode(), number)
         self.twin = self.name + b":twin"
         self.bytes = items * (item_bytes + ITEM_OVERHEAD)
@@ -45,11 +48,16 @@ class Shape:
         return b"%d:" % index + _POOL[index * 37 % MB:index * 37 % MB + self.item_bytes - 1]
 
 
-def draw_population(rng, kinds, largest_collection, scale):
+def draw_population(rng, kinds, largest_collection, with_giant, scale):
     """Strings and collections of the given kinds, in random order."""
-    volume = rng.choice(VOLUMES) * scale
+    volume = max(rng.choice(VOLUMES), GIANT_LEAST_VOLUME if with_giant else 0) * scale
     collections = [kind for kind in kinds if kind != "string"]
-    shapes = []
+    shapes, giants = [], []
+    if collections and with_giant:
+        items = max(1, int(log_uniform(rng, *GIANT_ITEMS) * scale))
+        item_bytes = int(volume * rng.uniform(0.65, 0.8)) // items
+        giants.append(Shape(rng.choice(collections), -1, items, item_bytes, giant=True))
+        volume -= giants[0].bytes
     if collections:
         shapes = _collections(rng, collections, volume * rng.choice((0.1, 0.3, 0.6, 0.9)),
                               largest_collection, MOST_ITEMS * scale)
@@ -59,6 +67,7 @@ def draw_population(rng, kinds, largest_collection, scale):
         size = min(log_uniform(rng, least, most), LARGEST_VALUE)
         shapes.append(Shape("string", len(shapes), 1, size))
         volume -= size
+    shapes += giants
     rng.shuffle(shapes)
     return shapes
 

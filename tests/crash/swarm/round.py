@@ -42,6 +42,7 @@ class Round:
         self.first_after_traffic = []  # Functions that run before the invariants are checked.
         self.refusals = self.server.configuration.refusals
         self.limits = [self.server.configuration["maxmemory"]]
+        self.evicts_any_page = self.server.configuration.evicts_any_page
         self.idle_bytes = 0  # The size of the keys that idle clients may hold in memory.
         self.flush = None  # An errand that empties databases, and their numbers.
         self.observed = rng.random() < 0.7  # INFO makes the server look keys up, which hides cases.
@@ -71,6 +72,7 @@ class Round:
         """The server may have this configuration at some time during the round."""
         self.refusals |= configuration.refusals
         self.limits.append(configuration["maxmemory"])
+        self.evicts_any_page &= configuration.evicts_any_page
         self.life.allow(configuration)
 
     def run(self, disturbances, kill_at):
@@ -87,7 +89,8 @@ class Round:
 
     def _traffic(self, kill_at):
         server = self.server
-        under_way = sum(max(request.bytes for request in lane.requests) for lane in self.lanes)
+        under_way = sum(max(request.paged_bytes if self.evicts_any_page else request.bytes
+                            for request in lane.requests) for lane in self.lanes)
         ceiling = invariants.MemoryCeiling(
             max(self.limits) if all(self.limits) else 0,
             invariants.memory_of(server.info("memory")), under_way + self.idle_bytes,

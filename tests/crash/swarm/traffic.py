@@ -7,13 +7,19 @@ from swarm.datatypes import TYPES, Target
 from swarm.model import LATER
 from swarm.population import MB, draw_population
 
-# One round ends at the first of these bounds; --scale multiplies them. The bytes are those of the
-# keys that the commands touch, because a cold key is read and written whole.
+# One round ends at the first of these bounds; --scale multiplies them. The bytes are those that
+# the commands need in memory, because the server may have to read and write all of them.
 ROUND_OPERATIONS = 400
 ROUND_BYTES = 8 * MB
 SWEEP_BYTES = 32 * MB
 WORKERS, WORKER_READS = 12, 60  # Together they read more than the smallest limit holds.
 GROUP_BYTES = 2 * MB  # A transaction or script ends when its keys reach this size.
+
+# These commands need all of a collection. The others need a few elements, which may be the ten of a
+# scan and their neighbours, and the pages that the server reads ahead.
+NEED_EVERY_PAGE = {datatype.read_command[0] for datatype in TYPES.values()} | {
+    b"DUMP", b"SORT_RO", b"SUNIONSTORE"}
+ELEMENTS_NEEDED, READ_AHEAD_BYTES = 16, 256 << 10
 
 # A sweep prefers these, whatever the families of the seed are, because they change a key of any
 # type and size with a request of a few bytes.
@@ -39,15 +45,24 @@ def subset(rng, names, share):
     return [name for name in names if rng.random() < share]
 
 
+def paged_bytes(shape, operation):
+    """The memory that an operation needs if the server can evict the other pages of its keys."""
+    needed = shape.bytes
+    if shape.kind != "string" and operation.args[0] not in NEED_EVERY_PAGE:
+        needed = min(needed, sum(map(len, operation.args)) + READ_AHEAD_BYTES
+                     + ELEMENTS_NEEDED * TYPES[shape.kind].element_bytes(shape))
+    return needed * len(operation.keys)
+
+
 class Traffic:
     """The keys, command families and framings of one seed."""
 
-    def __init__(self, rng, largest_collection, scale):
+    def __init__(self, rng, largest_collection, with_giant, scale):
         self.rng, self.scale = rng, scale
         self.families = subset(rng, commands.FAMILIES, 0.5) or ["string"]
         self.framings = subset(rng, FRAMINGS, 0.25)
         kinds = [family for family in self.families if family in TYPES]
-        self.shapes = draw_population(rng, kinds, largest_collection, scale)
+        self.shapes = draw_population(rng, kinds, largest_collection, with_giant, scale)
         self.counter = itertools.count(1)
         self.home = 0  # Most keys are in this database, and the others in database 1 - home.
         self.expiring_share = rng.choice((0, 0, 0.5, 1))
@@ -56,8 +71,10 @@ class Traffic:
                          or [commands.whole] for kind in TYPES}
 
     def describe(self):
-        return "%d keys of %.0f MB; %s" % (
+        return "%d keys of %.0f MB%s; %s" % (
             len(self.shapes), sum(shape.bytes for shape in self.shapes) / MB,
+            "".join(", with a %s of %.0f MB" % (shape.kind, shape.bytes / MB)
+                    for shape in self.shapes if shape.giant),
             ", ".join(self.families + self.framings))
 
     def plan(self, pattern, lanes):
@@ -95,16 +112,18 @@ class Traffic:
         return operations
 
     def mix(self, shares, databases):
-        """Random commands on random keys, or on a few keys only."""
+        """Random commands on random keys, or on a few keys only. A giant collection gets more."""
         work = []
         for shapes, database in zip(shares, databases):
+            giants = [shape for shape in shapes if shape.giant]
             shapes = shapes[:self.rng.choice((8, len(shapes), len(shapes)))]
+            shapes += giants * len(shapes)
             picks = (self.rng.choice(shapes)
                      for _ in range(int(ROUND_OPERATIONS * self.scale) // len(shares) + 1))
-            work.append(self._frame(
-                [(shape, self.rng.choice(self.commands[shape.kind])(
-                    self.target(shape, database, self.rng.random() < 0.15)))
-                 for shape in self._within(picks, ROUND_BYTES / len(shares))], self._framing()))
+            drawn = ((shape, self.rng.choice(self.commands[shape.kind])(
+                self.target(shape, database, self.rng.random() < 0.15))) for shape in picks)
+            work.append(self._frame(self._within(drawn, ROUND_BYTES / len(shares)),
+                                    self._framing()))
         return work
 
     def sweep(self, shares, databases):
@@ -122,17 +141,20 @@ class Traffic:
 
     def _sweep(self, shares, databases, chosen):
         way = self._framing()
-        return [self._frame([(shape, chosen[shape.kind](self.target(shape, database)))
-                             for shape in self._within(shapes, SWEEP_BYTES / len(shares))], way)
+        return [self._frame(self._within(((shape, chosen[shape.kind](self.target(shape, database)))
+                                          for shape in shapes), SWEEP_BYTES / len(shares)), way)
                 for shapes, database in zip(shares, databases)]
 
-    def _within(self, shapes, budget):
+    def _within(self, work, budget):
+        """Returns the first pairs of shape and operation that together use up the budget."""
         budget *= self.scale
-        for shape in shapes:
-            yield shape
-            budget -= shape.bytes
+        taken = []
+        for shape, operation in work:
+            taken.append((shape, operation))
+            budget -= paged_bytes(shape, operation) // len(operation.keys)
             if budget <= 0:
-                return
+                break
+        return taken
 
     def _framing(self):
         return self.rng.choice(self.framings + [None] * 2)
@@ -143,13 +165,13 @@ class Traffic:
         requests, group, size = [], [], 0
         for place, (shape, operation) in enumerate(work, 1):
             group.append((shape, operation))
-            size += shape.bytes * len(operation.keys)
+            size += paged_bytes(shape, operation)
             if len(group) == most or size >= GROUP_BYTES or place == len(work):
-                requests += self._requests(group, size, way)
+                requests += self._requests(group, way)
                 group, size = [], 0
         return requests
 
-    def _requests(self, group, size, way):
+    def _requests(self, group, way):
         operations = [operation for _, operation in group]
         forms = {(operation.args[0], len(operation.args)) for operation in operations}
         if way:
@@ -159,12 +181,16 @@ class Traffic:
         elif len(group) > 1 and forms == {(b"SET", 3)}:
             request = framing.Mset(operations)
         else:
-            singles = [framing.Single(operation) for operation in operations]
-            for single, (shape, operation) in zip(singles, group):
-                single.bytes = shape.bytes * len(operation.keys)
-            return singles
-        request.bytes = size
-        return [request]
+            return [_sized(framing.Single(operation), [(shape, operation)])
+                    for shape, operation in group]
+        return [_sized(request, group)]
+
+
+def _sized(request, group):
+    uses = {(shape, key) for shape, operation in group for key in operation.keys}
+    request.paged_bytes = sum(paged_bytes(shape, operation) for shape, operation in group)
+    request.bytes = max(request.paged_bytes, sum(shape.bytes for shape, _ in uses))
+    return request
 
 
 PATTERNS = (Traffic.read, *[Traffic.mix] * 4, *[Traffic.sweep] * 4, Traffic.read, Traffic.fill)

@@ -1,0 +1,410 @@
+#!/usr/bin/env python3
+"""Collections that are far larger than maxmemory keep their contents, and memory and disk bounded.
+
+    large_collections_test.py --only life --times 20    collections of 20 times maxmemory
+    large_collections_test.py --only kills --kills 300
+    large_collections_test.py --only overwriting --rounds 200
+
+The cases judge bytes and replies, not times. redis-server gives the expected digests, writes the
+dump.rdb that is imported, and loads the log that is exported.
+"""
+
+import argparse
+import concurrent.futures
+import contextlib
+import glob
+import os
+import random
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from cases import cases_in, eventually, expect, run_cases  # noqa: E402
+from kill9_test import Load  # noqa: E402
+from large_collections import (HASH, LIST, STREAM, VALUE_BYTES, CappedStream,  # noqa: E402
+                               LongQueue, WideHash, number_of, run_all, value, windows)
+from ledger import Counter, Reader  # noqa: E402
+from memory_limit_test import LIMIT, LIMITED, MB, expect_near_limit, figure  # noqa: E402
+from resp import ConnectionLost, ReplyError, parse  # noqa: E402
+from seeds import default_seed  # noqa: E402
+from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
+                            aof_check, server_under_test)
+
+DEADLINE_S = 180
+ITEMS_PER_LIMIT = LIMIT // VALUE_BYTES
+# Snapshots happen only when a case asks for them, so that it knows what a restart replays.
+FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
+         "--appendfsync", "no", "--auto-aof-rewrite-percentage", 0, "--max-replay-time", 0,
+         *LIMITED]
+# aof-check may need this much more memory for a large collection than for an empty data set.
+MOST_TOOL_GROWTH = 32 * MB
+# A new process inherits the peak RSS of its parent, so a small parent starts the tool.
+PRINT_PEAK_RSS = """import os, sys
+_, status, usage = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ), 0)
+print(usage.ru_maxrss * 1024)
+sys.exit(status != 0)"""
+
+
+class Fixture:
+    """Owns the servers and connections of one case."""
+
+    def __init__(self, options, folder, stack):
+        self.options, self.folder, self.stack = options, folder, stack
+
+    def path(self, *names):
+        return os.path.join(self.folder, *names)
+
+    def server(self, name="data", flags=(), binary=None):
+        """Returns a server that has not started yet."""
+        os.makedirs(self.path(name), exist_ok=True)
+        server = ServerProcess(binary or self.options.server, flags if binary else [*FLAGS, *flags],
+                               self.path(name), start=False, ready_timeout_s=DEADLINE_S)
+        self.stack.callback(lambda: server.process and server.kill())
+        return server
+
+    def redis(self, name, *flags):
+        return self.start(self.server(
+            name, ["--enable-debug-command", "yes", "--save", "", "--rdbcompression", "no", *flags],
+            REDIS_SERVER))
+
+    def connect(self, server):
+        return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
+
+    def start(self, server):
+        return self.connect(server.start())
+
+    def peak_rss_of_tool(self, *arguments):
+        beside = os.path.join(os.path.dirname(self.options.server), "aof-check")
+        tool = beside if os.path.exists(beside) else aof_check()
+        expect("aof-check is built", tool)
+        done = subprocess.run([sys.executable, "-S", "-c", PRINT_PEAK_RSS, tool, *arguments],
+                              capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+        expect("aof-check %s fails: %s" % (arguments, done.stdout + done.stderr),
+               done.returncode == 0)
+        return int(done.stdout.split()[-1])
+
+
+@contextlib.contextmanager
+def near_limit(server, what):
+    """Samples used_memory while the block runs, which may include the start of the server."""
+    samples, done = [], threading.Event()
+
+    def sample():
+        while not done.wait(0.005):
+            # The server does not listen at first, and may not be ready to give the figure.
+            with contextlib.suppress(OSError, ConnectionLost, AssertionError):
+                if server.port:
+                    with server.connect(timeout_s=DEADLINE_S) as client:
+                        while not done.wait(0.03):
+                            samples.append(figure(client, "used_memory"))
+
+    sampler = threading.Thread(target=sample, daemon=True)
+    sampler.start()
+    try:
+        yield
+    finally:
+        done.set()
+    sampler.join()
+    with server.connect(timeout_s=DEADLINE_S) as client:
+        expect_near_limit(what, max(samples + [figure(client, "used_memory")]))
+
+
+def expect_digest(what, client, digest):
+    expect("the digest differs from redis-server's after " + what,
+           client.must("DEBUG", "DIGEST") == digest)
+
+
+def check_files(fixture, kind, digest, empty_rss):
+    """aof-check reads the backup and the directory in little memory, and both hold the data."""
+    os.mkdir(fixture.path("exported"))
+    export = ["--export", fixture.path("exported", "appendonly.aof"), fixture.path("data")]
+    for arguments in ([fixture.path("backup")], [fixture.path("data")], export):
+        growth = fixture.peak_rss_of_tool(*arguments) - empty_rss
+        expect("aof-check %s took %d MB more than without data" % (arguments, growth // MB),
+               growth <= MOST_TOOL_GROWTH * fixture.options.memory_factor)
+    expect_digest("the export", fixture.redis("exported", "--appendonly", "yes"), digest)
+    for source in (fixture.path("backup"), fixture.path("redis", "dump.rdb")):
+        server = fixture.server("from-" + os.path.basename(source), ["--import", source])
+        # A stream in an RDB file is decoded as a whole (docs/migrate.md).
+        whole = kind is STREAM and source.endswith(".rdb")
+        with contextlib.nullcontext() if whole else near_limit(server, "importing " + source):
+            expect_digest("importing " + source, fixture.start(server), digest)
+        server.kill()
+
+
+def whole_life(fixture, kind):
+    numbers = range(int(fixture.options.times * ITEMS_PER_LIMIT))
+    older, newer = numbers[:len(numbers) // 2], numbers[len(numbers) // 2:]
+    redis = fixture.redis("redis")
+    kind.fill(redis, "large", numbers)
+    redis.must("SAVE")
+    digest = redis.must("DEBUG", "DIGEST")
+
+    server = fixture.server()
+    client = fixture.start(server)
+    client.must("SAVE")
+    empty_rss = fixture.peak_rss_of_tool(fixture.path("data"))
+    with near_limit(server, "filling and a snapshot"):
+        kind.fill(client, "large", older)
+        client.must("SAVE")
+        kind.fill(client, "large", newer)
+    server.kill()
+    with near_limit(server, "the replay"):
+        client = fixture.start(server)
+    with near_limit(server, "the digest and the backup"):
+        expect_digest("the replay", client, digest)
+        client.must("BACKUP", "TO", fixture.path("backup"))
+    check_files(fixture, kind, digest, empty_rss)
+    with near_limit(server, "copying, renaming and trimming"):
+        run_all(client, [["COPY", "large", "copy"], ["RENAME", "large", "renamed"]])
+        kind.trim(client, "renamed", older, newer)
+        client.must("SAVE")
+    with near_limit(server, "reading and deleting"):
+        kind.check(client, "renamed", newer)
+        client.must("DEL", "renamed")
+        client.must("SAVE")
+        kind.check(client, "copy", numbers)
+        client.must("DEL", "copy")
+        client.must("SAVE")
+    expect("no key is left", client.must("DBSIZE") == 0)
+
+
+def case_life_of_a_list(fixture):
+    whole_life(fixture, LIST)
+
+
+def case_life_of_a_stream(fixture):
+    whole_life(fixture, STREAM)
+
+
+def case_life_of_a_hash(fixture):
+    whole_life(fixture, HASH)
+
+
+def case_kills(fixture):
+    """Writers change and copy partly cold collections, and most kills hit a snapshot."""
+    seed = fixture.options.seed
+    rng = random.Random(seed)
+    large = [workload(0, seed) for workload in (LongQueue, CappedStream, WideHash)]
+    workloads = [*large, Counter(0, seed)]
+    reader = Reader(workloads)
+    server = fixture.server()
+    client = fixture.start(server)
+    for workload in large:
+        workload.prepare(client)
+    partly_cold = 0
+    for kill in range(fixture.options.kills):
+        load = Load(server, workloads, reader)
+        load.await_steps()
+        # A pause of over a second lets the sweep run. The pauses only vary the moment of the kill.
+        for pause_s in rng.choice(([0.3], [0.1, 0.1], [0.2, 0.2, 0.1], [0.1, 1.1])):
+            time.sleep(pause_s)
+            partly_cold += figure(client, "partly_cold_keys")
+            client.command("BGSAVE")  # It is refused if the last snapshot is still running.
+        time.sleep(rng.choice((0, 0.002, 0.01, 0.05, 0.2)))
+        expect("the server ended by itself: " + server.output(), server.alive())
+        server.kill()
+        problems = load.join()
+        client.close()
+        client = fixture.start(server)
+        problems += [found for worker in (*workloads, reader) for found in worker.check(client)]
+        expect("seed %d, kill %d: %s" % (seed, kill, "; ".join(problems)), not problems)
+    expect("some collections were partly cold", partly_cold > 0)
+
+
+def await_disk(client, what, most_bytes):
+    """Old pieces go after a snapshot, a sweep and a compaction, which run in the background."""
+    deadline = time.monotonic() + DEADLINE_S
+    while (used := figure(client, "cold_disk_bytes")) > most_bytes:
+        expect("%s, the cold tier keeps %d MB instead of at most %d MB" % (
+            what, used // MB, most_bytes // MB), time.monotonic() < deadline)
+        client.must("SAVE")
+        time.sleep(0.2)
+
+
+def case_overwriting(fixture):
+    """Each round replaces every value, so a tier that kept old pieces would grow with each."""
+    client = fixture.start(fixture.server())
+    keys, fields = ["hash:%d" % n for n in range(3)], range(ITEMS_PER_LIMIT // 2)
+    live_bytes = len(keys) * len(fields) * VALUE_BYTES
+    for turn in range(1, fixture.options.rounds + 1):
+        for window in windows(fields):
+            run_all(client, [["HSET", key, *(word for field in window for word in (
+                field, value(turn * len(fields) + field)))] for key in keys])
+        client.must("SAVE")
+        if turn % 5 == 0 or turn == fixture.options.rounds:
+            await_disk(client, "after %d rounds" % turn, 4 * live_bytes)
+    expect("the sweep removed pieces", figure(client, "cold_pieces_swept") > 0)
+    first = fixture.options.rounds * len(fields)
+    for key in keys:
+        HASH.check(client, key, range(first, first + len(fields)))
+
+
+def case_drained_queue(fixture):
+    """The queue keeps enough items to stay in pieces, so only the sweep can free the others."""
+    client = fixture.start(fixture.server())
+    numbers = range(int(fixture.options.times * ITEMS_PER_LIMIT))
+    LIST.fill(client, "queue", numbers)
+    client.must("SAVE")
+    full_bytes = figure(client, "cold_disk_bytes")
+    expect("the queue is on disk", full_bytes > 0.8 * len(numbers) * VALUE_BYTES)
+    for window in windows(numbers[:-200]):
+        expect("the items come in order",
+               client.must("LPOP", "queue", len(window)) == list(map(value, window)))
+    await_disk(client, "after the queue was drained", full_bytes // 4)
+    LIST.check(client, "queue", numbers[-200:])
+
+
+def with_cold_collections(fixture):
+    """Returns a server that has just started, a client, and the numbers of the items."""
+    server = fixture.server(flags=["--warmup", "no"])
+    client = fixture.start(server)
+    numbers = range(ITEMS_PER_LIMIT)
+    for key, kind in (("list", LIST), ("stream", STREAM), ("hash", HASH)):
+        kind.fill(client, key, numbers)
+    client.must("SAVE")
+    server.terminate()
+    return server, fixture.start(server), numbers
+
+
+def case_bytes_written(fixture):
+    _, client, numbers = with_cold_collections(fixture)
+
+    def written():
+        client.must("DEBUG", "SPILL")
+        client.must("SAVE")
+        return figure(client, "cold_writes_landed_bytes")
+
+    before = written()
+    for key, kind in (("list", LIST), ("stream", STREAM), ("hash", HASH)):
+        kind.check(client, key, numbers)
+    expect("pages were read", figure(client, "cold_pages_read") > len(numbers))
+    after_reading = written()
+    expect("reading wrote %d bytes" % (after_reading - before), after_reading == before)
+    client.must("HSET", "hash", 77, value(78))
+    change = written() - after_reading
+    expect("one HSET wrote %d bytes" % change, VALUE_BYTES <= change <= 16 << 10)
+
+
+def damage_table_files(server):
+    """The server is stopped meanwhile, so that no compaction replaces a file."""
+    os.kill(server.pid, signal.SIGSTOP)
+    for path in glob.glob(os.path.join(server.folder, "live-tier", "*.sst")):
+        with contextlib.suppress(FileNotFoundError), open(path, "r+b") as table:
+            for offset in range(100_000, os.path.getsize(path) * 9 // 10, 400_000):
+                byte = os.pread(table.fileno(), 1, offset)
+                os.pwrite(table.fileno(), bytes([byte[0] ^ 0x10]), offset)
+    os.kill(server.pid, signal.SIGCONT)
+
+
+def case_damaged_table_file(fixture):
+    server, client, numbers = with_cold_collections(fixture)
+    damage_table_files(server)
+    reads = {"HGET": lambda n: ["HGET", "hash", n], "LINDEX": lambda n: ["LINDEX", "list", n],
+             "XRANGE": lambda n: ["XRANGE", "stream", n, n]}
+    failed = {name: [] for name in reads}
+    for name, read in reads.items():
+        for window in windows(numbers):
+            for number, raw in zip(window, client.pipeline(list(map(read, window)))):
+                if raw.startswith(b"-IOERR"):
+                    failed[name].append(number)
+                else:
+                    expect("%s is answered %.100r" % (read(number), raw), value(number) in raw)
+        expect("some %s meets the damage" % name, failed[name])
+    for command in (["HGETALL", "hash"], ["LRANGE", "list", 0, -1], ["XRANGE", "stream", "-", "+"],
+                    ["HSET", "hash", failed["HGET"][0], "new"],
+                    ["LSET", "list", failed["LINDEX"][0], "new"]):
+        reply = client.command(*command)
+        expect("%s is answered %.100r" % (command, reply),
+               isinstance(reply, ReplyError) and reply.startswith("IOERR"))
+
+
+def work_off_list(client, name, count):
+    """A reliable queue: a job stays in the worker's own list until it is done."""
+    done = []
+    for window in windows(range(count)):
+        moves = client.pipeline([["BLMOVE", "list", name, "LEFT", "RIGHT", 0]] * len(window))
+        jobs = list(map(parse, moves))
+        expect("the worker's list has its jobs", client.must("LPOP", name, len(jobs)) == jobs)
+        done += map(number_of, jobs)
+    return done
+
+
+def work_off_stream(client, name, count):
+    done = []
+    while len(done) < count:
+        (_, entries), = client.must("XREADGROUP", "GROUP", "workers", name, "BLOCK", 0,
+                                    "COUNT", min(100, count - len(done)), "STREAMS", "stream", ">")
+        done += [number_of(fields[1]) for _, fields in entries]
+        expect("the jobs were pending", len(entries) == client.must(
+            "XACK", "stream", "workers", *(entry_id for entry_id, _ in entries)))
+    return done
+
+
+def case_backlog(fixture):
+    """Two queues together hold ten times the memory. Their last jobs come when the workers wait."""
+    workers, share = 3, 5 * ITEMS_PER_LIMIT // 3
+    numbers = range(workers * share)
+    queues = {"list": (LIST, work_off_list), "stream": (STREAM, work_off_stream)}
+    server = fixture.server()
+    client = fixture.start(server)
+    client.must("XGROUP", "CREATE", "stream", "workers", 0, "MKSTREAM")
+    with near_limit(server, "building the backlog"):
+        for key, (kind, _) in queues.items():
+            kind.fill(client, key, numbers[:2 * share])
+        client.must("SAVE")
+        for key, (kind, _) in queues.items():
+            kind.fill(client, key, numbers[2 * share:-workers])
+    server.kill()
+    client = fixture.start(server)
+    pool = concurrent.futures.ThreadPoolExecutor(workers * len(queues))
+    with near_limit(server, "draining the backlog"):
+        running = {key: [pool.submit(work, fixture.connect(server), "worker:%d" % n, share)
+                         for n in range(workers)] for key, (_, work) in queues.items()}
+
+        def all_wait():
+            time.sleep(0.05)
+            for future in (*running["list"], *running["stream"]):
+                if future.done():
+                    future.result()  # This raises the failure of a worker.
+            return figure(client, "total_blocking_keys") == len(queues)
+        eventually("the workers run out of jobs", all_wait, DEADLINE_S)
+        for key, (kind, _) in queues.items():
+            kind.fill(client, key, numbers[-workers:])
+            done = [future.result() for future in running[key]]
+            expect("each worker gets its jobs in order", all(jobs == sorted(jobs) for jobs in done))
+            expect("each job of the %s is done once" % key, sorted(sum(done, [])) == list(numbers))
+    expect("no job is left", [client.must("LLEN", "list"),
+                              client.must("XPENDING", "stream", "workers")[0]] == [0, 0])
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    add_server_argument(parser)
+    parser.add_argument("--only", default="", help="run the cases whose names contain this")
+    parser.add_argument("--times", type=float, default=5,
+                        help="the size of one collection, as a multiple of maxmemory")
+    parser.add_argument("--kills", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5, help="how often each field is overwritten")
+    parser.add_argument("--seed", type=int, default=default_seed())
+    parser.add_argument("--memory-factor", type=float, default=1,
+                        help="multiplies the memory that aof-check may use")
+    options = parser.parse_args()
+    options.server = server_under_test(options)
+
+    def run(case, folder):
+        with contextlib.ExitStack() as stack:
+            case(Fixture(options, folder, stack))
+
+    failures = run_cases(cases_in(globals()), run, options.only)
+    for failure in failures:
+        print("PROBLEM: %s" % failure)
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

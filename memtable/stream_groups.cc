@@ -33,6 +33,12 @@ constexpr size_t kDeliveriesAt = kDeliveredAt + sizeof(int64_t);
 constexpr size_t kConsumerAt = kDeliveriesAt + sizeof(uint64_t);
 static_assert(kConsumerAt + sizeof(uint32_t) == kPendingBytes);
 
+// In the index, the consumer comes before the ID.
+constexpr size_t kIndexedIdAt = kInGroupAt + sizeof(uint32_t);
+constexpr size_t kIndexedDeliveredAt = kIndexedIdAt + sizeof(StreamId);
+constexpr size_t kIndexedDeliveriesAt = kIndexedDeliveredAt + sizeof(int64_t);
+static_assert(kIndexedDeliveriesAt + sizeof(uint64_t) == kPendingBytes);
+
 constexpr uint32_t kMostNumber = UINT32_MAX - 1;  // one more is where the next group's would be
 
 // But for the name.
@@ -64,6 +70,21 @@ char* WritableAt(CollectionEditor& stream, const RecordKey& key) {
   auto place = FindRecord(stream.view(), key);
   HF_CHECK(place.has_value());
   return WritableRecord(stream, *place);
+}
+
+void EraseIfPresent(CollectionEditor& stream, const RecordKey& key) {
+  if (const auto place = FindRecord(stream.view(), key)) EraseRecord(stream, *place);
+}
+
+void PutIndexed(CollectionEditor& stream, uint32_t group, const PendingEntry& entry) {
+  char record[kPendingBytes] = {static_cast<char>(RecordTag::kIndexed)};
+  PutNumber(record, kGroupAt, group);
+  PutNumber(record, kInGroupAt, entry.consumer);
+  PutId(record, kIndexedIdAt, entry.id);
+  PutField(record, kIndexedDeliveredAt, entry.delivered_ms);
+  PutField(record, kIndexedDeliveriesAt, entry.deliveries);
+  RecordPlace there = FindOrInsert(stream, {record, sizeof(record)});
+  if (there.at != 0) std::memcpy(WritableRecord(stream, there), record, sizeof(record));
 }
 
 // The lowest that none of them has, once the highest was given away.
@@ -102,6 +123,12 @@ StreamConsumer StreamConsumer::Of(std::string_view record) {
 }
 
 PendingEntry PendingEntry::Of(std::string_view record) {
+  if (TagOf(record) == RecordTag::kIndexed) {
+    return {.id = IdAt(record, kIndexedIdAt),
+            .delivered_ms = FieldAt<int64_t>(record, kIndexedDeliveredAt),
+            .deliveries = FieldAt<uint64_t>(record, kIndexedDeliveriesAt),
+            .consumer = NumberAt(record, kInGroupAt)};
+  }
   HF_DCHECK(TagOf(record) == RecordTag::kPending);
   return {.id = IdAt(record, kInGroupAt),
           .delivered_ms = FieldAt<int64_t>(record, kDeliveredAt),
@@ -150,11 +177,12 @@ void PutGroup(CollectionEditor& stream, const StreamGroup& group) {
   PutGroupFields(WritableAt(stream, RecordKey::Group(group.name)), group);
 }
 
-std::array<RecordRange, 3> RecordsOfGroup(uint32_t group) {
+std::array<RecordRange, 4> RecordsOfGroup(uint32_t group) {
   HF_CHECK(group <= kMostNumber);
   return {{{RecordKey::ConsumerName(group, {}), RecordKey::ConsumerName(group + 1, {})},
            {RecordKey::Consumer(group, 0), RecordKey::Consumer(group + 1, 0)},
-           {RecordKey::Pending(group, {}), RecordKey::Pending(group + 1, {})}}};
+           {RecordKey::Pending(group, {}), RecordKey::Pending(group + 1, {})},
+           {RecordKey::Indexed(group, 0, {}), RecordKey::Indexed(group + 1, 0, {})}}};
 }
 
 // All cuts are found first, because a search after an erasure may end in another, cold page.
@@ -237,19 +265,21 @@ void PutConsumer(CollectionEditor& stream, const StreamConsumer& consumer) {
 void EraseConsumer(CollectionEditor& stream, StreamGroup& group, const StreamConsumer& consumer) {
   HF_CHECK(group.consumers > 0 && group.pending >= consumer.pending);
   std::vector<StreamId> pending;
-  PendingWalk walk(stream.view(), group.number, {});
-  for (PendingEntry entry; pending.size() < consumer.pending && walk.Next(entry);) {
-    if (entry.consumer == consumer.number) pending.push_back(entry.id);
-  }
+  ConsumerPendingWalk walk(stream.view(), consumer);
+  for (PendingEntry entry; walk.Next(entry);) pending.push_back(entry.id);
   HF_CHECK(pending.size() == consumer.pending);
   const std::string name(consumer.name);
+  if (!pending.empty()) {
+    const auto [from, to] = IndexOfConsumer(consumer);
+    EraseRecords(stream, RecordsBefore(stream.view(), from), RecordsBefore(stream.view(), to));
+  }
   for (const RecordKey& key : {RecordKey::ConsumerName(group.number, name),
                                RecordKey::Consumer(group.number, consumer.number)}) {
     const auto place = FindRecord(stream.view(), key);
     HF_CHECK(place.has_value());
     EraseRecord(stream, *place);
   }
-  for (const StreamId& id : pending) ErasePending(stream, group.number, id);
+  for (const StreamId& id : pending) EraseIfPresent(stream, RecordKey::Pending(group.number, id));
   --group.consumers;
   group.pending -= pending.size();
 }
@@ -273,16 +303,26 @@ std::optional<PendingEntry> PutPending(CollectionEditor& stream, uint32_t group,
   PutField(record, kDeliveriesAt, entry.deliveries);
   PutField(record, kConsumerAt, entry.consumer);
   RecordPlace there = FindOrInsert(stream, {record, sizeof(record)});
-  if (there.at == 0) return std::nullopt;
-  const PendingEntry before = PendingEntry::Of(RecordAt(stream.view(), there));
-  std::memcpy(WritableRecord(stream, there), record, sizeof(record));
+  std::optional<PendingEntry> before;
+  if (there.at != 0) {
+    before = PendingEntry::Of(RecordAt(stream.view(), there));
+    std::memcpy(WritableRecord(stream, there), record, sizeof(record));
+  }
+  // While a payload is decoded, an entry has a number that no consumer can have.
+  if (before && before->consumer != entry.consumer && before->consumer <= kMostNumber)
+    EraseIfPresent(stream, RecordKey::Indexed(group, before->consumer, entry.id));
+  if (entry.consumer <= kMostNumber) PutIndexed(stream, group, entry);
   return before;
 }
 
-void ErasePending(CollectionEditor& stream, uint32_t group, const StreamId& id) {
+std::optional<PendingEntry> ErasePending(CollectionEditor& stream, uint32_t group,
+                                         const StreamId& id) {
   const auto place = FindRecord(stream.view(), RecordKey::Pending(group, id));
-  HF_CHECK(place.has_value());
+  if (!place) return std::nullopt;
+  const PendingEntry entry = PendingEntry::Of(RecordAt(stream.view(), *place));
   EraseRecord(stream, *place);
+  EraseIfPresent(stream, RecordKey::Indexed(group, entry.consumer, id));
+  return entry;
 }
 
 std::optional<PendingEntry> LastPending(const CollectionView& stream, uint32_t group) {
@@ -300,6 +340,46 @@ bool PendingWalk::Next(PendingEntry& entry) {
     return false;
   entry = PendingEntry::Of(record);
   return true;
+}
+
+// ---- the pending entries of one consumer
+
+RecordRange IndexOfConsumer(const StreamConsumer& consumer) {
+  const uint32_t number = std::min(consumer.number, kMostNumber);  // Only damage makes it higher.
+  return {RecordKey::Indexed(consumer.group, number, {}),
+          RecordKey::Indexed(consumer.group, number + 1, {})};
+}
+
+bool IsIndexed(const CollectionView& stream, const StreamConsumer& consumer) {
+  const auto [from, to] = IndexOfConsumer(consumer);
+  return RecordsBefore(stream, to) - RecordsBefore(stream, from) == consumer.pending;
+}
+
+ConsumerPendingWalk::ConsumerPendingWalk(const CollectionView& stream,
+                                         const StreamConsumer& consumer, const StreamId& first,
+                                         const StreamId& last)
+    : consumer_(consumer.number),
+      unseen_(consumer.pending),
+      last_(RecordKey::Pending(consumer.group, last)) {
+  if (unseen_ == 0) return;
+  RecordKey from = RecordKey::Pending(consumer.group, first);
+  if (IsIndexed(stream, consumer)) {
+    from = RecordKey::Indexed(consumer.group, consumer_, first);
+    last_ = RecordKey::Indexed(consumer.group, consumer_, last);
+  }
+  records_.emplace(stream, CutAt(stream, from, false));
+}
+
+bool ConsumerPendingWalk::Next(PendingEntry& entry) {
+  while (unseen_ > 0) {
+    const std::string_view record = records_->Next();
+    if (!IsPendingEntry(record) || last_.Compare(record) > 0) break;
+    entry = PendingEntry::Of(record);
+    if (entry.consumer != consumer_) continue;
+    --unseen_;
+    return true;
+  }
+  return false;
 }
 
 // ---- how far a group is

@@ -2,6 +2,10 @@
 // given and have not acknowledged. A group's consumers and pending entries are found by its number,
 // those of a consumer by his.
 //
+// Each pending entry is stored twice: in the group's list, which is ordered by ID, and in the
+// index, which is ordered by consumer and ID. Earlier versions wrote no index, so an entry may lack
+// its copy until it is put again. The group's list is always complete.
+//
 // Plain functions on a view or an editor, under the lock of the key's shard. What has been read is
 // a copy, but for names: those end with the next change. Who has changed a copy puts it back.
 #pragma once
@@ -63,8 +67,9 @@ struct RecordRange {
   RecordKey from;
   RecordKey to;
 };
-// Where the consumers' names, the consumers and the pending entries of a group are, in this order.
-std::array<RecordRange, 3> RecordsOfGroup(uint32_t group);
+// Where the consumers' names, the consumers, the pending entries and the index of a group are, in
+// this order.
+std::array<RecordRange, 4> RecordsOfGroup(uint32_t group);
 // Of the pages in those ranges, it reads only the ones at their ends.
 void EraseGroup(CollectionEditor& stream, const StreamGroup& group);
 // In the order of their names, as consumers.
@@ -91,7 +96,9 @@ std::optional<PendingEntry> FindPending(const CollectionView& stream, uint32_t g
 // Returns what was pending under its id before.
 std::optional<PendingEntry> PutPending(CollectionEditor& stream, uint32_t group,
                                        const PendingEntry& entry);
-void ErasePending(CollectionEditor& stream, uint32_t group, const StreamId& id);
+// Returns the entry that it erased, if there was one.
+std::optional<PendingEntry> ErasePending(CollectionEditor& stream, uint32_t group,
+                                         const StreamId& id);
 std::optional<PendingEntry> LastPending(const CollectionView& stream, uint32_t group);
 
 // Pending entries in the order of their ids, from one on. Nothing changes the stream meanwhile.
@@ -105,6 +112,28 @@ class PendingWalk {
  private:
   const uint32_t group_;
   RecordWalk records_;
+};
+
+// The part of the index that belongs to a consumer.
+RecordRange IndexOfConsumer(const StreamConsumer& consumer);
+// Whether the index has all pending entries of the consumer. It reads the pages at the two ends of
+// the consumer's part.
+bool IsIndexed(const CollectionView& stream, const StreamConsumer& consumer);
+
+// Walks through the pending entries of one consumer from `first` to `last`, in the order of their
+// IDs. It reads the index if the consumer IsIndexed, and otherwise filters the group's list. For a
+// consumer without pending entries it reads nothing. The stream must not change meanwhile.
+class ConsumerPendingWalk {
+ public:
+  ConsumerPendingWalk(const CollectionView& stream, const StreamConsumer& consumer,
+                      const StreamId& first = {}, const StreamId& last = kLastStreamId);
+  bool Next(PendingEntry& entry);
+
+ private:
+  const uint32_t consumer_;
+  uint64_t unseen_;
+  RecordKey last_;
+  std::optional<RecordWalk> records_;
 };
 
 // How many entries there ever were up to that one, itself included; kUnknownReads if that cannot be

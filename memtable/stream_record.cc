@@ -30,9 +30,16 @@ size_t PrefixBytes(RecordTag tag) {
       return 1 + sizeof(uint32_t) + sizeof(StreamId);
     case RecordTag::kEntries:
       return 1 + sizeof(StreamId);
+    case RecordTag::kIndexed:
+      return 1 + 2 * sizeof(uint32_t) + sizeof(StreamId);
   }
   HF_CHECK(false);
   return 0;
+}
+
+// Blocks come last, so that a new entry is always appended to the last record.
+int OrderOf(RecordTag tag) {
+  return tag == RecordTag::kEntries ? UINT8_MAX : static_cast<int>(tag);
 }
 
 // What of a record comes last in the order.
@@ -54,11 +61,11 @@ bool StandsBefore(const char* item, const RecordKey& key, bool behind) {
   return order < 0 || (order == 0 && behind);
 }
 
-// Pending entries are many, and of one length: in a page of theirs one is found by halves.
+// Pending entries and their copies in the index have one length, so a page that has nothing else
+// allows a binary search. Only blocks can follow them, and a block is longer.
 bool HasOnlyPending(std::string_view run) {
   return run.size() == kRunHeaderBytes + ItemsOfRun(run) * kPendingItemBytes &&
-         ItemsOfRun(run) > 0 &&
-         TagOf(RecordOf(run.data() + kRunHeaderBytes)) == RecordTag::kPending;
+         ItemsOfRun(run) > 0 && IsPendingEntry(RecordOf(run.data() + kRunHeaderBytes));
 }
 
 void FindIn(RecordCut& cut, const RecordKey& key, bool behind) {
@@ -119,6 +126,15 @@ RecordKey RecordKey::Pending(uint32_t group, const StreamId& id) {
   return key;
 }
 
+RecordKey RecordKey::Indexed(uint32_t group, uint32_t consumer, const StreamId& id) {
+  RecordKey key(RecordTag::kIndexed);
+  PutNumber(key.prefix_, 1, group);
+  PutNumber(key.prefix_, 1 + sizeof(group), consumer);
+  PutId(key.prefix_, 1 + sizeof(group) + sizeof(consumer), id);
+  key.prefix_bytes_ = static_cast<uint8_t>(PrefixBytes(RecordTag::kIndexed));
+  return key;
+}
+
 RecordKey RecordKey::Entries(const StreamId& id) {
   RecordKey key(RecordTag::kEntries);
   PutId(key.prefix_, 1, id);
@@ -138,7 +154,7 @@ RecordKey RecordKey::Of(std::string_view record) {
 
 int RecordKey::Compare(std::string_view record) const {
   HF_DCHECK(record.size() >= PrefixBytes(TagOf(record)));
-  if (record[0] != prefix_[0]) return record[0] < prefix_[0] ? -1 : 1;
+  if (record[0] != prefix_[0]) return OrderOf(TagOf(record)) - OrderOf(tag());
   const int order = std::memcmp(record.data() + 1, prefix_ + 1, prefix_bytes_ - size_t{1});
   if (order != 0 || prefix_bytes_ > 1 + sizeof(uint32_t)) return order;
   return NameIn(record).compare(name_);
@@ -172,6 +188,8 @@ uint64_t RecordKey::number() const {
       return in_group(IdAt(prefix, 1 + sizeof(uint32_t)).ms);
     case RecordTag::kEntries:
       return lead | std::min(IdAt(prefix, 1).ms, kMostRest);
+    case RecordTag::kIndexed:  // They all share the highest number that a pending entry can have.
+      return static_cast<uint64_t>(RecordTag::kPending) << kTagShift | kMostRest;
   }
   HF_CHECK(false);
   return 0;
@@ -359,6 +377,7 @@ bool CheckRecord(std::string_view record) {
     case RecordTag::kConsumer:
       return record.size() >= kConsumerBytes;
     case RecordTag::kPending:
+    case RecordTag::kIndexed:
       return record.size() == kPendingBytes;
     case RecordTag::kEntries:
       return CheckBlock(record);

@@ -18,7 +18,8 @@
 
 namespace holdfast::memtable {
 
-// Stored on disk: never renumber. A record's first byte, by which they are in order.
+// Stored on disk: never renumber. A record's first byte, by which they are in order, except that
+// kIndexed comes before kEntries.
 enum class RecordTag : uint8_t {
   kHead = 1,          // the stream; there always is one
   kGroup = 2,         // in the order of names
@@ -26,6 +27,7 @@ enum class RecordTag : uint8_t {
   kConsumer = 4,      // in the order of numbers
   kPending = 5,       // an entry that a consumer got and has not acknowledged
   kEntries = 6,
+  kIndexed = 7,  // A copy of a pending entry, ordered by group, consumer and ID.
 };
 
 // ---- fields of fixed length. Those that decide about the order are big-endian.
@@ -59,8 +61,8 @@ inline constexpr size_t kHeadBytes = 57;
 inline constexpr size_t kGroupBytes = 41;
 inline constexpr size_t kConsumerNameBytes = 9;
 inline constexpr size_t kConsumerBytes = 33;
-inline constexpr size_t kPendingBytes = 41;
-inline constexpr size_t kBlockBytes = 45;  // of a block, before its fields
+inline constexpr size_t kPendingBytes = 41;  // A kIndexed record has the same length.
+inline constexpr size_t kBlockBytes = 45;    // of a block, before its fields
 
 // Where a record belongs. A name is the caller's.
 class RecordKey {
@@ -69,6 +71,7 @@ class RecordKey {
   static RecordKey ConsumerName(uint32_t group, std::string_view name);
   static RecordKey Consumer(uint32_t group, uint32_t number);
   static RecordKey Pending(uint32_t group, const StreamId& id);
+  static RecordKey Indexed(uint32_t group, uint32_t consumer, const StreamId& id);
   static RecordKey Entries(const StreamId& id);
   static RecordKey Of(std::string_view record);
 
@@ -81,7 +84,7 @@ class RecordKey {
   explicit RecordKey(RecordTag tag) : prefix_{static_cast<char>(tag)} {}
   RecordTag tag() const { return static_cast<RecordTag>(prefix_[0]); }
 
-  char prefix_[21];
+  char prefix_[25];
   uint8_t prefix_bytes_ = 1;
   std::string_view name_;
 };
@@ -95,6 +98,11 @@ inline std::string_view RecordOf(const char* item) {
   return {item + head, ElementBytes(item) - head};
 }
 inline RecordTag TagOf(std::string_view record) { return static_cast<RecordTag>(record[0]); }
+// Whether the record is a pending entry or its copy in the index.
+inline bool IsPendingEntry(std::string_view record) {
+  return !record.empty() &&
+         (TagOf(record) == RecordTag::kPending || TagOf(record) == RecordTag::kIndexed);
+}
 
 // Where one stands. Void after the next change, but for what says otherwise.
 struct RecordPlace {

@@ -1,6 +1,6 @@
 // The plans of the commands that work with consumer groups.
 #include <algorithm>
-#include <vector>
+#include <optional>
 
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
@@ -52,11 +52,11 @@ void PlanXGroupDelConsumer(PlanContext& plan) {
   if (!group) return;
   const auto consumer = wants.Consumer(group->number, plan.args[4]);
   if (!consumer) return;
-  uint64_t left = consumer->pending;
-  wants.WalkPending(*group, {.expected = left}, [&](const PendingEntry& entry) {
-    if (entry.consumer == consumer->number) --left;
-    return left > 0;
-  });
+  wants.WalkPending(*group, *consumer, {.expected = consumer->pending},
+                    [&](const PendingEntry& entry) {
+                      wants.Record(RecordKey::Pending(group->number, entry.id));
+                      return true;
+                    });
 }
 
 // ---- XREADGROUP
@@ -65,7 +65,7 @@ namespace {
 
 // Wants the pages in which the entries of the range become pending. If the group was set back, some
 // of them are pending already, and are taken from their consumers.
-void WantRoomForPending(StreamWants& wants, const StreamGroup& group,
+void WantRoomForPending(StreamWants& wants, const StreamGroup& group, const StreamConsumer& taker,
                         const memtable::EntryRange& range) {
   uint64_t count = 0;
   StreamId last;
@@ -76,6 +76,8 @@ void WantRoomForPending(StreamWants& wants, const StreamGroup& group,
     ++count;
   }
   if (count == 0) return;
+  wants.Indexed(group.number, taker.number, range.first);
+  wants.Indexed(group.number, taker.number, last);
   const RecordKey from = RecordKey::Pending(group.number, range.first);
   const RecordKey to = RecordKey::Pending(group.number, last);
   const bool has_first = wants.Cut(from, false);
@@ -85,27 +87,30 @@ void WantRoomForPending(StreamWants& wants, const StreamGroup& group,
   if (pending == 0) return;
   wants.WalkPending(group, {.first = range.first, .last = last, .expected = pending},
                     [&](const PendingEntry& entry) {
-                      wants.Owner(group.number, entry);
+                      wants.Transfer(entry, taker);
                       return entry.id < last;
                     });
 }
 
-void WantNewEntries(StreamWants& wants, const StreamGroup& group, uint64_t count,
-                    bool acknowledged) {
+void WantNewEntries(StreamWants& wants, const StreamGroup& group,
+                    const std::optional<StreamConsumer>& taker, uint64_t count, bool acknowledged) {
   if (group.last_id >= memtable::HeadOf(wants.view()).last_id) return;
   const memtable::EntryRange range{.first = *group.last_id.Next(), .count = count};
   const bool has_entries = wants.Entries(range, ReadAhead::kForward);
   wants.FirstEntry();
   if (acknowledged) return;
-  if (has_entries) return WantRoomForPending(wants, group, range);
+  if (has_entries && taker) return WantRoomForPending(wants, group, *taker, range);
   wants.Cut(RecordKey::Pending(group.number, range.first), false);
+  if (taker) wants.Indexed(group.number, taker->number, range.first);
 }
 
 void WantHistory(StreamWants& wants, const StreamGroup& group, const StreamConsumer& consumer,
                  const StreamId& first, uint64_t count) {
   uint64_t left = count == 0 ? consumer.pending : std::min(count, consumer.pending);
-  wants.WalkPending(group, {.first = first, .expected = left}, [&](const PendingEntry& pending) {
-    if (pending.consumer != consumer.number) return left > 0;
+  const PendingSearch search{.first = first, .expected = left};
+  wants.WalkPending(group, consumer, search, [&](const PendingEntry& pending) {
+    wants.Record(RecordKey::Pending(group.number, pending.id));
+    wants.Indexed(group.number, consumer.number, pending.id);
     // The search for a deleted entry goes on to the next one that exists.
     if (wants.Record(RecordKey::Entries(pending.id))) {
       wants.Probe([&] {
@@ -139,7 +144,7 @@ void PlanXReadGroup(PlanContext& plan) {
   const auto times = static_cast<uint64_t>(std::ranges::count(
       plan.args.subspan(parsed->first_key, parsed->streams), plan.args[plan.key_argument]));
   const uint64_t count = parsed->count > UINT64_MAX / times ? 0 : parsed->count * times;
-  WantNewEntries(wants, *group, count, parsed->acknowledged);
+  WantNewEntries(wants, *group, consumer, count, parsed->acknowledged);
 }
 
 // ---- XACK, XPENDING, XCLAIM and XAUTOCLAIM, which begin with key and group
@@ -149,18 +154,11 @@ void PlanXAck(PlanContext& plan) {
   const auto group = wants.Group(plan.args[2]);
   const auto ids = group ? IdArguments(plan, 3) : std::nullopt;
   if (!ids) return;
-  std::vector<StreamId> erased;
-  bool complete = true;
   for (const StreamId& id : *ids) {
-    if (!wants.Record(RecordKey::Pending(group->number, id))) {
-      complete = false;
-    } else if (const auto entry = memtable::FindPending(plan.view, group->number, id)) {
-      wants.Owner(group->number, *entry);
-      erased.push_back(id);
-    }
+    if (!wants.Record(RecordKey::Pending(group->number, id))) continue;
+    if (const auto entry = memtable::FindPending(plan.view, group->number, id))
+      wants.Removal(group->number, *entry);
   }
-  if (!complete || (erased.size() == ids->size() && !HasRepeatedId(erased))) return;
-  for (const StreamId& id : erased) wants.PageBefore(RecordKey::Pending(group->number, id));
 }
 
 namespace {
@@ -182,15 +180,19 @@ void WantPendingRange(StreamWants& wants, const StreamGroup& group, const Pendin
   uint64_t unseen = consumer ? consumer->pending : group.pending;
   uint64_t left = std::min(range.count, unseen);
   const PendingSearch search{.first = range.first, .last = range.last, .expected = left};
-  wants.WalkPending(group, search, [&](const PendingEntry& entry) {
+  const auto visit = [&](const PendingEntry& entry) {
     if (left == 0) return false;
-    if (consumer && entry.consumer != consumer->number) return true;
     if (range.IsIdle(entry, now_ms)) {
       wants.Owner(group.number, entry);
       --left;
     }
     return --unseen > 0 && left > 0;
-  });
+  };
+  if (consumer) {
+    wants.WalkPending(group, *consumer, search, visit);
+  } else {
+    wants.WalkPending(group, search, visit);
+  }
 }
 
 }  // namespace
@@ -211,16 +213,19 @@ void PlanXClaim(PlanContext& plan) {
   const auto group = wants.Group(plan.args[2]);
   const auto options = group ? ParseClaim(plan) : std::nullopt;
   if (!options) return;
-  wants.ConsumerOrRoom(group->number, plan.args[3]);
+  const auto taker = wants.ConsumerOrRoom(group->number, plan.args[3]);
   for (const StreamId& id : options->ids) {
-    const RecordKey key = RecordKey::Pending(group->number, id);
     const bool has_block = wants.Record(RecordKey::Entries(id));
-    if (!wants.Record(key)) continue;
+    if (taker) wants.Indexed(group->number, taker->number, id);
+    if (!wants.Record(RecordKey::Pending(group->number, id))) continue;
     const auto entry = memtable::FindPending(plan.view, group->number, id);
     if (!entry) continue;
-    wants.Owner(group->number, *entry);
     // A pending entry is erased if the stream no longer has it.
-    if (has_block && !memtable::HasEntry(plan.view, id)) wants.PageBefore(key);
+    if (has_block && !memtable::HasEntry(plan.view, id)) {
+      wants.Removal(group->number, *entry);
+    } else if (taker) {
+      wants.Transfer(*entry, *taker);
+    }
   }
 }
 
@@ -230,7 +235,7 @@ void PlanXAutoClaim(PlanContext& plan) {
   StreamWants wants(plan);
   const auto group = wants.Group(plan.args[2]);
   if (!group) return;
-  wants.ConsumerOrRoom(group->number, plan.args[3]);
+  const auto taker = wants.ConsumerOrRoom(group->number, plan.args[3]);
   uint64_t left = options->count;
   uint64_t looks = options->MostLooks();
   // The command also reads the entry behind the last one that it looks at, which is its cursor.
@@ -240,8 +245,11 @@ void PlanXAutoClaim(PlanContext& plan) {
     --looks;
     const bool gone =
         wants.Record(RecordKey::Entries(entry.id)) && !memtable::HasEntry(plan.view, entry.id);
-    if (gone || options->IsIdle(entry, plan.now_ms)) {
-      wants.Owner(group->number, entry);
+    if (gone) {
+      wants.Removal(group->number, entry);
+      --left;
+    } else if (options->IsIdle(entry, plan.now_ms)) {
+      if (taker) wants.Transfer(entry, *taker);
       --left;
     }
     return true;

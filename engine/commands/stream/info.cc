@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "engine/commands/arguments.h"
@@ -113,19 +114,34 @@ struct PendingLists {
 PendingLists ListPending(const CollectionView& stream, const StreamGroup& group,
                          const std::vector<StreamConsumer>& consumers, uint64_t most) {
   PendingLists lists;
+  std::unordered_set<uint32_t> indexed;
   const auto wanted = [most](uint64_t pending) {
     return most == 0 ? pending : std::min(pending, most);
   };
+  // One walk through the group's list also serves all consumers that are not indexed.
   uint64_t left = wanted(group.pending);
-  for (const StreamConsumer& consumer : consumers) left += wanted(consumer.pending);
+  for (const StreamConsumer& consumer : consumers) {
+    if (consumer.pending == 0) continue;
+    if (!memtable::IsIndexed(stream, consumer)) {
+      left += wanted(consumer.pending);
+      continue;
+    }
+    std::vector<PendingEntry>& own = lists.of_consumer[consumer.number];
+    memtable::ConsumerPendingWalk walk(stream, consumer);
+    for (PendingEntry entry; own.size() < wanted(consumer.pending) && walk.Next(entry);)
+      own.push_back(entry);
+    indexed.insert(consumer.number);
+  }
+  const auto add = [&](std::vector<PendingEntry>& list, const PendingEntry& entry) {
+    if (most != 0 && list.size() >= most) return;
+    list.push_back(entry);
+    --left;
+  };
   memtable::PendingWalk walk(stream, group.number, {});
   for (PendingEntry entry; left > 0 && walk.Next(entry);) {
-    std::vector<PendingEntry>& his = lists.of_consumer[entry.consumer];
-    for (std::vector<PendingEntry>* list : {&lists.of_group, &his}) {
-      if (most != 0 && list->size() >= most) continue;
-      list->push_back(entry);
-      --left;
-    }
+    add(lists.of_group, entry);
+    if (left > 0 && !indexed.contains(entry.consumer))
+      add(lists.of_consumer[entry.consumer], entry);
   }
   return lists;
 }

@@ -38,9 +38,10 @@ void XAck(CommandContext& ctx) {
   std::unordered_map<uint32_t, uint64_t> acknowledged;  // by consumer
   int64_t count = 0;
   for (const StreamId& id : *ids) {
-    const auto waits = memtable::FindPending(change.view(), group->number, id);
+    // A command that acknowledges nothing must not count as a change.
+    if (count == 0 && !memtable::FindPending(change.view(), group->number, id)) continue;
+    const auto waits = memtable::ErasePending(change.Edit(), group->number, id);
     if (!waits) continue;
-    memtable::ErasePending(change.Edit(), group->number, id);
     ++acknowledged[waits->consumer];
     ++count;
   }
@@ -82,21 +83,27 @@ void ReplySummary(ReplySink& reply, const CollectionView& stream, const StreamGr
   }
 }
 
+// `left` is the most entries that the walk can yield.
+template <typename Walk>
+std::vector<PendingEntry> FindInRange(Walk walk, uint64_t left, const PendingRange& range,
+                                      UnixMs now_ms) {
+  std::vector<PendingEntry> found;
+  for (PendingEntry entry; found.size() < range.count && left > 0 && walk.Next(entry); --left) {
+    if (entry.id > range.last) break;
+    if (range.IsIdle(entry, now_ms)) found.push_back(entry);
+  }
+  return found;
+}
+
 void ReplyRange(CommandContext& ctx, const CollectionView& stream, const StreamGroup& group,
                 const PendingRange& range) {
-  std::optional<StreamConsumer> consumer;
-  if (range.consumer) {
-    consumer = memtable::FindConsumer(stream, group.number, *range.consumer);
-    if (!consumer) return ctx.reply.Array(0);
-  }
   std::vector<PendingEntry> found;
-  uint64_t left = consumer ? consumer->pending : group.pending;
-  memtable::PendingWalk pending(stream, group.number, range.first);
-  for (PendingEntry entry; found.size() < range.count && left > 0 && pending.Next(entry);) {
-    if (entry.id > range.last) break;
-    if (consumer && entry.consumer != consumer->number) continue;
-    --left;
-    if (range.IsIdle(entry, ctx.now_ms)) found.push_back(entry);
+  if (!range.consumer) {
+    found = FindInRange(memtable::PendingWalk(stream, group.number, range.first), group.pending,
+                        range, ctx.now_ms);
+  } else if (const auto consumer = memtable::FindConsumer(stream, group.number, *range.consumer)) {
+    found = FindInRange(memtable::ConsumerPendingWalk(stream, *consumer, range.first, range.last),
+                        consumer->pending, range, ctx.now_ms);
   }
   ctx.reply.Array(found.size());
   for (const PendingEntry& entry : found) {

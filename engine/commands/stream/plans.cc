@@ -127,19 +127,31 @@ namespace {
 void WantFullGroup(StreamWants& wants, const StreamGroup& group, uint64_t most) {
   if (!wants.AllConsumers(group.number)) return;
   std::unordered_map<uint32_t, uint64_t> left_of_consumer;
-  uint64_t left = 0;
+  const auto listed = [most](uint64_t pending) {
+    return most == 0 ? pending : std::min(pending, most);
+  };
+  uint64_t left = 0;  // Of the consumers that are not indexed.
   for (const auto& consumer : memtable::ConsumersOf(wants.view(), group.number)) {
-    const uint64_t listed = most == 0 ? consumer.pending : std::min(consumer.pending, most);
-    left_of_consumer[consumer.number] = listed;
-    left += listed;
+    if (consumer.pending == 0 || !wants.IndexEnds(consumer)) continue;
+    uint64_t own = listed(consumer.pending);
+    if (memtable::IsIndexed(wants.view(), consumer)) {
+      wants.WalkPending(group, consumer, {.expected = own},
+                        [&](const PendingEntry&) { return --own > 0; });
+    } else {
+      left_of_consumer[consumer.number] = own;
+      left += own;
+    }
   }
-  // The group's own list is complete by the time that those of its consumers are.
-  wants.WalkPending(group, {.expected = left}, [&](const PendingEntry& entry) {
-    uint64_t& own = left_of_consumer[entry.consumer];
-    if (own == 0) return true;
-    --own;
-    return --left > 0;
-  });
+  uint64_t left_of_group = listed(group.pending);
+  wants.WalkPending(group, {.expected = std::max(left, left_of_group)},
+                    [&](const PendingEntry& entry) {
+                      if (left_of_group > 0) --left_of_group;
+                      if (uint64_t& own = left_of_consumer[entry.consumer]; own > 0) {
+                        --own;
+                        --left;
+                      }
+                      return left > 0 || left_of_group > 0;
+                    });
 }
 
 }  // namespace

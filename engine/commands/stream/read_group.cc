@@ -123,9 +123,8 @@ class GroupRead {
     if (!consumer || !from) return entries;
     const uint64_t most =
         parsed_.count == 0 ? consumer->pending : std::min(parsed_.count, consumer->pending);
-    memtable::PendingWalk pending(view, group.number, *from);
+    memtable::ConsumerPendingWalk pending(view, *consumer, *from);
     for (PendingEntry waits; entries.size() < most && pending.Next(waits);) {
-      if (waits.consumer != consumer->number) continue;
       StreamEntry entry;
       if (!memtable::EntryWalk(view, waits.id, waits.id).Next(entry)) entry = {.id = waits.id};
       entries.push_back(entry);

@@ -91,6 +91,7 @@ std::optional<StreamConsumer> StreamWants::ConsumerOrRoom(uint32_t group, std::s
     if (consumer) return;
     const uint32_t number = memtable::NextConsumerNumber(view_, group);
     memtable::CutAt(view_, RecordKey::Consumer(group, number), true);
+    consumer = StreamConsumer{.group = group, .number = number, .name = name};
   });
   return consumer;
 }
@@ -101,29 +102,71 @@ bool StreamWants::AllConsumers(uint32_t group) {
 
 // ---- pending entries
 
+bool StreamWants::IndexEnds(const StreamConsumer& consumer) {
+  const auto [from, to] = memtable::IndexOfConsumer(consumer);
+  const bool has_first = Cut(from, false);
+  return Cut(to, false) && has_first;
+}
+
+void StreamWants::Release(uint32_t group, const PendingEntry& entry) {
+  Owner(group, entry);
+  const RecordKey key = RecordKey::Indexed(group, entry.consumer, entry.id);
+  if (Record(key)) PageBefore(key);
+}
+
+void StreamWants::Transfer(const PendingEntry& entry, const StreamConsumer& taker) {
+  if (entry.consumer != taker.number) Release(taker.group, entry);
+  Indexed(taker.group, taker.number, entry.id);
+}
+
+void StreamWants::Removal(uint32_t group, const PendingEntry& entry) {
+  PageBefore(RecordKey::Pending(group, entry.id));
+  Release(group, entry);
+}
+
 bool StreamWants::WalkPending(const StreamGroup& group, const PendingSearch& search,
-                              const std::function<bool(const PendingEntry&)>& visit) {
+                              const VisitPending& visit) {
+  return Walk(RecordKey::Pending(group.number, search.first),
+              RecordKey::Pending(group.number, search.last), group.pending, search.expected, visit);
+}
+
+bool StreamWants::WalkPending(const StreamGroup& group, const StreamConsumer& consumer,
+                              const PendingSearch& search, const VisitPending& visit) {
+  uint64_t unseen = consumer.pending;
+  if (unseen == 0) return true;
+  const RecordKey first = RecordKey::Indexed(group.number, consumer.number, search.first);
+  Cut(first, false);  // It is asked for now to save a round trip.
+  if (!IndexEnds(consumer)) return false;
+  const auto visit_own = [&](const PendingEntry& entry) {
+    return entry.consumer != consumer.number || (visit(entry) && --unseen > 0);
+  };
+  if (!memtable::IsIndexed(view_, consumer))
+    return WalkPending(group, search, std::cref(visit_own));
+  return Walk(first, RecordKey::Indexed(group.number, consumer.number, search.last),
+              consumer.pending, search.expected, std::cref(visit_own));
+}
+
+bool StreamWants::Walk(const RecordKey& first, const RecordKey& last, uint64_t most,
+                       uint64_t expected, const VisitPending& visit) {
   constexpr uint64_t kLeastLaterWindow = 64;
-  const RecordKey from = RecordKey::Pending(group.number, search.first);
-  if (!Cut(from, false)) return false;
-  uint64_t rank = memtable::RecordsBefore(view_, from);
+  if (!Cut(first, false)) return false;
+  uint64_t rank = memtable::RecordsBefore(view_, first);
   // A walk also looks at the record behind the last one that it is interested in.
-  const RecordKey to = RecordKey::Pending(group.number, std::max(search.first, search.last));
-  const uint64_t limit = std::min(
-      {view_.size(), rank + group.pending + 1, memtable::PartAtKey(pages(), to, true).end() + 1});
+  const uint64_t end = std::max(rank, memtable::PartAtKey(pages(), last, true).end());
+  const uint64_t limit = std::min({view_.size(), rank + most + 1, end + 1});
   std::vector<PendingEntry> entries;
-  for (uint64_t window = search.expected; rank < limit;
-       window = std::max(2 * window, kLeastLaterWindow)) {
+  for (uint64_t window = expected; rank < limit; window = std::max(2 * window, kLeastLaterWindow)) {
     window = std::clamp<uint64_t>(window, 1, limit - rank);
     if (!Ranks(rank, rank + window)) return false;
     // The entries are copied first, because `visit` may change the nodes under the walk.
     entries.clear();
-    memtable::PendingWalk walk({view_, memtable::CutAtRank(view_, rank)}, group.number);
-    for (PendingEntry entry; entries.size() < window && walk.Next(entry);) entries.push_back(entry);
-    for (const PendingEntry& entry : entries) {
-      if (entry.id > search.last || !visit(entry)) return true;
+    for (memtable::RecordWalk walk(view_, memtable::CutAtRank(view_, rank));
+         entries.size() < window;) {
+      const std::string_view record = walk.Next();
+      if (!memtable::IsPendingEntry(record) || last.Compare(record) > 0) break;
+      entries.push_back(PendingEntry::Of(record));
     }
-    if (entries.size() < window) break;
+    if (!std::ranges::all_of(entries, std::cref(visit)) || entries.size() < window) break;
     rank += window;
   }
   return true;

@@ -31,6 +31,7 @@ struct PendingSearch {
 class StreamWants {
  public:
   using ReadAhead = memtable::ReadAhead;
+  using VisitPending = std::function<bool(const memtable::PendingEntry&)>;
 
   explicit StreamWants(PlanContext& plan) : wants_(plan.wants), view_(plan.view) {}
   const memtable::CollectionView& view() const { return view_; }
@@ -65,19 +66,39 @@ class StreamWants {
   std::optional<memtable::StreamGroup> Group(std::string_view name);
   bool AllGroups();
   std::optional<memtable::StreamConsumer> Consumer(uint32_t group, std::string_view name);
-  // The same, but if there is no such consumer, it wants the pages that adding one touches.
+  // The same, but if there is no such consumer, it wants the pages that adding one touches, and
+  // returns the consumer that would be added.
   std::optional<memtable::StreamConsumer> ConsumerOrRoom(uint32_t group, std::string_view name);
   bool AllConsumers(uint32_t group);
   // Wants the consumer that has this pending entry.
   bool Owner(uint32_t group, const memtable::PendingEntry& entry) {
     return Record(memtable::RecordKey::Consumer(group, entry.consumer));
   }
+  // Wants the page of the index that has, or would get, this entry of this consumer.
+  bool Indexed(uint32_t group, uint32_t consumer, const memtable::StreamId& id) {
+    return Record(memtable::RecordKey::Indexed(group, consumer, id));
+  }
+  // Wants what IsIndexed reads.
+  bool IndexEnds(const memtable::StreamConsumer& consumer);
+  // These two want what it takes to give a pending entry to a consumer, or to erase it. The entry's
+  // record in the group's list must be in memory.
+  void Transfer(const memtable::PendingEntry& entry, const memtable::StreamConsumer& taker);
+  void Removal(uint32_t group, const memtable::PendingEntry& entry);
   // Calls `visit` for each pending entry of the search until it returns false, or until a page is
   // missing. `visit` may ask for other pages.
   bool WalkPending(const memtable::StreamGroup& group, const PendingSearch& search,
-                   const std::function<bool(const memtable::PendingEntry&)>& visit);
+                   const VisitPending& visit);
+  // The same for the entries that a ConsumerPendingWalk yields.
+  bool WalkPending(const memtable::StreamGroup& group, const memtable::StreamConsumer& consumer,
+                   const PendingSearch& search, const VisitPending& visit);
 
  private:
+  // Wants what it takes to remove a pending entry from its consumer.
+  void Release(uint32_t group, const memtable::PendingEntry& entry);
+  // Walks from `first` to `last` in the group's list or the index, where at most `most` records
+  // lie.
+  bool Walk(const memtable::RecordKey& first, const memtable::RecordKey& last, uint64_t most,
+            uint64_t expected, const VisitPending& visit);
   const memtable::PageTree& pages() const { return view_.object()->pages; }
 
   memtable::PageWants& wants_;

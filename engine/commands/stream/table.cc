@@ -87,7 +87,7 @@ constexpr CommandSpec kXgroupSubcommands[] = {
      .plan = PlanXGroupDelConsumer,
      .summary = "Removes a consumer and its pending entries from a group.",
      .since = "5.0.0",
-     .complexity = "O(N), where N is the number of pending entries in the group.",
+     .complexity = "O(N), where N is the number of the consumer's pending entries.",
      .keys = kXgroupDelconsumerKeys,
      .arguments = arguments::kXgroupCreateconsumerArguments},
     {.name = "xgroup|destroy",
@@ -199,8 +199,7 @@ constexpr CommandSpec kXinfoSubcommands[] = {
      .plan = PlanXInfoStream,
      .summary = "Describes a stream.",
      .since = "5.0.0",
-     .complexity = "O(1). With FULL it is O(N), where N is the size of the reply plus the number "
-                   "of pending entries in the stream's groups.",
+     .complexity = "O(1). With FULL it is O(N), where N is the size of the reply.",
      .keys = kXinfoConsumersKeys,
      .arguments = arguments::kXinfoStreamArguments,
      .history = kXinfoStreamHistory},
@@ -359,7 +358,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "5.0.0",
      .complexity =
          "O(N), where N is the number of entries returned. Without a range, N is the number of "
-         "consumers. With a consumer or IDLE, N is the number of pending entries examined.",
+         "consumers. With IDLE, N is the number of pending entries examined.",
      .keys = row_parts::kReads,
      .arguments = arguments::kXpendingArguments,
      .tips = kXaddTips,

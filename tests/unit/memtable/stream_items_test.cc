@@ -6,7 +6,9 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -259,6 +261,29 @@ struct GroupModel {
   std::map<StreamId, std::string> pending;
 };
 
+using Deliveries = std::vector<std::tuple<StreamId, int64_t, uint64_t>>;
+
+Deliveries WalkedOf(const CollectionView& stream, const StreamConsumer& consumer,
+                    const StreamId& first = {}, const StreamId& last = kLastStreamId) {
+  Deliveries found;
+  ConsumerPendingWalk walk(stream, consumer, first, last);
+  for (PendingEntry entry; walk.Next(entry);)
+    found.emplace_back(entry.id, entry.delivered_ms, entry.deliveries);
+  return found;
+}
+
+// Returns the same, taken from the group's list.
+Deliveries FilteredOf(const CollectionView& stream, const StreamConsumer& consumer,
+                      const StreamId& first = {}, const StreamId& last = kLastStreamId) {
+  Deliveries found;
+  PendingWalk walk(stream, consumer.group, first);
+  for (PendingEntry entry; walk.Next(entry) && entry.id <= last;) {
+    if (entry.consumer == consumer.number)
+      found.emplace_back(entry.id, entry.delivered_ms, entry.deliveries);
+  }
+  return found;
+}
+
 class StreamGroupsTest : public testing::Test {
  protected:
   void AddOrErase(const std::string& name) {
@@ -327,6 +352,10 @@ class StreamGroupsTest : public testing::Test {
       for (PendingEntry entry; walk.Next(entry);)
         pending[entry.id] = ConsumerAt(view, group.number, entry.consumer)->name;
       ASSERT_EQ(pending, model.pending);
+      for (const StreamConsumer& consumer : ConsumersOf(view, group.number)) {
+        ASSERT_TRUE(IsIndexed(view, consumer));
+        ASSERT_EQ(WalkedOf(view, consumer), FilteredOf(view, consumer));
+      }
       const auto last = LastPending(view, group.number);
       ASSERT_EQ(last.has_value(), !pending.empty());
       if (last) {
@@ -370,6 +399,117 @@ TEST_F(StreamGroupsTest, NumbersComeRound) {
     PutGroup(stream, last);
   });
   EXPECT_EQ(GroupsOf(holder_.view()).size(), 3u);
+}
+
+// ---- the index of pending entries
+
+// The parameter is the number of IDs. A few keep the stream packed, and many make it a tree.
+class PendingIndexTest : public testing::TestWithParam<uint64_t> {
+ protected:
+  static constexpr uint32_t kConsumers = 3;
+
+  // The stream begins as an earlier version stored it, without an index.
+  PendingIndexTest() {
+    holder_.Edit([&](CollectionEditor& stream) {
+      group_ = AddGroup(stream, "g", {}, 0);
+      for (const std::string_view name : {"a", "b", "c"})
+        consumers_.push_back(AddConsumer(stream, group_, name, 0));
+    });
+    for (uint64_t i = 0; i < GetParam(); ++i)
+      Put({{i, 0}, 5, 1, static_cast<uint32_t>(i % kConsumers)});
+    holder_.Edit([&](CollectionEditor& stream) {
+      const auto [from, to] = RecordsOfGroup(group_.number).back();
+      EraseRecords(stream, RecordsBefore(stream.view(), from), RecordsBefore(stream.view(), to));
+    });
+  }
+  void Put(const PendingEntry& entry) {
+    holder_.Edit(
+        [&](CollectionEditor& stream) { CountOff(PutPending(stream, group_.number, entry)); });
+    ++consumers_[entry.consumer].pending;
+    ++group_.pending;
+  }
+  void Erase(const StreamId& id) {
+    holder_.Edit(
+        [&](CollectionEditor& stream) { CountOff(ErasePending(stream, group_.number, id)); });
+  }
+  void CountOff(const std::optional<PendingEntry>& entry) {
+    if (!entry) return;
+    --consumers_[entry->consumer].pending;
+    --group_.pending;
+  }
+  StreamId RandomId() { return {random_.Below(GetParam()), 0}; }
+  void ExpectWalksAgree() {
+    const CollectionView view = holder_.view();
+    for (const StreamConsumer& consumer : consumers_) {
+      const StreamId first = RandomId();
+      const StreamId last = RandomId();
+      ASSERT_EQ(WalkedOf(view, consumer), FilteredOf(view, consumer));
+      ASSERT_EQ(WalkedOf(view, consumer, first, last), FilteredOf(view, consumer, first, last));
+    }
+  }
+
+  StreamHolder holder_;
+  SeededRandom random_{9};
+  StreamGroup group_;
+  std::vector<StreamConsumer> consumers_;
+};
+
+TEST_P(PendingIndexTest, OldEntriesAreFoundAndJoinTheIndexWhenTheyChange) {
+  for (const StreamConsumer& consumer : consumers_)
+    ASSERT_FALSE(IsIndexed(holder_.view(), consumer));
+  for (uint64_t i = 0; i < GetParam(); ++i) {
+    if (i % (GetParam() / 12) == 0) {
+      ASSERT_NO_FATAL_FAILURE(ExpectWalksAgree());
+    }
+    for (const StreamId& id : {StreamId{i, 0}, RandomId()}) {
+      if (random_.Below(4) == 0) {
+        Erase(id);
+      } else {
+        Put({id, static_cast<int64_t>(i), i + 1, static_cast<uint32_t>(random_.Below(kConsumers))});
+      }
+    }
+  }
+  ExpectWhole(holder_.view());
+  ExpectWalksAgree();
+  for (const StreamConsumer& consumer : consumers_)
+    EXPECT_TRUE(IsIndexed(holder_.view(), consumer));
+}
+
+TEST_P(PendingIndexTest, APartlyIndexedConsumerIsErasedCompletely) {
+  const uint64_t before = holder_.view().size();
+  const uint64_t own = consumers_[1].pending;
+  Put({{1, 1}, 5, 1, 1});
+  holder_.Edit([&](CollectionEditor& stream) { EraseConsumer(stream, group_, consumers_[1]); });
+  EXPECT_EQ(holder_.view().size(), before - own - 2);  // A consumer has two records of its own.
+  EXPECT_EQ(FilteredOf(holder_.view(), consumers_[1]), Deliveries());
+}
+
+INSTANTIATE_TEST_SUITE_P(Ids, PendingIndexTest, testing::Values(12, 600));
+
+TEST(PendingIndexCheckTest, LengthAndOrderAreChecked) {
+  const auto check = [](const Fields& records) {
+    std::string run = EmptyRun();
+    PutItemsOfRun(run.data(), records.size());
+    for (const std::string& record : records) {
+      const ElementCode code(record);
+      run.resize(run.size() + code.size());
+      code.CopyTo(run.data() + run.size() - code.size());
+    }
+    return CheckRun(run, KindOf(ValueType::kStream));
+  };
+  const auto record = [](RecordTag tag, char fill, size_t bytes = kPendingBytes) {
+    return static_cast<char>(tag) + std::string(bytes - 1, fill);
+  };
+  const std::string pending = record(RecordTag::kPending, 'z');
+  const std::string low = record(RecordTag::kIndexed, 'a');
+  const std::string high = record(RecordTag::kIndexed, 'b');
+  const std::string block = BlockOf({1, 0}, Views({"f", "v"}));
+  EXPECT_TRUE(check({pending, low, high, block}));
+  for (const Fields& wrong :
+       std::vector<Fields>{{low, pending}, {high, low}, {low, low}, {block, low}})
+    EXPECT_FALSE(check(wrong));
+  for (const size_t bytes : {size_t{1}, kPendingBytes - 1, kPendingBytes + 1})
+    EXPECT_FALSE(check({record(RecordTag::kIndexed, 'a', bytes)}));
 }
 
 }  // namespace

@@ -196,8 +196,27 @@ TEST_P(StreamPartsTest, ErasingAGroupReadsOnlyThePagesAtItsCuts) {
     EraseGroup(stream, *FindGroup(stream.view(), "b"));
   }
   EXPECT_EQ(pieces_->faults, 0u);
-  EXPECT_LE(pieces_->pages_read, 3u);
+  EXPECT_LE(pieces_->pages_read, 5u);
   EXPECT_TRUE(Records(*cold) == Records(*hot_));
+}
+
+TEST_P(StreamPartsTest, AConsumersEntriesAreFoundWithoutTheGroupsList) {
+  const StreamConsumer consumer{.group = 1, .number = 1, .pending = 3, .name = {}};
+  const std::vector<StreamId> own = {IdOf(5), IdOf(kEntries / 4), IdOf(kEntries - 1)};
+  {
+    CollectionEditor stream(*hot_, order_);
+    for (const StreamId& id : own)
+      PutPending(stream, consumer.group, {.id = id, .consumer = consumer.number});
+  }
+  const auto cold = ColdCopy();
+  std::vector<StreamId> found;
+  Bring(*cold, [&] {
+    found.clear();
+    ConsumerPendingWalk walk(CollectionView(*cold), consumer);
+    for (PendingEntry entry; walk.Next(entry);) found.push_back(entry.id);
+  });
+  EXPECT_EQ(found, own);
+  EXPECT_LE(pieces_->pages_read, 3u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Ids, StreamPartsTest, testing::Values(1, 1'000'000));

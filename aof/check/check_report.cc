@@ -69,7 +69,7 @@ void CheckReport::Count(const LogBatch& batch, bool holds_keys) {
   groups_ += batch.groups.size();
   commands_ += batch.commands.size();
   for (const LogFrame& frame : batch.frames) {
-    if (frame.unix_ms == 0) continue;
+    if (frame.unix_ms == 0 || frame.offset == LogFrame::kNotInFile) continue;
     oldest_ms_ = oldest_ms_ == 0 ? frame.unix_ms : std::min(oldest_ms_, frame.unix_ms);
     newest_ms_ = std::max(newest_ms_, frame.unix_ms);
   }

@@ -40,6 +40,10 @@ struct LogGroup {
 
 // A frame; or, with number 0, commands that Redis wrote without one.
 struct LogFrame {
+  // The offset of a frame that only sets the clock for its commands. Nothing was written at its
+  // time.
+  static constexpr uint64_t kNotInFile = UINT64_MAX;
+
   uint64_t number = 0;
   uint64_t term = 0;
   UnixMs unix_ms = 0;   // 0: not known

@@ -1,6 +1,7 @@
 #include "memtable/rdb/stream_rdb.h"
 
 #include <algorithm>
+#include <bit>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -262,107 +263,53 @@ class NodeReader {
 class StreamDecoder {
  public:
   StreamDecoder(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream)
-      : form_(static_cast<RdbType>(rdb_type)), in_(in), stream_(stream) {}
+      : in_(in), parts_(rdb_type, in), stream_(stream) {}
 
   Status Read() {
     SetHead(stream_, {});
-    HF_TRY_STATUS(ReadNodes());
-    HF_TRY_STATUS(ReadHead());
+    for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) {
+      const std::string block = HF_TRY(parts_.ReadNode());
+      if (BlockHeader::Of(block).entries > 0) InsertRecord(stream_, block);
+    }
+    SetHead(stream_, HF_TRY(parts_.ReadHead()));
     for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) HF_TRY_STATUS(ReadGroup());
     return {};
   }
 
  private:
-  Result<StreamId> ReadId() {
-    const uint64_t ms = HF_TRY(in_.GetLength());
-    return StreamId{ms, HF_TRY(in_.GetLength())};
-  }
-  Result<StreamId> ReadRawId() {
-    char bytes[sizeof(StreamId)];
-    for (char& byte : bytes) byte = static_cast<char>(HF_TRY(in_.GetByte()));
-    return IdAt({bytes, sizeof(bytes)}, 0);
-  }
-  Result<int64_t> ReadTime() {
-    return static_cast<int64_t>(HF_TRY(in_.GetLittleEndian(sizeof(int64_t))));
-  }
-
-  Status ReadNodes() {
-    StreamId highest;
-    std::string key;
-    std::string node;
-    for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) {
-      HF_TRY_STATUS(in_.GetString(key));
-      if (key.size() != sizeof(StreamId))
-        return Broken("the key of a stream node is not a valid ID");
-      HF_TRY_STATUS(in_.GetString(node));
-      NodeReader reader = HF_TRY(NodeReader::Open(IdAt(key, 0), node));
-      const std::string block = HF_TRY(reader.ReadBlock(highest));
-      const uint32_t entries = BlockHeader::Of(block).entries;
-      found_ += entries;
-      if (entries > 0) InsertRecord(stream_, block);
-    }
-    return {};
-  }
-
-  Status ReadHead() {
-    head_.length = HF_TRY(in_.GetLength());
-    if (head_.length != found_)
-      return Broken("the number of entries in a stream does not match its recorded length");
-    head_.last_id = HF_TRY(ReadId());
-    head_.entries_added = head_.length;
-    if (form_ != RdbType::kStreamListpacks) {
-      HF_TRY(ReadId());  // the first entry's
-      head_.max_deleted_id = HF_TRY(ReadId());
-      head_.entries_added = HF_TRY(in_.GetLength());
-    }
-    const auto last = LastEntryId(stream_.view());
-    if (last && *last > head_.last_id) return Broken("a stream has entries after its last ID");
-    first_id_ = FirstEntryId(stream_.view()).value_or(StreamId());
-    SetHead(stream_, head_);
-    return {};
-  }
-
   Status ReadGroup() {
-    const std::string name = HF_TRY(in_.GetString());
-    const StreamId last_id = HF_TRY(ReadId());
-    const int64_t read = form_ == RdbType::kStreamListpacks
-                             ? EntriesUpTo(head_, first_id_, last_id)
-                             : static_cast<int64_t>(HF_TRY(in_.GetLength()));
-    if (FindGroup(stream_.view(), name)) return Broken("a stream has a duplicate consumer group");
-    StreamGroup group = AddGroup(stream_, name, last_id, read);
+    const RdbStreamGroup read = HF_TRY(parts_.ReadGroup());
+    if (FindGroup(stream_.view(), read.name)) return Refuse(StreamDamage::kDuplicateGroup);
+    StreamGroup group = AddGroup(stream_, read.name, read.last_id, read.entries_read);
     group.pending = HF_TRY(in_.GetLength());
     for (uint64_t left = group.pending; left > 0; --left) HF_TRY_STATUS(ReadPending(group));
     uint64_t owned = 0;
     for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left)
       HF_TRY_STATUS(ReadConsumer(group, owned));
-    if (owned != group.pending) return Broken("a pending stream entry belongs to no consumer");
+    if (owned != group.pending) return Refuse(StreamDamage::kNoOwner);
     PutGroup(stream_, group);
     return {};
   }
 
   Status ReadPending(const StreamGroup& group) {
-    PendingEntry entry{.id = HF_TRY(ReadRawId()), .consumer = kNobody};
-    entry.delivered_ms = HF_TRY(ReadTime());
-    entry.deliveries = HF_TRY(in_.GetLength());
+    PendingEntry entry = HF_TRY(parts_.ReadPending());
+    entry.consumer = kNobody;
     if (FindPending(stream_.view(), group.number, entry.id))
-      return Broken("a stream has a duplicate pending entry");
+      return Refuse(StreamDamage::kDuplicatePending);
     PutPending(stream_, group.number, entry);
     return {};
   }
 
   Status ReadConsumer(StreamGroup& group, uint64_t& owned) {
-    const std::string name = HF_TRY(in_.GetString());
-    if (FindConsumer(stream_.view(), group.number, name))
-      return Broken("a stream has a duplicate consumer");
-    const int64_t seen_ms = HF_TRY(ReadTime());
-    StreamConsumer consumer = AddConsumer(stream_, group, name, seen_ms);
-    consumer.active_ms = form_ == RdbType::kStreamListpacks3 ? HF_TRY(ReadTime()) : seen_ms;
+    const RdbStreamConsumer read = HF_TRY(parts_.ReadConsumer());
+    if (FindConsumer(stream_.view(), group.number, read.name))
+      return Refuse(StreamDamage::kDuplicateConsumer);
+    StreamConsumer consumer = AddConsumer(stream_, group, read.name, read.seen_ms);
+    consumer.active_ms = read.active_ms;
     consumer.pending = HF_TRY(in_.GetLength());
     for (uint64_t left = consumer.pending; left > 0; --left, ++owned) {
-      auto entry = FindPending(stream_.view(), group.number, HF_TRY(ReadRawId()));
-      if (!entry || entry->consumer != kNobody)
-        return Broken(
-            "a stream consumer lists an entry that is not pending or belongs to another consumer");
+      auto entry = FindPending(stream_.view(), group.number, HF_TRY(parts_.ReadRawId()));
+      if (!entry || entry->consumer != kNobody) return Refuse(StreamDamage::kNotPending);
       entry->consumer = consumer.number;
       PutPending(stream_, group.number, *entry);
     }
@@ -372,18 +319,106 @@ class StreamDecoder {
 
   static constexpr uint32_t kNobody = UINT32_MAX;  // no consumer's number
 
-  const RdbType form_;
   RdbDecoder& in_;
+  StreamPartReader parts_;
   CollectionEditor& stream_;
-  StreamHead head_;
-  StreamId first_id_;
-  uint64_t found_ = 0;
 };
 
 }  // namespace
 
-Status DecodeStream(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream) {
+std::unexpected<Error> Refuse(StreamDamage damage) {
+  switch (damage) {
+    case StreamDamage::kDuplicateGroup:
+      return Broken("a stream has a duplicate consumer group");
+    case StreamDamage::kDuplicateConsumer:
+      return Broken("a stream has a duplicate consumer");
+    case StreamDamage::kDuplicatePending:
+      return Broken("a stream has a duplicate pending entry");
+    case StreamDamage::kPendingOutOfOrder:
+      return Broken("pending stream entries are out of order");
+    case StreamDamage::kNoOwner:
+      return Broken("a pending stream entry belongs to no consumer");
+    case StreamDamage::kNotPending:
+      break;
+  }
+  return Broken(
+      "a stream consumer lists an entry that is not pending or belongs to another consumer");
+}
+
+StreamPartReader::StreamPartReader(uint8_t rdb_type, RdbDecoder& in)
+    : form_(static_cast<RdbType>(rdb_type)), in_(in) {
   HF_CHECK(IsStreamRdbType(rdb_type));
+}
+
+Result<StreamId> StreamPartReader::ReadId() {
+  const uint64_t ms = HF_TRY(in_.GetLength());
+  return StreamId{ms, HF_TRY(in_.GetLength())};
+}
+
+Result<StreamId> StreamPartReader::ReadRawId() {
+  const uint64_t ms = std::byteswap(HF_TRY(in_.GetLittleEndian(sizeof(uint64_t))));
+  return StreamId{ms, std::byteswap(HF_TRY(in_.GetLittleEndian(sizeof(uint64_t))))};
+}
+
+Result<int64_t> StreamPartReader::ReadTime() {
+  return static_cast<int64_t>(HF_TRY(in_.GetLittleEndian(sizeof(int64_t))));
+}
+
+Result<std::string> StreamPartReader::ReadNode() {
+  const std::string key = HF_TRY(in_.GetString());
+  if (key.size() != sizeof(StreamId)) return Broken("the key of a stream node is not a valid ID");
+  const std::string node = HF_TRY(in_.GetString());
+  NodeReader reader = HF_TRY(NodeReader::Open(IdAt(key, 0), node));
+  std::string block = HF_TRY(reader.ReadBlock(highest_));
+  BlockReader entries(block);
+  for (StreamEntry entry; entries.Next(entry); ++entries_) {
+    if (entries_ == 0) first_entry_ = entry.id;
+    last_entry_ = entry.id;
+  }
+  return block;
+}
+
+Result<StreamHead> StreamPartReader::ReadHead() {
+  head_.length = HF_TRY(in_.GetLength());
+  if (head_.length != entries_)
+    return Broken("the number of entries in a stream does not match its recorded length");
+  head_.last_id = HF_TRY(ReadId());
+  head_.entries_added = head_.length;
+  if (form_ != RdbType::kStreamListpacks) {
+    HF_TRY(ReadId());  // the first entry's
+    head_.max_deleted_id = HF_TRY(ReadId());
+    head_.entries_added = HF_TRY(in_.GetLength());
+  }
+  if (last_entry_ > head_.last_id) return Broken("a stream has entries after its last ID");
+  return head_;
+}
+
+Result<RdbStreamGroup> StreamPartReader::ReadGroup() {
+  RdbStreamGroup group;
+  HF_TRY_STATUS(in_.GetString(group.name));
+  group.last_id = HF_TRY(ReadId());
+  group.entries_read = form_ == RdbType::kStreamListpacks
+                           ? EntriesUpTo(head_, first_entry_, group.last_id)
+                           : static_cast<int64_t>(HF_TRY(in_.GetLength()));
+  return group;
+}
+
+Result<PendingEntry> StreamPartReader::ReadPending() {
+  PendingEntry entry{.id = HF_TRY(ReadRawId())};
+  entry.delivered_ms = HF_TRY(ReadTime());
+  entry.deliveries = HF_TRY(in_.GetLength());
+  return entry;
+}
+
+Result<RdbStreamConsumer> StreamPartReader::ReadConsumer() {
+  RdbStreamConsumer consumer;
+  HF_TRY_STATUS(in_.GetString(consumer.name));
+  consumer.seen_ms = HF_TRY(ReadTime());
+  consumer.active_ms = form_ == RdbType::kStreamListpacks3 ? HF_TRY(ReadTime()) : consumer.seen_ms;
+  return consumer;
+}
+
+Status DecodeStream(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream) {
   return StreamDecoder(rdb_type, in, stream).Read();
 }
 

@@ -13,6 +13,7 @@
 #include "holdfast/result.h"
 #include "memtable/codec/rdb_encoding.h"
 #include "memtable/collection.h"
+#include "memtable/stream_groups.h"
 
 namespace holdfast::memtable {
 
@@ -27,5 +28,58 @@ void EncodeStream(std::string& out, const CollectionView& stream, RdbType form, 
 
 // Reads a value behind its type byte into an empty collection. After an error that has some of it.
 Status DecodeStream(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream);
+
+// The ways in which the groups of a stream can contradict themselves.
+enum class StreamDamage : uint8_t {
+  kDuplicateGroup,
+  kDuplicateConsumer,
+  kDuplicatePending,
+  kPendingOutOfOrder,
+  kNoOwner,
+  kNotPending,
+};
+std::unexpected<Error> Refuse(StreamDamage damage);
+
+struct RdbStreamGroup {
+  std::string name;
+  StreamId last_id;
+  int64_t entries_read = kUnknownReads;
+};
+
+struct RdbStreamConsumer {
+  std::string name;
+  int64_t seen_ms = 0;
+  int64_t active_ms = kNeverActive;
+};
+
+// Reads and checks a stream one part at a time. The caller reads the number that precedes each list
+// of nodes, groups, pending entries, consumers or IDs. `in` outlives the reader.
+class StreamPartReader {
+ public:
+  StreamPartReader(uint8_t rdb_type, RdbDecoder& in);
+
+  // Returns the node as a block, which may have no entries.
+  Result<std::string> ReadNode();
+  // This reader has read all nodes.
+  Result<StreamHead> ReadHead();
+  // This reader has read the head.
+  Result<RdbStreamGroup> ReadGroup();
+  // The owner is not known yet.
+  Result<PendingEntry> ReadPending();
+  Result<RdbStreamConsumer> ReadConsumer();
+  Result<StreamId> ReadRawId();
+
+ private:
+  Result<StreamId> ReadId();
+  Result<int64_t> ReadTime();
+
+  const RdbType form_;
+  RdbDecoder& in_;
+  StreamHead head_;
+  uint64_t entries_ = 0;
+  StreamId first_entry_;
+  StreamId last_entry_;
+  StreamId highest_;  // This includes deleted entries.
+};
 
 }  // namespace holdfast::memtable

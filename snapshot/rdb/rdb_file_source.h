@@ -17,9 +17,9 @@ namespace holdfast::snapshot {
 
 class RdbFileSource final : public memtable::RdbSource {
  public:
-  // `file`, of `size` bytes, outlives it.
-  RdbFileSource(File& file, uint64_t size, uint64_t piece_bytes)
-      : file_(file), size_(size), piece_bytes_(piece_bytes) {}
+  // `file`, of `size` bytes, outlives it. Reading starts at the offset `begin`.
+  RdbFileSource(File& file, uint64_t size, uint64_t piece_bytes, uint64_t begin = 0)
+      : file_(file), size_(size), piece_bytes_(piece_bytes), read_(begin) {}
 
   Result<std::string_view> More(std::string_view rest, uint64_t wanted) override;
   Result<std::string_view> Fill(std::string_view rest, uint64_t size, std::string& out) override;
@@ -41,7 +41,7 @@ class RdbFileSource final : public memtable::RdbSource {
   uint64_t capacity_ = 0;
   const char* unused_ = nullptr;  // of the piece: what is in the checksum lies before it
   const char* end_ = nullptr;     // of the piece
-  uint64_t read_ = 0;             // bytes of the file so far
+  uint64_t read_;                 // the offset of the next read
   uint64_t checksum_ = 0;
 };
 

@@ -50,8 +50,9 @@ class RdbPreamble final : public aof::Preamble {
     batch.frames.push_back({0, 0, reader_->written_ms(), reader_->offset()});
     kept_bytes_ = 0;
     collection_key_.reset();
-    while (!ended_ && HasRoom(batch))
-      HF_TRY_STATUS(in_collection_ ? AddItems(batch) : AddKey(batch));
+    while (!ended_ && HasRoom(batch)) HF_TRY_STATUS(AddNext(batch));
+    // The last frame tells recovery how new the file is.
+    if (batch.frames.size() > 1) batch.frames.push_back(batch.frames.front());
     return !batch.groups.empty();
   }
   uint64_t offset() const override { return reader_->offset(); }
@@ -74,6 +75,11 @@ class RdbPreamble final : public aof::Preamble {
            kept_bytes_ < kBatchBytes && batch.Room().size() >= kRoomForOne;
   }
 
+  Status AddNext(aof::LogBatch& batch) {
+    if (stream_ != nullptr) return AddStreamCommand(batch);
+    return in_collection_ ? AddItems(batch) : AddKey(batch);
+  }
+
   Status AddKey(aof::LogBatch& batch) {
     ended_ = !HF_TRY(reader_->Next(entry_));
     if (!ended_ && entry_.is_library) {
@@ -87,7 +93,8 @@ class RdbPreamble final : public aof::Preamble {
       return {};
     }
     if (entry_.type == ValueType::kStream) {
-      AddStream(batch);
+      stream_ = reader_->large_stream();
+      if (stream_ == nullptr) AddSmallStream(batch);
       return {};
     }
     in_collection_ = HF_TRY(reader_->NextItem(item_));
@@ -118,7 +125,7 @@ class RdbPreamble final : public aof::Preamble {
     return batch.Keep(std::exchange(bytes, {}));
   }
   std::string_view PutCopy(aof::LogBatch& batch, std::string_view bytes) {
-    if (bytes.size() <= kCopiedBytes) return Copy(batch, bytes);
+    if (bytes.size() <= std::min(kCopiedBytes, batch.Room().size())) return Copy(batch, bytes);
     kept_bytes_ += bytes.size();
     return batch.Keep(std::string(bytes));
   }
@@ -156,7 +163,7 @@ class RdbPreamble final : public aof::Preamble {
     AddCommand(batch, first_arg);
   }
 
-  void AddStream(aof::LogBatch& batch) {
+  void AddSmallStream(aof::LogBatch& batch) {
     const size_t first_arg = batch.args.size();
     batch.args.push_back("RESTORE");
     batch.args.push_back(Put(batch, entry_.key));
@@ -164,6 +171,25 @@ class RdbPreamble final : public aof::Preamble {
     batch.args.push_back(Put(batch, entry_.value));
     batch.args.push_back("ABSTTL");
     AddCommand(batch, first_arg);
+  }
+
+  // Adds the next command of a large stream, or else its expiry.
+  Status AddStreamCommand(aof::LogBatch& batch) {
+    if (!collection_key_) PutCollectionKey(batch);
+    if (!HF_TRY(stream_->Next())) {
+      stream_ = nullptr;
+      EndCollection(batch);
+      return {};
+    }
+    const size_t first_arg = batch.args.size();
+    for (const std::string_view arg : stream_->args())
+      batch.args.push_back(stream_->IsKey(arg) ? *collection_key_ : PutCopy(batch, arg));
+    AddCommand(batch, first_arg);
+    if (stream_->now_ms() == 0) return {};
+    if (batch.frames.back().unix_ms != stream_->now_ms())
+      batch.frames.push_back({0, 0, stream_->now_ms(), aof::LogFrame::kNotInFile});
+    batch.groups.back().frame = static_cast<uint32_t>(batch.frames.size() - 1);
+    return {};
   }
 
   // All commands of a batch share the key's bytes. They count when the collection ends, or a long
@@ -236,6 +262,7 @@ class RdbPreamble final : public aof::Preamble {
   // `entry_` is a collection, `item_` the next of its items that no command has yet.
   bool in_collection_ = false;
   memtable::CollectionItem item_;
+  RdbStreamCommands* stream_ = nullptr;             // This is set while `entry_` is a large stream.
   std::optional<std::string_view> collection_key_;  // in the batch; null: not there yet
   std::vector<std::pair<UnixMs, std::string_view>> timed_fields_;
   size_t kept_bytes_ = 0;  // of the batch: longer strings

@@ -1,7 +1,8 @@
 // An RDB file, or the RDB beginning of a log file, as the log reader takes it: commands that make
 // the keys, each a group by itself. A string is a SET with PXAT; a collection comes as HSET, SADD,
-// ZADD or RPUSH of a few items each, then PEXPIREAT, so that no batch holds a large one. A library
-// of functions is a FUNCTION LOAD.
+// ZADD or RPUSH of a few items each, then PEXPIREAT, so that no batch holds a large one. A small
+// stream is a RESTORE, and a large one comes as described in rdb_stream_commands.h. A library of
+// functions is a FUNCTION LOAD.
 //
 // Any thread may copy the opener; what it opens belongs to one log reader.
 #pragma once

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string_view>
 
 #include "aof/check/check_report.h"
@@ -112,6 +113,7 @@ std::string_view RdbReader::TypeName(uint8_t type) const {
 Result<bool> RdbReader::Next(RdbEntry& entry) {
   HF_CHECK(!ended_);
   HF_TRY_STATUS(SkipItems());
+  large_stream_.reset();
   while (true) {
     // A key begins with its expiry time.
     if (expiry_ms_ == memtable::kNoExpiry) offset_ = position();
@@ -192,7 +194,9 @@ Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
   entry.expiry_ms = std::exchange(expiry_ms_, memtable::kNoExpiry);
   if (collection) return BeginCollection(type, entry.key);
   if (is_stream) {
-    HF_TRY_STATUS(ReadStream(type, entry));
+    shown_key_ = entry.key.substr(0, kShownBytes + 1);
+    if (Status read = ReadStream(type, entry); !read)
+      return std::unexpected(OfKey(std::move(read).error()));
     return true;
   }
   HF_TRY_STATUS(in_.GetString(entry.value));
@@ -201,13 +205,21 @@ Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
 
 Status RdbReader::ReadStream(uint8_t type, RdbEntry& entry) {
   entry.type = memtable::ValueType::kStream;
-  shown_key_ = entry.key.substr(0, kShownBytes + 1);
+  const uint64_t begin = position();
+  RdbStreamIndex index = HF_TRY(RdbStreamIndex::Read(type, in_, source_));
+  if (index.bytes > kSmallStreamBytes) {
+    HF_TRY_STATUS(index.CheckGroups(file_));
+    entry.value.clear();
+    large_stream_.emplace(file_, std::move(index), entry.key);
+    return {};
+  }
+  RdbFileSource source(file_, position(), std::min(position() - begin, kPieceBytes), begin);
+  memtable::RdbDecoder again(source);
   const memtable::PageOrder order =
       memtable::PageOrder::Of(memtable::ValueType::kStream, memtable::HashSeed());
   const auto stream = memtable::Collection::Of(memtable::EmptyStreamRun(), order);
   memtable::CollectionEditor editor(*stream, order);
-  if (Status read = memtable::DecodeStream(type, in_, editor); !read)
-    return std::unexpected(OfKey(std::move(read).error()));
+  HF_TRY_STATUS(memtable::DecodeStream(type, again, editor));
   entry.value = memtable::EncodeWholeStream(memtable::CollectionView(*stream));
   return {};
 }

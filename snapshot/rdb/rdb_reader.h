@@ -4,12 +4,14 @@
 //   auto reader = HF_TRY(RdbReader::Open(*file, size));
 //   RdbEntry entry;
 //   while (HF_TRY(reader->Next(entry))) {
-//     if (entry.type == ValueType::kString || entry.type == ValueType::kStream) Take(entry);
+//     if (reader->large_stream()) while (HF_TRY(reader->large_stream()->Next())) ...;
+//     else if (entry.type == ValueType::kString || entry.type == ValueType::kStream) Take(entry);
 //     else while (HF_TRY(reader->NextItem(item))) Take(entry, item);
 //   }
 //
-// One pass, in bounded memory: of a collection an item, or a small piece, at a time, but a stream
-// as a whole. The checksum comes at the end: what was taken is good only when Next has given false.
+// Memory is bounded: a collection comes an item or a small piece at a time. Streams are read twice,
+// and everything else once. A small stream comes as a payload, and a large one as commands. The
+// checksum comes at the end: what was taken is good only when Next has given false.
 //
 // Owned by whoever loads or checks, one thread. Errors name no file; offset() says where:
 //   kCorruption   cut short or damaged
@@ -29,6 +31,7 @@
 #include "memtable/entry.h"
 #include "memtable/rdb/rdb_collection.h"
 #include "snapshot/rdb/rdb_file_source.h"
+#include "snapshot/rdb/rdb_stream_commands.h"
 
 namespace holdfast::snapshot {
 
@@ -41,7 +44,7 @@ struct RdbEntry {
   uint32_t database = 0;
   std::string key;
   memtable::ValueType type = memtable::ValueType::kString;
-  std::string value;  // kString; of a stream a payload for RESTORE
+  std::string value;  // kString; of a small stream a payload for RESTORE
   UnixMs expiry_ms = memtable::kNoExpiry;
   bool is_library = false;  // no key, but a library of functions: its code is the value
 };
@@ -49,6 +52,8 @@ struct RdbEntry {
 class RdbReader {
  public:
   static constexpr uint64_t kPieceBytes = uint64_t{1} << 20;
+  // A stream of up to this size is small.
+  static constexpr uint64_t kSmallStreamBytes = uint64_t{256} << 10;
   // Reads the first bytes. `file`, of `size` bytes, outlives the reader. It is read in pieces;
   // their size makes no difference to what is found.
   static Result<std::unique_ptr<RdbReader>> Open(File& file, uint64_t size,
@@ -63,6 +68,8 @@ class RdbReader {
   // call. False: that was the last; not called again. There is at least one: Next leaves empty
   // collections out, as Redis does. Whoever does not want the rest calls Next.
   Result<bool> NextItem(memtable::CollectionItem& item);
+  // This is null unless Next has just given a large stream, which has been checked already.
+  RdbStreamCommands* large_stream() { return large_stream_ ? &*large_stream_ : nullptr; }
 
   // Of the key (or other item) given or refused last; after the end, of what follows the RDB data.
   uint64_t offset() const { return offset_; }
@@ -75,7 +82,7 @@ class RdbReader {
 
  private:
   RdbReader(File& file, uint64_t size, uint64_t piece_bytes)
-      : source_(file, size, piece_bytes), in_(source_) {}
+      : file_(file), source_(file, size, piece_bytes), in_(source_) {}
 
   Status ReadHeader();
   Status CheckVersion() const;
@@ -94,6 +101,7 @@ class RdbReader {
   std::string_view TypeName(uint8_t type) const;
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
 
+  File& file_;
   RdbFileSource source_;
   memtable::RdbDecoder in_;
   uint64_t offset_ = 0;
@@ -109,7 +117,8 @@ class RdbReader {
   // The collection that is being given; null: none.
   std::optional<memtable::CollectionReader> collection_;
   std::optional<memtable::CollectionItem> first_item_;  // read already
-  std::string shown_key_;                               // as much of the key as messages show
+  std::optional<RdbStreamCommands> large_stream_;
+  std::string shown_key_;  // as much of the key as messages show
 };
 
 }  // namespace holdfast::snapshot

@@ -4,6 +4,7 @@ Used by log_loads_in_redis_test.py and rdb_import_test.py.
 """
 
 import argparse
+import functools
 import glob
 import os
 import shutil
@@ -30,8 +31,10 @@ READ = {"string": ("GET", KEY), "list": ("LRANGE", KEY, 0, -1), "hash": ("HGETAL
         "stream": ("XINFO", "STREAM", KEY, "FULL", "COUNT", 0)}
 
 
-def comparable(kind, value):
+@functools.lru_cache(maxsize=1024)  # Most replies are the same from each server that is compared.
+def comparable(kind, reply):
     """The elements of a collection: those of hashes and sets sorted, scores as numbers."""
+    value = parse(reply)
     if kind == "stream":
         # How full its nodes are is not in the commands that make it.
         return [fact for fact in stream_facts(value, stored=True) if fact[0] != b"radix-tree-keys"]
@@ -57,7 +60,7 @@ def data_set(server):
             for i, (key, kind) in enumerate(zip(keys, kinds)):
                 value, expiry = replies[2 * i:2 * i + 2]
                 if kind in READ and kind != "string":
-                    value = (kind, comparable(kind, parse(value)))
+                    value = (kind, comparable(kind, value))
                 found[database, key] = [value, expiry]
     return found
 

@@ -14,13 +14,14 @@ import glob
 import os
 import random
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
 
 from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incremental_files,
                        listing, rewrite, run_main)
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, dropping, is_redis
+from server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, dropping, is_redis
 
 WITHOUT_LOG = ["--save", "", "--appendonly", "no", "--enable-debug-command", "local"]
 WITH_LOG = ["--save", "", "--appendonly", "yes", "--enable-debug-command", "local",
@@ -39,8 +40,8 @@ def random_value(rng):
         return str(rng.randint(-2 ** rng.randint(0, 64), 2 ** rng.randint(0, 64)))
     size = rng.choice([rng.randint(0, 80), rng.randint(0, 2000), rng.randint(0, 30000)])
     if kind < 0.7:
-        return bytes(rng.getrandbits(8) for _ in range(size))
-    word = bytes(rng.getrandbits(8) for _ in range(rng.randint(1, 9)))
+        return rng.randbytes(size)
+    word = rng.randbytes(rng.randint(1, 9))
     return (word * (size // len(word) + 1))[:size]
 
 
@@ -62,10 +63,14 @@ def fill(client, rng, keys):
 
 def fill_collections(client, rng, keys):
     """Random lists, hashes, sets, sorted sets and streams, some with a TTL; one of each is long."""
-    def arguments(kind, count):
-        def element():  # some are long
-            return random_value(rng) if rng.random() < 10 / (count + 100) else rng.choice(
-                [str(rng.randint(-2 ** rng.randint(0, 63), 2 ** rng.randint(0, 62))), "e%d" % rng.randrange(10 ** 6)])
+    def arguments(kind, count, size=None):
+        """`size` is that of the whole collection, of which about ten elements may be long."""
+        def element():
+            if rng.random() < 10 / ((size or count) + 100):
+                return random_value(rng)
+            if rng.getrandbits(1):
+                return rng.getrandbits(rng.getrandbits(6)) * (1 - 2 * rng.getrandbits(1))
+            return "e%d" % rng.getrandbits(20)
 
         if kind == "HSET":
             return [part for i in range(count) for part in ("f%d" % i, element())]
@@ -77,22 +82,78 @@ def fill_collections(client, rng, keys):
     def stream(key, count):
         yield "XGROUP", "CREATE", key, "g", rng.choice(["0", "$"]), "MKSTREAM"
         for i in range(1, count + 1):
-            yield ("XADD", key, "%d-%d" % (i // 3 + 1, i), *arguments("HSET", rng.choice([1, 1, 1, 2])))
+            yield ("XADD", key, "%d-%d" % (i // 3 + 1, i), *arguments("HSET", rng.choice([1, 1, 1, 2]), count))
         for consumer in ("a", "b"):
             yield "XREADGROUP", "GROUP", "g", consumer, "COUNT", rng.randint(1, 50), "STREAMS", key, ">"
         yield ("XDEL", key, *("%d-%d" % (i // 3 + 1, i) for i in range(1, count, rng.randint(2, 30))))
         yield rng.choice([("XTRIM", key, "MAXLEN", rng.randint(0, count)), ("XACK", key, "g", "1-1", "1-2", "2-3")])
 
     for i in range(keys // 5):
-        client.pipeline(list(stream("stream:%d" % i, 20000 if i == 0 else rng.randint(1, 300))))
+        client.pipeline(list(stream("stream:%d" % i, 5000 if i == 0 else rng.randint(1, 300))))
     for i in range(keys):
         kind = rng.choice(["RPUSH", "HSET", "SADD", "integers", "ZADD"])
-        count = 30000 if i < 5 else rng.choice([1, 5, rng.randint(1, 600)])
+        # A count above 16383 has a longer encoding in the file.
+        count = 17000 if i < 5 else rng.choice([1, 5, rng.randint(1, 600)])
         client.must("SELECT", rng.choice([0, 3]))
         kind = ["RPUSH", "HSET", "SADD", "integers", "ZADD"][i] if i < 5 else kind
         client.must("SADD" if kind == "integers" else kind, "%s:%d" % (kind, i), *arguments(kind, count))
         if rng.random() < 0.3:
             client.must("PEXPIREAT", "%s:%d" % (kind, i), int(time.time() * 1000) + 86400000 + rng.randrange(10 ** 11))
+
+
+def fill_large_streams(client):
+    """Returns the keys of streams that are too large for one RESTORE, with groups of all sorts."""
+    def run(commands):
+        for raw in client.pipeline(list(commands)):
+            if raw[:1] == b"-":
+                raise Failed("redis-server: %r" % raw)
+
+    def id_of(n):
+        return "%d-%d" % (n // 3, n)
+
+    keys = ["plain", "gaps", "trimmed", "emptied"]
+    for key in keys:
+        # The pending lists alone make the emptied stream large.
+        count, text = (5000, "") if key == "emptied" else (600, "v" * 600)
+        run(("XADD", key, id_of(n), "n", n, "f%d" % (n % 7 // 6), text) for n in range(1, count))
+        if key == "plain":
+            continue
+        for group, share in (("b", count // 2), ("a", count // 5), ("unread", 0)):
+            client.must("XGROUP", "CREATE", key, group, 0)
+            client.must("XGROUP", "CREATECONSUMER", key, group, "new")
+            for consumer in ("done", "z", "y", "z") if share else ():
+                run([("XREADGROUP", "GROUP", group, consumer,
+                      "COUNT", 9 if consumer == "done" else share, "STREAMS", key, ">")])
+                time.sleep(0.002)  # The consumers get different times.
+            client.must("XACK", key, group, *map(id_of, (*range(1, 10), 77, 300)))
+        run(("XCLAIM", key, "b", "thief", 0, id_of(n), "TIME", 1000 + n, "RETRYCOUNT", n)
+            for n in range(20, 590, 9))
+    client.must("XDEL", "gaps", *map(id_of, (*range(1, 15), *range(40, 590, 11), 41, 598, 599)))
+    run([("XTRIM", "trimmed", "MAXLEN", 530), ("XTRIM", "emptied", "MAXLEN", 0),
+         ("PEXPIREAT", "trimmed", 4102444800000)])
+    return keys
+
+
+def whole_stream(client, key):
+    """Everything that can be asked about a stream, except for the number of its nodes."""
+    def named(flat):
+        return {name: fact for name, fact in zip(flat[::2], flat[1::2])
+                if not name.startswith(b"radix")}
+
+    stream = named(client.must("XINFO", "STREAM", key, "FULL", "COUNT", 0))
+    stream[b"groups"] = list(map(named, stream[b"groups"]))
+    for group in stream[b"groups"]:
+        group[b"consumers"] = list(map(named, group[b"consumers"]))
+    return stream
+
+
+def as_imported(stream):
+    """An import takes the time of a consumer's last delivery if it is after its activity."""
+    for group in stream[b"groups"]:
+        for consumer in group[b"consumers"]:
+            for _, delivered_ms, _ in consumer[b"pending"][-1:]:
+                consumer[b"active-time"] = max(consumer[b"active-time"], delivered_ms)
+    return stream
 
 
 def stored(value):
@@ -141,33 +202,65 @@ class Cases:
         self.seed = seed
         self.keys = keys
         self.plant = plant
+        self.dumps = {}
 
-    def saved(self, flags=(), fill_more=None):
-        """(path of a dump.rdb, data set, digest)."""
+    def dump_of(self, filler, keys):
+        """(contents of a dump.rdb, data set, digest). Each is made once, for all cases."""
+        if (filler, keys) not in self.dumps:
+            with ServerProcess(REDIS_SERVER, WITHOUT_LOG) as redis:
+                with redis.connect(timeout_s=60) as client:
+                    filler(client, random.Random(self.seed), keys)
+                    client.must("SAVE")
+                with open(os.path.join(redis.folder, "dump.rdb"), "rb") as dump:
+                    self.dumps[filler, keys] = dump.read(), data_set(redis), digest(redis)
+        return self.dumps[filler, keys]
+
+    def saved(self, flags=(), fill_more=None, filler=fill, keys=None):
+        """(path of a dump.rdb in a new folder, data set, digest). If there are flags or more to
+        fill, redis-server loads the file and saves it again."""
+        contents, expected, state = self.dump_of(filler, self.keys if keys is None else keys)
         folder = new_folder()
-        with running(REDIS_SERVER, folder, WITHOUT_LOG + list(flags)) as redis:
-            with redis.connect(timeout_s=60) as client:
-                fill(client, random.Random(self.seed), self.keys)
+        with open(os.path.join(folder, "dump.rdb"), "wb") as dump:
+            dump.write(contents)
+        if flags or fill_more:
+            with running(REDIS_SERVER, folder, WITHOUT_LOG + list(flags)) as redis:
+                with redis.connect(timeout_s=60) as client:
+                    if fill_more:
+                        fill_more(client)
+                    client.must("SAVE")
                 if fill_more:
-                    fill_more(client)
-                client.must("SAVE")
-            expected, state = data_set(redis), digest(redis)
+                    expected, state = data_set(redis), digest(redis)
+                redis.kill()
         if self.plant:
-            expected = dict(expected)
-            expected[0, b"large:same"] = stored(b"other")
+            expected = {**expected, (0, b"large:same"): stored(b"other")}
         return os.path.join(folder, "dump.rdb"), expected, state
 
-    def imported(self, dump, expected, state, flags=(), source=None):
-        """Imports, compares, stops, starts again without the source; then Redis loads the log."""
-        folder = new_folder()
-        source = source or dump
-        with running(self.binary, folder, WITH_LOG + ["--import", source] + list(flags)) as ours:
+    def saved_collections(self, flags=()):
+        return self.saved(flags, filler=fill_collections, keys=self.keys // 10)
+
+    @contextlib.contextmanager
+    def importing(self, source, expected, state, folder):
+        """A server that has imported the source, and has been compared."""
+        with running(self.binary, folder, WITH_LOG + ["--import", source]) as ours:
             compare("after the import", expected, data_set(ours))
             if digest(ours) != state:
                 raise Failed("DEBUG DIGEST differs after the import")
-            with ours.connect() as client:
-                client.must("SET", "after", "import")
+            yield ours
             ours.kill()
+
+    def only_imported(self, dump, expected, state):
+        """Imports and compares. What follows an import does not depend on the file's encodings."""
+        folder = new_folder()
+        with self.importing(dump, expected, state, folder):
+            shutil.rmtree(os.path.dirname(dump))
+        shutil.rmtree(folder)
+
+    def imported(self, dump, expected, state, source=None):
+        """Imports, compares, stops, starts again without the source; then Redis loads the log."""
+        folder = new_folder()
+        source = source or dump
+        with self.importing(source, expected, state, folder) as ours, ours.connect() as client:
+            client.must("SET", "after", "import")
         expected = {**expected, (0, b"after"): stored(b"import")}
         with running(self.binary, folder, WITH_LOG) as ours:
             compare("after kill -9 and a start", expected, data_set(ours))
@@ -178,46 +271,58 @@ class Cases:
         refused(self.binary, folder, WITH_LOG + ["--import", source], "holds a data set already",
                 source)
         shutil.rmtree(folder)
+        shutil.rmtree(os.path.dirname(dump))
 
     def case_import(self):
         if is_redis(self.binary):
             return
-        for flags in ([], ["--rdbcompression", "no"], ["--rdbchecksum", "no"]):
-            dump, expected, state = self.saved(flags)
-            self.imported(dump, expected, state)
-            shutil.rmtree(os.path.dirname(dump))
+        self.imported(*self.saved())
+        for flags in (["--rdbcompression", "no"], ["--rdbchecksum", "no"]):
+            self.only_imported(*self.saved(flags))
 
     def case_import_collections(self):
-        """Of all encodings: what Redis saved, then our log in Redis."""
+        """Of all encodings: what Redis saved, then our log in Redis. The source is a directory."""
         if is_redis(self.binary):
             return
-        for flags in ([], ["--rdbcompression", "no"],
+        dump, expected, state = self.saved_collections()
+        self.imported(dump, expected, state, source=os.path.dirname(dump))
+        for flags in (["--rdbcompression", "no"],
                       ["--hash-max-listpack-entries", "0", "--zset-max-listpack-entries", "0"]):
-            source, folder = new_folder(), new_folder()
-            with running(REDIS_SERVER, source, WITHOUT_LOG + flags) as redis:
-                with redis.connect(timeout_s=60) as client:
-                    fill_collections(client, random.Random(self.seed), self.keys // 10)
-                    client.must("SAVE")
-                expected, state = data_set(redis), digest(redis)
-            with running(self.binary, folder, WITH_LOG + ["--import", source]) as ours:
-                compare("collections", expected, data_set(ours))
-                if digest(ours) != state:
-                    raise Failed("DEBUG DIGEST differs after the import")
-                ours.kill()
-            with running(self.binary, folder, WITH_LOG) as ours:
-                compare("collections after kill -9 and a start", expected, data_set(ours))
-                rewrite(ours)
-            with running(REDIS_SERVER, copy_for_redis(folder), WITH_LOG) as redis:
-                compare("redis-server on our log", expected, data_set(redis))
-            for used in (source, folder, redis.folder):
-                shutil.rmtree(used)
+            self.only_imported(*self.saved_collections(flags))
+
+    def case_import_large_streams(self):
+        """They come as commands, which give the same state as RESTORE, and which Redis accepts."""
+        if is_redis(self.binary):
+            return
+        with ServerProcess(REDIS_SERVER, WITHOUT_LOG) as redis, redis.connect() as client:
+            payloads = {key: client.must("DUMP", key) for key in fill_large_streams(client)}
+            client.must("SAVE")
+            dump, folder = os.path.join(redis.folder, "dump.rdb"), new_folder()
+            expected, state = data_set(redis), digest(redis)
+            with self.importing(dump, expected, state, folder) as ours, ours.connect() as asker:
+                for key, payload in payloads.items():
+                    asker.must("RESTORE", "restored", 0, payload, "REPLACE")
+                    restored = as_imported(whole_stream(asker, "restored"))
+                    compare(key, restored, whole_stream(asker, key))
+                asker.must("DEL", "restored")
+            for source in (dump, folder):
+                with ServerProcess(REDIS_SERVER, WITH_LOG, start=False) as loader:
+                    log = os.path.join(loader.folder, "appendonly.aof")
+                    subprocess.run([aof_check(), "--export", log, source],
+                                   check=True, capture_output=True)
+                    with open(log, "rb") as file:
+                        if source == dump and b"\r\nRESTORE\r\n" in file.read():
+                            raise Failed("a stream is too small for this case")
+                    compare("redis-server on the export of " + source, expected,
+                            data_set(loader.start()))
+        shutil.rmtree(folder)
 
     def case_log_with_collections(self):
         """In the RDB base of Redis's log, and changed by commands behind it."""
-        folder = new_folder()
+        folder = os.path.dirname(self.saved_collections()[0])
+        os.rename(os.path.join(folder, "dump.rdb"), os.path.join(folder, "appendonly.aof"))
         with running(REDIS_SERVER, folder, WITH_LOG) as redis:
             with redis.connect(timeout_s=60) as client:
-                fill_collections(client, random.Random(self.seed), self.keys // 10)
                 rewrite(redis)
                 client.must("SELECT", 0)
                 for command in (("RPUSH", "new:list", "a"), ("HSET", "new:hash", "f", "v"),
@@ -227,13 +332,6 @@ class Cases:
         with running(self.binary, folder, WITH_LOG) as ours:
             compare("RDB base with collections", expected, data_set(ours))
         shutil.rmtree(folder)
-
-    def case_import_directory(self):
-        if is_redis(self.binary):
-            return
-        dump, expected, state = self.saved()
-        self.imported(dump, expected, state, source=os.path.dirname(dump))
-        shutil.rmtree(os.path.dirname(dump))
 
     def case_larger_than_memory(self):
         """With a cold tier an import moves there what does not fit."""
@@ -264,9 +362,9 @@ class Cases:
         """At any moment: the next start begins again, or has it all."""
         if is_redis(self.binary):
             return
-        dump, expected, _ = self.saved()
+        dump, expected, state = self.saved()
         rng = random.Random(self.seed)
-        for _ in range(8):
+        for turn in range(8):
             folder = new_folder()
             flags = WITH_LOG + ["--import", dump, "--maxmemory", rng.choice(["0", "6mb"])]
             server = ServerProcess(self.binary, flags, folder=folder, start=False)
@@ -274,14 +372,19 @@ class Cases:
             time.sleep(rng.random() * 0.15)
             server.kill()
             try:
-                with ServerProcess(self.binary, flags, folder=folder) as ours:
-                    found = data_set(ours)
+                ours = ServerProcess(self.binary, flags, folder=folder)
             except ServerFailed as failed:
                 if "holds a data set already" not in str(failed):
                     raise Failed("after kill -9: %s" % failed) from failed
-                with running(self.binary, folder, WITH_LOG) as ours:
-                    found = data_set(ours)
-            compare("after kill -9 in an import", expected, found)
+                ours = ServerProcess(self.binary, WITH_LOG, folder=folder)
+            with ours:
+                # The digest covers all but the exact expiry times, and is much faster.
+                same = digest(ours) == state
+                if not same or turn % 4 == 0:
+                    compare("after kill -9 in an import", expected, data_set(ours))
+                if not same:
+                    raise Failed("DEBUG DIGEST differs after kill -9 in an import")
+                ours.kill()
             shutil.rmtree(folder)
         shutil.rmtree(os.path.dirname(dump))
 
@@ -310,10 +413,9 @@ class Cases:
         """appendonly no, and nothing to spill to: into memory, and nothing is written."""
         dump, expected, _ = self.saved()
         folder = os.path.dirname(dump)
-        before = sorted(os.listdir(folder))
         with running(self.binary, folder, WITHOUT_LOG + dropping(self.binary)) as ours:
             compare("without a log", expected, data_set(ours))
-        if sorted(os.listdir(folder)) != before:
+        if sorted(os.listdir(folder)) != ["dump.rdb", os.path.basename(ours.log_path)]:
             raise Failed("files appeared: %s" % sorted(os.listdir(folder)))
         shutil.rmtree(folder)
 
@@ -434,7 +536,7 @@ class Cases:
         def fill_more(client):
             client.must("FUNCTION", "LOAD", "#!lua name=mylib\nredis.register_function("
                         "'f', function(keys, args) return 'from ' .. args[1] end)")
-        dump, _, _ = self.saved(fill_more=fill_more)
+        dump, _, _ = self.saved(fill_more=fill_more, keys=20)
         folder = new_folder()
         for flags in (["--import", dump], []):
             with running(self.binary, folder, WITH_LOG + dropping(self.binary) + flags) as ours:
@@ -453,9 +555,7 @@ class Cases:
         """A byte changed anywhere, a file cut anywhere: not loaded, and the place is named."""
         if is_redis(self.binary):
             return
-        self.keys, keys = 20, self.keys
-        dump, _, _ = self.saved()
-        self.keys = keys
+        dump, _, _ = self.saved(keys=20)
         with open(dump, "rb") as file:
             data = file.read()
         rng = random.Random(self.seed)

@@ -3,7 +3,7 @@
 import collections
 import random
 
-from cases import expect
+from cases import Failed, expect
 from ledger import Workload
 
 VALUE_BYTES = 1000
@@ -18,8 +18,8 @@ def value(number):
 
 def number_of(found):
     """Returns the number of a value, after checking all of its bytes."""
-    expect("%.40r is no value of this test" % found,
-           found[:10].isdigit() and found == value(int(found[:10])))
+    if not found[:10].isdigit() or found != value(int(found[:10])):
+        raise Failed("%.40r is no value of this test" % found)
     return int(found[:10])
 
 
@@ -29,7 +29,8 @@ def windows(numbers):
 
 def run_all(client, commands):
     for command, raw in zip(commands, client.pipeline(commands)):
-        expect("%s is answered %r" % (command[0], raw[:200]), raw[:1] != b"-")
+        if raw[:1] == b"-":
+            raise Failed("%s is answered %r" % (command[0], raw[:200]))
 
 
 class Kind:
@@ -96,7 +97,7 @@ class LargeWorkload(Workload):
     """Changes a large collection, and copies it now and then. A model of the collection and of its
     copy follows the steps when the server is checked."""
 
-    ITEMS = 6000
+    ITEMS = 1600  # Each check reads them all, so this decides what a kill costs.
     STEPS_PER_COPY = 150
     kind = None
 

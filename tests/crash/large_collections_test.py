@@ -23,25 +23,31 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import cases_in, eventually, expect, run_cases  # noqa: E402
+from cases import Failed, cases_in, eventually, expect, run_cases  # noqa: E402
 from kill9_test import Load  # noqa: E402
 from large_collections import (HASH, LIST, STREAM, VALUE_BYTES, CappedStream,  # noqa: E402
                                LongQueue, WideHash, number_of, run_all, value, windows)
 from ledger import Counter, Reader  # noqa: E402
-from memory_limit_test import LIMIT, LIMITED, MB, expect_near_limit, figure  # noqa: E402
+from memory_limit_test import MB, figure  # noqa: E402
 from resp import ConnectionLost, ReplyError, parse  # noqa: E402
 from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
                             aof_check, server_under_test)
 
 DEADLINE_S = 180
+LIMIT = 4 * MB
+# The leeway of running pipelines, the values in use and the clients' buffers fit into this.
+MOST_USED = LIMIT + 4 * MB
 ITEMS_PER_LIMIT = LIMIT // VALUE_BYTES
 # Snapshots happen only when a case asks for them, so that it knows what a restart replays.
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
          "--appendfsync", "no", "--auto-aof-rewrite-percentage", 0, "--max-replay-time", 0,
-         *LIMITED]
+         "--maxmemory", LIMIT]
 # aof-check may need this much more memory for a large collection than for an empty data set.
 MOST_TOOL_GROWTH = 32 * MB
+PENDING_BYTES = 64  # This is about what an entry of one number takes when it is pending.
+DELIVER = """for id = ARGV[1], ARGV[2] do redis.call('XADD', KEYS[1], id, 'n', id) end
+redis.call('XREADGROUP', 'GROUP', 'workers', ARGV[3], 'STREAMS', KEYS[1], '>')"""
 # A new process inherits the peak RSS of its parent, so a small parent starts the tool.
 PRINT_PEAK_RSS = """import os, sys
 _, status, usage = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ), 0)
@@ -93,6 +99,9 @@ def near_limit(server, what):
     """Samples used_memory while the block runs, which may include the start of the server."""
     samples, done = [], threading.Event()
 
+    def used_memory(client):
+        return int(client.must("INFO", "memory").split(b"\nused_memory:")[1].split()[0])
+
     def sample():
         while not done.wait(0.005):
             # The server does not listen at first, and may not be ready to give the figure.
@@ -100,7 +109,7 @@ def near_limit(server, what):
                 if server.port:
                     with server.connect(timeout_s=DEADLINE_S) as client:
                         while not done.wait(0.03):
-                            samples.append(figure(client, "used_memory"))
+                            samples.append(used_memory(client))
 
     sampler = threading.Thread(target=sample, daemon=True)
     sampler.start()
@@ -110,7 +119,8 @@ def near_limit(server, what):
         done.set()
     sampler.join()
     with server.connect(timeout_s=DEADLINE_S) as client:
-        expect_near_limit(what, max(samples + [figure(client, "used_memory")]))
+        used = max(samples + [used_memory(client)])
+    expect("%s took used_memory to %.1f MB" % (what, used / MB), used <= MOST_USED)
 
 
 def expect_digest(what, client, digest):
@@ -118,20 +128,28 @@ def expect_digest(what, client, digest):
            client.must("DEBUG", "DIGEST") == digest)
 
 
-def check_files(fixture, kind, digest, empty_rss):
-    """aof-check reads the backup and the directory in little memory, and both hold the data."""
+def check_and_export(fixture, *checked):
+    """aof-check reads the paths and exports the data directory, all in little memory."""
+    empty = fixture.server("empty")
+    fixture.start(empty).must("SAVE")
+    empty.kill()
+    empty_rss = fixture.peak_rss_of_tool(fixture.path("empty"))
     os.mkdir(fixture.path("exported"))
     export = ["--export", fixture.path("exported", "appendonly.aof"), fixture.path("data")]
-    for arguments in ([fixture.path("backup")], [fixture.path("data")], export):
+    for arguments in (*([path] for path in checked), export):
         growth = fixture.peak_rss_of_tool(*arguments) - empty_rss
         expect("aof-check %s took %d MB more than without data" % (arguments, growth // MB),
                growth <= MOST_TOOL_GROWTH * fixture.options.memory_factor)
+
+
+def check_files(fixture, digest):
+    """The export, the backup and redis-server's dump.rdb all hold the data."""
+    sources = fixture.path("backup"), fixture.path("redis", "dump.rdb")
+    check_and_export(fixture, fixture.path("data"), *sources)
     expect_digest("the export", fixture.redis("exported", "--appendonly", "yes"), digest)
-    for source in (fixture.path("backup"), fixture.path("redis", "dump.rdb")):
+    for source in sources:
         server = fixture.server("from-" + os.path.basename(source), ["--import", source])
-        # A stream in an RDB file is decoded as a whole (docs/migrate.md).
-        whole = kind is STREAM and source.endswith(".rdb")
-        with contextlib.nullcontext() if whole else near_limit(server, "importing " + source):
+        with near_limit(server, "importing " + source):
             expect_digest("importing " + source, fixture.start(server), digest)
         server.kill()
 
@@ -146,8 +164,6 @@ def whole_life(fixture, kind):
 
     server = fixture.server()
     client = fixture.start(server)
-    client.must("SAVE")
-    empty_rss = fixture.peak_rss_of_tool(fixture.path("data"))
     with near_limit(server, "filling and a snapshot"):
         kind.fill(client, "large", older)
         client.must("SAVE")
@@ -158,7 +174,7 @@ def whole_life(fixture, kind):
     with near_limit(server, "the digest and the backup"):
         expect_digest("the replay", client, digest)
         client.must("BACKUP", "TO", fixture.path("backup"))
-    check_files(fixture, kind, digest, empty_rss)
+    check_files(fixture, digest)
     with near_limit(server, "copying, renaming and trimming"):
         run_all(client, [["COPY", "large", "copy"], ["RENAME", "large", "renamed"]])
         kind.trim(client, "renamed", older, newer)
@@ -185,6 +201,28 @@ def case_life_of_a_hash(fixture):
     whole_life(fixture, HASH)
 
 
+def case_pending_entries(fixture):
+    """Most of this stream is its pending list, which is imported and exported with the owners."""
+    count = int(fixture.options.times * LIMIT) // PENDING_BYTES
+    redis = fixture.redis("redis")
+    redis.must("XGROUP", "CREATE", "stream", "workers", 0, "MKSTREAM")
+    for first in range(1, count, 1000):
+        redis.must("EVAL", DELIVER, 1, "stream", first, first + 999, "worker:%d" % (first % 7))
+    redis.must("XTRIM", "stream", "MAXLEN", count // 2)
+    redis.must("SAVE")
+
+    def summary(client):
+        return client.must("XPENDING", "stream", "workers"), client.must("DEBUG", "DIGEST")
+
+    server = fixture.server(flags=["--import", fixture.path("redis", "dump.rdb")])
+    with near_limit(server, "importing pending entries"):
+        client = fixture.start(server)
+    expect("the import has the pending entries", summary(client) == summary(redis))
+    check_and_export(fixture, fixture.path("redis", "dump.rdb"))
+    expect("the export has the pending entries",
+           summary(fixture.redis("exported", "--appendonly", "yes")) == summary(redis))
+
+
 def case_kills(fixture):
     """Writers change and copy partly cold collections, and most kills hit a snapshot."""
     seed = fixture.options.seed
@@ -192,20 +230,28 @@ def case_kills(fixture):
     large = [workload(0, seed) for workload in (LongQueue, CappedStream, WideHash)]
     workloads = [*large, Counter(0, seed)]
     reader = Reader(workloads)
-    server = fixture.server()
+    server = fixture.server(flags=["--maxmemory", LIMIT // 2])
     client = fixture.start(server)
     for workload in large:
         workload.prepare(client)
+
+    def has_swept():
+        client.command("BGSAVE")
+        time.sleep(0.1)
+        return figure(client, "cold_pieces_swept") > 0
+
     partly_cold = 0
     for kill in range(fixture.options.kills):
         load = Load(server, workloads, reader)
         load.await_steps()
-        # A pause of over a second lets the sweep run. The pauses only vary the moment of the kill.
-        for pause_s in rng.choice(([0.3], [0.1, 0.1], [0.2, 0.2, 0.1], [0.1, 1.1])):
+        if kill % 4 == 0:  # The first sweep comes a second after the start.
+            eventually("the sweep runs under load", has_swept, DEADLINE_S)
+        # The pauses only vary the moment of the kill.
+        for pause_s in rng.choice(([0.15], [0.05, 0.05], [0.1, 0.1, 0.05])):
             time.sleep(pause_s)
             partly_cold += figure(client, "partly_cold_keys")
             client.command("BGSAVE")  # It is refused if the last snapshot is still running.
-        time.sleep(rng.choice((0, 0.002, 0.01, 0.05, 0.2)))
+        time.sleep(rng.choice((0, 0.002, 0.01, 0.03, 0.1)))
         expect("the server ended by itself: " + server.output(), server.alive())
         server.kill()
         problems = load.join()
@@ -312,8 +358,8 @@ def case_damaged_table_file(fixture):
             for number, raw in zip(window, client.pipeline(list(map(read, window)))):
                 if raw.startswith(b"-IOERR"):
                     failed[name].append(number)
-                else:
-                    expect("%s is answered %.100r" % (read(number), raw), value(number) in raw)
+                elif value(number) not in raw:
+                    raise Failed("%s is answered %.100r" % (read(number), raw))
         expect("some %s meets the damage" % name, failed[name])
     for command in (["HGETALL", "hash"], ["LRANGE", "list", 0, -1], ["XRANGE", "stream", "-", "+"],
                     ["HSET", "hash", failed["HGET"][0], "new"],

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string_view>
 
@@ -35,6 +36,9 @@ struct PlanContext {
   // because the plan only reads ahead for a later command of a pipeline.
   SeededRandom* random;
   const config::Config& config;
+  // A read whose handler can walk cold pages (shared/range_reply.h) loads them only up to this
+  // size.
+  uint64_t most_loaded_bytes = UINT64_MAX;
 };
 
 }  // namespace holdfast::commands

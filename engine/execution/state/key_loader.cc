@@ -28,6 +28,7 @@ struct KeyLoader::Planner {
   const KeyLoader& loader;
   const WantedKey& wanted;
   SeededRandom* random;
+  bool keeps_locks = false;  // The handler is going to run in a transaction or a replay.
 
   // A replay has to read the pages that a write has read, so they count towards its duration.
   void operator()(memtable::PageWants& wants, const memtable::Entry& entry) const {
@@ -58,8 +59,18 @@ struct KeyLoader::Planner {
         .now_ms = now_ms,
         .due_ms = due_ms,
         .random = random,
-        .config = loader.execution_.core().config()};
+        .config = loader.execution_.core().config(),
+        .most_loaded_bytes = MostLoadedBytes()};
     wanted.plan(context);
+  }
+
+  // A range is worth keeping in memory if it fits easily, or if it displaces only a little.
+  uint64_t MostLoadedBytes() const {
+    constexpr uint64_t kShareOfLimit = 64;
+    const eviction::MemoryBudget& budget = loader.batch_.budget();
+    if (keeps_locks || !budget.limited()) return UINT64_MAX;
+    const uint64_t limit = budget.limit();
+    return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
   }
 };
 
@@ -121,14 +132,14 @@ void KeyLoader::WantWatched(const Session& session) {
     Want(keyspace_.Handle(watch.database, watch.key), Need::kHeader);
 }
 
-LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random) {
+LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_locks) {
   using Presence = LoadSet::Presence;
   Presence worst = Presence::kThere;
   for (const WantedKey& wanted : wanted_) {
     HF_DCHECK(wanted.key.shard->lock.Held());
     Presence presence = set.Want(keyspace_, wanted.key, wanted.need, wanted.type);
     if (presence == Presence::kThere) {
-      const Planner planner{*this, wanted, &random};
+      const Planner planner{*this, wanted, &random, keeps_locks};
       presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
     }
     if (presence == Presence::kFailed || (presence == Presence::kCold && worst == Presence::kThere))
@@ -146,7 +157,7 @@ Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply
   // Other clients use the thread's generator meanwhile, so the command gets a seed of its own.
   if (parks && !session.seed_of_picks) session.seed_of_picks = batch_.random().Next();
   const SeededRandom random = parks ? SeededRandom(*session.seed_of_picks) : batch_.random();
-  const LoadSet::Presence presence = Ask(*set, random);
+  const LoadSet::Presence presence = Ask(*set, random, session.transaction.open);
   if (presence != LoadSet::Presence::kCold) {
     batch_.random() = random;
     session.seed_of_picks.reset();
@@ -189,7 +200,7 @@ Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
 Status KeyLoader::FetchInPlace(LockedShards& locks) {
   if (wanted_.empty()) return {};
   auto set = std::make_shared<LoadSet>(nullptr);
-  const LoadSet::Presence presence = Ask(*set, batch_.random());
+  const LoadSet::Presence presence = Ask(*set, batch_.random(), /*keeps_locks=*/true);
   if (presence == LoadSet::Presence::kFailed) {
     const Error error = set->error();
     Abandon(std::move(set), locks);

@@ -106,7 +106,7 @@ class KeyLoader {
 
  private:
   // Returns the worst presence of all wanted keys.
-  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random);
+  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, bool keeps_locks);
   struct Planner;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);

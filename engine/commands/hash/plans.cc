@@ -8,7 +8,6 @@
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/expire_time.h"
 #include "engine/commands/shared/sampling.h"
-#include "holdfast/bytes.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
 #include "memtable/field_plans.h"
@@ -34,19 +33,13 @@ Names NamedFields(const PlanContext& ctx) {
   return word ? ctx.args.subspan(*word + 2) : Names();
 }
 
-std::optional<UnixMs> AbsoluteMs(const PlanContext& ctx, int64_t value, TimeUnit unit,
-                                 bool relative) {
-  const auto value_ms = CheckedMul<int64_t>(value, unit == TimeUnit::kSeconds ? 1000 : 1);
-  return value_ms && relative ? CheckedAdd(*value_ms, ctx.now_ms) : value_ms;
-}
-
 // The fields get the time in `argument`, or are erased if it has passed.
 void WantExpiry(PlanContext& ctx, NameChange change, std::string_view argument, TimeUnit unit,
                 bool relative) {
   const auto value = ParseInteger(argument);
   // An invalid time does not end the plan: HGETEX and HSETEX erase due fields before they refuse
   // it.
-  const auto expiry_ms = value ? AbsoluteMs(ctx, *value, unit, relative) : std::nullopt;
+  const auto expiry_ms = value ? AbsoluteMs(*value, unit, relative, ctx.now_ms) : std::nullopt;
   if (expiry_ms && *expiry_ms <= ctx.due_ms) {
     change.erases = true;
   } else {

@@ -26,27 +26,25 @@ void ReplyInvalidExpiry(CommandContext& ctx) {
   ctx.reply.Error(fmt::format("ERR invalid expire time in '{}' command", ctx.entry.spec->name));
 }
 
-// nullopt on overflow.
-std::optional<UnixMs> AbsoluteMs(const CommandContext& ctx, int64_t value, TimeUnit unit,
-                                 bool relative) {
-  const auto value_ms =
-      unit == TimeUnit::kSeconds ? CheckedMul<int64_t>(value, 1000) : std::optional(value);
-  if (!value_ms) return std::nullopt;
-  return relative ? CheckedAdd(*value_ms, ctx.now_ms) : value_ms;
-}
-
 // A number below `least` is refused like one that is too large.
 std::optional<UnixMs> ReadExpiry(CommandContext& ctx, size_t index, TimeUnit unit, bool relative,
                                  int64_t least) {
   const auto value = IntegerArgument(ctx, index);
   if (!value) return std::nullopt;
   const auto expiry_ms =
-      *value >= least ? AbsoluteMs(ctx, *value, unit, relative) : std::optional<UnixMs>();
+      *value >= least ? AbsoluteMs(*value, unit, relative, ctx.now_ms) : std::optional<UnixMs>();
   if (!expiry_ms) ReplyInvalidExpiry(ctx);
   return expiry_ms;
 }
 
 }  // namespace
+
+std::optional<UnixMs> AbsoluteMs(int64_t value, TimeUnit unit, bool relative, UnixMs now_ms) {
+  const auto value_ms =
+      unit == TimeUnit::kSeconds ? CheckedMul<int64_t>(value, 1000) : std::optional(value);
+  if (!value_ms) return std::nullopt;
+  return relative ? CheckedAdd(*value_ms, now_ms) : value_ms;
+}
 
 std::optional<UnixMs> PositiveExpiryArgument(CommandContext& ctx, size_t index, TimeUnit unit,
                                              bool relative) {

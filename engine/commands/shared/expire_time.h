@@ -20,6 +20,9 @@ constexpr int64_t InUnit(int64_t value_ms, TimeUnit unit) {
   return value_ms / 1000 + (value_ms % 1000 >= 500 ? 1 : 0);
 }
 
+// Converts a time, or a span that begins now, to a Unix time. Returns nullopt on overflow.
+std::optional<UnixMs> AbsoluteMs(int64_t value, TimeUnit unit, bool relative, UnixMs now_ms);
+
 // args[index], relative to now or absolute. Anything not in the future of 1970 is answered with
 // "ERR invalid expire time in 'set' command" (the command's own name).
 std::optional<UnixMs> PositiveExpiryArgument(CommandContext& ctx, size_t index, TimeUnit unit,

@@ -2,26 +2,19 @@
 
 #include <chrono>
 
+#include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/transaction/handlers.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
-namespace {
-
-std::unique_ptr<ReplyRecording> RecordingFor(const ReplySink& reply) {
-  if (auto own = reply.NewRecording()) return own;
-  return std::make_unique<RecordingSink>(reply.Protocol());
-}
-
-}  // namespace
 
 DeferredCommand::DeferredCommand(const commands::Session& session,
                                  const commands::CommandEntry& entry,
                                  std::span<const std::string_view> args, const ReplySink& reply)
     : entry_(entry),
       args_(args.begin(), args.end()),
-      reply_(RecordingFor(reply)),
+      reply_(commands::RecordingFor(reply)),
       listener_(session.load_listener) {
   commands::ActFor(session, session_);
 }

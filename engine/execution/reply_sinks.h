@@ -1,12 +1,10 @@
-// Sinks that need no wire: typed values for embedded callers, nothing at all, the error alone, a
-// recording.
+// Sinks that need no wire: typed values for embedded callers, nothing at all, the error alone.
 // Each is used by one thread for one execution.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <vector>
 
 #include "engine/session/session.h"
@@ -86,63 +84,6 @@ class ErrorSink final : public DiscardSink {
 
  private:
   std::string text_;
-};
-
-// Keeps a reply for a sink that is another thread's, as compactly as it was made.
-class RecordingSink final : public ReplySink, public ReplyRecording {
- public:
-  explicit RecordingSink(int protocol) : protocol_(protocol) {}
-  ReplySink& sink() override { return *this; }
-  void ReplayTo(ReplySink& reply) override;
-
-  void SimpleString(std::string_view text) override { Add(Kind::kSimpleString, text); }
-  void Integer(int64_t value) override { Add(Kind::kInteger, value); }
-  void BulkString(std::string_view bytes) override { Add(Kind::kBulkString, bytes); }
-  void Null() override { Add(Kind::kNull, {}); }
-  void NullArray() override { Add(Kind::kNullArray, {}); }
-  void Array(size_t length) override { Add(Kind::kArray, length); }
-  void Map(size_t pairs) override { Add(Kind::kMap, pairs); }
-  void Set(size_t length) override { Add(Kind::kSet, length); }
-  void Push(size_t length) override { Add(Kind::kPush, length); }
-  void Double(double value) override { Add(Kind::kDouble, value); }
-  void Decimal(double value, std::string_view text) override;
-  void Boolean(bool value) override { Add(Kind::kBoolean, value); }
-  void BigNumber(std::string_view digits) override { Add(Kind::kBigNumber, digits); }
-  void Verbatim(std::string_view format, std::string_view text) override;
-  int Protocol() const override { return protocol_; }
-
- protected:
-  void WriteError(std::string_view text) override { Add(Kind::kError, text); }
-
- private:
-  enum class Kind : uint8_t {
-    kSimpleString,
-    kError,
-    kInteger,
-    kBulkString,
-    kNull,
-    kNullArray,
-    kArray,
-    kMap,
-    kSet,
-    kPush,
-    kDouble,
-    kDecimal,
-    kBoolean,
-    kBigNumber,
-    kVerbatim,
-  };
-  static constexpr size_t kFormatBytes = 3;  // "txt" before a verbatim string
-  void Add(Kind kind, std::string_view bytes);
-  template <typename T>
-    requires std::is_arithmetic_v<T>
-  void Add(Kind kind, T value) {
-    Add(kind, std::string_view(reinterpret_cast<const char*>(&value), sizeof(value)));
-  }
-  void ReplayPart(ReplySink& reply, Kind kind, std::string_view bytes) const;
-
-  int protocol_;
-  std::string parts_;  // of each: kind, length (8 bytes, the machine's), bytes
 };
 
 // Builds a Reply.

@@ -1,6 +1,7 @@
 // What hashes have, but for fields that are due.
 #include "engine/commands/hash/handlers.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/range_reply.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"
 
@@ -34,19 +35,18 @@ void ReplyAll(CommandContext& ctx, int parts) {
   if (!hash) return;
   const UnixMs due_ms = ctx.access.due_ms();
   const uint64_t fields = memtable::FieldsLeft(*hash, due_ms);
-  AnswerItems(ctx, *hash, hash->size(), [&](const CollectionView& view) {
-    if (parts == (kFields | kValues)) {
-      ctx.reply.Map(fields);
-    } else {
-      ctx.reply.Array(fields);
-    }
-    view.ForEachItem(OrderIn(ctx, ValueType::kHash), [&](const char* field) {
+  const auto announce = [&] {
+    parts == (kFields | kValues) ? ctx.reply.Map(fields) : ctx.reply.Array(fields);
+  };
+  const auto answer = [&](ReplySink& reply, const CollectionView& items, const auto&) {
+    items.ForEachItem(OrderIn(ctx, ValueType::kHash), [&](const char* field) {
       if (memtable::IsDue(field, due_ms)) return;
-      if ((parts & kFields) != 0) ReplyElement(ctx, memtable::ReadElement(field));
+      if ((parts & kFields) != 0) ReplyElement(reply, memtable::ReadElement(field));
       if ((parts & kValues) != 0)
-        ReplyElement(ctx, memtable::ReadElement(field + memtable::ElementBytes(field)));
+        ReplyElement(reply, memtable::ReadElement(field + memtable::ElementBytes(field)));
     });
-  });
+  };
+  AnswerRange(ctx, *hash, {.end = hash->size()}, announce, answer);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include "engine/commands/hash/arguments.h"
 #include "engine/commands/hash/handlers.h"
 #include "engine/commands/hash/plans.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/spec/families.h"
 #include "engine/commands/spec/row_parts.h"
 
@@ -117,6 +118,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kHash,
      .locking = Locking::kKeys,
      .handler = HGetAll,
+     .plan = PlanAllItems,
      .summary = "Returns all fields of a hash with their values.",
      .since = "2.0.0",
      .complexity = "O(N), where N is the size of the hash.",
@@ -187,6 +189,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kHash,
      .locking = Locking::kKeys,
      .handler = HKeys,
+     .plan = PlanAllItems,
      .summary = "Returns all field names of a hash.",
      .since = "2.0.0",
      .complexity = "O(N), where N is the size of the hash.",
@@ -409,6 +412,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kHash,
      .locking = Locking::kKeys,
      .handler = HVals,
+     .plan = PlanAllItems,
      .summary = "Returns all values of a hash.",
      .since = "2.0.0",
      .complexity = "O(N), where N is the size of the hash.",

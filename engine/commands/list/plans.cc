@@ -9,6 +9,7 @@
 #include "engine/commands/list/search_options.h"
 #include "engine/commands/shared/index_range.h"
 #include "engine/commands/shared/list_encoding.h"
+#include "engine/commands/shared/range_reply.h"
 #include "holdfast/number.h"
 #include "memtable/list_items.h"
 
@@ -163,7 +164,7 @@ void PlanLIndex(PlanContext& ctx) {
 
 void PlanLRange(PlanContext& ctx) {
   if (const auto range = RangeArguments(ctx))
-    ctx.wants.Ranks(WhichTree::kFirst, range->first, range->first + range->count);
+    WantRangeToAnswer(ctx, {.first = range->first, .end = range->first + range->count});
 }
 
 void PlanLSet(PlanContext& ctx) {

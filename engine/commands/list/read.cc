@@ -6,6 +6,7 @@
 #include "engine/commands/list/search_options.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/index_range.h"
+#include "engine/commands/shared/range_reply.h"
 
 namespace holdfast::commands {
 
@@ -35,13 +36,15 @@ void LRange(CommandContext& ctx) {
   const auto list = ReadCollection(ctx, ctx.keys[0], ValueType::kList);
   if (!list) return;
   const IndexRange range = IndexRangeOf(*start, *end, list->size());
-  AnswerItems(ctx, *list, range.count, [&](const CollectionView& view) {
-    ctx.reply.Array(range.count);
-    if (range.count == 0) return;
-    ListWalk walk(view, range.first, ListEnd::kRight);
-    for (uint64_t i = 0; i < range.count; ++i)
-      ReplyElement(ctx, memtable::ReadElement(walk.Next()));
-  });
+  const auto announce = [&] { ctx.reply.Array(range.count); };
+  const auto answer = [](ReplySink& reply, const CollectionView& items,
+                         const memtable::RankRange& part) {
+    ListWalk walk(items, part.first, ListEnd::kRight);
+    for (uint64_t i = part.first; i < part.end; ++i)
+      ReplyElement(reply, memtable::ReadElement(walk.Next()));
+  };
+  AnswerRange(ctx, *list, {.first = range.first, .end = range.first + range.count}, announce,
+              answer);
 }
 
 namespace {

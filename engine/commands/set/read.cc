@@ -2,6 +2,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/sampling.h"
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/sources.h"
@@ -41,11 +42,14 @@ void SCard(CommandContext& ctx) { ReplySize(ctx, ValueType::kSet); }
 void SMembers(CommandContext& ctx) {
   const auto set = ReadSet(ctx);
   if (!set) return;
-  AnswerItems(ctx, *set, set->size(), [&](const CollectionView& view) {
-    ctx.reply.Set(view.size());
-    view.ForEachItem(OrderIn(ctx, ValueType::kSet),
-                     [&](const char* member) { ReplyElement(ctx, memtable::ReadElement(member)); });
-  });
+  const uint64_t size = set->size();
+  const auto announce = [&] { ctx.reply.Set(size); };
+  const auto answer = [&](ReplySink& reply, const CollectionView& items, const auto&) {
+    items.ForEachItem(OrderIn(ctx, ValueType::kSet), [&](const char* member) {
+      ReplyElement(reply, memtable::ReadElement(member));
+    });
+  };
+  AnswerRange(ctx, *set, {.end = size}, announce, answer);
 }
 
 void SRandMember(CommandContext& ctx) {

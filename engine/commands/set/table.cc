@@ -2,6 +2,7 @@
 #include "engine/commands/set/arguments.h"
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/set/plans.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/spec/families.h"
 #include "engine/commands/spec/row_parts.h"
 
@@ -170,6 +171,7 @@ constexpr CommandSpec kCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SMembers,
+     .plan = PlanAllItems,
      .summary = "Returns all members of a set.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the size of the set.",

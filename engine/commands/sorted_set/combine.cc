@@ -282,7 +282,8 @@ void Combine(CommandContext& ctx, Combination combination) {
   if (!sources->ReadyToAnswer(items)) return;
   const std::vector<ScoredName> members = result_of(sources->views());
   if (combination.counts) return ctx.reply.Integer(static_cast<int64_t>(members.size()));
-  const MembersReply reply(ctx, members.size(), combination.with_scores);
+  const MembersReply reply(ctx.reply, combination.with_scores);
+  reply.Announce(members.size());
   for (const ScoredName& member : members) reply.Add(member);
 }
 

@@ -8,15 +8,17 @@ namespace holdfast::commands {
 
 using memtable::ValueType;
 
-MembersReply::MembersReply(CommandContext& ctx, uint64_t count, bool with_scores)
-    : ctx_(ctx), with_scores_(with_scores), pairs_(with_scores && ctx.reply.Protocol() > 2) {
-  ctx.reply.Array(with_scores && !pairs_ ? 2 * count : count);
+MembersReply::MembersReply(ReplySink& reply, bool with_scores)
+    : reply_(reply), with_scores_(with_scores), pairs_(with_scores && reply.Protocol() > 2) {}
+
+void MembersReply::Announce(uint64_t count) const {
+  reply_.Array(with_scores_ && !pairs_ ? 2 * count : count);
 }
 
 void MembersReply::Add(const memtable::ScoredName& member) const {
-  if (pairs_) ctx_.reply.Array(2);
-  ReplyElement(ctx_, member.member());
-  if (with_scores_) ctx_.reply.Double(member.score);
+  if (pairs_) reply_.Array(2);
+  ReplyElement(reply_, member.member());
+  if (with_scores_) reply_.Double(member.score);
 }
 
 NewValue NewSortedSet(const CommandContext& ctx, std::span<const memtable::ScoredName> members) {

@@ -14,14 +14,16 @@
 
 namespace holdfast::commands {
 
-// Announces `count` members; then they are added. In RESP3 a member with its score is a pair.
+// Writes members to a reply. In RESP3 a member with its score is a pair.
 class MembersReply {
  public:
-  MembersReply(CommandContext& ctx, uint64_t count, bool with_scores);
+  MembersReply(ReplySink& reply, bool with_scores);
+  // Writes the length of the array that has `count` members.
+  void Announce(uint64_t count) const;
   void Add(const memtable::ScoredName& member) const;
 
  private:
-  CommandContext& ctx_;
+  ReplySink& reply_;
   const bool with_scores_;
   const bool pairs_;
 };

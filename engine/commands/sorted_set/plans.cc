@@ -1,5 +1,6 @@
 #include "engine/commands/sorted_set/plans.h"
 
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/sampling.h"
 #include "engine/commands/sorted_set/add_request.h"
 #include "engine/commands/sorted_set/range_request.h"
@@ -46,7 +47,12 @@ void PlanRange(PlanContext& plan, const RangeOptions& named, size_t first = 2,
   if (!range || !WantEnds(plan, *range)) return;
   const PositionRange chosen = Chosen(*range, *options, plan.view);
   const ReadAhead onward = *options->backwards ? ReadAhead::kBackward : ReadAhead::kForward;
-  sorted_set::WantRange(plan, chosen, chosen.size() >= kLongRange ? onward : ReadAhead::kNone);
+  const ReadAhead ahead = chosen.size() >= kLongRange ? onward : ReadAhead::kNone;
+  if (stores) {
+    sorted_set::WantRange(plan, chosen, ahead);
+  } else {
+    WantRangeToAnswer(plan, {.first = chosen.first, .end = chosen.end}, ahead);
+  }
 }
 
 void PlanCount(PlanContext& plan, RangeOf of) {

@@ -4,6 +4,7 @@
 
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/long_change.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
 #include "engine/commands/sorted_set/range_request.h"
@@ -27,11 +28,18 @@ void ReplyRange(CommandContext& ctx, const RangeOptions& named) {
   const auto set = ReadCollection(ctx, ctx.keys[0], ValueType::kSortedSet);
   if (!set) return;
   const PositionRange chosen = Chosen(*range, *options, *set);
-  AnswerItems(ctx, *set, chosen.size(), [&](const CollectionView& view) {
-    const MembersReply reply(ctx, chosen.size(), options->with_scores);
-    memtable::ForEachIn(view, chosen, *options->backwards,
-                        [&](const ScoredName& member) { reply.Add(member); });
-  });
+  const auto announce = [&] {
+    MembersReply(ctx.reply, options->with_scores).Announce(chosen.size());
+  };
+  const auto answer = [&](ReplySink& reply, const CollectionView& items,
+                          const memtable::RankRange& part) {
+    const MembersReply members(reply, options->with_scores);
+    memtable::ForEachIn(items, {.first = part.first, .end = part.end}, part.backwards,
+                        [&](const ScoredName& member) { members.Add(member); });
+  };
+  AnswerRange(ctx, *set,
+              {.first = chosen.first, .end = chosen.end, .backwards = *options->backwards},
+              announce, answer);
 }
 
 void CountRange(CommandContext& ctx, RangeOf of) {

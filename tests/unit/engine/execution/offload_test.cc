@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/shared/recording_sink.h"
 #include "tests/unit/engine/cold_store_fixture.h"
 #include "tests/unit/engine/parking_client.h"
 
@@ -340,7 +341,7 @@ TEST(RecordingSink, ReplaysEveryKindOfReply) {
   };
   ValueSink direct;
   fill(direct);
-  RecordingSink recording(3);
+  commands::RecordingSink recording(3);
   fill(recording);
   EXPECT_EQ(recording.errors(), 1U);
   ValueSink replayed;

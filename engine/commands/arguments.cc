@@ -115,29 +115,6 @@ std::optional<int64_t> SecondsToWait(CommandContext& ctx, size_t index) {
   return static_cast<int64_t>(milliseconds);
 }
 
-std::optional<MultiPop> ParseMultiPop(CommandContext& ctx, std::string_view first_word,
-                                      std::string_view second_word, size_t first) {
-  const auto keys =
-      RangedIntegerArgument(ctx, first, 1, INT64_MAX, "ERR numkeys should be greater than 0");
-  if (!keys) return std::nullopt;
-  const auto refuse = [&ctx] {
-    ctx.reply.Error(errors::kSyntax);
-    return std::nullopt;
-  };
-  if (std::cmp_greater_equal(*keys, ctx.args.size() - first - 1)) return refuse();
-  const size_t word = static_cast<size_t>(*keys) + first + 1;
-  MultiPop pop{.second = IsToken(ctx.args[word], second_word)};
-  if (!pop.second && !IsToken(ctx.args[word], first_word)) return refuse();
-  if (word + 1 == ctx.args.size()) return pop;
-  if (word + 2 == ctx.args.size() || !IsToken(ctx.args[word + 1], "count")) return refuse();
-  const auto count =
-      RangedIntegerArgument(ctx, word + 2, 1, INT64_MAX, "ERR count should be greater than 0");
-  if (!count) return std::nullopt;
-  if (word + 3 < ctx.args.size()) return refuse();
-  pop.count = static_cast<uint64_t>(*count);
-  return pop;
-}
-
 std::optional<double> ParseDouble(std::string_view text) {
   const auto plain = text.size() < kMaxFloatLength ? ParsePlain(text) : std::nullopt;
   return plain ? plain : ParseFloat<double>(text);

@@ -48,15 +48,6 @@ std::optional<double> DoubleArgument(CommandContext& ctx, size_t index,
 // How long a command waits for keys, in seconds with a fraction; 0: without end. Milliseconds.
 std::optional<int64_t> SecondsToWait(CommandContext& ctx, size_t index);
 
-// numkeys key [key ...] FIRST|SECOND [COUNT count], as LMPOP and ZMPOP have them from args[first]
-// on.
-struct MultiPop {
-  bool second = false;  // of the two words
-  uint64_t count = 1;
-};
-std::optional<MultiPop> ParseMultiPop(CommandContext& ctx, std::string_view first_word,
-                                      std::string_view second_word, size_t first = 1);
-
 // All of `text` as strtod and strtold read it, without leading spaces; overflow and underflow to
 // zero are refused and so is "nan"; "inf" is not.
 std::optional<double> ParseDouble(std::string_view text);

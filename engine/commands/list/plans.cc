@@ -9,6 +9,7 @@
 #include "engine/commands/list/search_options.h"
 #include "engine/commands/shared/index_range.h"
 #include "engine/commands/shared/list_encoding.h"
+#include "engine/commands/shared/multi_pop.h"
 #include "engine/commands/shared/range_reply.h"
 #include "holdfast/number.h"
 #include "memtable/list_items.h"
@@ -56,26 +57,21 @@ void WantPopOne(PlanContext& ctx, ListEnd end) {
 }
 
 // To erase a range on the left, the handler also looks at the first element that stays.
-void WantPopSeveral(PlanContext& ctx, ListEnd end, std::string_view count_argument) {
-  const auto parsed = ParseInteger(count_argument);
-  if (!parsed || *parsed <= 0) return;
-  const auto count = static_cast<uint64_t>(*parsed);
+void WantPopSeveral(PlanContext& ctx, ListEnd end, uint64_t count) {
   WantEnd(ctx, end, end == ListEnd::kLeft ? count + 1 : count, true);
   WantForShrunkList(ctx, LeftAfterPop(ctx, end, count));
 }
 
 void WantPop(PlanContext& ctx, ListEnd end) {
-  if (ctx.args.size() == 2) WantPopOne(ctx, end);
-  if (ctx.args.size() == 3) WantPopSeveral(ctx, end, ctx.args[2]);
+  if (ctx.args.size() == 2) return WantPopOne(ctx, end);
+  const auto count = ctx.args.size() == 3 ? ParseInteger(ctx.args[2]) : std::nullopt;
+  if (count && *count > 0) WantPopSeveral(ctx, end, static_cast<uint64_t>(*count));
 }
 
-// `args` begins with the number of keys.
-void WantMultiPop(PlanContext& ctx, std::span<const std::string_view> args) {
-  const auto keys = ParseInteger(args[0]);
-  if (!keys || *keys < 1 || std::cmp_greater_equal(*keys, args.size() - 1)) return;
-  const auto options = args.subspan(static_cast<size_t>(*keys) + 1);
-  if (const auto end = ParseEnd(options[0]))
-    WantPopSeveral(ctx, *end, options.size() == 3 ? options[2] : "1");
+// The number of keys is args[first].
+void WantMultiPop(PlanContext& ctx, size_t first) {
+  if (const auto pop = ParseMultiPop(ctx, "left", "right", first))
+    WantPopSeveral(ctx, pop->second ? ListEnd::kRight : ListEnd::kLeft, pop->count);
 }
 
 void WantMove(PlanContext& ctx, ListEnd from, ListEnd to) {
@@ -147,8 +143,8 @@ void PlanLPop(PlanContext& ctx) { WantPop(ctx, ListEnd::kLeft); }
 void PlanRPop(PlanContext& ctx) { WantPop(ctx, ListEnd::kRight); }
 void PlanBLPop(PlanContext& ctx) { WantPopOne(ctx, ListEnd::kLeft); }
 void PlanBRPop(PlanContext& ctx) { WantPopOne(ctx, ListEnd::kRight); }
-void PlanLMPop(PlanContext& ctx) { WantMultiPop(ctx, ctx.args.subspan(1)); }
-void PlanBLMPop(PlanContext& ctx) { WantMultiPop(ctx, ctx.args.subspan(2)); }
+void PlanLMPop(PlanContext& ctx) { WantMultiPop(ctx, 1); }
+void PlanBLMPop(PlanContext& ctx) { WantMultiPop(ctx, 2); }
 
 void PlanLMove(PlanContext& ctx) {
   const auto from = ParseEnd(ctx.args[3]);

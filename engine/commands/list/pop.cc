@@ -8,6 +8,7 @@
 #include "engine/commands/list/positions.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/list_encoding.h"
+#include "engine/commands/shared/multi_pop.h"
 #include "holdfast/number.h"
 
 namespace holdfast::commands {

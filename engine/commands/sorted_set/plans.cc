@@ -1,5 +1,6 @@
 #include "engine/commands/sorted_set/plans.h"
 
+#include "engine/commands/shared/multi_pop.h"
 #include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/sampling.h"
 #include "engine/commands/sorted_set/add_request.h"
@@ -64,14 +65,16 @@ void PlanRemoveRange(PlanContext& plan, RangeOf of) {
   if (range && WantEnds(plan, *range)) sorted_set::WantErasure(plan, Positions(*range, plan.view));
 }
 
-void PlanCountedPop(PlanContext& plan, std::string_view count_text, bool highest) {
-  const auto count = ParseInteger(count_text);
+void PlanPop(PlanContext& plan, bool highest) {
+  if (plan.args.size() > 3) return;
+  const auto count = ParseInteger(plan.args.size() == 3 ? plan.args[2] : "1");
   if (count && *count > 0) WantPop(plan, static_cast<uint64_t>(*count), highest);
 }
 
-void PlanPop(PlanContext& plan, bool highest) {
-  if (plan.args.size() <= 3)
-    PlanCountedPop(plan, plan.args.size() == 3 ? plan.args[2] : "1", highest);
+// The number of keys is args[first].
+void PlanMultiPop(PlanContext& plan, size_t first) {
+  if (const auto pop = ParseMultiPop(plan, "min", "max", first))
+    WantPop(plan, pop->count, pop->second);
 }
 
 }  // namespace
@@ -127,14 +130,8 @@ void PlanZPopMax(PlanContext& plan) { PlanPop(plan, true); }
 void PlanBZPopMin(PlanContext& plan) { WantPop(plan, 1, false); }
 void PlanBZPopMax(PlanContext& plan) { WantPop(plan, 1, true); }
 
-// Both commands end with MIN or MAX, and perhaps with COUNT and a number after that.
-void PlanZMPop(PlanContext& plan) {
-  const auto tail = plan.args.last(3);
-  const bool counted = IsToken(tail[1], "count") && ParseInteger(tail[2]).has_value();
-  const std::string_view end = counted ? tail[0] : tail[2];
-  const bool highest = IsToken(end, "max");
-  if (highest || IsToken(end, "min")) PlanCountedPop(plan, counted ? tail[2] : "1", highest);
-}
+void PlanZMPop(PlanContext& plan) { PlanMultiPop(plan, 1); }
+void PlanBZMPop(PlanContext& plan) { PlanMultiPop(plan, 2); }
 
 void PlanZRandMember(PlanContext& plan) {
   if (const auto count = PlannedCount(plan)) WantPicks(plan, *count);

@@ -13,7 +13,8 @@ void PlanZAdd(PlanContext& plan);
 void PlanZCount(PlanContext& plan);
 void PlanZIncrBy(PlanContext& plan);
 void PlanZLexCount(PlanContext& plan);
-void PlanZMPop(PlanContext& plan);  // BZMPOP uses it too.
+void PlanZMPop(PlanContext& plan);
+void PlanBZMPop(PlanContext& plan);
 void PlanZPopMax(PlanContext& plan);
 void PlanZPopMin(PlanContext& plan);
 void PlanZRandMember(PlanContext& plan);

@@ -6,6 +6,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/long_change.h"
+#include "engine/commands/shared/multi_pop.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/number.h"
 #include "memtable/sorted_items.h"

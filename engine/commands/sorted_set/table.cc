@@ -74,7 +74,7 @@ constexpr CommandSpec kCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kEffects,
      .handler = BZMPop,
-     .plan = PlanZMPop,
+     .plan = PlanBZMPop,
      .summary =
          "Pops members from the first non-empty sorted set. Blocks while all of them are empty.",
      .since = "7.0.0",

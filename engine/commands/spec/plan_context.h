@@ -26,7 +26,7 @@ namespace holdfast::commands {
 
 struct PlanContext {
   std::span<const std::string_view> args;
-  size_t key_argument;  // The position of this key in `args`.
+  size_t key_argument;  // The position of this key in `args`, or 0 if the handler has found it.
   memtable::PageWants& wants;
   memtable::CollectionView view;
   memtable::PageOrder order;

@@ -190,8 +190,12 @@ Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
   HF_CHECK(!context.unknown_keys.empty());
   ClearWanted();
   WantKeysOf(context.session.database, context.entry, context.args);
-  for (const commands::FoundKey& key : context.unknown_keys)
-    Want(keyspace_.Handle(key.database, key.name), key.need);
+  for (const commands::FoundKey& key : context.unknown_keys) {
+    wanted_.push_back({.key = keyspace_.Handle(key.database, key.name),
+                       .need = key.need,
+                       .plan = context.entry.spec->plan,
+                       .args = context.args});
+  }
   const Fetched fetched = Fetch(context.session, context.locks, context.reply);
   context.locks.Release();
   return fetched == Fetched::kReady ? Fetched::kLookAgain : fetched;

@@ -2,6 +2,8 @@
 
 #include "engine/commands/shared/tier_error.h"
 #include "engine/keyspace/load.h"
+#include "memtable/field_expiry.h"
+#include "memtable/field_plans.h"
 #include "memtable/hashed_items.h"
 #include "memtable/tree_residency.h"
 
@@ -24,13 +26,14 @@ std::vector<NamedValues::Value> NamedValues::Read(const KeyPattern& pattern,
     pattern.PutName(ElementText(*elements[i]).view(), name);
     const KeyHandle key = keyspace.Handle(ctx_.session.database, name);
     const auto standing = keyspace::LoadSet::StandingOf(keyspace, key);
-    if (standing.there) [[likely]]
+    const bool there = standing.there || HasPagesOfHash(key, pattern);
+    if (there) [[likely]]
       values[i] = ValueIn(ctx_.access.Read(key), pattern);
     if (reads_in_place_) {
-      if (!standing.there) cold[name].places.push_back(i);
+      if (!there) cold[name].places.push_back(i);
     } else if (standing.loaded || !standing.there) {
       held_.push_back(name);
-      missing_ = missing_ || !standing.there;
+      missing_ = missing_ || !there;
     }
   }
   if (cold.empty()) return values;
@@ -51,6 +54,21 @@ bool NamedValues::Complete() {
     }
   }
   return !missing_ && !failed_;
+}
+
+// PlanSort asks for the same pages. Any access to a hash checks whether all fields have expired.
+bool NamedValues::HasPagesOfHash(const KeyHandle& key, const KeyPattern& pattern) const {
+  const memtable::Table* table = key.shard->table(key.database);
+  const Entry* found = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (found == nullptr || found->type() != ValueType::kHash || found->object() == nullptr)
+    return false;
+  keyspace::Keyspace& keyspace = ctx_.access.keyspace();
+  return keyspace::LoadSet::HasPages(
+      keyspace, key, [&](memtable::PageWants& wants, const Entry& hash) {
+        wants.Probe(
+            [&] { memtable::FieldsDue(memtable::CollectionView(&hash), ctx_.access.due_ms()); });
+        if (pattern.field()) memtable::WantNames(wants, keyspace.seed(), {&*pattern.field(), 1});
+      });
 }
 
 NamedValues::Value NamedValues::FieldIn(const memtable::CollectionView& hash,

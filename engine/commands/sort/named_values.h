@@ -43,6 +43,8 @@ class NamedValues {
   };
   using ColdKeys = std::unordered_map<std::string, Cold>;
 
+  // Whether the key is a partly cold hash that has all pages in memory which the pattern needs.
+  bool HasPagesOfHash(const keyspace::KeyHandle& key, const KeyPattern& pattern) const;
   Value FieldIn(const memtable::CollectionView& hash, std::string_view field) const;
   Value ValueIn(const memtable::Entry* entry, const KeyPattern& pattern) const;
   Result<Value> ValueIn(const keyspace::ColdValue& value, const KeyPattern& pattern);

@@ -7,6 +7,7 @@
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
 #include "engine/commands/sort/handlers.h"
+#include "memtable/field_plans.h"
 
 namespace holdfast::commands {
 namespace {
@@ -97,6 +98,20 @@ Locking LockingOfSort(std::span<const std::string_view> args) {
     if (pattern && KeyPattern(args[i + 1]).NamesKeys()) return Locking::kFindsKeys;
   }
   return Locking::kKeys;
+}
+
+void PlanSort(PlanContext& plan) {
+  const bool is_hash = plan.order.kind.expires;
+  if (plan.key_argument != 0 || !is_hash) {
+    plan.wants.All();
+    return;
+  }
+  const std::span<const std::string_view> args = plan.args;
+  for (size_t i = 2; i + 1 < args.size(); i += 1 + ArgumentsOf(args[i])) {
+    if (!IsToken(args[i], "by") && !IsToken(args[i], "get")) continue;
+    const KeyPattern pattern(args[i + 1]);
+    if (pattern.field()) memtable::WantNames(plan.wants, plan.order.seed, {&*pattern.field(), 1});
+  }
 }
 
 size_t TargetOfSort(std::span<const std::string_view> args) {

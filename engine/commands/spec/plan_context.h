@@ -36,8 +36,8 @@ struct PlanContext {
   // because the plan only reads ahead for a later command of a pipeline.
   SeededRandom* random;
   const config::Config& config;
-  // A read whose handler can walk cold pages (shared/range_reply.h) loads them only up to this
-  // size.
+  // A read whose handler can walk cold pages loads them only up to this size. See
+  // engine/commands/shared/range_reply.h.
   uint64_t most_loaded_bytes = UINT64_MAX;
 };
 

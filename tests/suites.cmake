@@ -10,7 +10,6 @@
 # runs: docs/testing.md, "Longer campaigns".
 set(ARGUMENTS_crash/torn_group --step 7)
 set(ARGUMENTS_compat/eviction --megabytes 16)
-set(ARGUMENTS_compat/paging --steps 1500)
 set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
 # Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
 # difference between the two shows up in a campaign and not in the run for an unrelated change.

@@ -4,7 +4,8 @@
 
 # With sanitizers, optimizing a test takes longer than the time that it saves when the test runs.
 if(HOLDFAST_SANITIZE AND NOT HOLDFAST_FUZZ)
-  add_compile_options(-O0)
+  # UBSan's checks in the tests' own code would take another two thirds of the time to compile it.
+  add_compile_options(-O0 -fno-sanitize=undefined)
 endif()
 
 # The simulated disk is a library of its own: the tests of every layer may stand on it.
@@ -95,6 +96,11 @@ target_sources(server_test PRIVATE unit/engine/thread_limit.cc)
 target_link_libraries(engine_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(commands_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(server_test PRIVATE holdfast_net holdfast_process OpenSSL::SSL)
+# UBSan needs a free descriptor to check a virtual call on a type that it has not seen yet. Some of
+# these tests use up all descriptors, so it has to see their types in the tests' own code first.
+if(HOLDFAST_SANITIZE MATCHES undefined)
+  target_compile_options(server_test PRIVATE -fsanitize=undefined)
+endif()
 
 # Modules, as others make them: in C, with the header alone.
 foreach(module shop foreign careless staying)

@@ -21,7 +21,7 @@ class Verbatim(bytes):
 
 
 class Incomplete(Exception):
-    """The buffer ends before the reply does."""
+    """The buffer ends before the reply does. Its arguments let reply_end go on from there."""
 
 
 class ProtocolError(Exception):
@@ -52,22 +52,21 @@ _AGGREGATE = b"*~>%|"
 _LINE = b"+-:_,#("
 
 
-def reply_end(buffer, start=0):
-    """Offset just after the reply that begins at `start`; raises Incomplete."""
+def reply_end(buffer, start=0, pending=1):
+    """Offset just after the `pending` replies that begin at `start`; raises Incomplete."""
     position = start
-    pending = 1
     while pending:
         eol = buffer.find(b"\r\n", position)
         if eol < 0:
-            raise Incomplete
+            raise Incomplete(position, pending)
         kind = buffer[position]
         if kind in _BULK:
             length = int(buffer[position + 1:eol])
+            if length >= 0 and eol + length + 4 > len(buffer):
+                raise Incomplete(position, pending)
             position = eol + 2
             if length >= 0:
                 position += length + 2
-                if position > len(buffer):
-                    raise Incomplete
                 if buffer[position - 2:position] != b"\r\n":
                     raise ProtocolError("bulk without CRLF at %d" % position)
             pending -= 1
@@ -195,22 +194,22 @@ class Client:
 
     def read_reply(self):
         """The exact bytes of the next reply."""
-        need_more = self.position >= len(self.buffer)
         deadline = time.monotonic() + self.timeout_s
+        scanned, pending = self.position, 1
         while True:
-            if not need_more:
+            if scanned < len(self.buffer):
                 try:
-                    end = reply_end(self.buffer, self.position)
+                    end = reply_end(self.buffer, scanned, pending)
                     raw = bytes(self.buffer[self.position:end])
                     self.position = end
                     return raw
-                except Incomplete:
-                    pass
+                except Incomplete as incomplete:
+                    scanned, pending = incomplete.args
             if self.position:
                 del self.buffer[:self.position]
+                scanned -= self.position
                 self.position = 0
             self._receive(deadline)
-            need_more = False
 
     def _receive(self, deadline):
         if time.monotonic() > deadline:

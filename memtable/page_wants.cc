@@ -37,7 +37,7 @@ bool PageWants::Bring(PageTree& tree, TreeGap gap, ReadExtent extent, ReadAhead 
     if (const TreePart* next = arrivals_(gap.piece.number)) {
       residency.Fill(gap, *next);
     } else if (part == nullptr) {
-      missing_.push_back({.hold = &tree.hold(), .piece = gap.piece});
+      missing_.push_back({.hold = &tree.hold(), .piece = gap.piece, .ahead = true});
     }
   }
   return part != nullptr;
@@ -72,6 +72,12 @@ bool PageWants::All() {
   return Ranks(WhichTree::kSecond, 0, UINT64_MAX) && first;
 }
 
+bool PageWants::Part(WhichTree which, uint64_t rank, ReadAhead ahead) {
+  const std::optional<TreeGap> gap = TreeResidency(Tree(which)).FirstGap(rank, rank + 1);
+  HF_CHECK(gap.has_value());
+  return Bring(Tree(which), *gap, ReadExtent::kPiece, ahead);
+}
+
 void PageWants::SetProbed(bool probed) {
   TreeResidency(collection_.pages).SetProbed(probed);
   TreeResidency(collection_.second).SetProbed(probed);
@@ -92,10 +98,9 @@ bool PageWants::Probe(const std::function<void()>& read, ReadAhead ahead) {
     SetProbed(false);
     if (!miss) return true;
     HF_CHECK(miss->tree == &collection_.pages || miss->tree == &collection_.second);
-    PageTree& tree = miss->tree == &collection_.pages ? collection_.pages : collection_.second;
-    const std::optional<TreeGap> gap = TreeResidency(tree).FirstGap(miss->rank, miss->rank + 1);
-    HF_CHECK(gap.has_value());
-    if (!Bring(tree, *gap, ReadExtent::kPiece, ahead)) return false;
+    const WhichTree which =
+        miss->tree == &collection_.pages ? WhichTree::kFirst : WhichTree::kSecond;
+    if (!Part(which, miss->rank, ahead)) return false;
   }
 }
 

@@ -32,6 +32,7 @@ struct MissingPart {
   const std::shared_ptr<const TreeHold>* hold;  // It is valid while the lock is held.
   PieceRef piece;
   ReadExtent extent = ReadExtent::kPiece;
+  bool ahead = false;  // The command can run without it.
 };
 
 class PageWants {
@@ -45,6 +46,8 @@ class PageWants {
   // Wants the pages of the items from `first` to before `end`. Ranks beyond the last are ignored.
   bool Ranks(WhichTree which, uint64_t first, uint64_t end, ReadAhead ahead = ReadAhead::kNone);
   bool All();
+  // Wants only the cold child below which this rank lies. Its own children may be cold again.
+  bool Part(WhichTree which, uint64_t rank, ReadAhead ahead = ReadAhead::kNone);
   // Wants what `read` touches. It may call any function that only reads the collection. At the
   // first cold part it is left by an exception, and it is called again if that part has arrived.
   // Each miss costs a round trip, so a long walk should be announced with Ranks first.

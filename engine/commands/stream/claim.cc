@@ -128,7 +128,11 @@ Candidates FindCandidates(const CommandContext& ctx, const CollectionView& strea
   memtable::PendingWalk pending(stream, group, options.first);
   uint64_t looks = options.MostLooks();
   PendingEntry entry;
-  for (uint64_t left = options.count; looks > 0 && left > 0 && pending.Next(entry); --looks) {
+  for (uint64_t left = options.count; pending.Next(entry); --looks) {
+    if (looks == 0 || left == 0) {
+      found.next = entry.id;
+      break;
+    }
     if (!memtable::HasEntry(stream, entry.id)) {
       found.gone.push_back(entry);
       --left;
@@ -137,7 +141,6 @@ Candidates FindCandidates(const CommandContext& ctx, const CollectionView& strea
       --left;
     }
   }
-  if (pending.Next(entry)) found.next = entry.id;
   return found;
 }
 

@@ -101,7 +101,8 @@ namespace {
 
 void PlanRange(PlanContext& plan, bool backwards) {
   const auto parsed = ParseRange(plan, backwards);
-  if (parsed && !parsed->none) StreamWants(plan).Entries(parsed->range);
+  if (parsed && !parsed->none)
+    StreamWants(plan).Entries(parsed->range, ReadAhead::kNone, plan.most_loaded_bytes);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
@@ -37,7 +38,33 @@ uint64_t GuessEntries(const CollectionView& stream, const EntryRange& range) {
   return std::min(most, (to - from + 1) * (length / blocks + 1));
 }
 
-void AnswerRange(CommandContext& ctx, bool backwards) {
+bool HasColdEntries(const CollectionView& stream, const EntryRange& range) {
+  return stream.HasColdParts() && range.first <= range.last &&
+         !memtable::SpanOfEntries(stream.object()->pages, range).exact;
+}
+
+// The ranks may reach far beyond the last entry that is wanted, so the walk ends itself.
+void WalkEntries(CommandContext& ctx, const memtable::Collection& stream, const EntryRange& range) {
+  const memtable::RankRange ranks{
+      .first = memtable::PartAtKey(stream.pages, RecordKey::Entries(range.first), true).first,
+      .end = memtable::PartAtKey(stream.pages, RecordKey::Entries(range.last), true).end(),
+      .backwards = range.backwards};
+  uint64_t count = 0;
+  const auto announce = [&] { ctx.reply.Array(count); };
+  const auto answer = [&](ReplySink& reply, const CollectionView& page, const auto&) {
+    EntryWalk walk(page, range.backwards ? StreamId() : range.first,
+                   range.backwards ? range.last : memtable::kLastStreamId, range.backwards);
+    for (memtable::StreamEntry entry; walk.Next(entry);) {
+      if (entry.id < range.first || entry.id > range.last) return false;
+      ReplyEntry(reply, entry);
+      if (++count == range.count) return false;
+    }
+    return true;
+  };
+  WalkAndAnswer(ctx, stream, ranks, announce, answer);
+}
+
+void ReplyRange(CommandContext& ctx, bool backwards) {
   const auto parsed = ParseRange(ctx, backwards);
   if (!parsed) return;
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
@@ -46,6 +73,8 @@ void AnswerRange(CommandContext& ctx, bool backwards) {
   if (parsed->none) return ctx.reply.NullArray();
   const CollectionView stream(entry);
   const EntryRange& range = parsed->range;
+  if (MayWalk(ctx) && HasColdEntries(stream, range))
+    return WalkEntries(ctx, *stream.object(), range);
   AnswerItems(ctx, stream, GuessEntries(stream, range), [&](const CollectionView& shared) {
     const EntryWalk walk(shared, range.first, range.last, backwards);
     ReplyEntries(ctx.reply, EntriesOf(walk, range.count));
@@ -54,8 +83,8 @@ void AnswerRange(CommandContext& ctx, bool backwards) {
 
 }  // namespace
 
-void XRange(CommandContext& ctx) { AnswerRange(ctx, false); }
-void XRevRange(CommandContext& ctx) { AnswerRange(ctx, true); }
+void XRange(CommandContext& ctx) { ReplyRange(ctx, false); }
+void XRevRange(CommandContext& ctx) { ReplyRange(ctx, true); }
 
 // ---- XREAD
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "memtable/page_walk.h"
+
 namespace holdfast::commands {
 
 using memtable::EntryRange;
@@ -14,12 +16,13 @@ using memtable::StreamPart;
 // ---- records
 
 bool StreamWants::Cut(const RecordKey& key, bool behind, ReadAhead ahead) {
-  const StreamPart part = memtable::PartAtKey(pages(), key, behind);
-  if (!part.cold()) return true;
-  if (missed_.contains(part.first)) return false;
-  if (Probe([&] { memtable::CutAt(view_, key, behind); }, ahead)) return true;
-  missed_.insert(memtable::PartAtKey(pages(), key, behind).first);
-  return false;
+  for (StreamPart part; (part = memtable::PartAtKey(pages(), key, behind)).cold();) {
+    if (missed_.contains(part.first)) return false;
+    if (wants_.Part(memtable::WhichTree::kFirst, part.first, ahead)) continue;
+    missed_.insert(part.first);
+    return false;
+  }
+  return true;
 }
 
 bool StreamWants::Records(const memtable::RecordRange& range) {
@@ -45,7 +48,7 @@ bool StreamWants::LastEntry() {
   return Probe([this] { memtable::LastEntryId(view_); });
 }
 
-bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead) {
+bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead, uint64_t most_bytes) {
   const RecordKey start_key = RecordKey::Entries(range.start());
   const bool has_start = Cut(start_key, true, ahead);
   if (range.first > range.last) return has_start;
@@ -56,6 +59,8 @@ bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead) {
   memtable::EntrySpan span;
   do {
     span = memtable::SpanOfEntries(pages(), range);
+    if (memtable::ColdBytesExceed(pages(), {.first = span.first, .end = span.end}, most_bytes))
+      return false;
     if (!Ranks(span.first, span.end, ahead)) return false;
   } while (!span.exact);
   if (range.count != 0 && span.entries >= range.count) return true;

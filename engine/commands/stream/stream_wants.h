@@ -61,7 +61,9 @@ class StreamWants {
 
   bool FirstEntry();
   bool LastEntry();
-  bool Entries(const memtable::EntryRange& range, ReadAhead ahead = ReadAhead::kNone);
+  // If the cold entries take more than `most_bytes`, they are left to the handler's walk.
+  bool Entries(const memtable::EntryRange& range, ReadAhead ahead = ReadAhead::kNone,
+               uint64_t most_bytes = UINT64_MAX);
 
   std::optional<memtable::StreamGroup> Group(std::string_view name);
   bool AllGroups();

@@ -117,6 +117,7 @@ std::optional<TreeGap> TreeResidency::GapAtKey(uint64_t key) const {
   for (const TreeChild* child = &tree_.root_; !child->cold(); child = &PageTree::LeafOf(place)) {
     if (place && place.last().node->level == 0) return std::nullopt;
     auto* node = static_cast<TreeNode*>(child->below);
+    PageTree::Fetch(node, PageTree::kNodeBytes);
     place.Push(node, PageTree::IndexOfKey(*node, key));
   }
   return GapAt(place);
@@ -186,9 +187,8 @@ void TreeResidency::ShedPages(Place& place, ShedResult& result) {
     const TreeChild& child = place.last().node->children()[i];
     if (child.cold()) continue;
     PieceMark mark = PieceMark::Of(child, 0);
-    if (!mark.landed()) {
-      result.met_unstored = true;
-    } else if (mark.used()) {
+    if (!mark.landed()) continue;
+    if (mark.used()) {
       mark.ForgetUse();
       result.spared_bytes += static_cast<const CountedBlock*>(child.below)->capacity;
     } else {
@@ -203,9 +203,8 @@ void TreeResidency::ShedNode(Place& place, ShedResult& result) {
   const TreeNode& node = *place.last().node;
   if (place.levels_ == 1 || !std::ranges::all_of(node.all(), &TreeChild::cold)) return;
   PieceMark mark(node);
-  if (!mark.landed()) {
-    result.met_unstored = true;
-  } else if (mark.used()) {
+  if (!mark.landed()) return;
+  if (mark.used()) {
     mark.ForgetUse();
     result.spared_bytes += AllocatedBytesOf(node);
   } else {

@@ -29,7 +29,6 @@ struct TreeGap {
 struct ShedResult {
   uint64_t freed_bytes = 0;
   uint64_t spared_bytes = 0;  // These had been used recently.
-  bool met_unstored = false;
 };
 
 class TreeResidency {

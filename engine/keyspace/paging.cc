@@ -39,16 +39,29 @@ struct Paging::Listing {
     total.fetch_add(bytes - std::exchange(counted_bytes, bytes), std::memory_order_relaxed);
   }
 
+  bool IsStuck() const { return !last_lap_had_effect && !lap_had_effect; }
+  // Whether a collection of some size has lost half of its items since it was last written or read.
+  bool HasShrunk(const Collection& object) const {
+    constexpr uint64_t kLeastBytes = uint64_t{1} << 20;
+    const uint64_t items = object.pages.items();
+    return items < written_items / 2 && items > 0 &&
+           object.pages.hold()->base().bytes > kLeastBytes;
+  }
+
   std::atomic<uint64_t>& total;
   const SpaceId space;
   const std::string name;
   uint64_t counted_bytes = 0;
+  uint64_t written_items = 0;
   bool in_ring = false;
   bool writing = false;  // The hand has queued a write that has not landed yet.
+  bool refused = false;  // Its last write could not be queued.
   std::weak_ptr<const void> keepers;
   // Where the hand is, and what it has met since it was at the beginning of the first tree.
   bool in_second = false;
   uint64_t hand = 0;
+  uint64_t turns = 0;  // They are counted from the last landing.
+  uint64_t idle_turns = 0;
   bool lap_had_effect = false;
   bool last_lap_had_effect = true;
 };
@@ -89,6 +102,13 @@ void Paging::Note(const KeyHandle& key, Entry& entry) {
       [[unlikely]]
     Back(key, entry);
   Recount(object);
+  Listing& listing = ListingOf(object);
+  if (!listing.HasShrunk(object) || !entry.Has(memtable::kDirty) || entry.ticket() != 0) [[likely]]
+    return;
+  // The row in the tier keeps all its pieces, so the disk gets their room back only after a write.
+  // If that cannot be queued now, the next change tries again.
+  const uint64_t written_items = listing.written_items;
+  if (!keyspace_.QueueWrite(key, entry, /*evict=*/false)) listing.written_items = written_items;
 }
 
 void Paging::Back(const KeyHandle& key, Entry& entry) {
@@ -104,8 +124,9 @@ void Paging::Back(const KeyHandle& key, Entry& entry) {
   }
   if (object.second.hold() == nullptr && !object.second.empty())
     TreeResidency(object.second).Back(object.pages.hold()->value(), {entry.type(), true});
-  if (object.listing == nullptr)
-    object.listing = std::make_shared<Listing>(bytes_, keyspace_.space(key.database), key.name());
+  if (object.listing != nullptr) return;
+  object.listing = std::make_shared<Listing>(bytes_, keyspace_.space(key.database), key.name());
+  ListingOf(object).written_items = object.pages.hold()->base().items;
 }
 
 std::shared_ptr<const memtable::CollectionImage> Paging::ImageOf(Collection& object) {
@@ -122,12 +143,15 @@ std::shared_ptr<const memtable::CollectionImage> Paging::ImageOf(Collection& obj
   image->unstored_bytes = UnstoredBytesOf(object, kMostCountedBytes);
   image->next_number = object.pages.hold()->source().NextNumber();
   image->listing = object.listing;
+  ListingOf(object).written_items = object.pages.items();
   return image;
 }
 
 void Paging::Landed(Collection& object, const memtable::CollectionImage& image) {
   if (object.listing == nullptr || object.listing != image.listing.lock()) return;
   ListingOf(object).writing = false;
+  ListingOf(object).refused = false;
+  ListingOf(object).turns = 0;
   ListingOf(object).last_lap_had_effect = true;  // The next turns may find the landed pages.
   TreeResidency(object.pages).Rebase(image.pages, image.next_number);
   TreeResidency(object.second).Rebase(image.second, image.next_number);
@@ -243,6 +267,11 @@ PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
   Collection& object = *entry.object();
   Listing& listing = ListingOf(object);
   if (!listing.keepers.expired()) return {.stuck = true};
+  // The hand seldom finds anything before the changed pages have landed, and the threads that land
+  // and compact them need the processor meanwhile.
+  constexpr uint64_t kTurnsPerLook = 32;
+  const bool waits = listing.IsStuck() && (listing.writing || listing.refused);
+  if (waits && ++listing.idle_turns % kTurnsPerLook != 0) return {.stuck = true};
   memtable::ShedResult result;
   bool lap_ended = false;
   {
@@ -252,7 +281,7 @@ PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
   evicted_bytes_.fetch_add(result.freed_bytes, std::memory_order_relaxed);
   listing.lap_had_effect |= result.freed_bytes + result.spared_bytes > 0;
   if (lap_ended) listing.last_lap_had_effect = std::exchange(listing.lap_had_effect, false);
-  const bool stuck = !listing.last_lap_had_effect && !listing.lap_had_effect;
+  const bool stuck = listing.IsStuck();
   const uint64_t leaving_bytes = WriteChangedPages(key, entry, stuck);
   return {.freed_bytes = result.freed_bytes + leaving_bytes,
           .spared_bytes = result.spared_bytes,
@@ -267,7 +296,13 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
   const Collection& object = *entry.object();
   Listing& listing = ListingOf(object);
   if (listing.writing || !entry.Has(memtable::kDirty) || entry.ticket() != 0) return 0;
+  // R8: a snapshot lets only older changes land, so counting the changed pages would be in vain.
+  listing.refused = keyspace_.HoldsNewWrites() && entry.Has(memtable::kEpoch) == key.shard->epoch;
+  if (listing.refused) return 0;
   const uint64_t much = std::min(object.TreeBytes() / 2, kMostCountedBytes);
+  // Counting visits every changed page, so it waits until the hand has come a good way.
+  constexpr uint64_t kTurnsPerCount = 8;
+  if (!stuck && listing.turns++ % kTurnsPerCount != 0) return 0;
   const uint64_t unstored = UnstoredBytesOf(object, much);
   const uint64_t enough = std::min(much / 2, keyspace_.budget().limit() / kPartOfLimit);
   // A copy whose pages have landed with the original still has a floor, which holds garbage.
@@ -275,6 +310,7 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
   const uint64_t leaving_bytes =
       stuck || unstored >= much ? std::min(unstored, Keyspace::kMostLeavingBytes) : 0;
   listing.writing = keyspace_.QueueWrite(key, entry, /*evict=*/false, leaving_bytes);
+  listing.refused = !listing.writing;
   return listing.writing ? leaving_bytes : 0;
 }
 

@@ -164,8 +164,7 @@ TYPED_TEST(TreeResidencyTest, RandomChangesSharesLandingsAndEvictionsKeepTheItem
 TYPED_TEST(TreeResidencyTest, OnlyPartsThatHaveLandedAreEvicted) {
   Collection& collection = *this->collection_;
   const uint64_t pages = collection.pages.pages();
-  const ShedResult unstored = ShedLap(collection);
-  EXPECT_TRUE(unstored.met_unstored);
+  EXPECT_EQ(ShedLap(collection).freed_bytes, 0U);
   EXPECT_FALSE(collection.HasColdParts());
   this->FinishWrite(this->BeginWrite());
   EXPECT_EQ(UnstoredBytes(collection.pages, UINT64_MAX), 0U);

@@ -139,7 +139,9 @@ KeyRemover::Victim KeyRemover::EvictFromTable(keyspace::Shard& shard, int databa
       *table, {batch.rules().policy, batch.rules().tuning, batch.access_rule()}, shard.keys(),
       shard.queues, batch.eviction_random());
   if (victim == nullptr) return Victim::kNone;
-  const KeyHandle key = thread_.keyspace.Handle(database, victim->key());
+  // The name is still needed after the entry has been freed, to delete its row in the tier.
+  const std::string name(victim->key());
+  const KeyHandle key = thread_.keyspace.Handle(database, name);
   HF_CHECK(key.shard == &shard);
   return Evict(key, victim, locks);
 }

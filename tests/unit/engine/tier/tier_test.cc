@@ -847,5 +847,17 @@ TEST_F(TierTest, RulesForSnapshotsAreKeptWhateverEvictionDoes) {
   Close();
 }
 
+// The tombstone replaces the victim's entry, so ASan notices if the name is taken from that entry.
+TEST_F(TierTest, ADroppedKeyLosesItsOwnRow) {
+  Open({{"maxmemory-policy", "allkeys-random"}});
+  ASSERT_EQ(Run("CONFIG SET eviction-action drop"), "OK");
+  for (int i = 0; i < 400; ++i) Run("SET key" + std::to_string(i) + " " + std::string(20'000, 'v'));
+  ASSERT_EQ(Run("SAVE"), "OK");
+  ASSERT_EQ(Run("CONFIG SET maxmemory 4mb"), "OK");
+  ASSERT_TRUE(Eventually([&] { return std::stoi(Run("DBSIZE")) < 300; }));
+  ASSERT_EQ(Run("CONFIG SET maxmemory 0"), "OK");
+  EXPECT_EQ(Run("DEBUG SPILL"), "OK") << "It compares the rows with the count of keys.";
+}
+
 }  // namespace
 }  // namespace holdfast::engine_test

@@ -46,6 +46,7 @@ HASHES = 240  # This must equal kHashes in collection_load.cc.
 CLIENTS = 32
 BATCH = 16
 LONGEST_SETTLE_SECONDS = 3
+WITH_LZ4 = "Holdfast, LZ4"
 
 KVROCKS_FLAGS = ["--rocksdb.block_cache_size", "32",
                  "--rocksdb.cache_index_and_filter_blocks", "yes",
@@ -112,6 +113,8 @@ class Server:
             flags = KVROCKS_FLAGS
         else:
             flags = logged("everysec", [] if is_redis(binary) else ["--maxmemory", MEMORY_BYTES])
+        if name == WITH_LZ4:
+            flags = [*flags, "--cold-compression", "lz4"]
         self.name = name
         self.load_program = load_program
         self.process = ServerProcess(binary, flags, folder=folder, tls=False)
@@ -259,6 +262,8 @@ def parse_arguments() -> argparse.Namespace:
     add_server_argument(parser)
     parser.add_argument("--kvrocks", metavar="PATH", help="a Kvrocks binary to compare with")
     parser.add_argument("--baseline", metavar="PATH", help="another Holdfast to compare with")
+    parser.add_argument("--lz4", action="store_true",
+                        help="adds a Holdfast with the codec that Kvrocks gets")
     parser.add_argument("--scale", type=float, default=1,
                         help="multiplies the size of each collection (default: 1)")
     parser.add_argument("--seconds", type=float, default=1.5,
@@ -283,8 +288,9 @@ def parse_arguments() -> argparse.Namespace:
             parser.error("%s is not an executable file" % path)
     arguments.load_program = os.path.abspath(arguments.load_program)
     arguments.dir = arguments.dir and os.path.abspath(arguments.dir)
-    paths = {"Holdfast": server_under_test(arguments), "Baseline": arguments.baseline,
-             "Kvrocks": arguments.kvrocks}
+    ours = server_under_test(arguments)
+    paths = {"Holdfast": ours, WITH_LZ4: ours if arguments.lz4 else None,
+             "Baseline": arguments.baseline, "Kvrocks": arguments.kvrocks}
     arguments.binaries = {name: os.path.abspath(path) for name, path in paths.items() if path}
     return arguments
 

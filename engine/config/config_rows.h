@@ -313,6 +313,9 @@ inline constexpr ConfigRow kRows[] = {
         "Maximum bytes per second that compactions of the cold tier may write. 0 means no limit."),
     Bool("warmup", "", true, 0,
          "After a restart, load the keys that were hot back into memory in the background."),
+    Enum("cold-compression", "", kColdCompressionNames, V(ColdCompression::kZstd), kImmutable,
+         "How compactions compress the cold tier. `lz4` makes cold reads faster, and `zstd` takes "
+         "less disk space. Files that were written with either can be read."),
     Int("cold-read-threads", "", 0, 256, 0, kImmutable,
         "Number of threads that read the cold tier. With 0, the number is chosen at startup."),
     Int("lfu-log-factor", "", 0, INT_MAX, 10, 0,

@@ -65,6 +65,12 @@ constexpr MaxmemoryPolicy DefaultPolicy(EvictionAction action) {
                                           : MaxmemoryPolicy::kNoEviction;
 }
 
+enum class ColdCompression : int64_t { kZstd, kLz4 };
+inline constexpr EnumName kColdCompressionNames[] = {
+    {"zstd", static_cast<int64_t>(ColdCompression::kZstd)},
+    {"lz4", static_cast<int64_t>(ColdCompression::kLz4)},
+};
+
 enum class MaxDiskPolicy : int64_t { kRefuse, kDropColdest };
 inline constexpr EnumName kMaxDiskPolicyNames[] = {
     {"refuse", static_cast<int64_t>(MaxDiskPolicy::kRefuse)},

@@ -209,10 +209,12 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
   const bool wanted = !core_.in_memory() && core_.config().KeepsTier();
   if (!wanted && !recovery_point_) return nullptr;
   HF_CHECK(lock_ != nullptr);
+  const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
   std::unique_ptr<ColdTier> tier = HF_TRY(ColdTier::Open(
       core_, {.directory = TierDirectory(),
               .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
-              .open_tables = MaxOpenTables(core_.config())}));
+              .open_tables = MaxOpenTables(core_.config()),
+              .zstd = codec == config::ColdCompression::kZstd}));
   core_.keyspace().AttachColdStore(*tier);
   if (recovery_point_) {
     HF_TRY_STATUS(RestoreKeyCounts());

@@ -47,6 +47,7 @@ struct LiveTierOptions {
   int background_jobs = 4;  // three compactions: a long one does not hold up the short ones
   uint64_t table_bytes = uint64_t{32} << 20;  // of those that compactions write
   int open_tables = -1;  // at a time, about: others are opened when they are read; -1: all
+  bool zstd = true;      // The last level is compressed with zstd. All others use LZ4.
   std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // null: the machine's
 };
 

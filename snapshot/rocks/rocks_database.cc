@@ -57,7 +57,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.level0_file_num_compaction_trigger = kMostRuns;
   made.target_file_size_base = options.table_bytes;
   made.compression = rocksdb::kLZ4Compression;
-  made.bottommost_compression = rocksdb::kZSTD;
+  made.bottommost_compression = options.zstd ? rocksdb::kZSTD : rocksdb::kLZ4Compression;
   made.bottommost_compression_opts.enabled = true;
   // No dictionary: Debian's RocksDB digests it for every block anew, which takes a read 5 us, and
   // it saves nothing (the same JSON rows: 56 MB with one of 16 KiB a file, 52 MB without).

@@ -19,7 +19,8 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, fr
 # Parameters that redis-server 7.0 does not have.
 OURS_ALONE = {
     # Holdfast's own.
-    "aof-ring-size", "cold-read-threads", "eviction-action", "import", "import-when-empty",
+    "aof-ring-size", "cold-compression", "cold-read-threads",
+    "eviction-action", "import", "import-when-empty",
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
     "warmup",
     "tls-extra-cert-files", "tls-extra-ca-certs", "module-directory",

@@ -5,6 +5,7 @@
 #include "holdfast/check.h"
 #include "memtable/collection.h"
 #include "memtable/entry_builder.h"
+#include "memtable/paged_string.h"
 #include "memtable/stream_items.h"
 #include "memtable/value_reference.h"
 
@@ -47,8 +48,10 @@ std::string_view Entry::StringBytes(Scratch& scratch) const {
       return {bytes() + ValueOffset(), value_length_};
     case ValueForm::kBlock:
       return block()->view();
-    case ValueForm::kInteger:
     case ValueForm::kObject:
+      scratch.joined = JoinPages(object()->pages, 0, StringLength());
+      return scratch.joined->view();
+    case ValueForm::kInteger:
     case ValueForm::kElsewhere:
     case ValueForm::kReference:
       break;
@@ -77,6 +80,8 @@ size_t Entry::StringLength() const {
     return Load<uint64_t>(ValueOffset());
   if (form() == ValueForm::kReference) [[unlikely]]
     return ReferenceIn(*reference()).size;
+  if (form() == ValueForm::kObject) [[unlikely]]
+    return object()->pages.items();
   Scratch scratch;
   return StringBytes(scratch).size();
 }

@@ -30,7 +30,7 @@ enum class ValueForm : uint8_t {
   kInteger,    // 8 bytes, two's complement
   kInline,     // the bytes, in the entry
   kBlock,      // pointer to a CountedBlock
-  kObject,     // pointer to a Collection
+  kObject,     // pointer to a Collection, which may also hold a string (paged_string.h)
   kElsewhere,  // 16 bytes: Size(), StoredBytes(). It lies in the live tier alone; never in a table
   kReference,  // pointer to a ValueReference's block: a long value that lies in the live tier alone
 };
@@ -88,9 +88,10 @@ class Entry {
   // Whether the value, or a part of it, is only in the tier.
   bool IsPartial() const;
 
-  // Strings. The view of an integer is written into `scratch`.
+  // Strings. The bytes of an integer, or of a string in pages, are written into `scratch`.
   struct Scratch {
     char text[24];
+    BlockRef joined;
   };
   std::string_view StringBytes(Scratch& scratch) const;
   size_t StringLength() const;             // also of forms kElsewhere and kReference
@@ -142,7 +143,7 @@ inline UnixMs Entry::expiry_ms() const {
 }
 
 inline std::string_view Entry::Packed() const {
-  HF_DCHECK(type() != ValueType::kString);
+  HF_DCHECK(type() != ValueType::kString || form() == ValueForm::kObject);
   if (form() == ValueForm::kInline) return {bytes() + ValueOffset(), value_length_};
   return form() == ValueForm::kBlock ? block()->view() : std::string_view();
 }

@@ -139,7 +139,7 @@ CollectionValue::~CollectionValue() = default;
 
 Entry* Table::SetCollection(const KeyRef& key, Entry* existing, ValueType type,
                             CollectionValue value, UnixMs expiry_ms) {
-  HF_CHECK(type != ValueType::kString);
+  HF_CHECK(type != ValueType::kString || value.object != nullptr);
   Entry* entry = nullptr;
   if (value.object != nullptr) {
     entry = Put(key, existing, NewValue::Object(type, value.object.release()), expiry_ms);
@@ -199,7 +199,8 @@ Entry* Table::CopyValue(const KeyRef& key, Entry* existing, const Entry& from, U
   const bool raw = from.Has(kRawString);
   if (CountedBlock* reference = from.reference())
     return SetReference(key, existing, BlockRef::Share(reference), expiry_ms, raw);
-  if (from.type() != ValueType::kString) return CopyCollection(key, existing, from, expiry_ms);
+  if (from.type() != ValueType::kString || from.object() != nullptr)
+    return CopyCollection(key, existing, from, expiry_ms);
   if (const auto integer = from.Integer()) return SetInteger(key, existing, *integer, expiry_ms);
   if (CountedBlock* block = from.block()) {
     return Put(key, existing, NewValue::Block(BlockRef::Share(block), raw), expiry_ms);

@@ -313,6 +313,9 @@ inline constexpr ConfigRow kRows[] = {
         "Maximum bytes per second that compactions of the cold tier may write. 0 means no limit."),
     Bool("warmup", "", true, 0,
          "After a restart, load the keys that were hot back into memory in the background."),
+    Memory("cold-collection-limit", "", 0, 0, 0,
+           "A command that would have to bring more than this many bytes of one collection from "
+           "the cold tier into memory is refused with an OOM error. 0 means no limit."),
     Enum("cold-compression", "", kColdCompressionNames, V(ColdCompression::kZstd), kImmutable,
          "How compactions compress the cold tier. `lz4` makes cold reads faster, and `zstd` takes "
          "less disk space. Files that were written with either can be read."),

@@ -19,7 +19,6 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
       tier_(tier),
       services_(services),
       large_key_warnings_(core),
-      replay_pins_(core.keyspace()),
       drop_action_(std::make_unique<keyspace::DropAction>()),
       spill_action_(std::make_unique<keyspace::SpillAction>()),
       eviction_cycle_(std::make_unique<EvictionCycle>(*this)),

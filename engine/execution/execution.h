@@ -10,7 +10,6 @@
 #include "engine/execution/large_key_warnings.h"
 #include "engine/execution/memory_stall.h"
 #include "engine/execution/overdue_waiters.h"
-#include "engine/execution/replay_pins.h"
 
 namespace holdfast {
 
@@ -55,7 +54,6 @@ class Execution {
   MemoryStall& memory_stall() { return memory_stall_; }
   LargeKeyWarnings& large_key_warnings() { return large_key_warnings_; }
   OverdueWaiters& overdue_waiters() { return overdue_waiters_; }
-  ReplayPins& replay_pins() { return replay_pins_; }
   keyspace::EvictionAction& eviction_action(bool spills) {
     return spills ? *spill_action_ : *drop_action_;
   }
@@ -67,7 +65,6 @@ class Execution {
   MemoryStall memory_stall_;
   LargeKeyWarnings large_key_warnings_;
   OverdueWaiters overdue_waiters_;
-  ReplayPins replay_pins_;
   std::unique_ptr<keyspace::EvictionAction> drop_action_;
   std::unique_ptr<keyspace::EvictionAction> spill_action_;
   std::unique_ptr<EvictionCycle> eviction_cycle_;

@@ -216,18 +216,14 @@ Status KeyRemover::MakeRoomForReplay(const PreparedCommand& command) {
   }
   ColdTier* tier = thread_.execution.cold_tier();
   HF_CHECK(tier != nullptr);
-  // Pinned values cannot leave, and the other keys need some room beside them.
-  const uint64_t pinned = thread_.execution.replay_pins().pinned_bytes();
-  const uint64_t extra = pinned - std::min(pinned, budget.limit() - budget.limit() / 4);
   // The queue of cold writes is long during a replay, and may use the leeway.
-  const auto fits = [&] { return budget.used() <= budget.limit() + budget.Leeway() + extra; };
+  const auto fits = [&] { return budget.used() <= budget.limit() + budget.Leeway(); };
   // While the queue of cold writes is full, a search for victims finds only keys that must stay.
   constexpr int kReplaysBetweenSearches = 256;
   if (--replays_until_eviction_ > 0 && fits()) return {};
   constexpr int kLongestWaitMs = 1000;  // After that the replay goes on above the limit.
   for (int waited_ms = 0; waited_ms < kLongestWaitMs; ++waited_ms) {
-    const EvictionEnd end =
-        EvictTo(budget.low() + extra - incoming, thread_.batch.rules().slice_ns);
+    const EvictionEnd end = EvictTo(budget.low() - incoming, thread_.batch.rules().slice_ns);
     replays_until_eviction_ = end == EvictionEnd::kTimeIsUp ? 0 : kReplaysBetweenSearches;
     if (fits()) return {};
     if (tier->Failing()) {

@@ -31,7 +31,8 @@ Status Replayer::Replay(int database, const PreparedCommand& command, UnixMs log
     HF_TRY_STATUS(thread.loader.FetchInPlace(locks));
   } while (locks.HoldsNothing());
   Status replayed = ReplayLocked(database, command, logged_ms, keys, locks);
-  Unlock(command, keys, locks);
+  locks.Release();
+  thread.loader.Unpin();
   return replayed;
 }
 
@@ -75,21 +76,6 @@ Status Replayer::ReplayLocked(int database, const PreparedCommand& command, Unix
   command.entry->spec->handler(context);
   if (reply.errors() == 0) return {};
   return MakeError(ErrorCode::kCorruption, reply.text());
-}
-
-// Large values that the command has used stay in memory for the next commands.
-void Replayer::Unlock(const PreparedCommand& command, std::span<const KeyHandle> keys,
-                      LockedShards& locks) {
-  ThreadState& thread = writer_.thread;
-  ReplayPins& pins = thread.execution.replay_pins();
-  const bool spills =
-      thread.batch.budget().limited() && thread.batch.rules().spills && thread.batch.evicts();
-  if (spills && !Overwrites(thread.keyspace, command)) {
-    for (const KeyHandle& key : keys) pins.NoteUse(key);
-  }
-  locks.Release();
-  thread.loader.Unpin();
-  if (spills) pins.Advance(ArgumentBytes(command.args));
 }
 
 }  // namespace holdfast

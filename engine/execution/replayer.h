@@ -29,8 +29,6 @@ class Replayer {
   Status ReplayLibraryCommand(int database, const PreparedCommand& command, UnixMs logged_ms);
   Status ReplayLocked(int database, const PreparedCommand& command, UnixMs logged_ms,
                       std::span<const keyspace::KeyHandle> keys, keyspace::LockedShards& locks);
-  void Unlock(const PreparedCommand& command, std::span<const keyspace::KeyHandle> keys,
-              keyspace::LockedShards& locks);
 
   BackgroundWriter writer_;
   commands::Session session_;

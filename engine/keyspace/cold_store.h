@@ -158,6 +158,8 @@ class ColdStore {
   virtual void Queue(ColdItem item) = 0;
   // For a collection that goes to the tier in pieces; never given before.
   virtual std::shared_ptr<memtable::StoredValue> NewValue() = 0;
+  // Returns the string that a reference names as a tree whose pages are all cold.
+  virtual std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) = 0;
 
   // ---- no lock held; List, ReadEach and ReadReferenced inside EXEC: the gate, so they must not
   // wait for it

@@ -114,6 +114,9 @@ class Keyspace {
   void Landed(std::span<const ColdLanded> items);
   void Loaded(const std::shared_ptr<Load>& load, Result<std::optional<ColdValue>> found,
               const eviction::AccessRule& rule);
+  // If the key is a reference to a long string, it becomes a tree of cold pages. The lock of its
+  // shard is held.
+  void OpenString(const KeyHandle& key);
   // Frees large collections that no key has any more, and flushed tables. No lock may be held.
   void FreeDiscarded();
   // Of what was shared with a key's collection. If nobody else has it any more it is freed later.
@@ -241,6 +244,7 @@ class Keyspace {
   static void InstallHeader(Load& load, const ColdFacts& facts, const eviction::AccessRule& rule);
   void Install(Shard& shard, Load& load, ColdValue& value, const eviction::AccessRule& rule);
   void InstallReferenced(Shard& shard, Load& load, ColdValue& value);
+  void ReplaceReference(const KeyHandle& key, memtable::Entry* entry, ColdValue& value);
   static bool IsKnown(memtable::ValueType type);
   static memtable::Entry* PutValue(memtable::Table& table, const memtable::KeyRef& key,
                                    memtable::Entry* existing, ColdValue& value);

@@ -1,5 +1,7 @@
 #include "engine/keyspace/load.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -56,8 +58,9 @@ std::vector<memtable::MissingPart> RunPlan(Keyspace& keyspace, const KeyHandle& 
                                            const LoadSet::Plan& plan) {
   memtable::Entry* entry = key.shard->cold_keys != 0 ? PartlyCold(key) : nullptr;
   if (entry == nullptr) return {};
-  const auto arrived = [&residency = *key.shard->residency](uint64_t number) {
-    const ShardResidency::PieceSlot* slot = residency.FindPiece(number);
+  const uint64_t value_id = entry->object()->pages.hold()->value()->id();
+  const auto arrived = [&residency = *key.shard->residency, value_id](uint64_t number) {
+    const ShardResidency::PieceSlot* slot = residency.FindPiece(value_id, number);
     const bool read = slot != nullptr && slot->load->state == Load::State::kInstalled;
     return read ? &slot->load->pieces->parts[slot->index] : nullptr;
   };
@@ -73,6 +76,22 @@ bool AreMany(std::span<const memtable::MissingPart> missing) {
   return missing.size() > kMostParts || std::ranges::any_of(missing, [](const auto& part) {
            return part.extent == memtable::ReadExtent::kSubtree;
          });
+}
+
+// A node that is read alone is small, and what is only read ahead does not count.
+uint64_t NeededBytes(std::span<const memtable::MissingPart> missing) {
+  uint64_t bytes = 0;
+  for (const memtable::MissingPart& part : missing) {
+    const bool whole = part.piece.height == 0 || part.extent == memtable::ReadExtent::kSubtree;
+    if (whole && !part.ahead) bytes += part.piece.bytes;
+  }
+  return bytes;
+}
+
+bool Fits(const PieceLoad& load, const memtable::MissingPart& part) {
+  constexpr size_t kMostPiecesInLoad = 32;
+  return load.hold == *part.hold && load.extent == part.extent && load.ahead == part.ahead &&
+         load.pieces.size() < kMostPiecesInLoad;
 }
 
 }  // namespace
@@ -137,6 +156,15 @@ LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, c
   HF_CHECK(!started_);
   const std::vector<memtable::MissingPart> missing = RunPlan(keyspace, key, plan);
   if (missing.empty()) return Presence::kThere;
+  const bool is_limited =
+      most_page_bytes_ != 0 && PartlyCold(key)->type() != memtable::ValueType::kString;
+  if (is_limited && NeededBytes(missing) > most_page_bytes_) {
+    error_ = {ErrorCode::kDenied,
+              fmt::format("command needs {} bytes of a collection from disk, which is more than "
+                          "'cold-collection-limit' ({})",
+                          NeededBytes(missing), most_page_bytes_)};
+    return Presence::kFailed;
+  }
   if (AreMany(missing)) kept_pages_.push_back(Paging::KeepPages(*PartlyCold(key)->object()));
   return WantParts(keyspace, key, missing);
 }
@@ -158,26 +186,27 @@ bool LoadSet::HasPages(Keyspace& keyspace, const KeyHandle& key, const Plan& pla
 // that the tier's threads can read side by side.
 LoadSet::Presence LoadSet::WantParts(Keyspace& keyspace, const KeyHandle& key,
                                      std::span<const memtable::MissingPart> missing) {
-  constexpr size_t kMostPiecesInLoad = 32;
   ShardResidency& residency = *key.shard->residency;
   PinResident(keyspace, key);
   std::shared_ptr<Load> own;
   for (const memtable::MissingPart& part : missing) {
-    if (const ShardResidency::PieceSlot* slot = residency.FindPiece(part.piece.number)) {
-      if (slot->load == own || slot->load == pinned_.back()) continue;
-      Pin(slot->load);
-      if (slot->load->state == Load::State::kFailed) {
+    if (const auto* slot = residency.FindPiece((*part.hold)->value()->id(), part.piece.number)) {
+      const bool failed = slot->load->state == Load::State::kFailed;
+      if (failed && part.ahead) continue;
+      if (failed) {
         error_ = slot->load->error;
+        Pin(slot->load);
         return Presence::kFailed;
       }
+      if (slot->load == own || slot->load == pinned_.back()) continue;
+      Pin(slot->load);
       Await(*slot->load);
       continue;
     }
-    if (own == nullptr || own->pieces->hold != *part.hold || own->pieces->extent != part.extent ||
-        own->pieces->pieces.size() == kMostPiecesInLoad) {
+    if (own == nullptr || !Fits(*own->pieces, part)) {
       own = std::make_shared<Load>();
       own->shard = key.shard->index;
-      own->pieces = std::make_unique<PieceLoad>(*part.hold, part.extent);
+      own->pieces = std::make_unique<PieceLoad>(*part.hold, part.extent, part.ahead);
       Read(own, nullptr);
       Pin(own);
       Await(*own);

@@ -38,9 +38,11 @@ class LoadSet;
 struct PieceLoad {
   std::shared_ptr<const memtable::TreeHold> hold;
   memtable::ReadExtent extent = memtable::ReadExtent::kPiece;
+  bool ahead = false;  // They are only read ahead, so a failure does not fail the command.
   std::vector<memtable::PieceRef> pieces;
   std::vector<memtable::TreePart> parts;  // They belong to the reading thread until it reports.
 
+  uint64_t value_id() const { return hold->value()->id(); }
   // Reads the tier, so no lock is held.
   Status Read();
 };
@@ -136,6 +138,8 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   void MakeOptional() { optional_ = true; }
   // Whether that has happened to a value.
   bool declined() const { return declined_.load(std::memory_order_relaxed); }
+  // WantPages fails with kDenied if a plan lacks more bytes of one collection. 0 means no limit.
+  void LimitPages(uint64_t bytes) { most_page_bytes_ = bytes; }
   // Keeps a key that is in memory there. Its shard's lock is held.
   void PinResident(Keyspace& keyspace, const KeyHandle& key);
 
@@ -174,6 +178,7 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   Error error_;
   bool started_ = false;
   bool optional_ = false;
+  uint64_t most_page_bytes_ = 0;
   size_t first_pins_ = SIZE_MAX;            // how many of pinned_ belong to the first command
   uint64_t reserved_bytes_ = 0;             // of the allowance for reading ahead
   std::atomic<uint64_t> brought_bytes_{0};  // of optional values

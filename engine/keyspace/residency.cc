@@ -403,34 +403,47 @@ void Keyspace::Install(Shard& shard, Load& load, ColdValue& value,
   CountBytes(shard, database);
 }
 
-// The value takes the place of what named it, if it is still that: nothing changes by it, so a
-// write of the entry that is on its way stays what the entry is.
 void Keyspace::InstallReferenced(Shard& shard, Load& load, ColdValue& value) {
   const int database = DatabaseOf(load.space);
   load.Settle(Load::State::kInstalled);
-  Table& table = TableFor(shard, database);
-  Entry* entry = table.Find(load.ref);
+  Entry* entry = TableFor(shard, database).Find(load.ref);
   if (entry == nullptr || entry->reference() != load.reference.get() || load.pins == 0) return;
-  const KeyHandle key{load.ref, &shard, database};
+  ReplaceReference({load.ref, &shard, database}, entry, value);
+  ++shard.counters.loaded;
+}
+
+void Keyspace::OpenString(const KeyHandle& key) {
+  HF_DCHECK(key.shard->lock.Held());
+  const Table* table = key.shard->table(key.database);
+  Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (entry == nullptr || entry->reference() == nullptr ||
+      entry->type() != memtable::ValueType::kString)
+    return;
+  ColdValue value{.collection = cold_store_->OpenString(*entry->reference())};
+  ReplaceReference(key, entry, value);
+}
+
+// The value does not change, so a write of the entry that is on its way keeps its ticket.
+void Keyspace::ReplaceReference(const KeyHandle& key, Entry* entry, ColdValue& value) {
+  HF_CHECK(entry->reference() != nullptr);
   const bool clean = !entry->Has(memtable::kDirty);
   if (clean) CountClean(key, *entry, false);
-  CountReference(shard, database, false);
+  CountReference(*key.shard, key.database, false);
   const uint16_t ticket = entry->ticket();
   value.facts = {.type = entry->type(),
                  .raw_string = entry->Has(memtable::kRawString),
                  .expiry_ms = entry->expiry_ms()};
-  entry = PutValue(table, key.ref, entry, value);
+  entry = PutValue(TableFor(*key.shard, key.database), key.ref, entry, value);
   entry->set_ticket(ticket);
   if (clean) CountClean(key, *entry, true);
   if (entry->object() != nullptr) paging_.Note(key, *entry);
-  ++shard.counters.loaded;
-  CountBytes(shard, database);
+  CountBytes(*key.shard, key.database);
 }
 
 Entry* Keyspace::PutValue(Table& table, const memtable::KeyRef& key, Entry* existing,
                           ColdValue& value) {
   const ColdFacts& facts = value.facts;
-  if (facts.type != memtable::ValueType::kString) {
+  if (facts.type != memtable::ValueType::kString || value.collection != nullptr) {
     memtable::CollectionValue collection(value.bytes);
     collection.block = std::move(value.block);
     if (value.collection != nullptr)

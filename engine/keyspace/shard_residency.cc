@@ -25,14 +25,16 @@ std::shared_ptr<Load> ShardResidency::Make(SpaceId space, uint16_t shard,
   return load;
 }
 
-const ShardResidency::PieceSlot* ShardResidency::FindPiece(uint64_t number) const {
-  const auto found = pieces_.find(number);
+const ShardResidency::PieceSlot* ShardResidency::FindPiece(uint64_t value_id,
+                                                           uint64_t number) const {
+  const auto found = pieces_.find({value_id, number});
   return found != pieces_.end() ? &found->second : nullptr;
 }
 
 void ShardResidency::AddPiece(const std::shared_ptr<Load>& load, const memtable::PieceRef& piece) {
   std::vector<memtable::PieceRef>& pieces = load->pieces->pieces;
-  const bool added = pieces_.emplace(piece.number, PieceSlot{load, pieces.size()}).second;
+  const PieceName name{load->pieces->value_id(), piece.number};
+  const bool added = pieces_.emplace(name, PieceSlot{load, pieces.size()}).second;
   HF_CHECK(added);
   pieces.push_back(piece);
 }
@@ -40,7 +42,8 @@ void ShardResidency::AddPiece(const std::shared_ptr<Load>& load, const memtable:
 void ShardResidency::DropIfIdle(const Load& load) {
   if (load.pins > 0 || load.state == Load::State::kReading) return;
   if (load.pieces != nullptr) {
-    for (const memtable::PieceRef& piece : load.pieces->pieces) pieces_.erase(piece.number);
+    for (const memtable::PieceRef& piece : load.pieces->pieces)
+      pieces_.erase({load.pieces->value_id(), piece.number});
     return;
   }
   const size_t dropped = loads_.erase({load.space, load.ref.hash, load.name});

@@ -58,7 +58,8 @@ class ShardResidency {
     std::shared_ptr<Load> load;
     size_t index = 0;  // in PieceLoad::pieces
   };
-  const PieceSlot* FindPiece(uint64_t number) const;  // Returns null if there is no such load.
+  // Returns null if there is no such load. The pieces of different strings may share a number.
+  const PieceSlot* FindPiece(uint64_t value_id, uint64_t number) const;
   void AddPiece(const std::shared_ptr<Load>& load, const memtable::PieceRef& piece);
 
   // So many writes at most are queued for a shard, as a ticket has 16 bits and none may be in use
@@ -125,7 +126,13 @@ class ShardResidency {
 
   std::vector<ColdCount> cold_;
   std::unordered_map<Name, std::shared_ptr<Load>, HashOfName> loads_;
-  std::unordered_map<uint64_t, PieceSlot, HashOfOrder> pieces_;  // by number
+  using PieceName = std::pair<uint64_t, uint64_t>;  // The value id and the number.
+  struct HashOfPieceName {
+    size_t operator()(const PieceName& name) const noexcept {
+      return HashOfOrder()(name.second) ^ name.first;
+    }
+  };
+  std::unordered_map<PieceName, PieceSlot, HashOfPieceName> pieces_;
   SpacedNames postponed_;
   std::vector<CutCorrection> cut_corrections_;
   std::optional<std::unordered_set<memtable::KeyOrder, HashOfOrder>> watch_;

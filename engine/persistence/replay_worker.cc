@@ -53,10 +53,7 @@ ReplayWorker::ReplayWorker(Execution& execution, const std::vector<aof::LogSourc
           std::min(kMostHeldBytes, execution.core().keyspace().budget().limit() / kHeldPart)),
       thread_(NewThread([this] { Run(); })) {}
 
-ReplayWorker::~ReplayWorker() {
-  static_cast<void>(Finish());
-  execution_.replay_pins().Clear();
-}
+ReplayWorker::~ReplayWorker() { static_cast<void>(Finish()); }
 
 void ReplayWorker::Deal(ReplayShare share) {
   const uint64_t bytes = share.batch->held_bytes();

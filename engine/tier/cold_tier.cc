@@ -139,6 +139,12 @@ Status ColdTier::ReadEach(std::span<const ColdAddress> keys, const TakeValue& ta
   return {};
 }
 
+std::shared_ptr<memtable::Collection> ColdTier::OpenString(const CountedBlock& reference) {
+  const snapshot::ColdHeader header = HeaderOfReference(reference);
+  HF_CHECK(header.type == memtable::ValueType::kString);
+  return tier_->OpenChunks(header.value_id, header.size);
+}
+
 Result<ColdValue> ColdTier::ReadReferenced(const CountedBlock& reference) {
   auto row = ReadNamed(rows_, HeaderOfReference(reference));
   auto value = row ? ValueOf(*row, core_.keyspace().seed())

@@ -44,6 +44,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   bool HasRoom(const keyspace::ColdItem& item) const override { return writes_->HasRoom(item); }
   void Queue(keyspace::ColdItem item) override { writes_->Queue(std::move(item)); }
   std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
+  std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) override;
   void Hurry() override { writes_->Hurry(); }
   Status WaitUntilLanded() override { return writes_->WaitUntilLanded(); }
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override {

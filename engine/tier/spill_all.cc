@@ -15,6 +15,7 @@
 #include "engine/keyspace/shard_residency.h"
 #include "engine/tier/cold_tier.h"
 #include "memtable/tree_residency.h"
+#include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/piece_format.h"
 
 namespace holdfast {
@@ -79,9 +80,16 @@ std::string BytesOf(const memtable::CollectionView& view, const memtable::PageOr
 }
 
 std::string BytesOf(const keyspace::ColdValue& value, const memtable::HashSeed& seed) {
-  if (value.facts.type != memtable::ValueType::kString)
+  if (value.facts.type != memtable::ValueType::kString || value.collection != nullptr)
     return BytesOf(value.View(), memtable::PageOrder::Of(value.facts.type, seed));
   return std::string(value.block ? value.block->view() : value.bytes);
+}
+
+// A string that was opened in pages and has not changed has no value apart from the tier's chunks.
+bool IsOnlyChunks(const Entry& clean) {
+  const memtable::Collection* object = clean.object();
+  return object != nullptr && object->pages.hold() != nullptr &&
+         snapshot::IsImplied(memtable::RootRefOf(object->pages));
 }
 
 CleanCopy CopyOf(const KeyHandle& key, const Entry& entry, const memtable::HashSeed& seed) {
@@ -92,7 +100,7 @@ CleanCopy CopyOf(const KeyHandle& key, const Entry& entry, const memtable::HashS
             .reference = BlockRef::Share(reference)};
   }
   Entry::Scratch scratch;
-  const bool is_string = entry.type() == memtable::ValueType::kString;
+  const bool is_string = entry.type() == memtable::ValueType::kString && entry.object() == nullptr;
   return {.order = key.ref.order(),
           .value = is_string ? std::string(entry.StringBytes(scratch))
                              : BytesOf(memtable::CollectionView(&entry),
@@ -109,7 +117,7 @@ Status ColdTier::CheckClean(Shard& shard, int database) {
   keyspace::SpaceId space = 0;
   ForEachEntry(keyspace, shard, database, [&](const KeyHandle& key, Entry* entry) {
     if (copies.empty()) space = keyspace.space(database);
-    if (!entry->Has(memtable::kDirty))
+    if (!entry->Has(memtable::kDirty) && !IsOnlyChunks(*entry))
       copies[std::string(key.name())] = CopyOf(key, *entry, keyspace.seed());
   });
   std::vector<keyspace::ColdAddress> addresses;

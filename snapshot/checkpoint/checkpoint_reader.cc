@@ -11,6 +11,7 @@
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "memtable/collection.h"
+#include "memtable/paged_string.h"
 #include "memtable/rdb/filling_command.h"
 #include "memtable/rdb/stream_commands.h"
 #include "memtable/tree_residency.h"
@@ -228,8 +229,15 @@ Status CheckpointReader::ReadRow(const CheckpointDatabase& database, const ColdK
                          .size = header.size,
                          .payload_bytes = header.payload_bytes};
   if (header.expiry_ms != memtable::kNoExpiry) out.expiry_ms = header.expiry_ms;
+  if (header.type == ValueType::kString) out.payload_bytes = header.size;
   HF_TRY_STATUS(visitor.Row(out));
   if (header.type != ValueType::kString) return ReadCollection(key, row, visitor);
+  if (header.paged) {
+    const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
+    return memtable::ForEachPage(
+        HF_TRY(PieceStore::Open(header, holds))->pages,
+        [&](std::string_view run) { return visitor.Piece(memtable::BytesOfStringPage(run)); });
+  }
   if (header.value_id != 0)
     return rows_->database->ReadPieces(
         header, [&](std::string_view piece) { return visitor.Piece(piece); });

@@ -92,7 +92,7 @@ Status CheckSizes(const ColdRow& row) {
     return Broken("an external value that is too short");
   if (header.value_id == 0 && header.payload_bytes > kInlineBytes)
     return Broken("an inline value that is too long");
-  if (is_string && header.size != header.payload_bytes)
+  if (is_string && !header.paged && header.size != header.payload_bytes)
     return Broken("two different lengths for its string");
   const bool may_be_empty = is_string || header.type == ValueType::kStream;
   if (header.size == 0 && !may_be_empty) return Broken("an empty collection");
@@ -100,8 +100,12 @@ Status CheckSizes(const ColdRow& row) {
 }
 
 uint8_t VersionFor(const ColdHeader& header) {
-  if (header.type == ValueType::kString) return kStringRowVersion;
-  return header.paged ? kPagedRowVersion : kColdRowVersion;
+  if (header.paged) return kPagedRowVersion;
+  return header.type == ValueType::kString ? kStringRowVersion : kColdRowVersion;
+}
+
+bool HasShape(const ColdHeader& header) {
+  return header.type != ValueType::kString && header.value_id != 0;
 }
 
 Status ReadShapeAndSum(ByteParser& parser, ColdHeader& header) {
@@ -150,7 +154,7 @@ void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view 
   if (header.value_id != 0) AppendFixed(out, header.value_id);
   AppendVarint(out, header.size);
   AppendVarint(out, header.payload_bytes);
-  if (header.type != ValueType::kString && header.value_id != 0) {
+  if (HasShape(header)) {
     out.push_back(static_cast<char>(header.shape));
     if (!header.paged) AppendFixed(out, header.pieces_sum);
   }
@@ -186,8 +190,7 @@ Result<ColdRow> DecodeColdRow(std::string_view bytes) {
   }
   if (!parser.Varint(header.size) || !parser.Varint(header.payload_bytes))
     return Broken("an invalid length");
-  if (header.type != ValueType::kString && header.value_id != 0)
-    HF_TRY_STATUS(ReadShapeAndSum(parser, header));
+  if (HasShape(header)) HF_TRY_STATUS(ReadShapeAndSum(parser, header));
   row.payload = parser.rest();
   HF_TRY_STATUS(CheckSizes(row));
   if (header.type == ValueType::kHash) {

@@ -2,7 +2,8 @@
 // value (docs/formats.md, "Cold row"). A value over kInlineBytes does not stand in the row: the row
 // names a value id, whose bytes lie in immutable chunks, so that MOVE, COPY, RENAME and EXPIRE of a
 // huge value write a row of some bytes. The row of a large collection is *paged*: it names the
-// roots of its trees, whose pages and nodes are pieces.
+// roots of its trees, whose pages and nodes are pieces. So is that of a long string after a part of
+// it was used.
 //
 // Plain values and functions; any thread. Decoding trusts no byte: kCorruption, or kUnsupported for
 // a row of a newer version, with a reason that lacks key and file (the caller knows them).
@@ -19,7 +20,7 @@
 
 namespace holdfast::snapshot {
 
-// Stored on disk: never renumber. Of strings, of other collections, and of paged ones.
+// Stored on disk: never renumber. Of strings, of collections, and of either if they are paged.
 inline constexpr uint8_t kStringRowVersion = 1;
 inline constexpr uint8_t kColdRowVersion = 2;
 inline constexpr uint8_t kPagedRowVersion = 3;

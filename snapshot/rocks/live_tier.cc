@@ -106,7 +106,7 @@ Result<std::optional<ColdValue>> LiveTier::ReadLong(const ColdKey& key, const Co
     if (block.error().code != ErrorCode::kCorruption)
       return std::unexpected(At(std::move(block).error(), key));
     std::optional<ColdValue> now = HF_TRY(Read({&key, 1}, ReadDepth::kRow))[0];
-    if (!now || now->header.value_id == 0) return now;
+    if (!now || now->header.value_id == 0 || now->header.paged) return now;
     if (now->header.type != memtable::ValueType::kString) return ReadLong(key, now->header);
     if (now->header.value_id == named.value_id)
       return std::unexpected(At(std::move(block).error(), key));

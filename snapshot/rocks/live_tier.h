@@ -123,6 +123,8 @@ class LiveTier {
   uint64_t NewValueId();
   // For a collection that is going to be stored in pieces. It does not use the disk.
   std::shared_ptr<memtable::StoredValue> NewValue();
+  // See PieceStore::OpenChunks.
+  std::shared_ptr<memtable::Collection> OpenChunks(uint64_t value_id, uint64_t length);
   // In their order: of several writes of a key the last counts. All or nothing.
   Status Land(std::span<const ColdWrite> writes);
   // Lands some megabytes of a collection's pieces ahead of its row. Returns true if none is left.

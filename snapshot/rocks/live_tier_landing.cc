@@ -305,6 +305,10 @@ std::shared_ptr<memtable::StoredValue> LiveTier::NewValue() {
   return database_->pieces->Value(NewValueId());
 }
 
+std::shared_ptr<memtable::Collection> LiveTier::OpenChunks(uint64_t value_id, uint64_t length) {
+  return database_->pieces->OpenChunks(value_id, length);
+}
+
 void LiveTier::PutString(Landing& landing, std::string_view payload, ColdHeader& header) {
   header.value_id = NewValueId();
   for (uint64_t at = 0; at < payload.size(); at += kChunkBytes) {
@@ -430,7 +434,8 @@ uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_
     const uint64_t value_id = FromBigEndian(ToView(chunk->key()));
     HF_CHECK(value_id >= next && value_id < database_->next_value_id.load());
     next = value_id + 1;
-    if (ToView(chunk->key()).starts_with(BigEndianKey(value_id) + kNumberedPiece)) {
+    chunk->Seek(ToSlice(NumberedPieceKey(value_id, 0)));  // The chunks of a string come first.
+    if (chunk->Valid() && FromBigEndian(ToView(chunk->key())) == value_id) {
       if (const Status looked_for = LookForLostRows(value_id); !looked_for)
         skip(looked_for.error());
     }
@@ -444,8 +449,9 @@ uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_
 }
 
 Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced) {
+  // The order matters, because the reference to a string may be exchanged for a hold meanwhile.
   const IsHeld is_held = [&](uint64_t value_id) {
-    return database_->pieces->IsHeld(value_id) || is_referenced(value_id);
+    return is_referenced(value_id) || database_->pieces->IsHeld(value_id);
   };
   std::vector<uint64_t> suspects;
   const uint64_t next = FindSuspects(from, at_most, is_held, suspects);

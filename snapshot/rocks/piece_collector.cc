@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/rocks_pieces.h"
 
@@ -28,6 +29,11 @@ Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
   roots.holds = value.Holds();
   const LiveTier::Namers namers = HF_TRY(tier_.NamersOf(value.id()));
   for (const ColdValue& row : namers.rows) {
+    if (!row.header.paged && row.header.type == memtable::ValueType::kString) {
+      roots.rows.push_back(
+          {.kind = {row.header.type, false}, .base = ImpliedRoot(row.header.size)});
+      continue;
+    }
     if (!row.header.paged)
       return MakeError(ErrorCode::kCorruption, "cold rows disagree about the form of a value");
     const TreeRoots trees = HF_TRY(DecodeRoots(row.payload));

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "holdfast/check.h"
+#include "memtable/paged_string.h"
 #include "memtable/run.h"
 #include "memtable/stream_record.h"
 #include "snapshot/rocks/byte_coding.h"
@@ -53,8 +54,21 @@ bool CheckSecondRun(std::string_view run, ValueType type) {
   return items == memtable::ItemsOfRun(run);
 }
 
+bool CheckStringRun(std::string_view run) {
+  return run.size() > memtable::kRunHeaderBytes &&
+         memtable::ShapeOfRun(run) == memtable::kTreeOrder &&
+         memtable::ItemsOfRun(run) <= memtable::kStringPageBytes &&
+         memtable::ItemsOfRun(run) == memtable::BytesOfStringPage(run).size();
+}
+
+// In a list and in a string, only the position of an item counts.
+bool HasKeys(TreeKind kind) {
+  return kind.type != ValueType::kList && kind.type != ValueType::kString;
+}
+
 bool CheckItems(std::string_view run, TreeKind kind) {
   if (kind.second) return CheckSecondRun(run, kind.type);
+  if (kind.type == ValueType::kString) return CheckStringRun(run);
   const memtable::ItemKind items = memtable::KindOf(kind.type);
   return memtable::CheckRun(run, items, items.expires ? memtable::kFieldsExpire : 0);
 }
@@ -71,7 +85,7 @@ bool CheckFence(std::string_view fence, TreeKind kind) {
 bool ParseChild(ByteParser& parser, TreeKind kind, StoredChild& child) {
   PieceRef& piece = child.piece;
   if (!ParseCounts(parser, piece)) return false;
-  if (kind.type != ValueType::kList && !parser.Fixed(piece.key)) return false;
+  if (HasKeys(kind) && !parser.Fixed(piece.key)) return false;
   if (kind.type == ValueType::kStream && (!parser.Varint(piece.tally) || piece.tally >= kMostCount))
     return false;
   if (!kind.ordered()) return true;
@@ -111,7 +125,7 @@ Result<TreeRoots> DecodeRoots(std::string_view bytes) {
 void AppendChild(std::string& node, const StoredChild& child, TreeKind kind) {
   HF_CHECK(child.fence.empty() != kind.ordered());
   AppendCounts(node, child.piece);
-  if (kind.type != ValueType::kList) AppendFixed(node, child.piece.key);
+  if (HasKeys(kind)) AppendFixed(node, child.piece.key);
   if (kind.type == ValueType::kStream) AppendVarint(node, child.piece.tally);
   if (!kind.ordered()) return;
   AppendVarint(node, child.fence.size());

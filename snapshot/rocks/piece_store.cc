@@ -1,5 +1,6 @@
 #include "snapshot/rocks/piece_store.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -7,6 +8,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/tree_residency.h"
+#include "snapshot/rocks/chunk_tree.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -85,31 +87,59 @@ Result<std::shared_ptr<memtable::Collection>> PieceStore::Open(const ColdHeader&
   return collection;
 }
 
+std::shared_ptr<memtable::Collection> PieceStore::OpenChunks(uint64_t value_id, uint64_t length) {
+  const memtable::HeldPieces held{.kind = {.type = ValueType::kString},
+                                  .base = ImpliedRoot(length)};
+  auto opened = Open({}, {std::make_shared<const TreeHold>(Value(value_id), held), nullptr});
+  HF_CHECK(opened);
+  return *std::move(opened);
+}
+
 uint64_t PieceStore::TakeNumber() {
   const uint64_t number = next_number_.fetch_add(1);
-  HF_CHECK(number != 0 && number <= memtable::PieceMark::kMostNumber);
+  HF_CHECK(number != 0 && number < kFirstImpliedPiece);
   return number;
 }
 
 Result<std::vector<TreePart>> PieceStore::Read(const TreeHold& hold,
                                                std::span<const PieceRef> pieces,
                                                ReadExtent extent) {
+  Result<std::vector<TreePart>> parts = ReadParts(hold, pieces);
+  if (!parts && parts.error().code == ErrorCode::kCorruption) NoteDamage(parts.error());
+  if (!parts || extent == ReadExtent::kPiece) return parts;
+  for (TreePart& part : *parts) HF_TRY_STATUS(ReadBelow(hold, part));
+  return parts;
+}
+
+// Stored pieces that follow one another are read together.
+Result<std::vector<TreePart>> PieceStore::ReadParts(const TreeHold& hold,
+                                                    std::span<const PieceRef> pieces) {
+  const uint64_t value_id = hold.value()->id();
   std::vector<TreePart> parts;
   parts.reserve(pieces.size());
-  uint64_t bytes_read = 0;
-  const Status read =
-      Get(hold.value()->id(), pieces, [&](const PieceRef& piece, std::string_view bytes) -> Status {
-        parts.push_back(HF_TRY(PartOf(bytes, piece, hold.kind())));
-        bytes_read += bytes.size();
-        return {};
-      });
-  if (!read && read.error().code == ErrorCode::kCorruption) NoteDamage(read.error());
-  HF_TRY_STATUS(read);
+  const auto take = [&](const PieceRef& piece, std::string_view bytes) -> Status {
+    parts.push_back(HF_TRY(PartOf(bytes, piece, hold.kind())));
+    bytes_read_.fetch_add(bytes.size(), std::memory_order_relaxed);
+    return {};
+  };
+  ChunkTreeReader chunks([this, value_id](uint64_t index) {
+    Result<std::string> chunk = GetChunk(value_id, index);
+    if (chunk) bytes_read_.fetch_add(chunk->size(), std::memory_order_relaxed);
+    return chunk;
+  });
+  const auto is_implied = [&hold](const PieceRef& piece) {
+    return hold.kind().type == ValueType::kString && IsImplied(piece);
+  };
+  while (parts.size() < pieces.size()) {
+    const std::span<const PieceRef> rest = pieces.subspan(parts.size());
+    if (is_implied(rest.front())) {
+      parts.push_back(HF_TRY(chunks.Read(rest.front())));
+    } else {
+      HF_TRY_STATUS(Get(value_id, {rest.begin(), std::ranges::find_if(rest, is_implied)}, take));
+    }
+  }
   HF_CHECK(parts.size() == pieces.size());
   pieces_read_.fetch_add(parts.size(), std::memory_order_relaxed);
-  bytes_read_.fetch_add(bytes_read, std::memory_order_relaxed);
-  if (extent == ReadExtent::kPiece) return parts;
-  for (TreePart& part : parts) HF_TRY_STATUS(ReadBelow(hold, part));
   return parts;
 }
 

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -41,6 +42,10 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   static Result<std::shared_ptr<memtable::Collection>> Open(const ColdHeader& header,
                                                             const RootHolds& holds);
 
+  // Opens a long string that is stored in chunks as a tree (chunk_tree.h), without reading the
+  // disk. The caller holds a reference to the value.
+  std::shared_ptr<memtable::Collection> OpenChunks(uint64_t value_id, uint64_t length);
+
   // Only the thread that lands pieces takes numbers.
   uint64_t TakeNumber();
   uint64_t NextNumber() const override { return next_number_.load(); }
@@ -54,6 +59,8 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   using TakeBytes = std::function<Status(const memtable::PieceRef& piece, std::string_view bytes)>;
   virtual Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                      const TakeBytes& take) = 0;
+  // A missing chunk is kCorruption.
+  virtual Result<std::string> GetChunk(uint64_t value_id, uint64_t index) = 0;
 
   uint64_t pieces_read() const { return pieces_read_.load(std::memory_order_relaxed); }
   uint64_t bytes_read() const { return bytes_read_.load(std::memory_order_relaxed); }
@@ -64,6 +71,8 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   virtual void NoteDamage(const Error& error) { static_cast<void>(error); }
 
  private:
+  Result<std::vector<memtable::TreePart>> ReadParts(const memtable::TreeHold& hold,
+                                                    std::span<const memtable::PieceRef> pieces);
   Status ReadBelow(const memtable::TreeHold& hold, memtable::TreePart& part);
 
   std::atomic<uint64_t> next_number_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/piece_format.h"
 
 namespace holdfast::snapshot {
@@ -53,6 +54,7 @@ Status PieceSweep::Mark() {
 
 // Returns whether the piece is a node whose children have to be looked at.
 bool PieceSweep::Reach(const PieceRef& piece, bool by_row) {
+  if (IsImplied(piece)) return false;  // No stored piece lies below it.
   if (piece.height > 0 && !visited_nodes_.insert(piece.number).second) return false;
   if (piece.number >= from_ && piece.number < end_) reached_.push_back({piece.number, by_row});
   if (reached_.size() >= 2 * options_.most_numbers) SortReached();

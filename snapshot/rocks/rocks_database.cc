@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/tier_files.h"
 
 namespace holdfast::snapshot {
@@ -189,7 +190,7 @@ Status LiveTier::Database::OpenPieces() {
     HF_TRY_STATUS(FromRocks(found, "reading the number of the next piece"));
     next_number = counter.size() == sizeof(uint64_t) ? FromBigEndian(counter) : 0;
   }
-  if (next_number == 0 || next_number > memtable::PieceMark::kMostNumber)
+  if (next_number == 0 || next_number >= kFirstImpliedPiece)
     return MakeError(ErrorCode::kCorruption, "the number of the next piece is invalid");
   RocksPieces::OnDamage on_damage;
   if (errors != nullptr) on_damage = [noted = errors](const Error& error) { noted->Note(error); };
@@ -268,8 +269,9 @@ Result<std::string> LiveTier::Database::PlaceOf(Family which, const ColdKey& key
 }
 
 Status LiveTier::Database::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
-  HF_CHECK(header.value_id != 0 && header.payload_bytes > kInlineBytes);
-  const std::string end = BigEndianKey(header.value_id + 1);
+  HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > kInlineBytes);
+  // A copy of the string may have stored pieces under the same value id.
+  const std::string end = NumberedPieceKey(header.value_id, 0);
   const rocksdb::Slice bound = ToSlice(end);
   const auto chunk = Iterate(kChunks, &bound);
   uint64_t size = 0;

@@ -89,6 +89,21 @@ Status RocksPieces::Get(uint64_t value_id, std::span<const memtable::PieceRef> p
   return {};
 }
 
+Result<std::string> RocksPieces::GetChunk(uint64_t value_id, uint64_t index) {
+  rocksdb::DB* db = db_.load();
+  if (db == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
+  std::string chunk;
+  const rocksdb::Status found =
+      db->Get({}, chunks_, BigEndianKey(value_id, BigEndianKey(index)), &chunk);
+  if (found.IsNotFound()) {
+    return MakeError(
+        ErrorCode::kCorruption,
+        fmt::format("the chunk {} of the long cold value {} is missing", index, value_id));
+  }
+  HF_TRY_STATUS(FromRocks(found, "reading a long cold value"));
+  return chunk;
+}
+
 std::unique_ptr<PieceSweep::Cursor> RocksPieces::CursorOf(uint64_t value_id) const {
   rocksdb::DB* db = db_.load();
   HF_CHECK(db != nullptr && IsHeld(value_id));

@@ -37,6 +37,7 @@ class RocksPieces final : public PieceStore {
   void Close() { db_.store(nullptr); }
   Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
              const TakeBytes& take) override;
+  Result<std::string> GetChunk(uint64_t value_id, uint64_t index) override;
   std::unique_ptr<PieceSweep::Cursor> CursorOf(uint64_t value_id) const;
 
  private:

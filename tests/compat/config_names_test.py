@@ -19,7 +19,7 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, fr
 # Parameters that redis-server 7.0 does not have.
 OURS_ALONE = {
     # Holdfast's own.
-    "aof-ring-size", "cold-compression", "cold-read-threads",
+    "aof-ring-size", "cold-collection-limit", "cold-compression", "cold-read-threads",
     "eviction-action", "import", "import-when-empty",
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
     "warmup",

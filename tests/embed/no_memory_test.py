@@ -119,7 +119,8 @@ class NoMemory(unittest.TestCase):
                 session(*SET_LONG)
                 session(b"SAVE")
             with opened(folder) as session:
-                self.assertEqual([REFUSAL], errors_of(session, [command], SIZE // 2))
+                self.assertEqual([REFUSAL], errors_of(session, [(b"GET", b"source")], SIZE // 2))
+                self.assertEqual([], errors_of(session, [command], SIZE // 2))
                 self.assertEqual(b"x", session(*command)[1])
 
 

@@ -37,6 +37,9 @@ class MapPieces final : public snapshot::PieceStore {
 
   Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
              const TakeBytes& take) override;
+  Result<std::string> GetChunk(uint64_t, uint64_t) override {
+    return MakeError(ErrorCode::kUnsupported, "the model has no long strings");
+  }
 
   // A landing has produced this piece. A number must always stand for the same bytes (N1).
   void Announce(uint64_t value_id, uint64_t number, std::string_view bytes);

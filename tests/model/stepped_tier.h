@@ -48,6 +48,8 @@ class SteppedTier final : public keyspace::ColdStore {
   bool HasRoom(const keyspace::ColdItem& item) const override;
   void Queue(keyspace::ColdItem item) override;
   std::shared_ptr<memtable::StoredValue> NewValue() override { return parts_.rows->NewValue(); }
+  // The model has no long strings.
+  std::shared_ptr<memtable::Collection> OpenString(const CountedBlock&) override { return nullptr; }
   void Hurry() override {}
   Status WaitUntilLanded() override;
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override;

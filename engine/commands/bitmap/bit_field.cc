@@ -75,43 +75,38 @@ bool IsOverflowAt(std::span<const std::string_view> args, size_t index) {
 constexpr size_t ArgumentsOf(Action action) { return action == Action::kGet ? 2 : 3; }
 
 // nullopt after answering the error.
-std::optional<Step> ParseStep(CommandContext& ctx, size_t index, Action action, Overflow overflow) {
-  const auto type = ParseType(ctx.args[index + 1]);
+std::optional<Step> ParseStep(const ArgumentReader& arguments, size_t index, Action action,
+                              Overflow overflow) {
+  const auto type = ParseType(arguments.args()[index + 1]);
   if (!type) {
-    ctx.reply.Error(
+    return arguments.Refuse(
         "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but "
         "i64 is.");
-    return std::nullopt;
   }
-  const auto offset = BitOffsetArgument(ctx, index + 2, type->bits);
+  const auto offset = BitOffsetArgument(arguments, index + 2, type->bits);
   if (!offset) return std::nullopt;
   Step step{.action = action, .type = *type, .overflow = overflow, .offset = *offset};
   if (action == Action::kGet) return step;
-  const auto operand = IntegerArgument(ctx, index + 3);
+  const auto operand = arguments.Integer(index + 3);
   if (!operand) return std::nullopt;
   step.operand = *operand;
   return step;
 }
 
-std::optional<std::vector<Step>> ParseSteps(CommandContext& ctx) {
+std::optional<std::vector<Step>> ParseSteps(const ArgumentReader& arguments) {
+  const std::span<const std::string_view> args = arguments.args();
   std::vector<Step> steps;
   Overflow overflow = Overflow::kWrap;
-  for (size_t i = 2; i < ctx.args.size(); ++i) {
-    if (IsOverflowAt(ctx.args, i)) {
-      const auto chosen = ParseOverflow(ctx.args[++i]);
-      if (!chosen) {
-        ctx.reply.Error("ERR Invalid OVERFLOW type specified");
-        return std::nullopt;
-      }
+  for (size_t i = 2; i < args.size(); ++i) {
+    if (IsOverflowAt(args, i)) {
+      const auto chosen = ParseOverflow(args[++i]);
+      if (!chosen) return arguments.Refuse("ERR Invalid OVERFLOW type specified");
       overflow = *chosen;
       continue;
     }
-    const auto action = ActionAt(ctx.args, i);
-    if (!action) {
-      ctx.reply.Error(errors::kSyntax);
-      return std::nullopt;
-    }
-    const auto step = ParseStep(ctx, i, *action, overflow);
+    const auto action = ActionAt(args, i);
+    if (!action) return arguments.Refuse(errors::kSyntax);
+    const auto step = ParseStep(arguments, i, *action, overflow);
     if (!step) return std::nullopt;
     steps.push_back(*step);
     i += ArgumentsOf(*action);
@@ -199,6 +194,13 @@ bool Writes(std::span<const Step> steps) {
 }
 
 }  // namespace
+
+void PlanBitField(PlanContext& plan) {
+  const auto steps = ParseSteps(plan);
+  if (!steps) return;
+  for (const Step& step : *steps)
+    WantBits(plan, step.offset, step.type.bits, step.action != Action::kGet);
+}
 
 void BitField(CommandContext& ctx) {
   const auto steps = ParseSteps(ctx);

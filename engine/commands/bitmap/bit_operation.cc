@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -29,15 +30,23 @@ std::optional<BitOperation> OperationNamed(std::string_view name) {
 }
 
 // An absent one is empty. An integer's digits stand in `scratch`, which has a place for each. False
-// after answering WRONGTYPE.
+// after answering an error.
 bool ReadSources(CommandContext& ctx, std::span<const KeyHandle> keys,
                  std::span<Entry::Scratch> scratch, std::span<std::string_view> sources) {
   // An expired one gets its DEL first: in the log it would still be there.
   for (const KeyHandle& key : keys) ctx.access.ForWrite(key);
+  std::unordered_map<const Entry*, std::string_view> joined;  // A key may be named many times.
   for (size_t i = 0; i < keys.size(); ++i) {
     const Entry* entry = ctx.access.Read(keys[i]);
     if (!IsStringOrAbsent(ctx, entry)) return false;
-    if (entry != nullptr) sources[i] = entry->StringBytes(scratch[i]);
+    if (entry == nullptr) continue;
+    if (const auto known = joined.find(entry); known != joined.end()) {
+      sources[i] = known->second;
+      continue;
+    }
+    if (!RequireMemoryToJoin(ctx, *entry)) return false;
+    sources[i] = entry->StringBytes(scratch[i]);
+    if (scratch[i].joined) joined.emplace(entry, sources[i]);
   }
   return true;
 }

@@ -10,11 +10,17 @@ using memtable::Entry;
 void GetBit(CommandContext& ctx) {
   const auto offset = BitOffsetArgument(ctx, 2);
   if (!offset) return;
-  const Entry* entry = ctx.access.Read(ctx.keys[0]);
+  Entry* entry = ctx.access.Read(ctx.keys[0]);
   if (!IsStringOrAbsent(ctx, entry)) return;
-  if (entry == nullptr) return ctx.reply.Integer(0);
-  Entry::Scratch scratch;
-  ctx.reply.Integer(static_cast<int64_t>(ReadBits(entry->StringBytes(scratch), *offset, 1)));
+  ctx.reply.Integer(static_cast<int64_t>(BitString(ctx, entry).Read(*offset, 1)));
+}
+
+void PlanGetBit(PlanContext& plan) {
+  if (const auto offset = BitOffsetArgument(plan, 2)) WantBits(plan, *offset, 1, /*writes=*/false);
+}
+
+void PlanSetBit(PlanContext& plan) {
+  if (const auto offset = BitOffsetArgument(plan, 2)) WantBits(plan, *offset, 1, /*writes=*/true);
 }
 
 void SetBit(CommandContext& ctx) {

@@ -15,6 +15,7 @@
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
+#include "memtable/paged_string.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/rdb_collection.h"
 
@@ -201,13 +202,15 @@ std::optional<UnixMs> ExpiryOf(const CommandContext& ctx, int64_t ttl, bool abso
 void DumpString(CommandContext& ctx, const Entry& entry, bool compress) {
   constexpr size_t kBriefBytes = 1 << 20;
   Entry::Scratch scratch;
-  if (entry.block() == nullptr)
+  if (entry.block() == nullptr && entry.object() == nullptr)
     return ctx.reply.BulkString(
         memtable::EncodeStringPayload(entry.StringBytes(scratch), compress));
   if (entry.Size() > kBriefBytes && ctx.LeaveToOthers()) return ctx.access.Uncount(ctx.keys[0]);
   // The compressed copy and the payload exist together, and the payload doubles when it grows.
   if (!RequireMemory(ctx, entry.Size(), 4)) return;
-  const BlockRef block = BlockRef::Share(entry.block());
+  const BlockRef block = entry.object() != nullptr
+                             ? memtable::JoinPages(entry.object()->pages, 0, entry.Size())
+                             : BlockRef::Share(entry.block());
   ctx.ReleaseLocks();
   ctx.reply.BulkString(memtable::EncodeStringPayload(block->view(), compress));
 }

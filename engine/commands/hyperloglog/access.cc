@@ -1,5 +1,6 @@
 #include "engine/commands/hyperloglog/access.h"
 
+#include "engine/commands/shared/long_value.h"
 #include "engine/commands/string/access.h"
 #include "engine/config/config.h"
 
@@ -7,13 +8,10 @@ namespace holdfast::commands {
 
 using memtable::Entry;
 
-std::string_view SketchOf(CommandContext& ctx, const Entry& entry) {
-  if (!IsStringOrAbsent(ctx, &entry)) return {};
-  if (!entry.Integer()) {
-    Entry::Scratch unused;
-    const std::string_view value = entry.StringBytes(unused);
-    if (IsSketch(value)) return value;
-  }
+std::string_view SketchOf(CommandContext& ctx, const Entry& entry, Entry::Scratch& scratch) {
+  if (!IsStringOrAbsent(ctx, &entry) || !RequireMemoryToJoin(ctx, entry)) return {};
+  const std::string_view value = entry.StringBytes(scratch);
+  if (IsSketch(value)) return value;
   ctx.reply.Error("WRONGTYPE Key is not a valid HyperLogLog string value.");
   return {};
 }
@@ -26,7 +24,8 @@ std::optional<bool> RaiseRanksOfKeys(CommandContext& ctx, Ranks& ranks) {
   for (const keyspace::KeyHandle& key : ctx.keys) {
     const Entry* entry = ctx.access.Read(key);
     if (entry == nullptr) continue;
-    const std::string_view value = SketchOf(ctx, *entry);
+    Entry::Scratch scratch;
+    const std::string_view value = SketchOf(ctx, *entry, scratch);
     if (value.empty()) return std::nullopt;
     dense |= FormOf(value) == SketchForm::kDense;
     if (!RaiseRanks(value, ranks)) {

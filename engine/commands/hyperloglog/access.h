@@ -11,9 +11,10 @@ namespace holdfast::commands {
 
 inline constexpr std::string_view kDamagedSketch = "INVALIDOBJ Corrupted HLL object detected";
 
-// The value of an entry that is there; an empty view after answering that it is none. No integer is
-// a sketch: the bytes lie in the entry.
-std::string_view SketchOf(CommandContext& ctx, const memtable::Entry& entry);
+// The value of an entry that is there; an empty view after answering that it is none. The bytes lie
+// in the entry or in `scratch`.
+std::string_view SketchOf(CommandContext& ctx, const memtable::Entry& entry,
+                          memtable::Entry::Scratch& scratch);
 
 // Each of `ranks` becomes at least what the keys have; an absent one has nothing. An expired one is
 // deleted before if the command is a write. Nothing after answering an error; else whether one of

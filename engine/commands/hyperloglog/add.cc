@@ -36,7 +36,8 @@ void AddToDense(CommandContext& ctx, Entry* entry, std::string_view value) {
 void PfAdd(CommandContext& ctx) {
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
   const std::string empty = entry == nullptr ? EmptySketch() : std::string();
-  const std::string_view value = entry == nullptr ? empty : SketchOf(ctx, *entry);
+  Entry::Scratch scratch;
+  const std::string_view value = entry == nullptr ? empty : SketchOf(ctx, *entry, scratch);
   if (value.empty()) return;
   if (FormOf(value) == SketchForm::kDense) return AddToDense(ctx, entry, value);
   SketchEditor editor(value, SparseLimit(ctx));
@@ -59,7 +60,8 @@ void PfMerge(CommandContext& ctx) {
   const auto dense = RaiseRanksOfKeys(ctx, ranks);
   if (!dense) return;
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
-  const std::string before(entry == nullptr ? EmptySketch() : SketchOf(ctx, *entry));
+  Entry::Scratch scratch;
+  const std::string before(entry == nullptr ? EmptySketch() : SketchOf(ctx, *entry, scratch));
   // With one that is dense the result is, however few elements there are.
   SketchEditor editor(before, *dense ? 0 : SparseLimit(ctx));
   if (*dense && !editor.BecomeDense()) return ctx.reply.Error(kDamagedSketch);

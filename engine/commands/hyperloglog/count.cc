@@ -15,7 +15,8 @@ bool MayKeepCount(const CommandContext& ctx) {
 void CountOne(CommandContext& ctx) {
   memtable::Entry* entry = ctx.access.Read(ctx.keys[0]);
   if (entry == nullptr) return ctx.reply.Integer(0);
-  const std::string_view value = SketchOf(ctx, *entry);
+  memtable::Entry::Scratch scratch;
+  const std::string_view value = SketchOf(ctx, *entry, scratch);
   if (value.empty()) return;
   if (const auto kept = KeptCount(value)) return ctx.reply.Integer(static_cast<int64_t>(*kept));
   const auto counts = CountRanks(value);

@@ -46,7 +46,8 @@ void ReplyRuns(CommandContext& ctx, std::string_view value) {
 void PfDebug(CommandContext& ctx) {
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
   if (entry == nullptr) return ctx.reply.Error("ERR The specified key does not exist");
-  const std::string_view value = SketchOf(ctx, *entry);
+  Entry::Scratch scratch;
+  const std::string_view value = SketchOf(ctx, *entry, scratch);
   if (value.empty()) return;
   const bool sparse = FormOf(value) == SketchForm::kSparse;
   const std::string_view subcommand = ctx.args[1];

@@ -7,6 +7,7 @@
 
 #include "engine/keyspace/names_walk.h"
 #include "memtable/field_expiry.h"
+#include "memtable/paged_string.h"
 #include "memtable/stream_items.h"
 #include "memtable/tree_residency.h"
 
@@ -104,7 +105,9 @@ Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& val
     return Status();
   };
   const std::string_view bytes = value.block ? value.block->view() : value.bytes;
-  if (type == memtable::ValueType::kString) {
+  if (type == memtable::ValueType::kString && value.collection != nullptr) {
+    Mix(host, digest, HF_TRY(memtable::ReadWholeString(value.collection->pages))->view());
+  } else if (type == memtable::ValueType::kString) {
     Mix(host, digest, bytes);
   } else {
     HF_TRY_STATUS(value.collection != nullptr

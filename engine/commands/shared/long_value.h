@@ -31,9 +31,16 @@ inline bool RequireMemory(CommandContext& ctx, size_t bytes, size_t copies = 1) 
   return false;
 }
 
+// The same, before Entry::StringBytes, which makes a copy of a string in pages.
+inline bool RequireMemoryToJoin(CommandContext& ctx, const memtable::Entry& string) {
+  return string.object() == nullptr || RequireMemory(ctx, string.StringLength());
+}
+
 // The same, before a string is changed and then has `length` bytes. `entry` may be null.
 inline bool RequireMemoryToChange(CommandContext& ctx, const memtable::Entry* entry,
                                   size_t length) {
+  if (entry != nullptr && entry->object() != nullptr)  // Only new pages need memory.
+    return RequireMemory(ctx, length - entry->StringLength());
   const CountedBlock* block = entry != nullptr ? entry->block() : nullptr;
   const bool in_place = block != nullptr && !block->Shared() && length <= block->capacity;
   return in_place || RequireMemory(ctx, length);

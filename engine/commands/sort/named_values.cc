@@ -5,6 +5,7 @@
 #include "memtable/field_expiry.h"
 #include "memtable/field_plans.h"
 #include "memtable/hashed_items.h"
+#include "memtable/paged_string.h"
 #include "memtable/tree_residency.h"
 
 namespace holdfast::commands {
@@ -76,13 +77,17 @@ NamedValues::Value NamedValues::FieldIn(const memtable::CollectionView& hash,
   return memtable::ValueOfField(hash, ctx_.access.keyspace().seed(), field, ctx_.access.due_ms());
 }
 
-NamedValues::Value NamedValues::ValueIn(const Entry* entry, const KeyPattern& pattern) const {
+NamedValues::Value NamedValues::ValueIn(const Entry* entry, const KeyPattern& pattern) {
   const ValueType wanted = pattern.field() ? ValueType::kHash : ValueType::kString;
   if (entry == nullptr || entry->type() != wanted) return std::nullopt;
   if (pattern.field()) {
     return FieldIn(memtable::CollectionView(entry), *pattern.field());
   }
   if (const auto integer = entry->Integer()) return Element{{}, *integer, true};
+  if (entry->object() != nullptr) {
+    Entry::Scratch& scratch = joined_[entry];
+    return Element{.bytes = scratch.joined ? scratch.joined->view() : entry->StringBytes(scratch)};
+  }
   Entry::Scratch unused;
   return Element{.bytes = entry->StringBytes(unused)};
 }
@@ -92,13 +97,16 @@ Result<NamedValues::Value> NamedValues::ValueIn(const keyspace::ColdValue& value
                                                 const KeyPattern& pattern) {
   const ValueType wanted = pattern.field() ? ValueType::kHash : ValueType::kString;
   if (value.facts.type != wanted) return std::nullopt;
-  Value found = Element{.bytes = value.block ? value.block->view() : value.bytes};
+  BlockRef block = value.block;
   std::optional<memtable::Collection> hash;
-  if (value.collection != nullptr) {
+  if (value.collection != nullptr && wanted == ValueType::kString) {
+    block = HF_TRY(memtable::ReadWholeString(value.collection->pages));
+  } else if (value.collection != nullptr) {
     const uint64_t key =
         memtable::ElementCode(*pattern.field()).Hash(ctx_.access.keyspace().seed());
     HF_TRY_STATUS(memtable::TreeResidency(hash.emplace(*value.collection).pages).ReadKey(key));
   }
+  Value found = Element{.bytes = block ? block->view() : value.bytes};
   if (pattern.field())
     found = FieldIn(hash ? memtable::CollectionView(*hash) : value.View(), *pattern.field());
   if (found && !found->is_integer) found->bytes = kept_.emplace_back(found->bytes);

@@ -46,7 +46,7 @@ class NamedValues {
   // Whether the key is a partly cold hash that has all pages in memory which the pattern needs.
   bool HasPagesOfHash(const keyspace::KeyHandle& key, const KeyPattern& pattern) const;
   Value FieldIn(const memtable::CollectionView& hash, std::string_view field) const;
-  Value ValueIn(const memtable::Entry* entry, const KeyPattern& pattern) const;
+  Value ValueIn(const memtable::Entry* entry, const KeyPattern& pattern);
   Result<Value> ValueIn(const keyspace::ColdValue& value, const KeyPattern& pattern);
   Status ReadInPlace(const KeyPattern& pattern, const ColdKeys& cold, std::vector<Value>& values);
 
@@ -56,6 +56,7 @@ class NamedValues {
   bool missing_ = false;
   bool failed_ = false;
   std::deque<std::string> kept_;  // what was read in place
+  std::unordered_map<const memtable::Entry*, memtable::Entry::Scratch> joined_;  // paged strings
 };
 
 }  // namespace holdfast::commands

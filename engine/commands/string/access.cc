@@ -1,11 +1,27 @@
 #include "engine/commands/string/access.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "engine/commands/shared/long_value.h"
 #include "engine/config/config.h"
 #include "holdfast/bytes.h"
+#include "memtable/collection.h"
+#include "memtable/paged_string.h"
 
 namespace holdfast::commands {
+
+bool ReplyPages(CommandContext& ctx, const memtable::Entry& entry, size_t first, size_t length) {
+  length = std::min(length, entry.StringLength() - first);
+  if (!RequireMemory(ctx, length)) return false;
+  const BlockRef copy = memtable::JoinPages(entry.object()->pages, first, length);
+  if (length < kReplyByReferenceBytes) {
+    ctx.reply.BulkString(copy->view());
+  } else {
+    ctx.reply.BulkBlock(copy, copy->view());
+  }
+  return true;
+}
 
 void StoreArgument(CommandContext& ctx, const keyspace::KeyHandle& key, memtable::Entry* existing,
                    size_t index, UnixMs expiry_ms) {

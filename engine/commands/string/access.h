@@ -19,18 +19,23 @@ inline bool IsStringOrAbsent(CommandContext& ctx, const memtable::Entry* entry) 
 inline constexpr size_t kReplyByReferenceBytes = 64 << 10;
 static_assert(kReplyByReferenceBytes > memtable::kInlineValueLimit);
 
-// `bytes` are the string of `entry` or a part of it. A long one goes by reference: no copy is made
-// under the lock.
-inline void ReplyBytes(CommandContext& ctx, const memtable::Entry& entry, std::string_view bytes) {
-  if (bytes.size() < kReplyByReferenceBytes) [[likely]] {
-    return ctx.reply.BulkString(bytes);
-  }
-  ctx.reply.BulkBlock(BlockRef::Share(entry.block()), bytes);
-}
+// Returns false after replying that there is no memory for a copy of the pages.
+bool ReplyPages(CommandContext& ctx, const memtable::Entry& entry, size_t first, size_t length);
 
-inline void ReplyString(CommandContext& ctx, const memtable::Entry& entry) {
+// Replies with a part of the string; `length` may reach past its end. A long part of a block goes
+// by reference, so no copy is made under the lock. Returns false after replying with an error.
+inline bool ReplyString(CommandContext& ctx, const memtable::Entry& entry, size_t first = 0,
+                        size_t length = SIZE_MAX) {
+  if (entry.object() != nullptr) [[unlikely]]
+    return ReplyPages(ctx, entry, first, length);
   memtable::Entry::Scratch scratch;
-  ReplyBytes(ctx, entry, entry.StringBytes(scratch));
+  const std::string_view bytes = entry.StringBytes(scratch).substr(first, length);
+  if (bytes.size() < kReplyByReferenceBytes) [[likely]] {
+    ctx.reply.BulkString(bytes);
+  } else {
+    ctx.reply.BulkBlock(BlockRef::Share(entry.block()), bytes);
+  }
+  return true;
 }
 
 // Sets a key to args[index], without a copy under the lock if it came as a block. SetToArgument

@@ -14,6 +14,11 @@ using memtable::Entry;
 
 namespace {
 
+// A string in pages is too long to be a number, so it is not copied.
+std::string_view NumberText(const Entry& entry, Entry::Scratch& scratch) {
+  return entry.object() != nullptr ? std::string_view() : entry.StringBytes(scratch);
+}
+
 UnixMs ExpiryOf(const Entry* entry) {
   return entry == nullptr ? memtable::kNoExpiry : entry->expiry_ms();
 }
@@ -26,7 +31,7 @@ void AddToInteger(CommandContext& ctx, int64_t change) {
     value = entry->Integer();
     if (!value) {
       Entry::Scratch scratch;
-      value = ParseInteger(entry->StringBytes(scratch));
+      value = ParseInteger(NumberText(*entry, scratch));
     }
   }
   if (!value) return ctx.reply.Error(errors::kNotInteger);
@@ -59,7 +64,7 @@ void IncrByFloat(CommandContext& ctx) {
   if (!IsStringOrAbsent(ctx, entry)) return;
   Entry::Scratch scratch;
   const auto value =
-      entry == nullptr ? std::optional(0.0L) : ParseLongDouble(entry->StringBytes(scratch));
+      entry == nullptr ? std::optional(0.0L) : ParseLongDouble(NumberText(*entry, scratch));
   const auto change = ParseLongDouble(ctx.args[2]);
   if (!value || !change) return ctx.reply.Error(errors::kNotFloat);
   const long double sum = *value + *change;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/commands/context.h"
+#include "engine/commands/spec/plan_context.h"
 
 namespace holdfast::commands {
 
@@ -11,6 +12,7 @@ void Get(CommandContext& ctx);
 void GetRange(CommandContext& ctx);  // SUBSTR too
 void MGet(CommandContext& ctx);
 void StrLen(CommandContext& ctx);
+void PlanGetRange(PlanContext& plan);
 
 // write.cc
 void Append(CommandContext& ctx);
@@ -19,6 +21,8 @@ void GetSet(CommandContext& ctx);
 void MSet(CommandContext& ctx);
 void MSetNx(CommandContext& ctx);
 void SetRange(CommandContext& ctx);
+void PlanAppend(PlanContext& plan);
+void PlanSetRange(PlanContext& plan);
 
 // set.cc
 void GetEx(CommandContext& ctx);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/shared/long_value.h"
 #include "engine/commands/string/access.h"
 #include "engine/commands/string/handlers.h"
 #include "engine/config/config.h"
@@ -166,6 +167,7 @@ void Lcs(CommandContext& ctx) {
     if (entries[i]->type() != memtable::ValueType::kString) {
       return ctx.reply.Error("ERR The specified keys must contain string values");
     }
+    if (!RequireMemoryToJoin(ctx, *entries[i])) return;
     texts[i] = entries[i]->StringBytes(scratch[i]);
   }
   const auto options = ParseOptions(ctx);

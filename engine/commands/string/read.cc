@@ -1,7 +1,10 @@
 #include <algorithm>
+#include <optional>
+#include <utility>
 
-#include "engine/commands/arguments.h"
+#include "engine/commands/shared/argument_reader.h"
 #include "engine/commands/string/access.h"
+#include "engine/commands/string/byte_ranges.h"
 #include "engine/commands/string/handlers.h"
 
 namespace holdfast::commands {
@@ -32,27 +35,48 @@ void StrLen(CommandContext& ctx) {
   ctx.reply.Integer(entry == nullptr ? 0 : static_cast<int64_t>(entry->StringLength()));
 }
 
+namespace {
+
+// The arguments of GETRANGE. Both ends are included.
+struct Offsets {
+  int64_t start;
+  int64_t end;
+
+  // Returns the offsets of the first byte and of the one behind the last. Negative offsets count
+  // from the end, and what lies before the beginning is the beginning.
+  std::pair<size_t, size_t> In(size_t string_length) const {
+    const auto length = static_cast<int64_t>(string_length);
+    if (start < 0 && end < 0 && start > end) return {};
+    const int64_t first = start < 0 ? std::max<int64_t>(0, length + start) : start;
+    const int64_t last = std::min(end < 0 ? std::max<int64_t>(0, length + end) : end, length - 1);
+    if (first > last) return {};
+    return {static_cast<size_t>(first), static_cast<size_t>(last + 1)};
+  }
+};
+
+std::optional<Offsets> ParseOffsets(const ArgumentReader& arguments) {
+  const auto start = arguments.Integer(2);
+  const auto end = start ? arguments.Integer(3) : std::nullopt;
+  return end ? std::optional(Offsets{*start, *end}) : std::nullopt;
+}
+
+}  // namespace
+
+void PlanGetRange(PlanContext& plan) {
+  const auto offsets = ParseOffsets(plan);
+  if (!offsets) return;
+  const auto [first, end] = offsets->In(plan.view.size());
+  WantBytes(plan, first, end);
+}
+
 void GetRange(CommandContext& ctx) {
-  const auto start_argument = IntegerArgument(ctx, 2);
-  if (!start_argument) return;
-  const auto end_argument = IntegerArgument(ctx, 3);
-  if (!end_argument) return;
+  const auto offsets = ParseOffsets(ctx);
+  if (!offsets) return;
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
   if (!IsStringOrAbsent(ctx, entry)) return;
   if (entry == nullptr) return ctx.reply.BulkString({});
-  Entry::Scratch scratch;
-  const std::string_view bytes = entry->StringBytes(scratch);
-  const auto length = static_cast<int64_t>(bytes.size());
-  int64_t start = *start_argument;
-  int64_t end = *end_argument;
-  if (start < 0 && end < 0 && start > end) return ctx.reply.BulkString({});
-  // Negative offsets count from the end; what lies before the beginning is the beginning.
-  if (start < 0) start = std::max<int64_t>(0, length + start);
-  if (end < 0) end = std::max<int64_t>(0, length + end);
-  end = std::min(end, length - 1);
-  if (start > end) return ctx.reply.BulkString({});
-  ReplyBytes(ctx, *entry,
-             bytes.substr(static_cast<size_t>(start), static_cast<size_t>(end - start + 1)));
+  const auto [first, end] = offsets->In(entry->StringLength());
+  ReplyString(ctx, *entry, first, end - first);
 }
 
 }  // namespace holdfast::commands

@@ -70,8 +70,8 @@ void SetWithOptions(CommandContext& ctx, const SetOptions& options) {
     if (!IsStringOrAbsent(ctx, entry)) return;
     if (entry == nullptr) {
       ctx.reply.Null();
-    } else {
-      ReplyString(ctx, *entry);
+    } else if (!ReplyString(ctx, *entry)) {
+      return;
     }
   }
   const bool refused =
@@ -153,7 +153,7 @@ void GetEx(CommandContext& ctx) {
   if (!IsStringOrAbsent(ctx, entry)) return;
   const auto expiry_ms = ExpiryOf(ctx, *options);
   if (!expiry_ms) return;
-  ReplyString(ctx, *entry);
+  if (!ReplyString(ctx, *entry)) return;
   if (options->expiration.kind == Expiration::kPersist) {
     if (entry->expiry_ms() == kNoExpiry) return;
     ctx.access.SetExpiry(ctx.keys[0], entry, kNoExpiry);

@@ -1,10 +1,11 @@
 #include <algorithm>
-#include <cstring>
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/long_value.h"
 #include "engine/commands/string/access.h"
+#include "engine/commands/string/byte_ranges.h"
 #include "engine/commands/string/handlers.h"
+#include "holdfast/number.h"
 
 namespace holdfast::commands {
 
@@ -23,10 +24,20 @@ void Append(CommandContext& ctx) {
   const size_t length = entry->StringLength();
   if (!LengthAllowed(ctx, length, added.size())) return;
   if (!RequireMemoryToChange(ctx, entry, length + added.size())) return;
-  const auto writable = ctx.access.ResizeString(ctx.keys[0], entry, length + added.size());
-  if (!added.empty()) std::memcpy(writable.bytes + length, added.data(), added.size());
+  WriteRange(ctx, entry, length, added);
   ctx.Notify(EventClass::kString, "append", ctx.keys[0]);
   ctx.reply.Integer(static_cast<int64_t>(length + added.size()));
+}
+
+void PlanAppend(PlanContext& plan) {
+  WantBytesToWrite(plan, plan.view.size(), plan.view.size() + plan.args[2].size());
+}
+
+void PlanSetRange(PlanContext& plan) {
+  const auto offset = ParseInteger(plan.args[2]);
+  if (!offset || *offset < 0 || plan.args[3].empty()) return;
+  const auto first = static_cast<uint64_t>(*offset);
+  WantBytesToWrite(plan, first, first + plan.args[3].size());
 }
 
 void SetRange(CommandContext& ctx) {
@@ -42,8 +53,7 @@ void SetRange(CommandContext& ctx) {
   if (!LengthAllowed(ctx, offset, value.size())) return;
   const size_t new_length = std::max(length, offset + value.size());
   if (!RequireMemoryToChange(ctx, entry, new_length)) return;
-  const auto writable = ctx.access.ResizeString(ctx.keys[0], entry, new_length);
-  std::memcpy(writable.bytes + offset, value.data(), value.size());
+  WriteRange(ctx, entry, offset, value);
   ctx.Notify(EventClass::kString, "setrange", ctx.keys[0]);
   ctx.reply.Integer(static_cast<int64_t>(new_length));
 }
@@ -53,8 +63,8 @@ void GetSet(CommandContext& ctx) {
   if (!IsStringOrAbsent(ctx, entry)) return;
   if (entry == nullptr) {
     ctx.reply.Null();
-  } else {
-    ReplyString(ctx, *entry);
+  } else if (!ReplyString(ctx, *entry)) {
+    return;
   }
   SetToArgument(ctx, ctx.keys[0], entry, 2, kNoExpiry);
 }
@@ -62,8 +72,7 @@ void GetSet(CommandContext& ctx) {
 void GetDel(CommandContext& ctx) {
   Entry* entry = ctx.access.ReadForWrite(ctx.keys[0]);
   if (entry == nullptr) return ctx.reply.Null();
-  if (!IsStringOrAbsent(ctx, entry)) return;
-  ReplyString(ctx, *entry);
+  if (!IsStringOrAbsent(ctx, entry) || !ReplyString(ctx, *entry)) return;
   ctx.access.Erase(ctx.keys[0], entry);
   ctx.Notify(EventClass::kGeneric, "del", ctx.keys[0]);
 }

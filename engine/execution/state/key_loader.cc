@@ -64,11 +64,12 @@ struct KeyLoader::Planner {
     wanted.plan(context);
   }
 
-  // A range is worth keeping in memory if it fits easily, or if it displaces only a little.
+  // A range is worth keeping in memory if it fits easily, or if it displaces only a little. With
+  // `cold-collection-limit` it is always wanted, so that a reply beyond that limit is refused.
   uint64_t MostLoadedBytes() const {
     constexpr uint64_t kShareOfLimit = 64;
     const eviction::MemoryBudget& budget = loader.batch_.budget();
-    if (keeps_locks || !budget.limited()) return UINT64_MAX;
+    if (keeps_locks || !budget.limited() || loader.CollectionLimit() != 0) return UINT64_MAX;
     const uint64_t limit = budget.limit();
     return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
   }
@@ -132,13 +133,21 @@ void KeyLoader::WantWatched(const Session& session) {
     Want(keyspace_.Handle(watch.database, watch.key), Need::kHeader);
 }
 
+uint64_t KeyLoader::CollectionLimit() const {
+  return static_cast<uint64_t>(execution_.core().config().Integer("cold-collection-limit"));
+}
+
 LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_locks) {
   using Presence = LoadSet::Presence;
   Presence worst = Presence::kThere;
   for (const WantedKey& wanted : wanted_) {
     HF_DCHECK(wanted.key.shard->lock.Held());
-    Presence presence = set.Want(keyspace_, wanted.key, wanted.need, wanted.type);
+    // A plan names the part of a long string that it needs, so the string is not read whole.
+    const bool in_pages = wanted.plan != nullptr && wanted.type == memtable::ValueType::kString;
+    Presence presence =
+        set.Want(keyspace_, wanted.key, in_pages ? Need::kRow : wanted.need, wanted.type);
     if (presence == Presence::kThere) {
+      if (in_pages) keyspace_.OpenString(wanted.key);
       const Planner planner{*this, wanted, &random, keeps_locks};
       presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
     }
@@ -153,6 +162,7 @@ Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply
   const bool parks = script_.MustPark(session);
   auto set = std::make_shared<LoadSet>(parks ? session.load_listener : nullptr);
   if (optional) set->MakeOptional();
+  if (!session.is_applier) set->LimitPages(CollectionLimit());
   // A command that picks random items must pick the same ones after it was parked for their pages.
   // Other clients use the thread's generator meanwhile, so the command gets a seed of its own.
   if (parks && !session.seed_of_picks) session.seed_of_picks = batch_.random().Next();
@@ -165,6 +175,8 @@ Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply
   if (presence == LoadSet::Presence::kFailed) {
     if (set->error().code == ErrorCode::kNoSpace) {
       reply.Error(commands::errors::kNoMemory);
+    } else if (set->error().code == ErrorCode::kDenied) {
+      reply.Error("OOM " + set->error().message);
     } else {
       reply.Error(fmt::format("IOERR a key cannot be read: {}", set->error().message));
     }
@@ -237,7 +249,7 @@ bool KeyLoader::PlansAreExact() const {
     const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
     const memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
     if (wanted.plan == nullptr && wanted.need == Need::kValue) return true;  // It gets all pages.
-    if (entry == nullptr || entry->object() == nullptr || !entry->IsPartial()) return true;
+    if (entry == nullptr || !entry->IsPartial()) return true;
     if (wanted.may_move || (wanted.plan != nullptr && changed.contains(entry))) return false;
     if (wanted.writes) changed.insert(entry);
     return true;
@@ -297,8 +309,9 @@ void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
     if (wanted.key.shard->cold_keys == 0) continue;
     session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
     const Planner planner{*this, wanted, nullptr};
-    if (wanted.plan != nullptr)
-      session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
+    if (wanted.plan == nullptr) continue;
+    if (wanted.type == memtable::ValueType::kString) keyspace_.OpenString(wanted.key);
+    session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
   }
 }
 

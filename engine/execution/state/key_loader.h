@@ -108,6 +108,7 @@ class KeyLoader {
   // Returns the worst presence of all wanted keys.
   keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, bool keeps_locks);
   struct Planner;
+  uint64_t CollectionLimit() const;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void ReleasePins();

@@ -109,8 +109,21 @@ def setbit(target):
 
 @command("bitmap", "string")
 def bitcount(target):
-    return target.read((b"BITCOUNT", target.name, b"0", b"99"),
-                       lambda value: bin(int.from_bytes(value[:100], "big")).count("1"))
+    start = target.rng.randrange(target.shape.item_bytes)
+    return target.read((b"BITCOUNT", target.name, b"%d" % start, b"%d" % (start + 4999)),
+                       lambda value: int.from_bytes(value[start:start + 5000], "big").bit_count())
+
+
+@command("bitmap", "string")
+def bitfield(target):
+    """The field has 48 bits, because a script turns the reply into a double."""
+    byte, part = target.rng.randrange(target.shape.item_bytes), target.rng.randbytes(6)
+
+    def update(old):
+        old = old.ljust(byte + 6, b"\0")
+        return [int.from_bytes(old[byte:byte + 6], "big")], old[:byte] + part + old[byte + 6:]
+    return target.change((b"BITFIELD", target.name, b"SET", b"u48", b"%d" % (byte * 8),
+                          b"%d" % int.from_bytes(part, "big")), update, grows=True)
 
 
 # Collections

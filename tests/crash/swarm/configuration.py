@@ -35,6 +35,7 @@ TUNING = {
     "rdbcompression": YES_NO,
     "compaction-rate-limit": (0, 10_000_000, 100_000_000),
     "warmup": YES_NO,
+    "cold-collection-limit": (0, 1024 * MB),  # The model expects no refusal of a read.
     "lfu-log-factor": (0, 10, 100),
     "lfu-decay-time": (0, 1),
     "lazyfree-lazy-user-flush": YES_NO,
@@ -64,6 +65,7 @@ TUNING = {
 # CONFIG SET cannot change these.
 AT_START = {
     "io-threads": (1, 2, 3, 4),
+    "cold-compression": ("zstd", "lz4"),
     "cold-read-threads": (0, 0, 1, 4),
     "aof-ring-size": (0, 0, 0, 256 << 10),
 }

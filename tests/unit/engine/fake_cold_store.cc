@@ -44,7 +44,7 @@ void FakeColdStore::Queue(ColdItem item) {
                              : std::string(item.bytes);
     if (row.bytes.size() > memtable::kInlineValueLimit) row.value_id = ++last_value_id_;
   }
-  EXPECT_TRUE(item.erase || item.facts.type != memtable::ValueType::kString ||
+  EXPECT_TRUE(item.erase || in_pieces || item.facts.type != memtable::ValueType::kString ||
               item.facts.size == row.bytes.size());
   if (item.probe) {  // nothing of the key may be on its way, or the answer would be another
     EXPECT_EQ(LastQueued(item.shard, KeyOf(item.key)), nullptr);

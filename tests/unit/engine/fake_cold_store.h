@@ -23,6 +23,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/tier/value_references.h"
 #include "eviction/access_rule.h"
+#include "memtable/value_reference.h"
 #include "tests/unit/snapshot/fake_pieces.h"
 
 namespace holdfast::keyspace {
@@ -108,6 +109,10 @@ class FakeColdStore final : public ColdStore {
   void Queue(ColdItem item) override;
   std::shared_ptr<memtable::StoredValue> NewValue() override {
     return pieces_->Value(++last_paged_id_);
+  }
+  std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) override {
+    pieces_->PutChunks(++last_paged_id_, ValueOf(reference));
+    return pieces_->OpenChunks(last_paged_id_, memtable::ReferenceIn(reference).size);
   }
   void Hurry() override { ++hurried; }
   Status WaitUntilLanded() override;

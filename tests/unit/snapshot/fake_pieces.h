@@ -77,6 +77,15 @@ class FakePieces final : public PieceStore {
     return {};
   }
 
+  void PutChunks(uint64_t value_id, std::string string) {
+    const MutexLock lock(mutex_);
+    strings_[value_id] = std::move(string);
+  }
+  Result<std::string> GetChunk(uint64_t value_id, uint64_t index) override {
+    const MutexLock lock(mutex_);
+    return strings_.at(value_id).substr(index * kChunkBytes, kChunkBytes);
+  }
+
  private:
   class MapCursor final : public PieceSweep::Cursor {
    public:
@@ -101,6 +110,7 @@ class FakePieces final : public PieceStore {
 
   mutable Mutex mutex_;
   std::map<std::pair<uint64_t, uint64_t>, std::string> pieces_ HF_GUARDED_BY(mutex_);
+  std::map<uint64_t, std::string> strings_ HF_GUARDED_BY(mutex_);
 };
 
 // Returns the image of a new list that has one small integer in each page.

@@ -103,7 +103,7 @@ class ReplayTimeTest : public TierFixture<aof::PosixFileSystem> {
 };
 
 TEST_F(ReplayTimeTest, AChangedColdStringCountsByItsSize) {
-  ExpectSnapshotAfter("SETBIT string 7 1");
+  ExpectSnapshotAfter("BITOP NOT string string");
 }
 
 // The search for the last element needs every page.
@@ -113,9 +113,16 @@ TEST_F(ReplayTimeTest, AChangedColdCollectionCountsByItsSize) {
 
 TEST_F(ReplayTimeTest, AColdSourceCountsByItsSize) { ExpectSnapshotAfter("BITOP OR copy string"); }
 
+TEST_F(ReplayTimeTest, AChangedPartOfAColdStringCountsByItsPages) {
+  OpenWithLargeColdValues();
+  ASSERT_EQ(Run("SETBIT string 7 1"), "0");
+  LetItLook();
+  EXPECT_EQ(Rewrites(), "1");
+}
+
 TEST_F(ReplayTimeTest, ColdValuesThatAreOnlyReadDoNotCount) {
   OpenWithLargeColdValues();
-  ASSERT_EQ(Run("GETBIT string 7"), "0");
+  ASSERT_EQ(Run("BITCOUNT string"), "4");
   ASSERT_EQ(Run("LPOS list last"), "400");
   ASSERT_EQ(Run("SET small value"), "OK");
   LetItLook();

@@ -56,41 +56,75 @@ uint64_t LeadOf(std::string_view name) {
   return __builtin_bswap64(lead);
 }
 
+// Compares eight bytes of two records as memcmp would.
+int CompareWords(std::string_view one, std::string_view other, size_t at) {
+  const uint64_t left = __builtin_bswap64(FieldAt<uint64_t>(one, at));
+  const uint64_t right = __builtin_bswap64(FieldAt<uint64_t>(other, at));
+  return left == right ? 0 : left < right ? -1 : 1;
+}
+
+// This is not inlined, so that the comparison of the other records needs no stack frame.
+[[gnu::noinline]] int CompareNamed(std::string_view record, std::string_view prefix,
+                                   std::string_view name) {
+  if (TagOf(record) == RecordTag::kConsumerName && NumberAt(record, 1) != NumberAt(prefix, 1))
+    return NumberAt(record, 1) < NumberAt(prefix, 1) ? -1 : 1;
+  return NameIn(record).compare(name);
+}
+
 bool StandsBefore(const char* item, const RecordKey& key, bool behind) {
   const int order = key.Compare(RecordOf(item));
   return order < 0 || (order == 0 && behind);
 }
 
 // Pending entries and their copies in the index have one length, so a page that has nothing else
-// allows a binary search. Only blocks can follow them, and a block is longer.
+// is an array. Only blocks can follow them, and a block is longer.
 bool HasOnlyPending(std::string_view run) {
   return run.size() == kRunHeaderBytes + ItemsOfRun(run) * kPendingItemBytes &&
          ItemsOfRun(run) > 0 && IsPendingEntry(RecordOf(run.data() + kRunHeaderBytes));
 }
 
+// Returns how many pending entries and copies follow each other from the cut on. Only blocks can
+// come after them, and the first byte of a block's item differs because a block is longer.
+size_t PendingBehind(const RecordCut& cut) {
+  const size_t items = ItemsOfRun(cut.run) - cut.before;
+  if (cut.next + items * kPendingItemBytes == cut.run.data() + cut.run.size()) return items;
+  size_t count = 1;
+  while (count < items && cut.next[count * kPendingItemBytes] == *cut.next) ++count;
+  return count;
+}
+
+// Moves the cut, which is at a pending entry, by a binary search. Returns whether it passed them
+// all.
+bool PassPending(RecordCut& cut, const RecordKey& key, bool behind) {
+  const size_t count = PendingBehind(cut);
+  size_t low = 0;
+  for (size_t high = count; low < high;) {
+    const size_t middle = (low + high) / 2;
+    if (StandsBefore(cut.next + middle * kPendingItemBytes, key, behind)) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  cut.before += low;
+  cut.next += low * kPendingItemBytes;
+  if (low > 0) cut.last = cut.next - kPendingItemBytes;
+  return low == count;
+}
+
 void FindIn(RecordCut& cut, const RecordKey& key, bool behind) {
   if (cut.run.empty()) return;
-  const char* first = cut.run.data() + kRunHeaderBytes;
-  if (HasOnlyPending(cut.run)) {
-    size_t low = 0;
-    for (size_t high = ItemsOfRun(cut.run); low < high;) {
-      const size_t middle = (low + high) / 2;
-      if (StandsBefore(first + middle * kPendingItemBytes, key, behind)) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
+  cut.next = cut.run.data() + kRunHeaderBytes;
+  const char* end = cut.run.data() + cut.run.size();
+  while (cut.next != end && StandsBefore(cut.next, key, behind)) {
+    const std::string_view record = RecordOf(cut.next);
+    if (IsPendingEntry(record)) {
+      if (!PassPending(cut, key, behind)) return;
+    } else {
+      cut.last = cut.next;
+      cut.next = record.data() + record.size();
+      ++cut.before;
     }
-    cut.before = low;
-    cut.next = first + low * kPendingItemBytes;
-    cut.last = low > 0 ? cut.next - kPendingItemBytes : nullptr;
-    return;
-  }
-  cut.next = first;
-  for (const char* end = cut.run.data() + cut.run.size();
-       cut.next != end && StandsBefore(cut.next, key, behind); ++cut.before) {
-    cut.last = cut.next;
-    cut.next += ElementBytes(cut.next);
   }
 }
 
@@ -152,12 +186,17 @@ RecordKey RecordKey::Of(std::string_view record) {
   return key;
 }
 
+// A prefix without a name has one to three words behind its tag. The last two may overlap.
 int RecordKey::Compare(std::string_view record) const {
+  constexpr size_t kWord = sizeof(uint64_t);
   HF_DCHECK(record.size() >= PrefixBytes(TagOf(record)));
   if (record[0] != prefix_[0]) return OrderOf(TagOf(record)) - OrderOf(tag());
-  const int order = std::memcmp(record.data() + 1, prefix_ + 1, prefix_bytes_ - size_t{1});
-  if (order != 0 || prefix_bytes_ > 1 + sizeof(uint32_t)) return order;
-  return NameIn(record).compare(name_);
+  const std::string_view prefix(prefix_, prefix_bytes_);
+  if (prefix.size() < 1 + kWord) return CompareNamed(record, prefix, name_);
+  if (const int order = CompareWords(record, prefix, 1); order != 0 || prefix.size() == 1 + kWord)
+    return order;
+  if (const int order = CompareWords(record, prefix, 1 + kWord); order != 0) return order;
+  return CompareWords(record, prefix, prefix.size() - kWord);
 }
 
 // Three bits of tag, then, where there is a group, 16 of its number, then as much as there is room.

@@ -36,6 +36,23 @@ CountedBlock* PageOf(const std::vector<PlacedItem>& items, size_t from, size_t e
   return page;
 }
 
+// Whether both items are in the pending list of one group, or in the index of one consumer.
+bool InOnePendingList(const char* one, const char* other) {
+  const std::string_view record = RecordOf(one);
+  if (!IsPendingEntry(record)) return false;
+  const size_t numbers = TagOf(record) == RecordTag::kIndexed ? 2 : 1;
+  return RecordOf(other).starts_with(record.substr(0, 1 + numbers * sizeof(uint32_t)));
+}
+
+// A list of pending entries grows at its end, although other records follow it. If such a list
+// reaches from the middle of the page to the changed item and ends there, the cut goes behind it,
+// so that its pages become full. Pages of many short lists are still divided in the middle.
+size_t CutOfRecords(const std::vector<PlacedItem>& items, size_t middle, const char* changed) {
+  size_t end = middle;
+  while (end < items.size() && InOnePendingList(items[middle - 1].item, items[end].item)) ++end;
+  return end < items.size() && items[end - 1].item == changed ? end : middle;
+}
+
 // How many items stay in a page that is divided; 0: it cannot be.
 size_t CutOf(const PageTree& tree, const PageOrder& order, const PageTree::Place& place, size_t at,
              const std::vector<PlacedItem>& items) {
@@ -50,6 +67,7 @@ size_t CutOf(const PageTree& tree, const PageOrder& order, const PageTree::Place
   for (size_t bytes = 0; bytes < run.size() / 2 && cut + 1 < items.size(); ++cut)
     bytes += BytesOfItem(items[cut].item, order.kind).size();
   cut = std::max<size_t>(cut, 1);
+  if (order.kind.records) return CutOfRecords(items, cut, run.data() + at);
   if (!order.kind.hashed) return cut;
   // Names of one hash stay together.
   const auto differs = [&](size_t i) { return items[i].key != items[i - 1].key; };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/pack_limits.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -76,15 +77,86 @@ void EraseIfPresent(CollectionEditor& stream, const RecordKey& key) {
   if (const auto place = FindRecord(stream.view(), key)) EraseRecord(stream, *place);
 }
 
-void PutIndexed(CollectionEditor& stream, uint32_t group, const PendingEntry& entry) {
-  char record[kPendingBytes] = {static_cast<char>(RecordTag::kIndexed)};
-  PutNumber(record, kGroupAt, group);
-  PutNumber(record, kInGroupAt, entry.consumer);
-  PutId(record, kIndexedIdAt, entry.id);
-  PutField(record, kIndexedDeliveredAt, entry.delivered_ms);
-  PutField(record, kIndexedDeliveriesAt, entry.deliveries);
-  RecordPlace there = FindOrInsert(stream, {record, sizeof(record)});
-  if (there.at != 0) std::memcpy(WritableRecord(stream, there), record, sizeof(record));
+// A pending entry or its copy in the index, encoded as an item of a run.
+struct PendingItem {
+  static PendingItem InList(uint32_t group, const PendingEntry& entry) {
+    PendingItem item{.bytes = {static_cast<char>(RecordTag::kPending)}};
+    PutNumber(item.bytes, kGroupAt, group);
+    PutId(item.bytes, kInGroupAt, entry.id);
+    PutField(item.bytes, kDeliveredAt, entry.delivered_ms);
+    PutField(item.bytes, kDeliveriesAt, entry.deliveries);
+    PutField(item.bytes, kConsumerAt, entry.consumer);
+    return item;
+  }
+  static PendingItem InIndex(uint32_t group, const PendingEntry& entry) {
+    PendingItem item{.bytes = {static_cast<char>(RecordTag::kIndexed)}};
+    PutNumber(item.bytes, kGroupAt, group);
+    PutNumber(item.bytes, kInGroupAt, entry.consumer);
+    PutId(item.bytes, kIndexedIdAt, entry.id);
+    PutField(item.bytes, kIndexedDeliveredAt, entry.delivered_ms);
+    PutField(item.bytes, kIndexedDeliveriesAt, entry.deliveries);
+    return item;
+  }
+  std::string_view record() const { return {bytes, sizeof(bytes)}; }
+
+  char head = static_cast<char>(kShortString + kPendingBytes);
+  char bytes[kPendingBytes];
+};
+static_assert(kShortString + kPendingBytes < kMediumString);
+static_assert(sizeof(PendingItem) == 1 + kPendingBytes);
+
+// Returns the entry that the item replaced, if there was one.
+std::optional<PendingEntry> PutItem(CollectionEditor& stream, const PendingItem& item) {
+  RecordPlace there = FindOrInsert(stream, item.record());
+  if (there.at == 0) return std::nullopt;
+  const PendingEntry before = PendingEntry::Of(RecordAt(stream.view(), there));
+  std::memcpy(WritableRecord(stream, there), item.bytes, sizeof(item.bytes));
+  return before;
+}
+
+// Inserts the first of the ascending items in one step, up to the one that overfills their page.
+// Returns their number, which is 0 unless they are all new and belong in the same gap.
+size_t InsertTogether(CollectionEditor& stream, std::span<const PendingItem> items) {
+  const RecordKey first = RecordKey::Of(items.front().record());
+  const RecordCut cut = CutAt(stream.view(), first, true);
+  if (cut.last != nullptr && first.Compare(RecordOf(cut.last)) == 0) return 0;
+  const size_t most = stream.object() ? kMostPageBytes : MostPackBytes(ValueType::kStream);
+  const size_t room = most - std::min(most, cut.run.size());
+  items = items.first(std::min(items.size(), room / sizeof(PendingItem) + 1));
+  // The record behind the gap cannot decide this. If the gap ends its page, the search key of the
+  // next page may be lower than that page's first record.
+  if (CutAt(stream.view(), RecordKey::Of(items.back().record()), true).next != cut.next) return 0;
+  RecordPlace place = cut.NextPlace();
+  char* out =
+      stream.Splice(place.place, place.at, 0, items.size_bytes(), static_cast<int>(items.size()));
+  std::memcpy(out, items.data(), items.size_bytes());
+  place.at += items.size_bytes() - sizeof(PendingItem);
+  SettleRecord(stream, place);
+  return items.size();
+}
+
+// Puts ascending items, and returns the entries that they replaced.
+std::vector<PendingEntry> PutItems(CollectionEditor& stream, std::span<const PendingItem> items) {
+  std::vector<PendingEntry> replaced;
+  // After a replacement, the next entry is probably pending too.
+  for (bool expects_new = true; !items.empty();) {
+    const size_t inserted = expects_new && items.size() > 1 ? InsertTogether(stream, items) : 0;
+    if (inserted == 0) {
+      const auto before = PutItem(stream, items.front());
+      if (before) replaced.push_back(*before);
+      expects_new = !before;
+    }
+    items = items.subspan(std::max<size_t>(inserted, 1));
+  }
+  return replaced;
+}
+
+// Erases the copy of an entry in the index if another consumer has taken the entry.
+void EraseOldCopy(CollectionEditor& stream, uint32_t group, const PendingEntry& before,
+                  uint32_t taker) {
+  // While a payload is decoded, an entry has a number that no consumer can have.
+  if (before.consumer != taker && before.consumer <= kMostNumber)
+    EraseIfPresent(stream, RecordKey::Indexed(group, before.consumer, before.id));
 }
 
 // The lowest that none of them has, once the highest was given away.
@@ -262,6 +334,15 @@ void PutConsumer(CollectionEditor& stream, const StreamConsumer& consumer) {
                     consumer);
 }
 
+void CountOffPending(CollectionEditor& stream, uint32_t group, uint32_t consumer,
+                     uint64_t entries) {
+  if (entries == 0) return;
+  char* record = WritableAt(stream, RecordKey::Consumer(group, consumer));
+  const auto pending = FieldAt<uint64_t>({record, kConsumerBytes}, kPendingAt);
+  HF_CHECK(pending >= entries);
+  PutField(record, kPendingAt, pending - entries);
+}
+
 void EraseConsumer(CollectionEditor& stream, StreamGroup& group, const StreamConsumer& consumer) {
   HF_CHECK(group.consumers > 0 && group.pending >= consumer.pending);
   std::vector<StreamId> pending;
@@ -296,23 +377,30 @@ std::optional<PendingEntry> FindPending(const CollectionView& stream, uint32_t g
 std::optional<PendingEntry> PutPending(CollectionEditor& stream, uint32_t group,
                                        const PendingEntry& entry) {
   HF_CHECK(group <= kMostNumber);
-  char record[kPendingBytes] = {static_cast<char>(RecordTag::kPending)};
-  PutNumber(record, kGroupAt, group);
-  PutId(record, kInGroupAt, entry.id);
-  PutField(record, kDeliveredAt, entry.delivered_ms);
-  PutField(record, kDeliveriesAt, entry.deliveries);
-  PutField(record, kConsumerAt, entry.consumer);
-  RecordPlace there = FindOrInsert(stream, {record, sizeof(record)});
-  std::optional<PendingEntry> before;
-  if (there.at != 0) {
-    before = PendingEntry::Of(RecordAt(stream.view(), there));
-    std::memcpy(WritableRecord(stream, there), record, sizeof(record));
-  }
-  // While a payload is decoded, an entry has a number that no consumer can have.
-  if (before && before->consumer != entry.consumer && before->consumer <= kMostNumber)
-    EraseIfPresent(stream, RecordKey::Indexed(group, before->consumer, entry.id));
-  if (entry.consumer <= kMostNumber) PutIndexed(stream, group, entry);
+  const auto before = PutItem(stream, PendingItem::InList(group, entry));
+  if (before) EraseOldCopy(stream, group, *before, entry.consumer);
+  if (entry.consumer <= kMostNumber) PutItem(stream, PendingItem::InIndex(group, entry));
   return before;
+}
+
+std::vector<PendingEntry> PutAllPending(CollectionEditor& stream, uint32_t group,
+                                        std::span<const StreamId> ids, PendingEntry entry) {
+  HF_CHECK(group <= kMostNumber && entry.consumer <= kMostNumber);
+  HF_DCHECK(std::ranges::adjacent_find(ids, std::greater_equal<>()) == ids.end());
+  std::vector<PendingItem> items;
+  items.reserve(ids.size());
+  const auto put_all = [&](const auto& encode) {
+    items.clear();
+    for (const StreamId& id : ids) {
+      entry.id = id;
+      items.push_back(encode(group, entry));
+    }
+    return PutItems(stream, items);
+  };
+  std::vector<PendingEntry> replaced = put_all(PendingItem::InList);
+  for (const PendingEntry& before : replaced) EraseOldCopy(stream, group, before, entry.consumer);
+  put_all(PendingItem::InIndex);
+  return replaced;
 }
 
 std::optional<PendingEntry> ErasePending(CollectionEditor& stream, uint32_t group,

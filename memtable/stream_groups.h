@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -86,6 +87,8 @@ uint32_t NextConsumerNumber(const CollectionView& stream, uint32_t group);
 StreamConsumer AddConsumer(CollectionEditor& stream, StreamGroup& group, std::string_view name,
                            int64_t seen_ms);
 void PutConsumer(CollectionEditor& stream, const StreamConsumer& consumer);
+// Subtracts from a consumer's number of pending entries.
+void CountOffPending(CollectionEditor& stream, uint32_t group, uint32_t consumer, uint64_t entries);
 // With what he has pending.
 void EraseConsumer(CollectionEditor& stream, StreamGroup& group, const StreamConsumer& consumer);
 std::vector<StreamConsumer> ConsumersOf(const CollectionView& stream, uint32_t group);
@@ -96,6 +99,11 @@ std::optional<PendingEntry> FindPending(const CollectionView& stream, uint32_t g
 // Returns what was pending under its id before.
 std::optional<PendingEntry> PutPending(CollectionEditor& stream, uint32_t group,
                                        const PendingEntry& entry);
+// Does what PutPending does for each of the IDs, which ascend, with the other fields of `entry`. It
+// searches once for each page that it fills, and it reads only pages that PutPending would read.
+// Returns the entries that were pending before.
+std::vector<PendingEntry> PutAllPending(CollectionEditor& stream, uint32_t group,
+                                        std::span<const StreamId> ids, PendingEntry entry);
 // Returns the entry that it erased, if there was one.
 std::optional<PendingEntry> ErasePending(CollectionEditor& stream, uint32_t group,
                                          const StreamId& id);
@@ -106,7 +114,6 @@ class PendingWalk {
  public:
   PendingWalk(const CollectionView& stream, uint32_t group, const StreamId& from)
       : group_(group), records_(stream, CutAt(stream, RecordKey::Pending(group, from), false)) {}
-  PendingWalk(const RecordWalk& records, uint32_t group) : group_(group), records_(records) {}
   bool Next(PendingEntry& entry);
 
  private:

@@ -35,10 +35,7 @@ void GroupChange::CountOff(const PendingEntry& entry) {
     --consumer_.pending;
     return;
   }
-  auto other = memtable::ConsumerAt(stream_.view(), group_.number, entry.consumer);
-  HF_CHECK(other && other->pending > 0);
-  --other->pending;
-  memtable::PutConsumer(stream_, *other);
+  memtable::CountOffPending(stream_, group_.number, entry.consumer, 1);
 }
 
 void GroupChange::Take(const StreamId& id, int64_t delivered_ms, uint64_t deliveries) {
@@ -53,6 +50,16 @@ void GroupChange::Take(const StreamId& id, int64_t delivered_ms, uint64_t delive
     ++group_.pending;
   }
   ++consumer_.pending;
+}
+
+void GroupChange::TakeAll(std::span<const StreamId> ids) {
+  if (ids.size() == 1) return Take(ids.front(), now_ms_, 1);
+  const std::vector<PendingEntry> replaced = memtable::PutAllPending(
+      stream_, group_.number, ids,
+      {.id = {}, .delivered_ms = now_ms_, .deliveries = 1, .consumer = consumer_.number});
+  for (const PendingEntry& before : replaced) CountOff(before);
+  group_.pending += ids.size() - replaced.size();
+  consumer_.pending += ids.size();
 }
 
 void GroupChange::Forget(const PendingEntry& entry) {

@@ -36,6 +36,8 @@ class GroupChange {
   }
   // The entry is pending at this consumer's from now on, whoever had it.
   void Take(const memtable::StreamId& id, int64_t delivered_ms, uint64_t deliveries);
+  // Takes entries with ascending IDs as delivered now, for the first time.
+  void TakeAll(std::span<const memtable::StreamId> ids);
   // It is pending no longer.
   void Forget(const memtable::PendingEntry& entry);
 

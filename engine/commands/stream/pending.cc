@@ -1,7 +1,7 @@
 // Entries that consumers were given and have not acknowledged.
 #include <algorithm>
 #include <string>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/shared/collections.h"
@@ -9,7 +9,6 @@
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
-#include "holdfast/check.h"
 #include "memtable/stream_groups.h"
 
 namespace holdfast::commands {
@@ -35,23 +34,24 @@ void XAck(CommandContext& ctx) {
   if (!ids) return;
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
-  std::unordered_map<uint32_t, uint64_t> acknowledged;  // by consumer
+  // The entries usually belong to one consumer, whose record is then written only once.
+  uint32_t consumer = 0;
+  uint64_t of_consumer = 0;
   int64_t count = 0;
   for (const StreamId& id : *ids) {
     // A command that acknowledges nothing must not count as a change.
     if (count == 0 && !memtable::FindPending(change.view(), group->number, id)) continue;
     const auto waits = memtable::ErasePending(change.Edit(), group->number, id);
     if (!waits) continue;
-    ++acknowledged[waits->consumer];
+    if (waits->consumer != consumer)
+      memtable::CountOffPending(change.Edit(), group->number, consumer,
+                                std::exchange(of_consumer, 0));
+    consumer = waits->consumer;
+    ++of_consumer;
     ++count;
   }
-  for (const auto& [number, entries] : acknowledged) {
-    auto consumer = memtable::ConsumerAt(change.view(), group->number, number);
-    HF_CHECK(consumer && consumer->pending >= entries);
-    consumer->pending -= entries;
-    memtable::PutConsumer(change.Edit(), *consumer);
-  }
   if (count > 0) {
+    memtable::CountOffPending(change.Edit(), group->number, consumer, of_consumer);
     group->pending -= static_cast<uint64_t>(count);
     memtable::PutGroup(change.Edit(), *group);
   }

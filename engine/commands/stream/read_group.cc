@@ -195,6 +195,7 @@ class GroupRead {
     const memtable::StreamHead head = memtable::HeadOf(stream);
     const StreamId first = memtable::FirstEntryId(stream).value_or(StreamId());
     std::vector<StreamId> ids;
+    ids.reserve(delivery.entries.size());
     StreamGroup& group = changed.group();
     for (const StreamEntry& entry : delivery.entries) {
       ids.push_back(entry.id);
@@ -205,7 +206,7 @@ class GroupRead {
       group.last_id = entry.id;
     }
     if (!parsed_.acknowledged) {
-      for (const StreamId& id : ids) changed.Take(id, ctx_.now_ms, 1);
+      changed.TakeAll(ids);
       changed.SetActive();
       LogPending(ctx_, KeyOf(delivery.stream), parsed_.group, parsed_.consumer, ids, ctx_.now_ms,
                  1);

@@ -486,6 +486,83 @@ TEST_P(PendingIndexTest, APartlyIndexedConsumerIsErasedCompletely) {
 
 INSTANTIATE_TEST_SUITE_P(Ids, PendingIndexTest, testing::Values(12, 600));
 
+// One stream gets its pending entries in batches, and the other gets them one by one.
+class PendingBatchTest : public testing::Test {
+ protected:
+  PendingBatchTest() {
+    for (StreamHolder* holder : {&batched_, &single_}) holder->Append({1, 0}, {"f", "v"});
+  }
+  // Gives the consumer every `step`th ID of the range, and returns how many were pending before.
+  size_t Put(uint32_t consumer, uint64_t first, uint64_t end, uint64_t step = 1) {
+    PendingEntry entry{.id = {}, .delivered_ms = ++now_ms_, .consumer = consumer};
+    std::vector<StreamId> ids;
+    std::vector<std::pair<StreamId, uint32_t>> expected;
+    single_.Edit([&](CollectionEditor& stream) {
+      for (uint64_t ms = first; ms < end; ms += step) {
+        entry.id = ids.emplace_back(ms, 0);
+        if (const auto before = PutPending(stream, 0, entry))
+          expected.emplace_back(before->id, before->consumer);
+      }
+    });
+    std::vector<std::pair<StreamId, uint32_t>> replaced;
+    batched_.Edit([&](CollectionEditor& stream) {
+      for (const PendingEntry& before : PutAllPending(stream, 0, ids, entry))
+        replaced.emplace_back(before.id, before.consumer);
+    });
+    EXPECT_EQ(replaced, expected);
+    ExpectWhole(batched_.view());
+    EXPECT_TRUE(FoundRecords(batched_.view()) == FoundRecords(single_.view()));
+    return replaced.size();
+  }
+  void Erase(uint64_t first, uint64_t end) {
+    for (StreamHolder* holder : {&batched_, &single_}) {
+      holder->Edit([&](CollectionEditor& stream) {
+        for (uint64_t ms = first; ms < end; ++ms) ErasePending(stream, 0, {ms, 0});
+      });
+    }
+  }
+  // Returns the records that a search finds, which excludes any that lie in the wrong page.
+  static Fields FoundRecords(const CollectionView& stream) {
+    Fields records;
+    RecordWalk walk(stream, CutAtRank(stream, 0));
+    for (std::string_view record = walk.Next(); !record.empty(); record = walk.Next()) {
+      if (FindRecord(stream, RecordKey::Of(record))) records.emplace_back(record);
+    }
+    return records;
+  }
+
+  StreamHolder batched_;
+  StreamHolder single_;
+  int64_t now_ms_ = 0;
+};
+
+TEST_F(PendingBatchTest, ABatchCrossesPagesAndMeetsPendingEntries) {
+  EXPECT_EQ(Put(0, 100, 110, 2), 0u);
+  EXPECT_EQ(Put(1, 90, 120), 5u);
+  ASSERT_EQ(batched_.view().object(), nullptr);
+  EXPECT_EQ(Put(2, 200, 900, 7), 0u);
+  ASSERT_NE(batched_.view().object(), nullptr);
+  EXPECT_EQ(Put(1, 1, 1000), 130u);
+  EXPECT_EQ(Put(0, 900, 1300), 100u);
+}
+
+// A page keeps its search key when its first records are erased.
+TEST_F(PendingBatchTest, ABatchIsDividedAtTheSearchKeyOfAPage) {
+  Put(0, 1, 400);
+  for (uint64_t first = 1; first < 380; first += 7) {
+    Erase(first, first + 20);
+    ASSERT_EQ(Put(0, first, first + 20), 0u);
+  }
+}
+
+TEST_F(PendingBatchTest, GrowingListsFillTheirPages) {
+  constexpr uint64_t kEntries = 2400;
+  for (uint64_t i = 0; i < kEntries / 100; ++i) Put(i % 2, 100 * i, 100 * (i + 1));
+  const uint64_t full_pages = 2 * kEntries / (kMostPageBytes / (1 + kPendingBytes));
+  for (const StreamHolder* holder : {&batched_, &single_})
+    EXPECT_LE(holder->view().object()->pages.pages(), full_pages * 11 / 10);
+}
+
 TEST(PendingIndexCheckTest, LengthAndOrderAreChecked) {
   const auto check = [](const Fields& records) {
     std::string run = EmptyRun();

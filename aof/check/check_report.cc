@@ -20,7 +20,10 @@ constexpr uint32_t kDefaultDatabases = 16;
 
 // What a data set as of a cut makes its collections with, and of which type these are.
 constexpr std::pair<std::string_view, std::string_view> kFilling[] = {
-    {"HSET", "hash"}, {"RPUSH", "list"}, {"SADD", "set"}, {"ZADD", "zset"}};
+    {"HSET", "hash"}, {"RPUSH", "list"}, {"SADD", "set"}, {"ZADD", "zset"}, {"XADD", "stream"}};
+// After its first XADD, a stream gets its groups and counters from these.
+constexpr std::string_view kCompletingStream[] = {"XACK",   "XCLAIM", "XDEL",
+                                                  "XGROUP", "XSETID", "XTRIM"};
 
 std::string JsonString(std::string_view text) {
   std::string out = "\"";
@@ -98,11 +101,23 @@ void CheckReport::Count(const LogBatch& batch, bool holds_keys) {
   }
 }
 
-// SET key value [PXAT ms], or one of those that fill a collection and give it its expiry. False: it
-// is something else.
+// Counts SET key value [PXAT ms], the RESTORE of a stream, and the commands that fill a collection
+// and give it its expiry. Returns false for any other command.
 bool CheckReport::CountKey(std::string_view name, uint32_t database,
                            std::span<const std::string_view> args) {
-  const bool same = filled_.database == database && filled_.key == args[1];
+  const bool same = filled_.database == database && filled_.key == args[name == "XGROUP" ? 2 : 1];
+  if (std::ranges::find(kCompletingStream, name) != std::end(kCompletingStream))
+    return same && filled_.type == "stream";
+  // Only the reader of RDB files puts RESTORE into a data set, and only for a small stream.
+  if (name == "RESTORE" && args.size() > 3) {
+    CountFilled();
+    filled_ = {.database = database,
+               .key = std::string(args[1]),
+               .type = "stream",
+               .expiry_ms = args[2] == "0" ? std::nullopt : ParseInteger(args[2]),
+               .bytes = args[3].size()};
+    return true;
+  }
   if (name == "PEXPIREAT" && same && !filled_.type.empty()) {
     filled_.expiry_ms = ParseInteger(args[2]);
     return true;

@@ -10,6 +10,9 @@
 
 #include "aof/check/checker.h"
 #include "aof/read/log_recovery.h"
+#include "memtable/rdb/stream_rdb.h"
+#include "memtable/stream_groups.h"
+#include "snapshot/rdb/rdb_reader.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/unit/aof/log_text.h"
 #include "tests/unit/snapshot/rdb/rdb_text.h"
@@ -352,6 +355,40 @@ TEST(RdbCheckTest, ADumpByItselfAndInADirectory) {
   EXPECT_EQ(Check(disk, {"--export", "/out", "/d"}, console), aof::kCheckSound);
   EXPECT_EQ(disk.Contents("/out"), Resp({"SET", "a", "1"}) + Resp({"SELECT", "3"}) +
                                        Resp({"SET", "b", "two", "PXAT", "5000"}));
+}
+
+// Returns a stream with one entry, which is pending, as an RDB file holds it.
+std::string StreamWithValueOf(size_t bytes) {
+  const auto order = memtable::PageOrder::Of(ValueType::kStream, {});
+  const auto object = memtable::Collection::Of(memtable::EmptyStreamRun(), order);
+  memtable::CollectionEditor stream(*object, order);
+  memtable::StreamHead head;
+  const std::string value(bytes, 'v');
+  const std::string_view fields[] = {"f", value};
+  memtable::AppendEntry(stream, head, {3, 0}, fields, {});
+  memtable::SetHead(stream, head);
+  memtable::StreamGroup group = memtable::AddGroup(stream, "g", {3, 0}, 1);
+  memtable::StreamConsumer consumer = memtable::AddConsumer(stream, group, "c", 1);
+  memtable::PutPending(stream, group.number, {.id = {3, 0}, .consumer = consumer.number});
+  group.pending = consumer.pending = 1;
+  memtable::PutConsumer(stream, consumer);
+  memtable::PutGroup(stream, group);
+  std::string body;
+  memtable::EncodeStream(body, stream.view(), memtable::RdbType::kStreamListpacks3, true);
+  return body;
+}
+
+TEST(RdbCheckTest, AStreamIsOneKeyAndNoWrite) {
+  for (const size_t bytes : {size_t{1}, size_t{RdbReader::kSmallStreamBytes}}) {
+    const std::string body = StreamWithValueOf(bytes);
+    SimulatedFileSystem disk;
+    disk.SetContents("/dump.rdb", RdbText().Value("s", body).ExpireMs(5000).Value("t", body).End());
+    TestConsole console;
+    ASSERT_EQ(Check(disk, {"--stats", "/dump.rdb"}, console), aof::kCheckSound) << console.text;
+    EXPECT_TRUE(console.Says(bytes == 1 ? "  RESTORE" : "  XCLAIM")) << console.text;
+    EXPECT_TRUE(console.Says(" 2  stream keys, 1 of them with a time to live")) << console.text;
+    EXPECT_FALSE(console.Says("the biggest writes")) << console.text;
+  }
 }
 
 TEST(RdbCheckTest, DamageInABaseIsNamedAndNeverCut) {

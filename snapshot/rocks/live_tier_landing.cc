@@ -14,6 +14,26 @@
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
+namespace {
+
+// A queue that is being drained begins with the deletions of all its consumed pieces. A plain seek
+// would read all of them, and the pieces under them, until a compaction has removed both.
+constexpr uint64_t kMostSkippedChunks = 16;
+
+// Returns the id of the first value that has a chunk or a piece from this key on, or 0 if there is
+// none. A run of deleted pieces counts too, if the iterator gives up in it.
+Result<uint64_t> SeekValue(rocksdb::Iterator& chunks, std::string_view from) {
+  chunks.Seek(ToSlice(from));
+  if (chunks.Valid()) return FromBigEndian(ToView(chunks.key()));
+  std::string deleted;
+  const rocksdb::Status status = chunks.status().IsIncomplete()
+                                     ? chunks.GetProperty("rocksdb.iterator.internal-key", &deleted)
+                                     : chunks.status();
+  HF_TRY_STATUS(FromRocks(status, "looking for unreferenced long values"));
+  return deleted.empty() ? 0 : FromBigEndian(deleted);
+}
+
+}  // namespace
 
 // What is to be in the files, gathered in any order. Files that were not taken in are removed.
 class LiveTier::Landing {
@@ -421,21 +441,23 @@ Status LiveTier::LookForLostRows(uint64_t value_id) {
 // What may be nameless, or have names that it lost. Others land meanwhile, so it is asked again.
 uint64_t LiveTier::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
                                 std::vector<uint64_t>& suspects) {
-  const auto chunk = database_->Iterate(kChunks, nullptr);
+  rocksdb::ReadOptions options = database_->read;
+  options.max_skippable_internal_keys = kMostSkippedChunks;
+  const std::unique_ptr<rocksdb::Iterator> chunks(
+      database_->db->NewIterator(options, database_->family(kChunks)));
   // What cannot be read stays, and does not keep the others.
   const auto skip = [this](const Error& error) { database_->errors->Note(error); };
   uint64_t next = from;
   for (size_t looked = 0; looked < at_most; ++looked) {
-    chunk->Seek(ToSlice(BigEndianKey(next)));
-    const Status sought = FromRocks(chunk->status(), "looking for unreferenced long values");
-    if (!sought) skip(sought.error());
-    if (!sought && ++next < database_->next_value_id.load()) continue;
-    if (!chunk->Valid()) return 0;
-    const uint64_t value_id = FromBigEndian(ToView(chunk->key()));
+    const Result<uint64_t> found = SeekValue(*chunks, BigEndianKey(next));
+    if (!found) skip(found.error());
+    if (!found && ++next < database_->next_value_id.load()) continue;
+    const uint64_t value_id = found.value_or(0);
+    if (value_id == 0) return 0;
     HF_CHECK(value_id >= next && value_id < database_->next_value_id.load());
     next = value_id + 1;
-    chunk->Seek(ToSlice(NumberedPieceKey(value_id, 0)));  // The chunks of a string come first.
-    if (chunk->Valid() && FromBigEndian(ToView(chunk->key())) == value_id) {
+    // The chunks of a string come before its pieces.
+    if (SeekValue(*chunks, NumberedPieceKey(value_id, 0)).value_or(0) == value_id) {
       if (const Status looked_for = LookForLostRows(value_id); !looked_for)
         skip(looked_for.error());
     }

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <rocksdb/perf_context.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -158,6 +159,22 @@ TEST_F(PieceCollectorTest, AValueWithoutARowStaysWhileATreeHoldsIt) {
   list.reset();
   SweepValues();
   EXPECT_EQ(tier_->ValuesFreed(), 1U);
+}
+
+// The search runs every second, and a drained queue begins with millions of deleted pieces.
+TEST_F(PieceCollectorTest, TheSearchForUnreferencedValuesDoesNotWalkDeletedPieces) {
+  ASSERT_EQ(LandChanged("a", kElements, 1), list_pieces_);
+  ASSERT_EQ(Collect(/*short_of_room=*/false), list_pieces_);
+  const uint64_t before = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  SweepValues();
+  const uint64_t skipped = rocksdb::get_perf_context()->internal_delete_skipped_count - before;
+  EXPECT_GT(skipped, 0U);
+  EXPECT_LT(skipped, kElements / 4);
+  ExpectElements(*Load("a"), kElements, 1);
+  EraseRow("a");
+  EXPECT_EQ(tier_->ValuesFreed(), 1U);
+  SweepValues();
+  EXPECT_EQ(tier_->ValuesFreed(), 1U) << "A value is freed only once.";
 }
 
 TEST_F(PieceCollectorTest, PiecesThatLandAheadOfTheirRowStay) {

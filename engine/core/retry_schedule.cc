@@ -11,6 +11,10 @@ using commands::WaitReason;
 
 namespace {
 
+// A retry that waits for memory searches for victims, which is slow when all of them are on their
+// way to the tier. A full probe would take the processor from the threads that write them.
+constexpr size_t kMemoryProbeSize = 2;
+
 struct WakeRule {
   mail::WakeSignal* signal = nullptr;
   int64_t probe_interval_ns = RetrySchedule::kNever;
@@ -146,7 +150,7 @@ void RetrySchedule::TakeDueOf(WaitReason reason, int64_t now_ns, int64_t until_n
     TakeOldest(queue, queue.ids.size(), WaitReason::kNone, due);
   } else if (!queue.ids.empty() && queue.probe_ns <= until_ns) {
     queue.probe_ns = now_ns + WakeRuleFor(core_, reason).probe_interval_ns;
-    TakeOldest(queue, kProbeSize, reason, due);
+    TakeOldest(queue, reason == WaitReason::kMemory ? kMemoryProbeSize : kProbeSize, reason, due);
   }
   if (queue.ids.empty()) queue.release_ns = queue.probe_ns = kNever;
   next_ns_ = std::min({next_ns_, queue.release_ns, queue.probe_ns});

@@ -5,7 +5,7 @@
 //
 // - Its deadline passes.
 // - The signal for its reason is notified. This makes all commands with that reason due.
-// - It is probed. A probe retries the oldest kProbeSize commands with one reason, and those that
+// - It is probed. A probe retries up to kProbeSize commands of a reason, oldest first. Those that
 //   fail go to the back of the queue. Each probed command that gets through makes two more due. So
 //   a few waiters are all retried at every probe, and many waiters cost no more than a few.
 //

@@ -70,18 +70,25 @@ TEST_F(RetryScheduleTest, TheEarliestDeadlineCounts) {
 }
 
 TEST_F(RetryScheduleTest, ProbesCostTheSameForAnyNumberOfWaitersAndReachThemAll) {
-  constexpr uint64_t kRounds = 100;
+  constexpr int64_t kRounds = 100;
+  constexpr int64_t kIntervalNs = 10 * kMs;
   for (uint64_t id = 0; id < kRounds * RetrySchedule::kProbeSize; ++id)
-    Park(id, {.reason = WaitReason::kMemory});
+    Park(id, {.reason = WaitReason::kDiskSpace});
   std::set<uint64_t> tried;
-  for (int64_t now_ns = kMs; now_ns <= static_cast<int64_t>(kRounds) * kMs; now_ns += kMs) {
+  for (int64_t now_ns = kIntervalNs; now_ns <= kRounds * kIntervalNs; now_ns += kIntervalNs) {
     ASSERT_EQ(schedule_.next_ns(), now_ns);
     const Ids ids = DueAt(now_ns);
     ASSERT_EQ(ids.size(), RetrySchedule::kProbeSize);
-    for (const uint64_t id : ids) Park(id, {.reason = WaitReason::kMemory}, now_ns);
+    for (const uint64_t id : ids) Park(id, {.reason = WaitReason::kDiskSpace}, now_ns);
     tried.insert(ids.begin(), ids.end());
   }
   EXPECT_EQ(tried.size(), kRounds * RetrySchedule::kProbeSize);
+}
+
+TEST_F(RetryScheduleTest, OnlyTwoWaitersForMemoryAreProbedAtATime) {
+  for (uint64_t id = 0; id < 5; ++id) Park(id, {.reason = WaitReason::kMemory});
+  EXPECT_EQ(DueAt(kMs), (Ids{0, 1}));
+  EXPECT_EQ(DueAt(2 * kMs), (Ids{2, 3}));
 }
 
 TEST_F(RetryScheduleTest, SuccessfulProbesReleaseAllWaitersWithoutDelay) {

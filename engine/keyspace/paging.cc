@@ -234,9 +234,12 @@ PagesShed Paging::ShedNext(bool expiring_only) {
 
 // ---- the hand
 
+// To evict a partly cold collection whole would also evict its nodes, which are used far more often
+// than its pages. So that waits until little more than its roots is left.
 bool Paging::ShedsPages(const Entry& entry) const {
+  constexpr uint64_t kMostRootBytes = uint64_t{4} << 10;
   const Collection* object = entry.object();
-  return object != nullptr && object->listing != nullptr && object->TreeBytes() > kMostRowBytes &&
+  return object != nullptr && object->listing != nullptr && object->TreeBytes() > kMostRootBytes &&
          BelongsInRing(*object);
 }
 

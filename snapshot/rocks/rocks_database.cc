@@ -26,6 +26,9 @@ constexpr int kMostRuns = 10;
 // Most of what a read costs is to decompress a block: 14.5 us with blocks of 8 KiB, 11.8 with these
 // (JSON rows of 200 bytes, which take 7% more disk so).
 constexpr size_t kBlockBytes = size_t{4} << 10;
+// An index stores one key in so many whole, and the others as differences. The keys of neighbouring
+// pieces differ only in their last bytes, and the indexes count towards `maxmemory`.
+constexpr int kIndexRestartInterval = 8;
 // The manifest lies in memory, and is written anew when it is so long. One of a terabyte's tables
 // takes as much.
 constexpr uint64_t kManifestBytes = uint64_t{4} << 20;
@@ -39,6 +42,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   // What is read again and again is in memory as a key: blocks are left to the page cache.
   table.no_block_cache = true;
   table.block_size = kBlockBytes;
+  table.index_block_restart_interval = kIndexRestartInterval;
   table.format_version = 5;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBits));
   // Filters and indexes stay in memory with their open files, never in competition with blocks.

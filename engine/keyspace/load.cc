@@ -158,11 +158,11 @@ LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, c
   if (missing.empty()) return Presence::kThere;
   const bool is_limited =
       most_page_bytes_ != 0 && PartlyCold(key)->type() != memtable::ValueType::kString;
-  if (is_limited && NeededBytes(missing) > most_page_bytes_) {
+  if (const uint64_t needed = is_limited ? NeededBytes(missing) : 0; needed > most_page_bytes_) {
     error_ = {ErrorCode::kDenied,
               fmt::format("command needs {} bytes of a collection from disk, which is more than "
                           "'cold-collection-limit' ({})",
-                          NeededBytes(missing), most_page_bytes_)};
+                          needed, most_page_bytes_)};
     return Presence::kFailed;
   }
   if (AreMany(missing)) kept_pages_.push_back(Paging::KeepPages(*PartlyCold(key)->object()));
@@ -190,9 +190,11 @@ LoadSet::Presence LoadSet::WantParts(Keyspace& keyspace, const KeyHandle& key,
   PinResident(keyspace, key);
   std::shared_ptr<Load> own;
   for (const memtable::MissingPart& part : missing) {
-    if (const auto* slot = residency.FindPiece((*part.hold)->value()->id(), part.piece.number)) {
-      const bool failed = slot->load->state == Load::State::kFailed;
-      if (failed && part.ahead) continue;
+    const auto* slot = residency.FindPiece((*part.hold)->value()->id(), part.piece.number);
+    const bool failed = slot != nullptr && slot->load->state == Load::State::kFailed;
+    if (failed && part.ahead) continue;
+    // If reading ahead has failed, another piece of that load may be the cause.
+    if (slot != nullptr && !(failed && slot->load->pieces->ahead)) {
       if (failed) {
         error_ = slot->load->error;
         Pin(slot->load);

@@ -34,16 +34,20 @@ const ShardResidency::PieceSlot* ShardResidency::FindPiece(uint64_t value_id,
 void ShardResidency::AddPiece(const std::shared_ptr<Load>& load, const memtable::PieceRef& piece) {
   std::vector<memtable::PieceRef>& pieces = load->pieces->pieces;
   const PieceName name{load->pieces->value_id(), piece.number};
-  const bool added = pieces_.emplace(name, PieceSlot{load, pieces.size()}).second;
-  HF_CHECK(added);
+  PieceSlot& slot = pieces_[name];
+  HF_CHECK(slot.load == nullptr || slot.load->state == Load::State::kFailed);
+  slot = {load, pieces.size()};
   pieces.push_back(piece);
 }
 
 void ShardResidency::DropIfIdle(const Load& load) {
   if (load.pins > 0 || load.state == Load::State::kReading) return;
   if (load.pieces != nullptr) {
-    for (const memtable::PieceRef& piece : load.pieces->pieces)
-      pieces_.erase({load.pieces->value_id(), piece.number});
+    for (const memtable::PieceRef& piece : load.pieces->pieces) {
+      // If the load has failed, another one may have taken the piece over.
+      const auto slot = pieces_.find({load.pieces->value_id(), piece.number});
+      if (slot != pieces_.end() && slot->second.load.get() == &load) pieces_.erase(slot);
+    }
     return;
   }
   const size_t dropped = loads_.erase({load.space, load.ref.hash, load.name});

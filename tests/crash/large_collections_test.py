@@ -361,12 +361,38 @@ def case_damaged_table_file(fixture):
                 elif value(number) not in raw:
                     raise Failed("%s is answered %.100r" % (read(number), raw))
         expect("some %s meets the damage" % name, failed[name])
+    # XREAD reads far ahead, and must not fail because of a page that it does not need. It needs the
+    # last page of the stream too. A page has up to 16 of these entries.
+    client.must("DEBUG", "SPILL")
+    before_damage = {number - 60 for number in failed["XRANGE"] if number > 60}
+    for number in sorted(before_damage)[::8]:
+        if {*range(number - 16, number + 48), numbers[-1]}.isdisjoint(failed["XRANGE"]):
+            (_, entries), = client.must("XREAD", "COUNT", 20, "STREAMS", "stream", number)
+            expect("XREAD gives the entries before the damage", len(entries) == 20)
     for command in (["HGETALL", "hash"], ["LRANGE", "list", 0, -1], ["XRANGE", "stream", "-", "+"],
                     ["HSET", "hash", failed["HGET"][0], "new"],
                     ["LSET", "list", failed["LINDEX"][0], "new"]):
         reply = client.command(*command)
         expect("%s is answered %.100r" % (command, reply),
                isinstance(reply, ReplyError) and reply.startswith("IOERR"))
+
+
+def case_cold_collection_limit(fixture):
+    """A command is refused in the same way wherever it runs, and later commands still work."""
+    _, client, numbers = with_cold_collections(fixture)
+    client.must("CONFIG", "SET", "cold-collection-limit", "100kb")
+    whole, part = ["SORT", "list", "BY", "nosort", "STORE", "copy"], ["LINDEX", "list", 5]
+    script = ["EVAL", "redis.call('SET', 'before', 1) return redis.call('HGETALL', 'hash')", 0]
+    steps = [["MULTI"], ["LSET", "list", 5, value(5)], whole, ["EXEC"]]
+    for commands in ([whole], [["HGETALL", "hash"]], [["XRANGE", "stream", "-", "+"]], [script],
+                     [["MULTI"], ["SET", "other", 1], whole, ["EXEC"]], steps):
+        *replies, last = client.pipeline([*commands, part])
+        expect("%s is answered %.200r" % (commands, replies[-1]),
+               b"OOM command needs" in replies[-1] and b"cold-collection-limit" in replies[-1])
+        expect("the next command works", parse(last) == value(5))
+    expect("a refused command writes nothing", client.must("EXISTS", "copy", "other") == 0)
+    client.must("CONFIG", "SET", "cold-collection-limit", 0)
+    expect("the command works without the limit", client.must(*whole) == len(numbers))
 
 
 def work_off_list(client, name, count):

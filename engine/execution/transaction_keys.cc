@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/spec/plan_context.h"
 #include "engine/execution/command_traits.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -55,6 +56,13 @@ class DatabaseTracker {
   std::vector<int> now_;
 };
 
+// This runs only if the transaction cannot run in steps. The pages of a collection stay where they
+// are. Most commands use all of a string, so each of its cold pages would be a fault.
+void PlanMovedValue(commands::PlanContext& plan) {
+  if (plan.view.object()->pages.hold()->kind().type == memtable::ValueType::kString)
+    plan.wants.All();
+}
+
 }  // namespace
 
 bool SwapsDatabases(const commands::Transaction& transaction) {
@@ -92,7 +100,7 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
   for (WantedKey& wanted : loader.wanted()) {
     if (wanted.need != Need::kRow) continue;
     wanted.need = Need::kValue;
-    wanted.plan = [](commands::PlanContext&) {};  // The pages of a collection stay where they are.
+    wanted.plan = PlanMovedValue;
     wanted.may_move = true;
   }
 }

@@ -60,16 +60,17 @@ struct KeyLoader::Planner {
         .due_ms = due_ms,
         .random = random,
         .config = loader.execution_.core().config(),
-        .most_loaded_bytes = MostLoadedBytes()};
+        .most_loaded_bytes = MostLoadedBytes(entry.type())};
     wanted.plan(context);
   }
 
   // A range is worth keeping in memory if it fits easily, or if it displaces only a little. With
-  // `cold-collection-limit` it is always wanted, so that a reply beyond that limit is refused.
-  uint64_t MostLoadedBytes() const {
+  // `cold-collection-limit` that of a collection is always wanted, so that it can be refused.
+  uint64_t MostLoadedBytes(memtable::ValueType type) const {
     constexpr uint64_t kShareOfLimit = 64;
     const eviction::MemoryBudget& budget = loader.batch_.budget();
-    if (keeps_locks || !budget.limited() || loader.CollectionLimit() != 0) return UINT64_MAX;
+    const bool may_refuse = loader.CollectionLimit() != 0 && type != memtable::ValueType::kString;
+    if (keeps_locks || !budget.limited() || may_refuse) return UINT64_MAX;
     const uint64_t limit = budget.limit();
     return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
   }

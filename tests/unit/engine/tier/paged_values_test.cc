@@ -81,11 +81,20 @@ TEST_F(PagedStringTest, ATransactionPlansAStringThatItMovesAfterOpeningIt) {
   EXPECT_EQ(Run("EXEC"), "0,OK,aa");
 }
 
+// CLIENT SETNAME keeps the transaction from running in steps.
+TEST_F(PagedStringTest, ATransactionThatKeepsItsLocksReadsAMovedStringInAdvance) {
+  ASSERT_EQ(Run("GETBIT {k}a 1"), "1");
+  for (const char* line : {"MULTI", "CLIENT SETNAME x", "RENAME {k}a b", "BITCOUNT b"}) Run(line);
+  EXPECT_EQ(Run("EXEC"), fmt::format("OK,OK,{}", 3 * kLength));
+}
+
 TEST_F(PagedStringTest, ABitmapThatDoesNotFitIsCountedWithoutLoadingIt) {
-  ASSERT_EQ(Run("CONFIG SET maxmemory 4mb"), "OK");
-  EXPECT_EQ(Run("BITCOUNT {k}a 2 -2 BIT"), std::to_string(3 * kLength - 2));
-  EXPECT_LT(Number("hot_bytes"), kLength / 10);
-  EXPECT_EQ(Number("cold_pages_evicted_bytes"), 0U);
+  for (const int limit : {0, 20'000}) {
+    ASSERT_EQ(Run(fmt::format("CONFIG SET maxmemory 4mb cold-collection-limit {}", limit)), "OK");
+    EXPECT_EQ(Run("BITCOUNT {k}a 2 -2 BIT"), std::to_string(3 * kLength - 2));
+    EXPECT_LT(Number("hot_bytes"), kLength / 10);
+    EXPECT_EQ(Number("cold_pages_evicted_bytes"), 0U);
+  }
 }
 
 TEST_F(PagedStringTest, ACopyKeepsTheChunksAndItsOwnPiecesAreSwept) {

@@ -221,8 +221,12 @@ Status KeyRemover::MakeRoomForReplay(const PreparedCommand& command) {
   // While the queue of cold writes is full, a search for victims finds only keys that must stay.
   constexpr int kReplaysBetweenSearches = 256;
   if (--replays_until_eviction_ > 0 && fits()) return {};
-  constexpr int kLongestWaitMs = 1000;  // After that the replay goes on above the limit.
-  for (int waited_ms = 0; waited_ms < kLongestWaitMs; ++waited_ms) {
+  // After this wait the replay goes on above the limit. A long string gets the time to land,
+  // because the next command may change it, and it would then be written whole again.
+  constexpr uint64_t kLeastWaitMs = 1000;
+  constexpr uint64_t kLeastBytesPerMs = 4 << 10;
+  for (uint64_t waited_ms = 0; waited_ms < kLeastWaitMs + budget.leaving() / kLeastBytesPerMs;
+       ++waited_ms) {
     const EvictionEnd end = EvictTo(budget.low() - incoming, thread_.batch.rules().slice_ns);
     replays_until_eviction_ = end == EvictionEnd::kTimeIsUp ? 0 : kReplaysBetweenSearches;
     if (fits()) return {};

@@ -163,8 +163,12 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
     thread_.loader.Settle(session, *outcome);
   if (session.caching_given && !parked) [[unlikely]]
     commands::EndCaching(session, command.entry);
-  if (blocked.load(std::memory_order_relaxed) != parked) [[unlikely]]
-    blocked.store(parked, std::memory_order_relaxed);
+  // A read of the tier is part of running a command. Whoever sees a client blocked in BLPOP must be
+  // able to rely on its place among the waiters.
+  const bool is_blocked =
+      parked && (session.wait.reason != WaitReason::kColdKeys || session.deferred != nullptr);
+  if (blocked.load(std::memory_order_relaxed) != is_blocked) [[unlikely]]
+    blocked.store(is_blocked, std::memory_order_relaxed);
   return *outcome;
 }
 

@@ -66,7 +66,7 @@ def workers_that_wait(round_):
     server, writer = round_.server, round_.connect()
     waiters = [Waiter(round_, lane) for lane in round_.lanes]
     yield
-    # Each waiter has a key of its own. blocked_clients would also count those that wait for a load.
+    # Each waiter has a key of its own. blocked_clients would also count those that wait for memory.
     if not wait_until(lambda: int(server.info("clients")["total_blocking_keys"]) + sum(
             waiter.answered() for waiter in waiters) >= len(waiters), server.bound_s):
         raise Finding("hang", "blocking commands neither waited nor were answered")

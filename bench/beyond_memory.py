@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures collections that are larger than memory, in Holdfast and optionally in Kvrocks.
 
-  bench/beyond_memory.py --kvrocks PATH              runs all workloads for 3 rounds
+  bench/beyond_memory.py --kvrocks PATH              runs all workloads for 5 rounds
   bench/beyond_memory.py --baseline OLD --only hget  compares with another build of Holdfast
   bench/beyond_memory.py --scale 10                  uses ten times the data in the same memory
   bench/beyond_memory.py --scale 0.01 --seconds 0.2  only checks that the script works
@@ -46,6 +46,7 @@ HASHES = 240  # This must equal kHashes in collection_load.cc.
 CLIENTS = 32
 BATCH = 16
 LONGEST_SETTLE_SECONDS = 3
+LONGEST_SAVE_SECONDS = 3600
 WITH_LZ4 = "Holdfast, LZ4"
 
 KVROCKS_FLAGS = ["--rocksdb.block_cache_size", "32",
@@ -152,6 +153,19 @@ class Server:
                       self.process.peak_rss_bytes(), self.written_bytes() - written,
                       out_of_time == "1")
 
+    @contextlib.contextmanager
+    def without_limit(self) -> Iterator[None]:
+        """Lifts Holdfast's memory limit for the block. Then it takes one snapshot and restarts."""
+        with self.turn(), self.process.connect() as client:
+            client.must("CONFIG", "SET", "maxmemory", 0, "max-replay-time", 0,
+                        "auto-aof-rewrite-percentage", 0)
+        yield
+        with self.turn():
+            with self.process.connect(timeout_s=LONGEST_SAVE_SECONDS) as client:
+                client.must("SAVE")
+            self.process.kill()
+            self.process.start()
+
     def settle(self) -> None:
         """Gives the server a few seconds to finish the background work that a fill left."""
         deadline = time.monotonic() + LONGEST_SETTLE_SECONDS
@@ -182,8 +196,13 @@ def fill(arguments: argparse.Namespace, servers: list[Server], data: DataSet,
     if data.fill not in data.workloads:
         # One client keeps the elements in order. A stream takes only one entry in each command.
         batch = 512 if data.fill == "fill-stream" else BATCH
-        return {server.name: server.run(data.fill, elements, limit, clients=1, batch=batch)
-                for server in servers}
+        samples = {}
+        for server in servers:
+            lifted = arguments.fill_in_memory and server.name != "Kvrocks"
+            with server.without_limit() if lifted else contextlib.nullcontext():
+                samples[server.name] = server.run(data.fill, elements, limit, clients=1,
+                                                  batch=batch)
+        return samples
     parts: dict[str, list[Sample]] = {server.name: [] for server in servers}
     rounds = min(arguments.rounds, elements)
     for number in range(rounds):
@@ -266,14 +285,17 @@ def parse_arguments() -> argparse.Namespace:
                         help="adds a Holdfast with the codec that Kvrocks gets")
     parser.add_argument("--scale", type=float, default=1,
                         help="multiplies the size of each collection (default: 1)")
-    parser.add_argument("--seconds", type=float, default=1.5,
-                        help="length of one server's turn (default: 1.5)")
-    parser.add_argument("--rounds", type=int, default=3, help="turns of each server (default: 3)")
+    parser.add_argument("--seconds", type=float, default=2,
+                        help="length of one server's turn (default: 2)")
+    parser.add_argument("--rounds", type=int, default=5, help="turns of each server (default: 5)")
     parser.add_argument("--only", nargs="+", help="runs only these workloads",
                         choices=[work for data in DATA_SETS for work in data.workloads])
     parser.add_argument("--fill-seconds", type=float, default=180,
                         help="a server that needs longer for a fill skips that data set; "
                         "a --scale above 1 multiplies this (default: 180)")
+    parser.add_argument("--fill-in-memory", action="store_true",
+                        help="Holdfast gets the stream, the hashes and the sorted set without a "
+                        "limit, and then restarts with it; this is faster for a large --scale")
     parser.add_argument("--dir", help="where the servers store data; on tmpfs, no written bytes "
                         "are counted (default: the temporary directory)")
     parser.add_argument("--load-program", metavar="PATH", default=built("bench", "collection_load"),

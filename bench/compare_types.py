@@ -136,6 +136,7 @@ def main() -> int:
     parser.add_argument("--short", action="store_true", help="a tenth of everything, one round")
     arguments = parser.parse_args()
     arguments.subject = server_under_test(arguments)
+    arguments.tls = False
     arguments.divide = 10 if arguments.short else 1
     if arguments.short:
         arguments.rounds = 1

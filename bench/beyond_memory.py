@@ -45,7 +45,7 @@ VALUE_BYTES = 256  # This must equal kValueBytes in collection_load.cc.
 HASHES = 240  # This must equal kHashes in collection_load.cc.
 CLIENTS = 32
 BATCH = 16
-LONGEST_SETTLE_SECONDS = 3
+LONGEST_SETTLE_SECONDS = 15
 LONGEST_SAVE_SECONDS = 3600
 WITH_LZ4 = "Holdfast, LZ4"
 
@@ -166,9 +166,9 @@ class Server:
             self.process.kill()
             self.process.start()
 
-    def settle(self) -> None:
-        """Gives the server a few seconds to finish the background work that a fill left."""
-        deadline = time.monotonic() + LONGEST_SETTLE_SECONDS
+    def settle(self, scale: float = 1) -> None:
+        """Gives the server some time to finish the background work that a fill left."""
+        deadline = time.monotonic() + LONGEST_SETTLE_SECONDS * max(1, scale)
         with self.turn():
             while time.monotonic() < deadline:
                 before = self.process.cpu_seconds()
@@ -265,7 +265,7 @@ def run_data_set(arguments: argparse.Namespace, data: DataSet) -> Iterator[list[
         if not filled:
             sys.exit("No server finished the fill in time. Raise --fill-seconds.")
         for server in filled:
-            server.settle()
+            server.settle(arguments.scale)
         for work in chosen:
             if work == data.fill:
                 samples = {server.name: [fills[server.name]] for server in filled}

@@ -263,7 +263,7 @@ std::unique_ptr<rocksdb::Iterator> LiveTier::Database::IterateAll(Family which,
 Result<std::string> LiveTier::Database::PlaceOf(Family which, const ColdKey& key,
                                                 std::string prefix) const {
   if (!IsCut(key.name)) [[likely]]
-    return prefix + EncodeColdKey(key);
+    return std::move(prefix) + EncodeColdKey(key);
   std::string whole = prefix + EncodeWholeKey(key);
   rocksdb::PinnableSlice found;
   const rocksdb::Status status = db->Get(read, family(which), ToSlice(whole), &found);

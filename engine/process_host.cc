@@ -10,7 +10,7 @@
 #include <cstdio>
 #include <memory>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/commands/functions.h"
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"
@@ -108,7 +108,7 @@ commands::AllocatorFigures ProcessHost::Allocator() {
 
 commands::StoreMemory ProcessHost::Memory() {
   commands::StoreMemory memory;
-  if (const aof::LogWriter* log = store_.core().log().writer()) {
+  if (const aof::LogFront* log = store_.core().log().writer()) {
     memory.log = log->touched_bytes() + log->referenced_bytes();
     const uint64_t ring = log->touched_bytes();
     memory.not_counted = ring - std::min(ring, store_.core().log().Reserve());

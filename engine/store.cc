@@ -7,6 +7,7 @@
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
 #include "engine/commands/shared/info_view.h"
+#include "engine/core/cluster_role.h"
 #include "engine/execution/applier.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/execution/execution.h"
@@ -153,6 +154,18 @@ void Store::FillServices() {
       .started_ms = core_.clock().MonotonicMs(),
       .run_id = RandomHex(core_.random()),
       .supervised = std::string(core_.parts().supervised)};
+  if (core_.role() == nullptr) return;
+  // These two write without passing the checks of the store's role.
+  constexpr char kNotInCluster[] = "ERR this DEBUG subcommand is not available in a cluster";
+  services_.cluster = &core_.role()->node();
+  services_.populate = [=](const commands::PopulateRequest&) -> Result<uint64_t> {
+    return MakeError(ErrorCode::kUnsupported, kNotInCluster);
+  };
+  services_.apply = [=](const commands::Stamp&, std::span<const std::string_view>,
+                        ReplySink& reply) -> uint64_t {
+    reply.Error(kNotInCluster);
+    return 0;
+  };
 }
 
 Status Store::MakeExecution() {
@@ -257,7 +270,8 @@ void Store::FollowReplication() {
   const bool wants_replicas =
       now.Integer("min-replicas-to-write") > 0 && now.Integer("min-replicas-max-lag") > 0;
   WriteVerdict& verdict = core_.write_verdict();
-  verdict.Set(WriteVerdict::kLacksReplicas, wants_replicas && !is_replica);
+  verdict.Set(WriteVerdict::kLacksReplicas,
+              wants_replicas && !is_replica && core_.role() == nullptr);
   verdict.Set(WriteVerdict::kReadOnlyReplica, is_replica && now.Bool("replica-read-only"));
   verdict.Set(WriteVerdict::kLacksPrimary, is_replica && !now.Bool("replica-serve-stale-data"));
   if (primary == primary_) return;

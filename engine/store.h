@@ -38,6 +38,8 @@ class Store {
   void CancelRecovery();
   // Before the sessions are waited for: one of them may run a script without an end.
   void EndScripts();
+  // Answers all commands that wait for keys with UNBLOCKED, because the store takes no more writes.
+  void LetWaitersOfKeysGo();
   // Syncs and closes the log. Executors and sessions are gone by now.
   ~Store();
   Status Close();
@@ -71,7 +73,6 @@ class Store {
   void SettleBudgetShares();
   void FollowEventClasses();
   void FollowReplication();
-  void LetWaitersOfKeysGo();
   void TellTimeForRanks();
   // Rates and the memory peak, for INFO; the background thread calls it every 100 ms or oftener.
   void SampleFigures();

@@ -50,6 +50,14 @@ inline bool AllFieldsDue(const Entry& entry, UnixMs due_ms) {
   const CollectionView hash(&entry);
   return hash.Has(kFieldsExpire) && AllAreDue(hash, due_ms);
 }
+// It reads no page, so it may also be called for a key that is partly cold.
+inline bool HasDueFields(const Entry& entry, UnixMs due_ms) {
+  if (entry.type() != ValueType::kHash) return false;
+  const CollectionView hash(&entry);
+  if (!hash.Has(kFieldsExpire)) return false;
+  const UnixMs first_ms = FirstExpiry(hash);
+  return first_ms != kNoExpiry && first_ms <= due_ms;
+}
 // Those that are due, up to `most`; of a large hash the first of them.
 std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, size_t most);
 

@@ -74,6 +74,7 @@ class Checker {
   // Takes in everything, changes and prints nothing.
   Status Read() {
     target_ = HF_TRY(FindLog(fs_, options_.path));
+    HF_TRY_STATUS(RefuseToChangeNode());
     if (Changes()) {
       if (!target_.checkpoint.empty())
         return MakeError(ErrorCode::kInvalidArgument,
@@ -81,6 +82,7 @@ class Checker {
                          "directory instead");
       locks_ = HF_TRY(LockAround(fs_, target_.location.directory));
       target_ = HF_TRY(FindLog(fs_, options_.path));  // a server may have ended meanwhile
+      HF_TRY_STATUS(RefuseToChangeNode());
     }
     HF_TRY_STATUS(BeginExport());
     HF_TRY_STATUS(ReadCheckpoints());
@@ -111,6 +113,7 @@ class Checker {
   Result<int> Conclude() {
     const LogReader& reader = *reader_;
     if (!options_.json) Print(report_.Lines(reader, options_.stats));
+    if (IsNode()) DescribeNode();
     outcome_.path = options_.path;
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
     if (!Changes()) SayWhatFixDoes(reader);
@@ -127,6 +130,35 @@ class Checker {
  private:
   bool Changes() const { return options_.fix || options_.truncate_to_timestamp; }
   UnixMs UntilMs() const { return *options_.truncate_to_timestamp * 1000 + 999; }
+
+  bool IsNode() const { return target_.location.manifest.cluster.has_value(); }
+
+  // Only the cluster knows which entries of a node's log are committed, and it relies on the node
+  // to keep all of them. This also holds for a single segment, which lies beside raft.node.
+  Status RefuseToChangeNode() const {
+    if (!Changes() && options_.export_path.empty()) return {};
+    const std::string& directory = target_.location.directory;
+    const bool is_segment =
+        !directory.empty() && HF_TRY(fs_.Exists(JoinPath(directory, "raft.node")));
+    if (!IsNode() && !is_segment) return {};
+    const std::string_view refusal =
+        Changes() ? "repaired or truncated: run 'cluster replace' on an empty directory to replace "
+                    "a damaged node, or work on a backup that BACKUP TO has made"
+                  : "exported: make a backup with BACKUP TO, and export the backup";
+    return MakeError(
+        ErrorCode::kUnsupported,
+        fmt::format("{} belongs to a node of a cluster, and cannot be {}", options_.path, refusal));
+  }
+
+  void DescribeNode() {
+    const std::string line = fmt::format(
+        "this directory belongs to a node of a cluster{}; its log in {} was not read, because the "
+        "node checks it when it starts",
+        target_.location.checkpoint ? "" : " that has no checkpoint yet",
+        Printable(JoinPath(target_.location.directory, "raft")));
+    if (options_.json) return console_.PrintError(line);
+    console_.Print(line);
+  }
 
   Status BeginExport() {
     exporter_.reset();  // removes what it has written
@@ -171,6 +203,12 @@ class Checker {
     const std::vector<CheckpointEntry>& all = target_.location.manifest.checkpoints;
     const auto tried = std::ranges::find(all, *target_.location.checkpoint);
     HF_CHECK(tried != all.end());
+    if (IsNode()) {
+      error.message +=
+          "; a node of a cluster cannot be repaired: run 'cluster replace' on an empty directory, "
+          "or restore a backup if no other node is left";
+      return std::unexpected(std::move(error));
+    }
     if (tried != all.begin()) {
       error.message +=
           fmt::format("; the older checkpoint {} exists, but the log written after it was not kept",

@@ -58,6 +58,15 @@ Status LayoutRepair::RepairManifest(const std::string& path, const std::string& 
   const auto fail = [&damage](ErrorCode code, std::string_view more) {
     return MakeError(code, fmt::format("{}; {}", damage, more));
   };
+  // A rebuilt manifest would describe a standalone store that lacks the writes in the node's log.
+  const std::string raft = JoinPath(DirectoryOf(path), "raft");
+  if (HF_TRY(fs_.Exists(JoinPath(raft, "raft.node")))) {
+    return fail(ErrorCode::kCorruption,
+                fmt::format("{} shows that this is a node of a cluster, whose manifest cannot be "
+                            "rebuilt: run 'cluster replace' on an empty directory, or restore a "
+                            "backup that BACKUP TO has made",
+                            raft));
+  }
   const auto rebuilt =
       RebuildManifest(fs_, DirectoryOf(path), AppendFilenameIn(path), checkpoints_);
   if (!rebuilt) return fail(rebuilt.error().code, rebuilt.error().message);

@@ -74,7 +74,7 @@ Result<LogTarget> OfFile(FileSystem& fs, const std::string& path) {
 
 bool LooksLikeManifest(const std::string& path, std::string_view head) {
   return path.ends_with(kManifestEnd) || head.starts_with("file ") ||
-         head.starts_with("#HF:v=1,key=");
+         head.starts_with("#HF:v=1,key=") || head.starts_with("#HF:v=2,cluster=");
 }
 
 Result<std::vector<std::string>> ManifestsIn(FileSystem& fs, const std::string& directory) {

@@ -151,18 +151,33 @@ class ManifestReader {
     const std::string_view digits = rest.substr(0, rest.find(','));
     const auto version = ParseInteger(digits);
     if (!version || *version <= 0) return Wrong("bad format version");
-    if (*version != kManifestVersion) {
-      return Unsupported(fmt::format("format version {}; this program reads version {}", *version,
-                                     kManifestVersion));
+    if (*version > kNodeManifestVersion) {
+      return Unsupported(fmt::format("format version {}; this program reads versions up to {}",
+                                     *version, kNodeManifestVersion));
     }
     if (annotated_ || !names_.empty()) {
       return Wrong("the #HF:v= line is not the first line");
     }
     rest.remove_prefix(digits.size());
+    if (*version == kNodeManifestVersion) HF_TRY_STATUS(ReadClusterMark(rest));
     HashKey key{};
     if (!TakePrefix(rest, ",key=") || !ReadHex(rest, key)) return Wrong("bad hash key");
     manifest_.hash_key = key;
     annotated_ = true;
+    return {};
+  }
+
+  Status ReadClusterMark(std::string_view& rest) {
+    const auto take = [&rest](std::string_view name, size_t digits) -> std::optional<uint64_t> {
+      if (!TakePrefix(rest, name)) return std::nullopt;
+      const auto number = ReadHexNumber(rest.substr(0, digits), digits);
+      if (number) rest.remove_prefix(digits);
+      return number;
+    };
+    const auto cluster_id = take(",cluster=", 16);
+    const auto group_id = take(",group=", 8);
+    if (!cluster_id || !group_id) return Wrong("bad cluster or group id");
+    manifest_.cluster = {.cluster_id = *cluster_id, .group_id = static_cast<uint32_t>(*group_id)};
     return {};
   }
 
@@ -326,9 +341,15 @@ Result<Manifest> ParseManifest(std::string_view text, const std::string& path) {
 
 Result<std::string> FormatManifest(const Manifest& manifest) {
   const bool annotated = manifest.hash_key.has_value();
+  HF_CHECK(annotated || !manifest.cluster);
   std::string out;
   if (annotated) {
-    out += fmt::format("#HF:v={},key=", kManifestVersion);
+    out += fmt::format("#HF:v={}", manifest.cluster ? kNodeManifestVersion : kManifestVersion);
+    if (manifest.cluster) {
+      out += fmt::format(",cluster={:016x},group={:08x}", manifest.cluster->cluster_id,
+                         manifest.cluster->group_id);
+    }
+    out += ",key=";
     for (uint8_t byte : *manifest.hash_key) out += fmt::format("{:02x}", byte);
     out += '\n';
   }

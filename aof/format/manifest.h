@@ -32,6 +32,8 @@
 namespace holdfast::aof {
 
 inline constexpr uint32_t kManifestVersion = 1;  // stored on disk: never renumber
+// Only the nodes of a cluster write this version, so that older programs refuse their directories.
+inline constexpr uint32_t kNodeManifestVersion = 2;  // stored on disk: never renumber
 
 // Stored on disk: never renumber.
 enum class LogFileType : char {
@@ -62,6 +64,13 @@ struct CheckpointEntry {
 // Random, made once per data set: seeds the order of keys.
 using HashKey = std::array<uint8_t, 16>;
 
+// The group of nodes that a directory belongs to. Its log is not listed in the manifest.
+struct ClusterMark {
+  uint64_t cluster_id = 0;
+  uint32_t group_id = 0;
+  bool operator==(const ClusterMark&) const = default;
+};
+
 struct Manifest {
   std::optional<HashKey> hash_key;   // none: written by Redis
   std::optional<LogFileEntry> base;  // none beside checkpoints
@@ -69,7 +78,8 @@ struct Manifest {
   // restore.
   std::vector<CheckpointEntry> checkpoints;
   std::vector<LogFileEntry> history;
-  std::vector<LogFileEntry> incremental;  // ascending sequence
+  std::vector<LogFileEntry> incremental;              // ascending sequence
+  std::optional<ClusterMark> cluster = std::nullopt;  // none in a standalone store
   bool operator==(const Manifest&) const = default;
 
   // Where in `incremental` the log since the cut of a checkpoint begins; its size: nowhere. Not

@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "aof/write/log_front.h"
 #include "aof/write/log_ring.h"
 #include "aof/write/log_room.h"
 #include "aof/write/place_claim.h"
@@ -54,16 +55,6 @@ struct LogStart {
   uint64_t next_frame = 1;  // number of the next frame
   uint64_t term = 0;
   uint64_t log_bytes = 0;  // all files of the log, base included: for INFO
-};
-
-// What a rotation decided: everything before it lies in older files, everything after it in `name`
-// and later ones.
-struct RotationPoint {
-  std::string name;         // the first file after the cut; durable and listed
-  uint64_t last_frame = 0;  // the last frame before the cut
-  uint64_t term = 0;        // of that frame
-  LogPosition position = 0;
-  uint64_t log_bytes = 0;  // LogFiles::log_bytes() at the cut
 };
 
 class LogFiles {

@@ -26,8 +26,8 @@ constexpr uint64_t kHandOverBytes = uint64_t{256} << 10;
 }  // namespace
 
 LogWriter::LogWriter(LogWriterOptions options)
-    : options_(std::move(options)),
-      ring_(options_.ring_bytes),
+    : LogFront(options.ring_bytes),
+      options_(std::move(options)),
       files_(options_.environment, ring_),
       policy_(options_.policy),
       base_bytes_(options_.base_bytes) {}
@@ -51,6 +51,7 @@ LogWriter::~LogWriter() {
 }
 
 Status LogWriter::Start() {
+  HF_CHECK(!writer_thread_.joinable() && ring_.tail() == 0);
   HF_TRY_STATUS(StartThread(writer_thread_, [this] { RunWriter(); }));
   HF_TRY_STATUS(StartThread(sync_thread_, [this] { RunSync(); }));
   return StartThread(fill_thread_, [this] { RunFill(); });
@@ -95,11 +96,6 @@ Status LogWriter::CloseFiles() {
 void LogWriter::CloseAdmission() {
   admission_.fetch_or(kFull, std::memory_order_relaxed);
   sync_wakeup_.Notify();
-}
-
-AdmissionState LogWriter::Admission(bool frees, uint64_t bytes) {
-  PlaceClaim claim;
-  return Admission(frees, bytes, claim);
 }
 
 AdmissionState LogWriter::Admission(bool frees, uint64_t bytes, PlaceClaim& claim) {

@@ -17,7 +17,7 @@ namespace holdfast::acl {
 namespace {
 
 using commands::CommandEntry;
-using commands::IsAbsentCommand;
+using commands::MayBeAbsentFromTable;
 using List = UserRecord::List;
 using Rules = std::vector<std::string>;
 
@@ -94,7 +94,7 @@ std::string UnknownName(const UserRecord& record, const commands::CommandTable& 
   for (const List* list : {&record.commands, &record.excluded_commands}) {
     for (const std::string& name : list->value_or(Rules())) {
       if (name != "*" && !EqualIgnoringCase(name, "allcommands") &&
-          table.FindOriginal(name) == nullptr && !IsAbsentCommand(name))
+          table.FindOriginal(name) == nullptr && !MayBeAbsentFromTable(name))
         return "command '" + name + "'";
     }
   }
@@ -116,11 +116,13 @@ void AddCommand(const CommandEntry& entry, const CommandChoice& choice, Rules& r
 }
 
 // Which categories such a command is in is not known here: where those are chosen it is left out.
-void AddAbsentCommands(const UserRecord& record, Rules& rules) {
+void AddAbsentCommands(const UserRecord& record, const commands::CommandTable& table,
+                       Rules& rules) {
   if (record.categories || record.excluded_categories) return;
   const NameSet excluded = LowerCaseNames(record.excluded_commands);
   for (const std::string& name : record.commands.value_or(Rules())) {
-    if (IsAbsentCommand(name) && !excluded.contains(InLowerCase(name))) rules.push_back('+' + name);
+    const bool is_absent = MayBeAbsentFromTable(name) && table.FindOriginal(name) == nullptr;
+    if (is_absent && !excluded.contains(InLowerCase(name))) rules.push_back('+' + name);
   }
 }
 
@@ -141,7 +143,7 @@ void AddCommands(const UserRecord& record, const commands::CommandTable& table, 
     for (const CommandEntry* entry : table.entries()) {
       if (entry->parent == nullptr && !choice.none()) AddCommand(*entry, choice, rules);
     }
-    if (!choice.none()) AddAbsentCommands(record, rules);
+    if (!choice.none()) AddAbsentCommands(record, table, rules);
   }
   for (const char* always : {"+ping", "+echo"}) rules.emplace_back(always);
 }

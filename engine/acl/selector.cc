@@ -11,7 +11,6 @@
 namespace holdfast::acl {
 
 using commands::CommandEntry;
-using commands::IsAbsentCommand;
 
 Selector::Selector(const commands::CommandTable& table, bool all_channels)
     : table_(&table), all_channels_(all_channels), commands_(table.entry_count()) {}
@@ -110,7 +109,7 @@ RuleError Selector::ChangeCommand(std::string_view rule) {
 }
 
 RuleError Selector::NoteAbsent(std::string_view name, bool allow) {
-  if (!IsAbsentCommand(name)) return RuleError::kUnknownCommand;
+  if (!commands::MayBeAbsentFromTable(name)) return RuleError::kUnknownCommand;
   // In a file, the text after a space or a line break would be read as other rules or users.
   if (HasSpaces(name)) return RuleError::kSyntax;
   NoteRule(name, allow);
@@ -126,7 +125,7 @@ RuleError Selector::AllowPart(std::string_view name, size_t bar) {
   if (part.empty() || HasSpaces(part)) return RuleError::kSyntax;
   if (!entry->subcommands.empty()) {
     const CommandEntry* subcommand = table_->FindOriginal(name);
-    if (subcommand == nullptr) return RuleError::kUnknownCommand;
+    if (subcommand == nullptr) return NoteAbsent(name, true);
     Allow(*subcommand, true);
   } else {
     first_args_[entry->index].insert(InLowerCase(part));

@@ -49,6 +49,7 @@ namespace holdfast::commands {
 using keyspace::EventClass;
 
 class Clients;
+class ClusterNode;
 class Functions;
 class Host;
 class Modules;
@@ -92,8 +93,9 @@ struct Services {
   ScriptControl* script_control = nullptr;
   Functions* functions = nullptr;
   Modules* modules = nullptr;
-  int64_t started_ms = 0;  // of the monotonic clock
-  std::string run_id;      // 40 hex digits, new at each start
+  ClusterNode* cluster = nullptr;  // null in a standalone store
+  int64_t started_ms = 0;          // of the monotonic clock
+  std::string run_id;              // 40 hex digits, new at each start
   std::string supervised = "no";
 };
 

@@ -28,8 +28,7 @@ inline constexpr ConfigSection kSections[] = {
     {"busy-reply-threshold", "Scripts"},
     {"replicaof", "Replication", "Replication is not implemented."},
     {"cluster-enabled", "Cluster",
-     "Cluster mode is not implemented. With `cluster-enabled yes` the server still runs as a "
-     "standalone node."},
+     "It belongs to Redis Cluster's gossip protocol, which Holdfast's cluster does not use."},
     {"tls-port", "TLS"},
 };
 
@@ -107,9 +106,7 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"tls-client-key-file", kNoOutgoing},
     {"tls-client-key-file-pass", kNoOutgoing},
     {"tls-replication", "Replication is not implemented."},
-    {"tls-cluster",
-     "Cluster mode is not implemented. With `cluster-enabled yes` the server still runs as a "
-     "standalone node."},
+    {"tls-cluster", "Nodes always use TLS among themselves."},
 };
 
 constexpr const ConfigSection& SectionOf(size_t row) {

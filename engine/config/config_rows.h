@@ -442,10 +442,44 @@ inline constexpr ConfigRow kRows[] = {
         "Maximum lag, in seconds, of a replica that counts for `min-replicas-to-write`. 0 disables "
         "that check."),
     // Cluster
-    Bool("cluster-enabled", "", false, kImmutable | kInert, "cluster mode"),
+    Bool("cluster-enabled", "", false, kImmutable,
+         "Whether the server is a node of a cluster. The data directory decides this: it is `yes` "
+         "after `cluster init` or `cluster join`. On any other directory, `yes` only logs a "
+         "warning."),
+    Int("cluster-port", "", 0, 65535, 0, kImmutable,
+        "TCP port for other nodes, on the addresses of `bind`. 0 means `port` plus 10000."),
+    Text("cluster-tls-cert-file", "", "", kImmutable,
+         "The certificate that this node shows to other nodes, in PEM format."),
+    Text("cluster-tls-key-file", "", "", kImmutable, "The private key of that certificate."),
+    Text("cluster-tls-ca-cert-file", "", "", kImmutable,
+         "The authority that signs the certificates of nodes. Whoever has such a certificate has "
+         "full access to the data."),
+    Enum("cluster-redirect", "", kClusterRedirectNames, V(ClusterRedirect::kForward), 0,
+         "What a follower does with a command on keys: `forward` sends it to the leader, and "
+         "`moved` answers MOVED."),
+    Enum("read-consistency", "", kReadConsistencyNames, V(ReadConsistency::kLinearizable), 0,
+         "What reads in a cluster promise. See [reads](cluster.md#reads)."),
+    Int("max-staleness-ms", "", 0, INT_MAX, 5000, 0,
+        "A follower answers stale reads for this long after it was last up to date. 0 means "
+        "without limit."),
+    Int("cluster-election-timeout-ms", "", 50, 60000, 500, kImmutable,
+        "A follower starts an election if the leader has been silent for one to two times this "
+        "long. The leader sends ten heartbeats in this time."),
+    Int("cluster-leader-wait-ms", "", 0, INT_MAX, 3000, 0,
+        "How long a command waits for a leader before it is answered with CLUSTERDOWN."),
+    Memory("cluster-log-retention", "", 0, int64_t{1} << 30, 0,
+           "The most log that a node keeps from before its newest snapshot for members that are "
+           "behind. A member that needs more receives a snapshot."),
+    Text("cluster-announce-ip", "", "", 0,
+         "The address at which clients and other nodes reach this node. By default it is the first "
+         "address of `bind` that is not a wildcard."),
+    Text("cluster-announce-hostname", "", "", 0,
+         "A host name that is announced instead of the address.", ConfigRule::kHostname),
+    Int("cluster-announce-port", "", 0, 65535, 0, 0,
+        "The port that is announced to clients. 0 means `port`, or `tls-port` if that is 0."),
+    Int("cluster-announce-bus-port", "", 0, 65535, 0, 0,
+        "The port that is announced to other nodes. 0 means `cluster-port`."),
     Text("cluster-config-file", "", "nodes.conf", kImmutable | kInert, "file of the cluster state"),
-    Int("cluster-port", "", 0, 65535, 0, kImmutable | kInert,
-        "port between nodes; 0: port + 10000"),
     Int("cluster-node-timeout", "", 0, LLONG_MAX, 15000, kInert,
         "milliseconds until a silent node fails"),
     Int("cluster-migration-barrier", "", 0, INT_MAX, 1, kInert,
@@ -462,13 +496,7 @@ inline constexpr ConfigRow kRows[] = {
     Bool("cluster-allow-pubsubshard-when-down", "", true, kInert,
          "shard channels when the cluster is down"),
     Memory("cluster-link-sendbuf-limit", "", 0, 0, kInert, "bytes queued to one node; 0: no limit"),
-    Text("cluster-announce-ip", "", "", kInert, "address that this node reports"),
-    Text("cluster-announce-hostname", "", "", kInert, "host name that this node reports",
-         ConfigRule::kHostname),
     Text("cluster-announce-human-nodename", "", "", kInert, "name of this node in logs"),
-    Int("cluster-announce-port", "", 0, 65535, 0, kInert, "port that this node reports"),
-    Int("cluster-announce-bus-port", "", 0, 65535, 0, kInert,
-        "port between nodes that this node reports"),
     Int("cluster-announce-tls-port", "", 0, 65535, 0, kInert, "TLS port that this node reports"),
     Enum("cluster-preferred-endpoint-type", "", kEndpointNames, 0, kInert,
          "what a redirection names"),

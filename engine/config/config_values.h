@@ -116,6 +116,17 @@ inline constexpr EnumName kOomScoreAdjNames[] = {
     {"absolute", static_cast<int64_t>(OomScoreAdj::kAbsolute)},
 };
 inline constexpr EnumName kAclPubsubNames[] = {{"allchannels", 1}, {"resetchannels", 0}};
+enum class ReadConsistency : uint8_t { kLinearizable, kLease, kStale };
+inline constexpr EnumName kReadConsistencyNames[] = {
+    {"linearizable", static_cast<int64_t>(ReadConsistency::kLinearizable)},
+    {"lease", static_cast<int64_t>(ReadConsistency::kLease)},
+    {"stale", static_cast<int64_t>(ReadConsistency::kStale)},
+};
+enum class ClusterRedirect : uint8_t { kForward, kMoved };
+inline constexpr EnumName kClusterRedirectNames[] = {
+    {"forward", static_cast<int64_t>(ClusterRedirect::kForward)},
+    {"moved", static_cast<int64_t>(ClusterRedirect::kMoved)},
+};
 inline constexpr EnumName kEndpointNames[] = {{"ip", 0}, {"hostname", 1}, {"unknown-endpoint", 2}};
 inline constexpr EnumName kPropagationErrorNames[] = {
     {"ignore", 0}, {"panic", 1}, {"panic-on-replicas", 2}};

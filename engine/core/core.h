@@ -26,6 +26,8 @@
 
 namespace holdfast {
 
+class ClusterRole;
+
 // What a store is made of; all outlive it.
 struct StoreParts {
   config::Config* config = nullptr;
@@ -39,6 +41,8 @@ struct StoreParts {
   std::chrono::milliseconds lock_patience{0};
   // Who watches over the process, for INFO.
   std::string_view supervised = "no";
+  // It is null in a standalone store. In a cluster, the node keeps the log and replays it.
+  ClusterRole* role = nullptr;
 };
 
 class Core {
@@ -59,6 +63,7 @@ class Core {
   FileSystem& file_system() { return *parts_.file_system; }
   const StoreParts& parts() const { return parts_; }
   bool in_memory() const { return parts_.in_memory; }
+  ClusterRole* role() const { return parts_.role; }  // null in a standalone store
   pubsub::Registry& pubsub() { return pubsub_; }
   LogDoor& log() { return log_; }
   const LogDoor& log() const { return log_; }
@@ -97,7 +102,7 @@ class Core {
         .seed = seed, .databases = static_cast<int>(config().Integer("databases"))});
   }
   // The log's memory counts in the budget.
-  void SetLogWriter(aof::LogWriter* writer) {
+  void SetLogWriter(aof::LogFront* writer) {
     log_.set_writer(writer);
     log_.ReserveIn(keyspace_->budget());
   }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "eviction/memory_budget.h"
 #include "holdfast/check.h"
 
@@ -19,7 +19,7 @@ constexpr uint64_t kLargestConfiguredRingBytes = uint64_t{1} << 30;
 // writer's lock for listeners, so it misses none.
 class LogDoor::ProgressRelay final : public aof::WatermarkListener {
  public:
-  ProgressRelay(aof::LogWriter& writer, mail::WakeSignal& signal)
+  ProgressRelay(aof::LogFront& writer, mail::WakeSignal& signal)
       : writer_(writer), signal_(signal) {}
 
   void OnLogProgress() override {
@@ -28,14 +28,14 @@ class LogDoor::ProgressRelay final : public aof::WatermarkListener {
   }
 
  private:
-  aof::LogWriter& writer_;
+  aof::LogFront& writer_;
   mail::WakeSignal& signal_;
 };
 
 LogDoor::LogDoor() = default;
 LogDoor::~LogDoor() = default;
 
-void LogDoor::set_writer(aof::LogWriter* writer) {
+void LogDoor::set_writer(aof::LogFront* writer) {
   if (writer != nullptr && writer != this->writer()) {
     HF_CHECK(relay_ == nullptr);  // A store has one writer for its whole life.
     relay_ = std::make_unique<ProgressRelay>(*writer, progress_);
@@ -46,12 +46,12 @@ void LogDoor::set_writer(aof::LogWriter* writer) {
 }
 
 bool LogDoor::AdmitsAll() const {
-  const aof::LogWriter* log = active();
+  const aof::LogFront* log = active();
   return log == nullptr || (log->AdmitsAll() && !congested_.load(std::memory_order_relaxed));
 }
 
 aof::AdmissionState LogDoor::Admission(bool frees, uint64_t bytes, aof::PlaceClaim& claim) const {
-  aof::LogWriter* log = active();
+  aof::LogFront* log = active();
   if (log == nullptr) return aof::AdmissionState::kOpen;
   const aof::AdmissionState state = log->Admission(frees, bytes, claim);
   const bool waits = congested_.load(std::memory_order_relaxed);
@@ -64,50 +64,55 @@ bool LogDoor::AdmitsDeletes() const {
 }
 
 std::string LogDoor::RefusalText() const {
-  const aof::LogWriter* log = writer();
+  const aof::LogFront* log = writer();
   return log != nullptr ? log->RefusalReason() : std::string();
 }
 
 bool LogDoor::WriterIsBehind() const {
-  const aof::LogWriter* log = active();
+  const aof::LogFront* log = active();
   return log != nullptr && !log->AdmitsAll();
 }
 
 void LogDoor::FlushTurn() {
-  if (aof::LogWriter* log = writer()) log->FlushTurn();
+  if (aof::LogFront* log = writer()) log->FlushTurn();
 }
 
 Status LogDoor::WaitFor(uint64_t position) {
-  aof::LogWriter* log = writer();
+  aof::LogFront* log = writer();
   if (log == nullptr || log->covered() >= position) return {};
   return log->WaitFor(position);
 }
 
 uint64_t LogDoor::Covered() const {
-  const aof::LogWriter* log = writer();
+  const aof::LogFront* log = writer();
   return log != nullptr ? log->covered() : UINT64_MAX;
 }
 
 bool LogDoor::GivenUp() const {
-  const aof::LogWriter* log = writer();
+  const aof::LogFront* log = writer();
   return log != nullptr && log->GivenUp();
 }
 
+bool LogDoor::KeepsUncoveredChanges() const {
+  const aof::LogFront* log = writer();
+  return log == nullptr || log->KeepsUncoveredChanges();
+}
+
 std::string LogDoor::UnsavedText() const {
-  const aof::LogWriter* log = writer();
+  const aof::LogFront* log = writer();
   return log != nullptr ? log->UnsavedReason() : std::string();
 }
 
 void LogDoor::AddListener(aof::WatermarkListener& listener) {
-  if (aof::LogWriter* log = writer()) log->AddListener(listener);
+  if (aof::LogFront* log = writer()) log->AddListener(listener);
 }
 
 void LogDoor::RemoveListener(aof::WatermarkListener& listener) {
-  if (aof::LogWriter* log = writer()) log->RemoveListener(listener);
+  if (aof::LogFront* log = writer()) log->RemoveListener(listener);
 }
 
 bool LogDoor::Park(aof::WatermarkListener& listener, uint64_t position) {
-  aof::LogWriter* log = writer();
+  aof::LogFront* log = writer();
   HF_CHECK(log != nullptr);
   return log->Park(listener, position);
 }
@@ -126,7 +131,7 @@ void LogDoor::SetTurnedOff(bool off, eviction::MemoryBudget& budget) {
 
 void LogDoor::ReserveIn(eviction::MemoryBudget& budget) {
   const std::lock_guard lock(reserve_mutex_);
-  aof::LogWriter* log = writer();
+  aof::LogFront* log = writer();
   const uint64_t ring_bytes = turned_off_.load() ? aof::LogRing::kMinBytes : RingBytes(budget);
   if (log != nullptr) log->ResizeRing(ring_bytes);
   const uint64_t most = budget.limited() ? budget.limit() / kRingShareOfLimit : 0;

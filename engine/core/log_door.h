@@ -1,6 +1,6 @@
 // How the parts of a store reach its log: what may be written now, where changes go, who waits for
-// them to be on the disk. The LogWriter behind it comes with recovery, or when the log is turned
-// on; persistence owns it. Part of the Core; any thread, except where said.
+// them to be on the disk. The LogFront behind it comes with recovery, or when the log is turned
+// on; persistence or a cluster node owns it. Part of the Core; any thread, except where said.
 #pragma once
 
 #include <atomic>
@@ -16,7 +16,7 @@ namespace holdfast {
 
 namespace aof {
 enum class AdmissionState;
-class LogWriter;
+class LogFront;
 class PlaceClaim;
 class WatermarkListener;
 }  // namespace aof
@@ -31,12 +31,12 @@ class LogDoor {
   ~LogDoor();
 
   // Null until the log is on for the first time; stays when it is turned off.
-  aof::LogWriter* writer() const { return writer_.load(std::memory_order_acquire); }
-  void set_writer(aof::LogWriter* writer);
+  aof::LogFront* writer() const { return writer_.load(std::memory_order_acquire); }
+  void set_writer(aof::LogFront* writer);
   // Where changes are logged now, null while the log is off. Set under the gate, or before anything
   // runs: who holds a shard's lock sees one answer until it lets go.
-  aof::LogWriter* active() const { return active_.load(std::memory_order_acquire); }
-  void set_active(aof::LogWriter* writer) { active_.store(writer, std::memory_order_release); }
+  aof::LogFront* active() const { return active_.load(std::memory_order_acquire); }
+  void set_active(aof::LogFront* writer) { active_.store(writer, std::memory_order_release); }
 
   // ---- before a write takes its locks
   // Nothing hinders any write.
@@ -65,9 +65,11 @@ class LogDoor {
   Status WaitFor(uint64_t position);
   // For callers with an event loop: such replies may leave.
   uint64_t Covered() const;
-  // The log fails, and nobody is to wait for it: see aof::LogWriter::GivenUp. Who only read may be
+  // The log fails, and nobody is to wait for it: see aof::LogFront::GivenUp. Who only read may be
   // answered; who wrote is told UnsavedText. Asked before Covered.
   bool GivenUp() const;
+  // If this is false, readers must be told UnsavedText too.
+  bool KeepsUncoveredChanges() const;
   std::string UnsavedText() const;
   void AddListener(aof::WatermarkListener& listener);
   void RemoveListener(aof::WatermarkListener& listener);
@@ -89,8 +91,8 @@ class LogDoor {
  private:
   class ProgressRelay;
 
-  std::atomic<aof::LogWriter*> writer_{nullptr};
-  std::atomic<aof::LogWriter*> active_{nullptr};
+  std::atomic<aof::LogFront*> writer_{nullptr};
+  std::atomic<aof::LogFront*> active_{nullptr};
   std::atomic<uint64_t> reserve_{0};
   std::atomic<bool> congested_{false};
   uint64_t configured_ring_bytes_ = 0;

@@ -31,6 +31,7 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
     case WaitReason::kKeys:
     case WaitReason::kOtherThread:
     case WaitReason::kReplicas:
+    case WaitReason::kForwarded:
       return {};
     case WaitReason::kLogSync:
       return {.signal = &core.log().progress(), .probe_interval_ns = kSlow};
@@ -39,6 +40,9 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
       return {.signal = &core.log().progress(),
               .probe_interval_ns = core.log().WriterIsBehind() ? kSlow : kFast,
               .release_interval_ns = kFast};
+    case WaitReason::kLeader:
+      // No signal tells that the leader accepts connections again.
+      return {.signal = &core.log().progress(), .probe_interval_ns = 10 * kFast};
     case WaitReason::kDiskSpace:
       return {.probe_interval_ns = 10 * kFast};
     case WaitReason::kMemory:

@@ -205,6 +205,9 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
   HF_DCHECK(!thread_.script.running() && session.deferred == nullptr);
   if (RejectIfInvalid(session, command, reply)) [[unlikely]]
     return Outcome::kReplied;
+  if (thread_.role.in_cluster()) [[unlikely]] {
+    if (const std::optional<Outcome> outcome = gate_.Enter(session, command, reply)) return outcome;
+  }
   const aof::AdmissionState log = AskLog(session, command);
   if (RejectIfUnavailable(session, command, log, reply)) [[unlikely]]
     return Outcome::kReplied;
@@ -232,6 +235,8 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
 
 WaitReason Admission::AdmitResumed(const Session& session, const PreparedCommand& command) {
   HF_CHECK(WaitsForKeys(session));
+  // A leader that steps down ends all waits for keys, and that wakes the command.
+  if (!thread_.role.TryLead()) return WaitReason::kLogBacklog;
   if (AskLog(session, command) != aof::AdmissionState::kOpen) return WaitReason::kLogBacklog;
   return ReasonToWait(session, command);
 }

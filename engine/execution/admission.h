@@ -10,6 +10,7 @@
 #include "engine/execution/committer.h"
 #include "engine/execution/memory_admission.h"
 #include "engine/execution/prepared_command.h"
+#include "engine/execution/role_gate.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/session/session.h"
 #include "engine/session/wait.h"
@@ -28,8 +29,8 @@ struct ScriptAdmission {
 
 class Admission {
  public:
-  Admission(ThreadState& thread, Committer& committer, MemoryAdmission& memory)
-      : thread_(thread), committer_(committer), memory_(memory) {}
+  Admission(ThreadState& thread, Committer& committer, MemoryAdmission& memory, RoleGate& gate)
+      : thread_(thread), committer_(committer), memory_(memory), gate_(gate) {}
 
   // Returns nothing if the command is to run now. Otherwise it was rejected, queued or parked.
   std::optional<Outcome> Admit(commands::Session& session, const PreparedCommand& command,
@@ -60,6 +61,7 @@ class Admission {
   ThreadState& thread_;
   Committer& committer_;
   MemoryAdmission& memory_;
+  RoleGate& gate_;
   aof::PlaceClaim log_claim_;  // The space in the log that the last admitted command has reserved.
 };
 

@@ -57,6 +57,8 @@ void BlockedClients::Block(const commands::CommandContext& context) {
   session.deferred = std::make_shared<DeferredCommand>(
       session, context.entry,
       resumed.empty() ? context.args : std::span<const std::string_view>(resumed), context.reply);
+  // The wait has no end, and must not keep a leader from stepping down.
+  session.deferred->session().permit.reset();
   const WaitTable::Place place{.kind = static_cast<uint8_t>(request.type),
                                .ticket = thread_.keyspace.NextTicket(),
                                .until_gone = request.until_gone};

@@ -17,6 +17,8 @@ DeferredCommand::DeferredCommand(const commands::Session& session,
       reply_(commands::RecordingFor(reply)),
       listener_(session.load_listener) {
   commands::ActFor(session, session_);
+  session_.is_stand_in = true;
+  session_.permit = session.permit;
 }
 
 void DeferredCommand::TakeTransaction(commands::Session& session, keyspace::Keyspace& keyspace,

@@ -150,6 +150,7 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
   std::atomic<bool>& blocked = session.shared.blocked;
   // A deferred command is admitted by the thread that runs it, and may be done already.
   std::optional<Outcome> outcome;
+  const uint64_t written_before = session.written_position;
   if (session.deferred == nullptr) [[likely]]
     outcome = admission_.Admit(session, command, reply);
   if (!outcome) [[likely]] {
@@ -157,6 +158,8 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
       blocked.store(false, std::memory_order_relaxed);  // CLIENT INFO looks at its own session.
     outcome = Call(session, command, reply);
   }
+  if (thread_.role.in_cluster()) [[unlikely]]
+    gate_.Leave(session, *outcome, written_before);
   const bool parked = *outcome == Outcome::kParked;
   HF_DCHECK(parked == (session.wait.reason != WaitReason::kNone));
   if (session.loads != nullptr) [[unlikely]]
@@ -219,6 +222,14 @@ void Executor::TakeReply(Session& session, ReplySink& reply, CallRecord& record)
             .rejected = deferred->refused()};
 }
 
+void Executor::Refuse(Session& session, const PreparedCommand& command, ReplySink& reply,
+                      std::string_view error) {
+  HF_CHECK(session.deferred == nullptr);
+  session.wait = {};
+  session.shared.blocked.store(false, std::memory_order_relaxed);
+  Reject(thread_, session, command, reply, error);
+}
+
 void Executor::DropDeferred(Session& session) {
   const std::shared_ptr<DeferredCommand> deferred = std::move(session.deferred);
   if (deferred == nullptr) return;
@@ -255,6 +266,8 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
   PreparedCommand prepared{.args = args, .entry = &command.entry(), .key = {}};
   if (command.entry().one_key) prepared.key = thread_.keyspace.Handle(session.database, args[1]);
   session.wait = {};
+  const uint64_t written_before = session.written_position;
+  thread_.role.Adopt(session.permit);
   std::optional<Outcome> outcome = admission_.Admit(session, prepared, command.sink());
   if (outcome == Outcome::kReplied) command.MarkRefused();
   if (!outcome)
@@ -262,6 +275,8 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
                   ? transactions_.RunStepwise(session, command.entry(), command.sink())
                   : Dispatch(session, prepared, command.sink());
   FinishCommand();
+  if (thread_.role.in_cluster() && outcome == Outcome::kReplied)
+    gate_.Leave(session, *outcome, written_before);
   command.AddTicks(thread_.batch.cycles().Ticks() - started);
   return outcome == Outcome::kReplied;
 }

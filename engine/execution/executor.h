@@ -25,6 +25,7 @@
 #include "engine/execution/key_remover.h"
 #include "engine/execution/memory_admission.h"
 #include "engine/execution/prepared_command.h"
+#include "engine/execution/role_gate.h"
 #include "engine/execution/script_runner.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/session/session.h"
@@ -61,6 +62,9 @@ class Executor final {
   void StartLoads(commands::Session& session);
   void ReleaseLoads(commands::Session& session);
 
+  // Answers a command that was parked with an error instead, and counts it as rejected.
+  void Refuse(commands::Session& session, const PreparedCommand& command, ReplySink& reply,
+              std::string_view error);
   // Gives up the session's command that is blocked, or that another thread runs.
   void DropDeferred(commands::Session& session);
   // Discards the session's transaction and watches.
@@ -103,7 +107,8 @@ class Executor final {
   Committer committer_{thread_};
   KeyRemover remover_{thread_, committer_};
   MemoryAdmission memory_{thread_, remover_};
-  Admission admission_{thread_, committer_, memory_};
+  RoleGate gate_{thread_, remover_};
+  Admission admission_{thread_, committer_, memory_, gate_};
   CommandRunner commands_{thread_, committer_, memory_};
   ScriptRunner scripts_{thread_, committer_, admission_, commands_};
   ExecRunner transactions_{thread_, committer_, memory_, admission_, scripts_};

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "aof/format/request_parser.h"
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -86,7 +86,7 @@ void GroupBuffer::Wrap() {
   if (first_database_ != 0 || database_ != 0) Select(body_, 0);
 }
 
-aof::LogPosition GroupBuffer::AppendTo(aof::LogWriter& log, aof::LogSlot& slot) {
+aof::LogPosition GroupBuffer::AppendTo(aof::LogFront& log, aof::LogSlot& slot) {
   HF_CHECK(!Empty());
   if (!request_.empty() && before_.empty()) [[likely]]
     return log.AppendRequest(slot, request_);

@@ -14,7 +14,7 @@
 #include "holdfast/memory.h"
 
 namespace holdfast::aof {
-class LogWriter;
+class LogFront;
 }
 
 namespace holdfast {
@@ -36,7 +36,7 @@ class GroupBuffer final : public keyspace::ChangeLog {
   bool Empty() const { return count_ == 0 && before_.empty(); }
   // Appends everything to the log, under the locks of all keys concerned; returns the position
   // behind it. Not to be called when Empty.
-  aof::LogPosition AppendTo(aof::LogWriter& log, aof::LogSlot& slot);
+  aof::LogPosition AppendTo(aof::LogFront& log, aof::LogSlot& slot);
   void Clear();
   // Between turns: what a long group took is not kept.
   void GiveBackLongBuffers();

@@ -50,7 +50,8 @@ ExpiryResult DeleteDueFields(KeyAccess& access, const KeyHandle& key, memtable::
 }  // namespace
 
 bool KeyRemover::MayDrop() const {
-  return !thread_.batch.loading() && thread_.core.log().AdmitsDeletes() && !thread_.batch.paused();
+  return !thread_.batch.loading() && thread_.core.log().AdmitsDeletes() &&
+         !thread_.batch.paused() && thread_.role.TryLead();
 }
 
 EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
@@ -274,12 +275,23 @@ ExpiryResult KeyRemover::DeleteExpiredIn(keyspace::SpaceId space, std::string_vi
   return Expire(thread_.keyspace.Handle(0, name), space);
 }
 
+// A follower leaves a due key to its leader. It still looks, so that it can forget the hints about
+// keys that the leader has already deleted.
+bool KeyRemover::IsDue(const KeyHandle& key) {
+  KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+  const memtable::Entry* entry = access.Peek(key);
+  if (entry == nullptr) return access.Expired(key);
+  return memtable::HasDueFields(*entry, thread_.batch.now_ms());
+}
+
 ExpiryResult KeyRemover::Expire(KeyHandle key, std::optional<keyspace::SpaceId> space) {
   LockedShards locks(thread_.keyspace);
   const Lookup lookup = LockWithHeader(key, space, /*only_cold=*/false, locks);
   ExpiryResult result =
       lookup == Lookup::kUnreadable ? ExpiryResult::kUnreadable : ExpiryResult::kNotDue;
-  if (lookup == Lookup::kLocked) {
+  if (lookup == Lookup::kLocked && !thread_.role.TryLead()) {
+    if (IsDue(key)) result = ExpiryResult::kUnreadable;
+  } else if (lookup == Lookup::kLocked) {
     KeyAccess access(thread_.keyspace, OwnAccess(thread_));
     const uint64_t before = key.shard->counters.expired;
     memtable::Entry* entry = access.ForWrite(key);  // The lookup deletes a key that has expired.

@@ -30,7 +30,8 @@ enum class ExpiryResult : uint8_t {
   kDeleted,
   kMoreDue,  // Fields of a hash were deleted, and more of them are due.
   kNotDue,
-  kUnreadable,  // The key cannot be read from the tier, or a script is using its shard.
+  // The key cannot be read from the tier, a script is using its shard, or the store is a follower.
+  kUnreadable,
 };
 
 class KeyRemover {
@@ -71,6 +72,7 @@ class KeyRemover {
   void RecordEvictionLatency(int64_t started_ns);
   Lookup LockWithHeader(keyspace::KeyHandle& key, std::optional<keyspace::SpaceId> space,
                         bool only_cold, keyspace::LockedShards& locks);
+  bool IsDue(const keyspace::KeyHandle& key);
   ExpiryResult Expire(keyspace::KeyHandle key, std::optional<keyspace::SpaceId> space);
 
   ThreadState& thread_;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/tier/cold_tier.h"
@@ -100,7 +100,7 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   // A value that could never fit beside others must not drive them all out.
   uint64_t incoming = std::min(ArgumentBytes(args), budget.limit() / 8);
   // The log may still hold values that the table has freed, up to a sixteenth of the limit.
-  if (const aof::LogWriter* log = thread_.core.log().writer())
+  if (const aof::LogFront* log = thread_.core.log().writer())
     incoming += std::min(log->referenced_bytes(), budget.limit() / 16);
   if (!budget.AboveHigh(incoming)) [[likely]]
     return Grant();

@@ -15,8 +15,47 @@ using keyspace::LockedShards;
 
 Status Replayer::Replay(int database, const PreparedCommand& command, UnixMs logged_ms) {
   HF_CHECK(command.entry != nullptr);
-  ThreadState& thread = writer_.thread;
   HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(command));
+  return LockAndReplay(database, command, logged_ms);
+}
+
+void Replayer::BeginFollowing() {
+  HF_CHECK(!following_);
+  following_ = true;
+  writer_.thread.keyspace.LetOthersIn();
+  writer_.thread.script.Hold(writer_.thread.execution.script_turns().Take());
+  writer_.thread.BeginTurn();
+}
+
+void Replayer::EndFollowing() {
+  HF_CHECK(following_ && writer_.thread.log.group().Empty());
+  following_ = false;
+  writer_.thread.EndTurn();
+}
+
+// Nothing can be evicted inside a group, so room is made for all of it first.
+Status Replayer::Follow(std::span<const aof::LogCommand> logged,
+                        std::span<const PreparedCommand> commands, UnixMs logged_ms) {
+  ThreadState& thread = writer_.thread;
+  HF_CHECK(following_ && logged.size() == commands.size());
+  for (const PreparedCommand& command : commands)
+    HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(command));
+  if (commands.size() > 1) thread.script.BeginSteps(/*on_io_thread=*/false);
+  Status status;
+  for (size_t i = 0; i < commands.size() && status; ++i)
+    status = LockAndReplay(static_cast<int>(logged[i].database), commands[i], logged_ms);
+  if (thread.script.running()) {
+    LockedShards marked(thread.keyspace);
+    thread.script.LockMarked(marked);
+    thread.script.Unmark();
+  }
+  if (thread.notifier.HasPending()) thread.notifier.WakeReceivers();
+  thread.stats.counters().changes.Add(commands.size());
+  return status;
+}
+
+Status Replayer::LockAndReplay(int database, const PreparedCommand& command, UnixMs logged_ms) {
+  ThreadState& thread = writer_.thread;
   if (NeedsScriptLock(*command.entry)) [[unlikely]]
     return ReplayLibraryCommand(database, command, logged_ms);
   LockedShards locks(thread.keyspace);
@@ -30,6 +69,7 @@ Status Replayer::Replay(int database, const PreparedCommand& command, UnixMs log
     thread.loader.WantKeysOf(database, *command.entry, command.args);
     HF_TRY_STATUS(thread.loader.FetchInPlace(locks));
   } while (locks.HoldsNothing());
+  if (thread.script.running()) thread.script.Mark(locks);
   Status replayed = ReplayLocked(database, command, logged_ms, keys, locks);
   locks.Release();
   thread.loader.Unpin();
@@ -52,7 +92,7 @@ Status Replayer::ReplayUnderGate(int database, const PreparedCommand& command, U
 Status Replayer::ReplayLibraryCommand(int database, const PreparedCommand& command,
                                       UnixMs logged_ms) {
   ScriptTurns& turns = writer_.thread.execution.script_turns();
-  const ScriptTurns::Turn turn = turns.Take();
+  const ScriptTurns::Turn turn = following_ ? ScriptTurns::Turn() : turns.Take();
   LockedShards none(writer_.thread.keyspace);
   Status replayed = ReplayLocked(database, command, logged_ms, {}, none);
   writer_.thread.batch.CountBytes(turns.NoteFigures());
@@ -65,15 +105,20 @@ Status Replayer::ReplayLocked(int database, const PreparedCommand& command, Unix
   HF_CHECK(command.entry->spec->handler != nullptr);
   HF_DCHECK(database >= 0 && database < thread.keyspace.databases());
   session_.SetDatabase(database);
-  keyspace::KeyAccess access(thread.keyspace, {.now_ms = thread.batch.now_ms(),
-                                               .replaying = true,
-                                               .rule = &thread.batch.access_rule(),
-                                               .random = &thread.batch.eviction_random()});
+  keyspace::KeyAccess access(
+      thread.keyspace, {.now_ms = thread.batch.now_ms(),
+                        .replaying = true,
+                        .rule = &thread.batch.access_rule(),
+                        .random = &thread.batch.eviction_random(),
+                        .observer = following_ ? &thread.notifier : nullptr,
+                        .all_cached = following_ && !thread.core.clients().prefixes().Empty()});
   ErrorSink reply;
   commands::CommandContext context =
       MakeContext(thread, session_, *command.entry, command.args, reply, keys, access, locks);
   if (logged_ms != 0) context.now_ms = logged_ms;
   command.entry->spec->handler(context);
+  if (following_ && command.entry->spec->locking == commands::Locking::kGate)
+    thread.notifier.InvalidateAll();
   if (reply.errors() == 0) return {};
   return MakeError(ErrorCode::kCorruption, reply.text());
 }

@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "aof/read/log_batch.h"
 #include "engine/execution/background_writer.h"
 #include "engine/execution/prepared_command.h"
 #include "engine/session/session.h"
@@ -25,13 +26,23 @@ class Replayer {
   // The same for a caller that holds the locks of all shards.
   Status ReplayUnderGate(int database, const PreparedCommand& command, UnixMs logged_ms);
 
+  // The next three functions apply a leader's log to a store that is serving. Follow applies one
+  // group atomically, and invalidates the caches of clients. It may be called any number of times
+  // between the other two, which take and release the script lock.
+  void BeginFollowing();
+  Status Follow(std::span<const aof::LogCommand> logged, std::span<const PreparedCommand> commands,
+                UnixMs logged_ms);
+  void EndFollowing();
+
  private:
+  Status LockAndReplay(int database, const PreparedCommand& command, UnixMs logged_ms);
   Status ReplayLibraryCommand(int database, const PreparedCommand& command, UnixMs logged_ms);
   Status ReplayLocked(int database, const PreparedCommand& command, UnixMs logged_ms,
                       std::span<const keyspace::KeyHandle> keys, keyspace::LockedShards& locks);
 
   BackgroundWriter writer_;
   commands::Session session_;
+  bool following_ = false;
 };
 
 }  // namespace holdfast

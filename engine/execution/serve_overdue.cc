@@ -15,7 +15,7 @@ using commands::WaitReason;
 
 bool MayServeOverdue(ThreadState& thread, const Session& session) {
   return !thread.script.running() && !WaitsForKeys(session) && !thread.batch.loading() &&
-         thread.core.log().AdmitsAll() && !thread.batch.paused();
+         thread.core.log().AdmitsAll() && !thread.batch.paused() && thread.role.TryLead();
 }
 
 WaitReason ServeOverdue(ThreadState& thread, Committer& committer, Session& session,

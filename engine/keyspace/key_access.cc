@@ -85,12 +85,19 @@ inline bool KeyAccess::IsExpired(const Entry& entry) const {
   return entry.ExpiredAt(options_.now_ms) || memtable::AllFieldsDue(entry, options_.now_ms);
 }
 
+void KeyAccess::ListIfDue(const KeyHandle& key, const Entry& entry) const {
+  if (IsExpired(entry) || memtable::HasDueFields(entry, options_.now_ms))
+    options_.due_keys->push_back({key.database, std::string(key.name())});
+}
+
 Entry* KeyAccess::FindLive(const KeyHandle& key) {
   Entry* entry = Find(key);
   if (entry == nullptr) return nullptr;
+  if (options_.due_keys != nullptr) [[unlikely]]
+    ListIfDue(key, *entry);
   if (options_.replaying || !IsExpired(*entry)) [[likely]]
     return entry;
-  if (options_.keeps_expired) [[unlikely]]
+  if (options_.keeps_expired || options_.due_keys != nullptr) [[unlikely]]
     return nullptr;
   std::vector<Shard::ExpiredHint>& hints = key.shard->expired_hints;
   if (hints.size() < kMaxExpiredHints) hints.push_back({key.database, std::string(key.name())});

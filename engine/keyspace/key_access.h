@@ -46,6 +46,7 @@
 #include "engine/keyspace/change_log.h"
 #include "engine/keyspace/change_observer.h"
 #include "engine/keyspace/key_events.h"
+#include "engine/keyspace/key_name.h"
 #include "engine/keyspace/keyspace.h"
 #include "eviction/access_rule.h"
 #include "holdfast/random.h"
@@ -67,6 +68,9 @@ struct AccessOptions {
   KeyEvents* events = nullptr;         // null: nobody wants any
   bool all_cached = false;     // clients want to hear of changes of keys that nobody has read
   bool keeps_expired = false;  // a replica: nothing comes of it that a key is found expired
+  // If this is set, readers only list the keys that have expired or have expired fields, and the
+  // caller deletes them.
+  std::vector<KeyName>* due_keys = nullptr;
 };
 
 // What a change is to those who look at the key.
@@ -163,6 +167,8 @@ class KeyAccess {
   // What of a hash expires then or before is due; kNoExpiry: nothing is, the log is replayed.
   UnixMs due_ms() const { return options_.replaying ? memtable::kNoExpiry : options_.now_ms; }
   bool replaying() const { return options_.replaying; }
+  // The store is a replica, so commands that only read must not change anything.
+  bool is_replica() const { return options_.keeps_expired; }
   ChangeLog* log() const { return options_.log; }
   Keyspace& keyspace() { return keyspace_; }
 
@@ -186,6 +192,7 @@ class KeyAccess {
   // While nothing is replayed: its time has come, or that of each field of a hash.
   bool IsExpired(const memtable::Entry& entry) const;
   memtable::Entry* UnlessExpired(const KeyHandle& key, memtable::Entry* entry);
+  void ListIfDue(const KeyHandle& key, const memtable::Entry& entry) const;
   memtable::Entry* FindLive(const KeyHandle& key);
   static bool KeepExpired(const KeyHandle& key, memtable::Entry* entry);
   Place Prepare(const KeyHandle& key, memtable::Entry* existing);

@@ -146,6 +146,12 @@ Status DataDirectory::ReadLocation() {
   HF_CHECK(lock_ != nullptr);
   FileSystem& files = core_.file_system();
   location_ = std::make_unique<aof::LogLocation>(HF_TRY(Locate()));
+  if (location_->manifest.cluster.has_value() != (core_.role() != nullptr)) {
+    return MakeError(ErrorCode::kUnsupported,
+                     fmt::format("{} belongs to a node of a cluster, and cannot be opened as a "
+                                 "standalone store: open a backup of the node instead",
+                                 location_->manifest_path));
+  }
   auto point = snapshot::FindRecoveryPoint(files, *location_);
   if (!point) return std::unexpected(WithCheckpointAdvice(std::move(point).error(), *location_));
   recovery_point_ = *std::move(point);
@@ -206,7 +212,7 @@ memtable::HashSeed DataDirectory::ChooseSeed() {
 // the log define the data set (R14 in docs/residency.md).
 Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
   HF_CHECK(!has_tier());
-  const bool wanted = !core_.in_memory() && core_.config().KeepsTier();
+  const bool wanted = !core_.in_memory() && (core_.config().KeepsTier() || core_.role() != nullptr);
   if (!wanted && !recovery_point_) return nullptr;
   HF_CHECK(lock_ != nullptr);
   const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
@@ -289,6 +295,12 @@ Status DataDirectory::OpenLog(const aof::LogEnd& end) {
   return {};
 }
 
+void DataDirectory::UseLog(aof::LogFront& log) {
+  HF_CHECK(writer_ == nullptr);
+  core_.SetLogWriter(&log);
+  core_.log().set_active(&log);
+}
+
 Status DataDirectory::OpenWriter(const aof::LogEnd& end) {
   HF_CHECK(lock_ != nullptr && writer_ == nullptr);
   writer_ =
@@ -335,7 +347,7 @@ Status DataDirectory::WithholdLog() {
 
 // This may run while another thread opens the log, so it uses the pointer that the Core publishes.
 void DataDirectory::ApplySyncPolicy() {
-  if (aof::LogWriter* writer = core_.log().writer())
+  if (auto* writer = dynamic_cast<aof::LogWriter*>(core_.log().writer()))
     writer->SetPolicy(SyncPolicyOf(core_.config()));
 }
 

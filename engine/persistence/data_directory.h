@@ -20,6 +20,7 @@
 namespace holdfast {
 
 namespace aof {
+class LogFront;
 class LogWriter;
 struct LogEnd;
 struct LogLocation;
@@ -62,6 +63,8 @@ class DataDirectory {
   Status FinishRecovery();
   // Continues the log at `end`, and starts logging changes.
   Status OpenLog(const aof::LogEnd& end);
+  // Logs changes to the log of a cluster node instead.
+  void UseLog(aof::LogFront& log);
 
   // Opens a log writer for a store that was started without one. Changes are not logged yet.
   Status OpenLogAtRunTime();

@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
@@ -77,7 +77,7 @@ bool DiskGuard::HasMoreRoom() const {
 // Clients are told with every write that is refused; the operator once, and when it is over. On a
 // disk that is nearly full that comes and goes: what has just begun to work may not last.
 void DiskGuard::TellOfLog(int64_t now_ns) {
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   const bool works = log == nullptr || log->Stats().last_write_ok;
   if (!works) log_works_ns_.reset();
   if (works == log_works_) return;
@@ -94,7 +94,7 @@ void DiskGuard::TellOfLog(int64_t now_ns) {
 // A network disk may never answer. Writes wait meanwhile, and nothing has failed.
 void DiskGuard::TellOfSlowSyncs(int64_t now_ns) {
   constexpr int64_t kPauseNs = 60 * kSecondNs;
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   const uint64_t slow = log == nullptr ? 0 : log->Stats().delayed_syncs;
   if (std::exchange(slow_syncs_, slow) >= slow) return;
   if (told_of_slow_ns_ && now_ns - *told_of_slow_ns_ < kPauseNs) return;
@@ -124,7 +124,7 @@ void DiskGuard::Look() {
 // beside it under max-disk, if most of it is obsolete. Near the limit an eighth is enough, because
 // a log that refuses writes would never grow any further.
 bool DiskGuard::RewriteMakesRoom() const {
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   if (log == nullptr || directory_.has_tier() || limit_.Limit() == 0) return false;
   const aof::LogStats stats = log->Stats();
   if (stats.current_bytes < limit_.Limit() / 2 || !scheduler_.HasUnsavedChanges()) return false;
@@ -148,7 +148,7 @@ void DiskGuard::Save(int64_t now_ns, int64_t pause_ns) {
 // has room beside it, and may not have it later. Where writes are refused already, what the tier
 // gives up is worth it as well.
 bool DiskGuard::SaveMakesRoom() {
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   if (log == nullptr) return false;
   const aof::LogStats stats = log->Stats();
   if (stats.last_write_ok && stats.current_bytes < kSmallLog) return false;

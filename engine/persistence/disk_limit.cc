@@ -8,7 +8,7 @@
 #include <tuple>
 #include <utility>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
@@ -108,7 +108,7 @@ void DiskLimit::Measure() {
   const auto found = BytesInEach(directories);
   if (!found) return;
   HF_CHECK(found->size() == 2);
-  const aof::LogWriter* log = core_.log().writer();
+  const aof::LogFront* log = core_.log().writer();
   const uint64_t zeros = log != nullptr ? log->Stats().filled_bytes : 0;
   DiskUsage usage{.outside = found->back() - std::min(found->back(), zeros)};
   usage.total = found->front() + usage.outside;
@@ -127,7 +127,7 @@ void DiskLimit::NoteSnapshot() {
   // The next snapshot releases what was logged during this one, except for a new file's header.
   constexpr uint64_t kEmptyLogBytes = 4096;
   Measure();
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   const uint64_t logged = log != nullptr ? log->Stats().current_bytes : 0;
   const uint64_t released = logged - std::min(logged, kEmptyLogBytes);
   const std::lock_guard lock(mutex_);

@@ -30,6 +30,17 @@ Status CheckOneDataSet(FileSystem& files, const aof::LogTarget& found, const std
                   dump, log));
 }
 
+// The manifest of a node does not list its log, whose segments lie beside raft.node.
+Status RefuseNode(FileSystem& files, const aof::LogLocation& location, const std::string& path) {
+  const bool is_segment = !location.directory.empty() &&
+                          HF_TRY(files.Exists(aof::JoinPath(location.directory, "raft.node")));
+  if (!location.manifest.cluster && !is_segment) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("import {}: it belongs to a node of a cluster, whose log cannot be "
+                               "imported: make a backup with BACKUP TO, and import the backup",
+                               path));
+}
+
 // By itself, or with a log.
 Result<std::optional<snapshot::RecoveryPoint>> FindCheckpoint(FileSystem& files,
                                                               const aof::LogTarget& found) {
@@ -43,6 +54,7 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path) {
   if (!HF_TRY(files.Exists(path)))
     return MakeError(ErrorCode::kNotFound, fmt::format("import {}: there is no such file", path));
   aof::LogTarget found = HF_TRY(aof::FindLog(files, path));
+  HF_TRY_STATUS(RefuseNode(files, found.location, path));
   HF_TRY_STATUS(CheckOneDataSet(files, found, path));
   std::optional<snapshot::RecoveryPoint> checkpoint = HF_TRY(FindCheckpoint(files, found));
   const std::vector<aof::LogSource>& sources = found.location.sources;

@@ -20,7 +20,7 @@
 namespace holdfast {
 
 namespace aof {
-class LogWriter;
+class LogFront;
 }
 
 class LogCatalog;
@@ -32,7 +32,7 @@ struct RewriteEnvironment {
   Core* core = nullptr;
   LibraryKeeper* libraries = nullptr;
   HotListing* hot_listing = nullptr;  // null without a tier
-  aof::LogWriter* writer = nullptr;
+  aof::LogFront* writer = nullptr;
   LogCatalog* catalog = nullptr;
   std::string directory;
   std::string append_filename;

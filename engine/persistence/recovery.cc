@@ -9,6 +9,7 @@
 
 #include "aof/format/manifest.h"
 #include "aof/write/log_writer.h"
+#include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/library_keeper.h"
@@ -62,6 +63,7 @@ Status Recovery::Prepare() {
 
 // A manifest that lists no files is not a data set. A crash during an import leaves one behind.
 Status Recovery::FindImport() {
+  if (core_.role() != nullptr) return {};  // A node gets its data only from its cluster.
   // An in-memory store must not pick up a dump from the current directory.
   if (core_.in_memory() && core_.config().Text("import").empty()) return {};
   const aof::LogLocation* location = directory_.location();
@@ -136,6 +138,7 @@ Status Recovery::Run() {
   aof::LogEnd end;
   const bool imported = import_.has_value();
   if (directory_.recovery_point()) HF_TRY_STATUS(LoadLibraries());
+  if (core_.role() != nullptr) return AttachToNode();
   if (imported) HF_TRY_STATUS(Import(end));
   if (directory_.catalog() == nullptr) return CheckForUnreadData(core_, nullptr, !imported);
   end.next_frame = directory_.FirstFrame();
@@ -149,6 +152,14 @@ Status Recovery::Run() {
   HF_TRY_STATUS(scheduler_.Start(log_enabled));
   if (!imported) ReportLoaded();  // An import has already reported what it loaded.
   return {};
+}
+
+// The store begins at its checkpoint. The node applies what the cluster has committed since.
+Status Recovery::AttachToNode() {
+  if (directory_.catalog() != nullptr) HF_TRY_STATUS(directory_.FinishRecovery());
+  directory_.UseLog(core_.role()->log());
+  if (directory_.catalog() == nullptr) return {};
+  return scheduler_.Start(/*log_enabled=*/true);
 }
 
 // The checkpoint's function libraries are loaded before the log, which may change them.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/config/config.h"
 #include "engine/config/value_text.h"
 #include "engine/core/core.h"
@@ -128,12 +128,12 @@ bool SavePolicy::UsesSizeRule() const {
 }
 
 bool SavePolicy::ExceedsSizeRule() const {
-  HF_CHECK(directory_.writer() != nullptr);
+  HF_CHECK(core_.log().writer() != nullptr);
   const config::Config& config = core_.config();
   const auto percentage = static_cast<uint64_t>(config.Integer("auto-aof-rewrite-percentage"));
   const auto min_bytes = static_cast<uint64_t>(config.Integer("auto-aof-rewrite-min-size"));
   if (percentage == 0) return false;
-  const aof::LogStats stats = directory_.writer()->Stats();
+  const aof::LogStats stats = core_.log().writer()->Stats();
   if (stats.current_bytes < min_bytes) return false;
   const uint64_t base = std::max<uint64_t>(stats.base_bytes, 1);
   return stats.current_bytes >= base && (stats.current_bytes - base) * 100 / base >= percentage;
@@ -187,8 +187,8 @@ bool SavePolicy::FailedWithin(int64_t interval_ns) const {
 }
 
 uint64_t SavePolicy::LogBytes() const {
-  HF_CHECK(directory_.writer() != nullptr);
-  return directory_.writer()->Stats().current_bytes;
+  HF_CHECK(core_.log().writer() != nullptr);
+  return core_.log().writer()->Stats().current_bytes;
 }
 
 }  // namespace holdfast

@@ -28,7 +28,7 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
   RewriteEnvironment environment{.core = &core_,
                                  .libraries = libraries_,
                                  .hot_listing = hot_listing_,
-                                 .writer = logs ? directory_.writer() : nullptr,
+                                 .writer = logs ? core_.log().writer() : nullptr,
                                  .catalog = directory_.catalog(),
                                  .directory = directory_.LogDirectory(),
                                  .append_filename = core_.config().Text("appendfilename"),

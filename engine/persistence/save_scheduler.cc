@@ -258,7 +258,7 @@ void SaveScheduler::RetryAfterDiskFull() {
 }
 
 Status SaveScheduler::SetLogEnabled(bool enabled) {
-  const Status opened = enabled && directory_.writer() == nullptr ? OpenLog() : Status{};
+  const Status opened = enabled && core_.log().writer() == nullptr ? OpenLog() : Status{};
   const MutexLock lock(mutex_);
   HF_CHECK(!opening_log_ || (!backing_up_ && !busy_));
   opening_log_ = false;
@@ -366,7 +366,7 @@ Status SaveScheduler::Stop() {
     // its base, and a snapshot would only have to be taken again.
     if (current_save_ != nullptr && !LogNeedsBase() && !directory_.has_tier())
       current_save_->Cancel();
-    if (directory_.writer() != nullptr) directory_.writer()->AbandonRotations();
+    if (aof::LogFront* log = core_.log().writer()) log->AbandonRotations();
   }
   changed_.NotifyAll();
   thread_.join();
@@ -385,7 +385,7 @@ Status SaveScheduler::Stop() {
 // Recovery ignores a log that is being turned on until its base is complete.
 std::optional<uint64_t> SaveScheduler::SyncedPosition() const {
   const MutexLock lock(mutex_);
-  const aof::LogWriter* log = core_.log().active();
+  const aof::LogFront* log = core_.log().active();
   if (log == nullptr || !log_enabled_ || LogNeedsBase()) return std::nullopt;
   return log->synced();
 }

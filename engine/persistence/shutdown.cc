@@ -1,6 +1,6 @@
 #include "engine/persistence/shutdown.h"
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_turns.h"
@@ -64,7 +64,7 @@ bool Shutdown::AbandonScript(const commands::ShutdownRequest& request) {
   if (!has_log && !request.nosave) return false;
   core_.Report(LogLevel::kWarning, "A script is still running; exiting and discarding its writes.");
   if (has_log) {
-    aof::LogWriter* writer = directory_.writer();
+    aof::LogFront* writer = core_.log().writer();
     HF_CHECK(writer != nullptr);
     static_cast<void>(writer->WaitFor(writer->tail()));
   }

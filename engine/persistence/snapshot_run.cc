@@ -6,7 +6,7 @@
 
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/core/core.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/shard_residency.h"
@@ -106,7 +106,7 @@ void SnapshotRun::CorrectCounts() {
 
 Result<RewriteOutcome> SnapshotRun::Run() {
   Core& core = *environment_.core;
-  aof::LogWriter* writer = environment_.writer;
+  aof::LogFront* writer = environment_.writer;
   // The disk may work again, or have room, and nobody has tried since.
   if (tier_.Failing()) HF_TRY_STATUS(tier_.WaitUntilLanded());
   if (writer != nullptr) HF_TRY_STATUS(writer->PrepareRotation());

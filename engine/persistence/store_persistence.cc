@@ -1,6 +1,6 @@
 #include "engine/persistence/store_persistence.h"
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/tier/cold_tier.h"
@@ -45,7 +45,7 @@ Status StorePersistence::Close() {
 
 commands::LogFigures StorePersistence::Log() const {
   commands::LogFigures figures;
-  if (const aof::LogWriter* writer = core_.log().writer()) {
+  if (const aof::LogFront* writer = core_.log().writer()) {
     const aof::LogStats stats = writer->Stats();
     figures.last_write_ok = stats.last_write_ok;
     figures.current_bytes = stats.current_bytes;

@@ -65,6 +65,9 @@ class StorePersistence final : public commands::Persistence {
   Status Close();
   void UnlockDirectory() { directory_.Unlock(); }
 
+  // The store holds changes that must not be saved, so Close takes no final snapshot.
+  void SkipFinalSave() { scheduler_.SetSaveAtStop(SaveAtStop::kNo); }
+
   const DataDirectory& directory() const { return directory_; }
   const SaveScheduler& scheduler() const { return scheduler_; }
   DiskGuard& disk_guard() { return disk_guard_; }

@@ -73,6 +73,7 @@ void ActFor(const Session& session, Session& other) {
                               std::memory_order_relaxed);
   other.id = session.id;
   other.written_position = session.written_position;  // WAITAOF is asked about the client's writes
+  other.consistency = session.consistency;
   other.caching_given = session.caching_given;
   other.shared.tracking.store(session.shared.tracking.load(std::memory_order_relaxed),
                               std::memory_order_relaxed);

@@ -28,6 +28,9 @@ class DeferredCommand;
 namespace acl {
 class User;
 }
+namespace config {
+enum class ReadConsistency : uint8_t;
+}
 namespace mail {
 class Mailbox;
 class WakeListener;
@@ -107,6 +110,8 @@ struct SharedSessionState {
   std::atomic<bool> no_touch{false};
   std::atomic<uint8_t> tracking{0};   // CLIENT TRACKING: TrackingFlag, see tracking.h
   std::atomic<uint64_t> redirect{0};  // ... who hears instead of it; 0: nobody
+  // In a cluster, the id of the session that stands for this one on the leader, or 0.
+  std::atomic<uint64_t> twin_id{0};
   std::atomic<bool> monitor{false};
   std::atomic<bool> closing{false};  // see Leaves
   std::atomic<bool> blocked{false};  // A command of the session is parked.
@@ -194,6 +199,12 @@ struct Session {
   // time is over, or after a sync if it waits for the log. Its next run takes it out.
   std::optional<Blocking> blocking;
   WaitState wait;  // The reason is kNone unless a command of the session is parked.
+  // The next four members are used only in a cluster.
+  std::optional<config::ReadConsistency> consistency;  // It overrides `read-consistency`.
+  bool watches_on_leader = false;                      // Its WATCH was forwarded to another node.
+  bool is_stand_in = false;  // It runs one command of another session on another thread.
+  // This is the ClusterRole::Permit under which its current command runs on the leader.
+  std::shared_ptr<const void> permit;
   SharedSessionState shared;
 
   void SetDatabase(int number) {

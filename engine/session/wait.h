@@ -13,6 +13,7 @@ enum class WaitReason : uint8_t {
   kKeys,         // BLPOP or a similar command waits for data.
   kOtherThread,  // Another thread runs the command.
   kReplicas,     // WAIT or WAITAOF waits for replicas.
+  kForwarded,    // The leader of the cluster runs the command.
   // These waits end when a condition of the whole store changes.
   kLogSync,      // WAITAOF waits for a sync of the log.
   kLogBacklog,   // The log cannot take more data yet.
@@ -20,6 +21,7 @@ enum class WaitReason : uint8_t {
   kMemory,       // Eviction has not yet made room below `maxmemory`.
   kPause,        // CLIENT PAUSE or a shutdown holds the command back.
   kScript,       // A script holds the script lock, or a shard that the command needs.
+  kLeader,       // The command needs the leader of the cluster, and this store is not leading.
   kSubscribers,  // Subscribers have not yet read what was published before.
 };
 

@@ -133,6 +133,8 @@ void Statistics::Reset() {
   errors_.clear();
   rate_samples_.clear();
   rejected_connections.store(0, std::memory_order_relaxed);
+  cross_slot_commands.store(0, std::memory_order_relaxed);
+  forwarded_commands.store(0, std::memory_order_relaxed);
   evicted_clients.store(0, std::memory_order_relaxed);
   expire_cycle_us.store(0, std::memory_order_relaxed);
   expire_cycles_cut_short.store(0, std::memory_order_relaxed);

@@ -171,6 +171,8 @@ class Statistics {
   uint64_t NoteMemory(uint64_t bytes);
 
   // Plain figures that few threads count, rarely.
+  std::atomic<uint64_t> cross_slot_commands{0};  // It is counted only in a cluster.
+  std::atomic<uint64_t> forwarded_commands{0};   // A follower has sent them to the leader.
   std::atomic<uint64_t> rejected_connections{0};
   std::atomic<uint64_t> evicted_clients{0};
   std::atomic<uint64_t> expire_cycle_us{0};

@@ -8,6 +8,7 @@ namespace {
 // The count that is kept in a value is a change of it: logged like any other, but by a command that
 // reads and is answered while writes are refused. Then it is computed again the next time.
 bool MayKeepCount(const CommandContext& ctx) {
+  if (ctx.access.is_replica()) return false;
   return ctx.access.replaying() || ctx.session.is_applier || ctx.services.persistence == nullptr ||
          ctx.services.persistence->AdmitsWrites();
 }

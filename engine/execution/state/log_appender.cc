@@ -11,7 +11,7 @@ LogAppender::~LogAppender() {
 
 void LogAppender::BorrowSlot() {
   if (slot_ != nullptr) return;
-  if (aof::LogWriter* writer = log_.writer()) slot_ = &writer->BorrowSlot();
+  if (aof::LogFront* writer = log_.writer()) slot_ = &writer->BorrowSlot();
 }
 
 void LogAppender::RecordWithOriginalName(int database, const commands::CommandContext& context) {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "aof/write/log_front.h"
 #include "aof/write/log_ring.h"
-#include "aof/write/log_writer.h"
 #include "engine/commands/context.h"
 #include "engine/core/log_door.h"
 #include "engine/execution/group_buffer.h"
@@ -48,7 +48,7 @@ class LogAppender {
   // holds the locks of all keys, so the order in the log is the order of execution.
   aof::LogPosition Append(keyspace::LockedShards& locks) {
     if (slot_ == nullptr) return 0;
-    aof::LogWriter& writer = *log_.writer();
+    aof::LogFront& writer = *log_.writer();
     aof::LogPosition position = 0;
     if (!group_.Empty()) {
       position = group_.AppendTo(writer, *slot_);

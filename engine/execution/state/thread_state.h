@@ -10,6 +10,7 @@
 #include "engine/execution/state/key_locker.h"
 #include "engine/execution/state/log_appender.h"
 #include "engine/execution/state/notifier.h"
+#include "engine/execution/state/role_state.h"
 #include "engine/execution/state/script_lock.h"
 #include "engine/keyspace/keyspace.h"
 
@@ -31,12 +32,14 @@ struct ThreadState {
     script.Release();
     locker.ShrinkBuffers();
     log.EndTurn();
+    role.EndTurn();
   }
 
   Execution& execution;
   Core& core = execution.core();
   keyspace::Keyspace& keyspace = core.keyspace();
   BatchState batch{core};
+  RoleState role{core.role()};
   ScriptLock script{keyspace};
   CallStats stats{core, batch, script};
   LogAppender log{core.log()};

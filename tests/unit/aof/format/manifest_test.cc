@@ -91,8 +91,8 @@ TEST(ManifestTest, ErrorsNameFileAndLine) {
 }
 
 TEST(ManifestTest, LaterVersionsAreNamed) {
-  EXPECT_EQ(ErrorOf("#HF:v=2,key=zz,more=1\n", ErrorCode::kUnsupported),
-            "manifest dir/m line 1: format version 2; this program reads version 1");
+  EXPECT_EQ(ErrorOf("#HF:v=3,key=zz,more=1\n", ErrorCode::kUnsupported),
+            "manifest dir/m line 1: format version 3; this program reads versions up to 2");
 }
 
 Manifest SampleWithCheckpoints() {

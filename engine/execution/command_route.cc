@@ -1,0 +1,53 @@
+#include "engine/execution/command_route.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "engine/execution/command_traits.h"
+
+namespace holdfast {
+namespace {
+
+// Invalidations have to come from the store that answers the reads.
+constexpr std::string_view kTrackingCommands[] = {"client|tracking", "client|caching",
+                                                  "client|getredir", "client|trackinginfo"};
+
+Route RouteOfOne(const commands::CommandEntry& entry) {
+  using commands::Group;
+  const commands::CommandSpec& spec = *entry.spec;
+  if (entry.Has(commands::kWrite)) return Route::kLeader;
+  if (entry.Has(commands::kReadonly)) return Route::kRead;
+  if (spec.name.ends_with("|help")) return Route::kAnyNode;
+  switch (spec.group) {
+    case Group::kConnection:
+      return std::ranges::find(kTrackingCommands, spec.name) != std::end(kTrackingCommands)
+                 ? Route::kRead
+                 : Route::kAnyNode;
+    case Group::kTransactions:
+      return spec.name == "watch" ? Route::kLeader : Route::kAnyNode;
+    case Group::kServer:
+    case Group::kCluster:
+      return Route::kAnyNode;
+    default:
+      return Route::kLeader;
+  }
+}
+
+}  // namespace
+
+Route RouteOf(const commands::Session& session, const commands::CommandEntry& entry) {
+  if (!IsExec(entry)) return RouteOfOne(entry);
+  if (!session.transaction.open || session.transaction.failed) return Route::kAnyNode;
+  if (session.watches_on_leader || !session.watches.empty()) return Route::kLeader;
+  Route route = Route::kAnyNode;
+  for (const commands::QueuedCommand& queued : session.transaction.queue)
+    route = std::max(route, RouteOfOne(*queued.entry));
+  return route;
+}
+
+config::ReadConsistency ConsistencyOf(const commands::Session& session,
+                                      const config::Config& config) {
+  return session.consistency.value_or(config.Enum<config::ReadConsistency>("read-consistency"));
+}
+
+}  // namespace holdfast

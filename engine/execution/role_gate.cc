@@ -1,0 +1,111 @@
+#include "engine/execution/role_gate.h"
+
+#include <algorithm>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include "aof/write/log_front.h"
+#include "engine/execution/command_route.h"
+#include "engine/execution/command_traits.h"
+#include "engine/execution/deferred_command.h"
+#include "engine/execution/park.h"
+#include "engine/execution/reject.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+using commands::Session;
+using commands::WaitReason;
+using config::ReadConsistency;
+
+std::optional<Outcome> RoleGate::Enter(Session& session, const PreparedCommand& command,
+                                       ReplySink& reply) {
+  HF_DCHECK(thread_.role.in_cluster());
+  // The thread that handed the command over has decided this already.
+  if (session.is_stand_in) return std::nullopt;
+  const bool is_exec = IsExec(*command.entry);
+  // Inside a transaction a command is only queued, or refused.
+  if (session.transaction.open && !is_exec) return std::nullopt;
+  const Route route = RouteOf(session, *command.entry);
+  if (route == Route::kAnyNode) return std::nullopt;
+  const bool leads = thread_.role.TryLead();
+  // Watches do not survive a change of the leader, and they stay on the node that has set them.
+  if (is_exec && (leads ? session.watches_on_leader : !session.watches.empty()))
+    session.watch_mark.changed.store(true, std::memory_order_relaxed);
+  if (leads) {
+    session.permit = thread_.role.permit();
+    CountIfCrossSlot(session, command);
+    return std::nullopt;
+  }
+  if (is_exec && session.watch_mark.changed.load(std::memory_order_relaxed)) {
+    ResetTransaction(thread_.keyspace, session);
+    reply.NullArray();
+    return Outcome::kReplied;
+  }
+  const bool may_be_stale =
+      route == Route::kRead &&
+      ConsistencyOf(session, thread_.core.config()) == ReadConsistency::kStale;
+  if (may_be_stale && thread_.role.role().ServesStaleReads()) return std::nullopt;
+  return Park(thread_.core, session, WaitReason::kLeader);
+}
+
+void RoleGate::Leave(Session& session, Outcome outcome, uint64_t written_before) {
+  const bool ran_on_leader = std::exchange(session.permit, nullptr) != nullptr;
+  const bool deleted = thread_.role.HasDueKeys() && DeleteDueKeys();
+  if (!ran_on_leader) return;
+  HF_DCHECK(thread_.role.permit() != nullptr);
+  ClusterRole& role = thread_.role.role();
+  if (deleted) session.log_position = std::max(session.log_position, role.log().tail());
+  // A command that begins to block has read that its keys are empty, and its timeout reports that.
+  const bool has_read = outcome == Outcome::kReplied || WaitsForKeys(session);
+  // The commit of the command's own record proves that this node still led.
+  if (!has_read || session.written_position != written_before) return;
+  const ReadConsistency consistency = ConsistencyOf(session, thread_.core.config());
+  if (consistency == ReadConsistency::kStale) return;
+  if (consistency == ReadConsistency::kLease && role.HoldsLease()) return;
+  session.log_position = role.log().tail() + 1;
+  thread_.role.AwaitConfirmation(session.log_position);
+}
+
+// A key that a client has seen expired must not come back under a leader whose clock is behind. So
+// its deletion is logged, and the reply waits for that.
+bool RoleGate::DeleteDueKeys() {
+  // A script on another thread may be using the key's shard. It usually ends within these tries.
+  constexpr int kMostTries = 100;
+  HF_CHECK(!thread_.script.running());
+  for (const keyspace::KeyName& key : thread_.role.TakeDueKeys()) {
+    for (int tries = 0; tries < kMostTries;) {
+      const ExpiryResult result = remover_.DeleteExpired(key.database, key.key);
+      if (result == ExpiryResult::kDeleted || result == ExpiryResult::kNotDue) break;
+      if (result != ExpiryResult::kUnreadable) continue;
+      ++tries;
+      std::this_thread::yield();
+    }
+  }
+  static_cast<void>(thread_.role.TakeDueKeys());
+  return true;
+}
+
+// The count tells users whether their commands would work if the slots were split among groups.
+void RoleGate::CountIfCrossSlot(const Session& session, const PreparedCommand& command) {
+  if (command.entry->one_key) [[likely]]
+    return;
+  keys_.clear();
+  thread_.locker.Collect(session.database, *command.entry, command.args, keys_);
+  if (IsExec(*command.entry)) {
+    for (const commands::QueuedCommand& queued : session.transaction.queue) {
+      const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+      thread_.locker.Collect(session.database, *queued.entry, args, keys_);
+    }
+  }
+  const auto differs = [this](const keyspace::KeyHandle& key) {
+    return key.ref.slot != keys_.front().ref.slot;
+  };
+  if (std::ranges::any_of(keys_, differs))
+    thread_.core.statistics().cross_slot_commands.fetch_add(1, std::memory_order_relaxed);
+  constexpr size_t kKeptKeys = 4096;
+  if (keys_.capacity() > kKeptKeys) std::vector<keyspace::KeyHandle>().swap(keys_);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,39 @@
+// Applies the rules of a cluster around each command: it lets a command run only where the store's
+// role allows it, and makes the replies of reads linearizable. It is used only in a cluster, and by
+// one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "engine/execution/key_remover.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/thread_state.h"
+#include "engine/session/session.h"
+#include "holdfast/reply.h"
+
+namespace holdfast {
+
+class RoleGate {
+ public:
+  RoleGate(ThreadState& thread, KeyRemover& remover) : thread_(thread), remover_(remover) {}
+
+  // Returns nothing if the command may run here. Otherwise it has been answered, or it is parked
+  // with WaitReason::kLeader, and the caller may send it to the leader.
+  std::optional<Outcome> Enter(commands::Session& session, const PreparedCommand& command,
+                               ReplySink& reply);
+  // Follows each attempt to execute a command, whether Enter was called or not. `written_before` is
+  // the session's written position from before the attempt. The caller holds no shard lock.
+  void Leave(commands::Session& session, Outcome outcome, uint64_t written_before);
+
+ private:
+  bool DeleteDueKeys();
+  void CountIfCrossSlot(const commands::Session& session, const PreparedCommand& command);
+
+  ThreadState& thread_;
+  KeyRemover& remover_;
+  std::vector<keyspace::KeyHandle> keys_;
+};
+
+}  // namespace holdfast

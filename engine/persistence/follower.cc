@@ -1,0 +1,61 @@
+#include "engine/persistence/follower.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+
+#include "aof/read/group_parser.h"
+#include "engine/execution/execution.h"
+#include "engine/persistence/replay.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+Status Follower::Apply(std::span<const FollowedFrame> frames,
+                       const std::function<void(bool)>& ended) {
+  replayer_.BeginFollowing();
+  Status status;
+  for (size_t i = 0; i < frames.size() && status; ++i) status = ApplyFrame(frames[i]);
+  ended(status.has_value());
+  replayer_.EndFollowing();
+  return status;
+}
+
+Status Follower::ApplyFrame(const FollowedFrame& frame) {
+  const auto fail = [&frame](std::string_view reason) {
+    return MakeError(ErrorCode::kCorruption,
+                     fmt::format("frame {} cannot be applied: {}", frame.number, reason));
+  };
+  batch_.Clear();
+  batch_.frames.push_back({.number = frame.number, .unix_ms = frame.unix_ms});
+  uint32_t database = 0;
+  const aof::GroupScan scan = aof::ScanGroups(frame.payload, 0, database, batch_);
+  if (scan.stop != aof::GroupScan::Stop::kEnd || database != 0)
+    return fail("it does not consist of whole commands");
+  commands_.clear();
+  const std::string source = "the cluster's log";
+  for (const aof::LogCommand& logged : batch_.commands) {
+    PreparedCommand& command = commands_.emplace_back();
+    command.args = batch_.Args(logged);
+    const Status resolved =
+        ResolveLogged(execution_.core(), command, static_cast<int>(logged.database), source, 0);
+    if (!resolved) return fail(resolved.error().message);
+  }
+  size_t prefetched = 0;
+  for (const aof::LogGroup& group : batch_.groups) {
+    HF_DCHECK(group.first_command + group.command_count <= commands_.size());
+    if (group.first_command >= prefetched) {
+      const auto ahead = std::span(commands_).subspan(group.first_command);
+      prefetched = group.first_command + std::min(ahead.size(), kMaxPrefetchedCommands);
+      replayer_.Prefetch(ahead);
+    }
+    const Status followed = replayer_.Follow(
+        batch_.Commands(group),
+        std::span(commands_).subspan(group.first_command, group.command_count), frame.unix_ms);
+    if (!followed) return fail(followed.error().message);
+  }
+  return {};
+}
+
+}  // namespace holdfast

@@ -10,7 +10,7 @@ CommandTable::CommandTable() {
       ListCommands(),   SetCommands(),         SortedSetCommands(),   GeoCommands(),
       StreamCommands(), GenericCommands(),     SortCommands(),        ConnectionCommands(),
       ServerCommands(), ReplicationCommands(), TransactionCommands(), PubSubCommands(),
-      AclCommands(),    ScriptingCommands(),   ModuleCommands(),
+      AclCommands(),    ScriptingCommands(),   ModuleCommands(),      ClusterCommands(),
   };
   for (const auto& family : families) {
     for (const CommandSpec& spec : family) top_level_.push_back(Add(spec, nullptr));

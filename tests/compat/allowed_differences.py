@@ -23,7 +23,7 @@ RULES = [
          " compared as a set at the end of each section"),
     Rule(b"KEYS", b"", "same_set", "order is free"),
     Rule(b"CONFIG", b"GET", "same_pairs", "order is free"),
-    Rule(b"COMMAND", b"LIST", "listed_commands", "order is free; the cluster and replication"
+    Rule(b"COMMAND", b"LIST", "listed_commands", "order is free; some cluster and replication"
          " commands are absent, and commands newer than 7.0 are present"),
     Rule(b"COMMAND", b"INFO", "command_info", "order of subcommands and notes are free;"
          " command_table_test.py has the whole list"),

@@ -22,10 +22,16 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, me
                             server_under_test)
 
 # Commands of Redis 7.2 and later, which the oracle (7.0) lacks.
-NEWER = {"client|setinfo", "client|no-touch", "waitaof"} | {name.lower() for name in family_grammars.NEWER}
+NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
+NEWER |= {name.lower() for name in family_grammars.NEWER}
 
 # Holdfast's own.
-OWN = {"backup"}
+OWN = {"backup", "cluster|consistency", "cluster|status", "cluster|transfer"}
+
+# These subcommands assign slots or belong to the gossip protocol of Redis Cluster.
+ABSENT = {"cluster|" + name for name in (
+    "addslots", "addslotsrange", "bumpepoch", "count-failure-reports", "delslots", "delslotsrange",
+    "flushslots", "links", "meet", "replicate", "reset", "saveconfig", "set-config-epoch", "setslot")}
 
 # Deprecated by the documentation of 7.2: (command, what).
 ON_PURPOSE = {(command, what) for command in ("setex", "psetex", "setnx")
@@ -72,11 +78,19 @@ ON_PURPOSE |= {(command, "COMMAND INFO tips") for command in ("acl|deluser", "ac
 # Ours says what grows with the number of prefixes, or of clients.
 ON_PURPOSE |= {(command, "orders of complexity that redis has not")
                for command in ("acl|deluser", "client|tracking", "client|trackinginfo")}
+# A node describes the topology while it is loading, too.
+ON_PURPOSE |= {("cluster|" + name, "COMMAND INFO flags") for name in (
+    "info", "keyslot", "myid", "nodes", "replicas", "shards", "slaves", "slots")}
+# Ours counts the keys of a slot when it is asked. Redis 7.2 states the same orders for the others.
+ON_PURPOSE |= {("cluster|" + name, "orders of complexity that redis has not") for name in (
+    "countkeysinslot", "getkeysinslot", "replicas", "slaves")}
 
 # No place in the random grammar: the oracle lacks them, or suites of their own see what they do.
 NEVER_DRAWN = OWN | NEWER | {
     "acl", "bgsave", "module", "psubscribe", "publish", "pubsub", "punsubscribe", "save", "spublish",
     "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe"}
+# A standalone server only refuses these. compare_refusals compares the errors.
+NEVER_DRAWN |= {"asking", "cluster", "failover", "readonly", "readwrite"}
 
 ACL_CATEGORIES = ["keyspace", "read", "write", "set", "sortedset", "list", "hash", "string",
                   "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
@@ -135,7 +149,7 @@ def info_row(reply):
 def compare_info(found, name, ours, redis):
     for field in ("name", "arity", "flags", "keys", "acl", "tips", "key_specs"):
         found.check(name, "COMMAND INFO " + field, ours[field], redis[field])
-    mine, theirs = set(ours["subcommands"]) - NEWER, set(redis["subcommands"])
+    mine, theirs = set(ours["subcommands"]) - NEWER - OWN, set(redis["subcommands"]) - ABSENT
     found.check(name, "subcommands that redis lacks", sorted(mine - theirs), [])
     found.check(name, "subcommands that ours lacks", sorted(theirs - mine), [])
     for sub in sorted(mine & theirs):
@@ -242,7 +256,7 @@ def compare_getkeys(found, ours, redis, docs, source, rounds):
     for name, entry in sorted(docs.items()):
         subs = as_map(as_map(entry).get("subcommands", []))
         for target, target_docs in ([(name, entry)] + sorted(subs.items())):
-            if target in NEWER | MORE_ARGUMENTS:
+            if target in NEWER | MORE_ARGUMENTS | ABSENT:
                 continue
             for _ in range(rounds):
                 words = make.of(target, target_docs)
@@ -323,6 +337,17 @@ def compare_oddities(found, ours, redis):
     found.check("COMMAND HELP", "subcommands", *helps)
 
 
+def compare_refusals(found, ours, redis):
+    """Compares the errors that the commands of a cluster get from a standalone server."""
+    for line in ("ASKING", "READONLY", "READWRITE", "READONLY x", "CLUSTER", "CLUSTER nosuch",
+                 "CLUSTER HELP", "CLUSTER INFO", "CLUSTER SLOTS", "CLUSTER KEYSLOT", "CLUSTER KEYSLOT k",
+                 "CLUSTER COUNTKEYSINSLOT x", "CLUSTER FAILOVER a b", "FAILOVER", "FAILOVER ABORT",
+                 "FAILOVER ABORT x", "FAILOVER FORCE", "FAILOVER TIMEOUT", "FAILOVER TIMEOUT 0",
+                 "FAILOVER TIMEOUT x", "FAILOVER TIMEOUT 1 TIMEOUT 1", "FAILOVER TO 127.0.0.1",
+                 "FAILOVER TO 127.0.0.1 x", "FAILOVER TO 127.0.0.1 1 FORCE TIMEOUT 5"):
+        found.check(line, "reply", *(client.pipeline([line.split()]) for client in (ours, redis)))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     add_server_argument(parser)
@@ -354,6 +379,7 @@ def main():
                 compare_docs(found, name, docs[0][name], docs[1][name])
             compare_lists(found, ours, redis, source, everything & theirs)
             compare_oddities(found, ours, redis)
+            compare_refusals(found, ours, redis)
             compare_getkeys(found, ours, redis, {name: docs[1][name] for name in names}, source,
                             arguments.rounds)
     print("%d commands of redis-server's %d (subcommands included), %d comparisons, %d differences"

@@ -24,6 +24,9 @@ OURS_ALONE = {
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
     "warmup",
     "tls-extra-cert-files", "tls-extra-ca-certs", "module-directory",
+    "cluster-election-timeout-ms", "cluster-leader-wait-ms", "cluster-log-retention",
+    "cluster-redirect", "cluster-tls-ca-cert-file", "cluster-tls-cert-file", "cluster-tls-key-file",
+    "max-staleness-ms", "read-consistency",
     # Redis 7.2's.
     "cluster-announce-human-nodename", "locale-collate", "set-max-listpack-entries",
     "set-max-listpack-value",

@@ -79,11 +79,12 @@ def check(rows: list[Row], declared: Declarations) -> None:
         if name not in names and (entry.functions or name not in containers):
             raise DeclarationError(f"{name} is not in the command table")
     for row in rows:
+        if reason_of(row, declared):
+            continue
         if row.group not in FAMILIES:
             raise DeclarationError(f"the group {row.group} of {row.name} has no header")
-        if not reason_of(row, declared):
-            for function in declared.entries[row.name].functions:
-                check_function(row, function, declared.types)
+        for function in declared.entries[row.name].functions:
+            check_function(row, function, declared.types)
 
 
 def functions_of(rows: list[Row], declared: Declarations, group: str) -> list[tuple[Row, Function]]:

@@ -5,6 +5,7 @@
 
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
+#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/connection/handlers.h"
 #include "engine/commands/module/handlers.h"
 #include "engine/commands/pubsub/handlers.h"
@@ -83,9 +84,12 @@ void ReplyHello(CommandContext& ctx) {
   ctx.reply.BulkString("id");
   ctx.reply.Integer(static_cast<int64_t>(ctx.session.id));
   ctx.reply.BulkString("mode");
-  ctx.reply.BulkString("standalone");
+  ctx.reply.BulkString(ServerMode(ctx.services));
   ctx.reply.BulkString("role");
-  ctx.reply.BulkString(ctx.services.config->Text("replicaof").empty() ? "master" : "replica");
+  const ClusterNode* node = ctx.services.cluster;
+  const bool is_master =
+      node != nullptr ? node->Leader().is_self : ctx.services.config->Text("replicaof").empty();
+  ctx.reply.BulkString(is_master ? "master" : "replica");
   ctx.reply.BulkString("modules");
   ctx.services.modules == nullptr ? ctx.reply.Array(0) : ModuleList(ctx);
 }
@@ -151,6 +155,7 @@ void Reset(CommandContext& ctx) {
   session.SetDatabase(0);
   session.SetProtocol(2);
   session.reply_mode = ReplyMode::kOn;
+  session.consistency.reset();
   if (session.user != nullptr) acl::Begin(session, *ctx.services.users);
   session.shared.no_touch.store(false, std::memory_order_relaxed);
   SetClientName(session, {});

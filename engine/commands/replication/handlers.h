@@ -1,5 +1,4 @@
-// The handlers of the replication family, of a store that has no replicas. Any thread; errors are
-// replies.
+// The handlers of the replication family. Any thread may call them, and errors are replies.
 #pragma once
 
 namespace holdfast::commands {

@@ -1,6 +1,6 @@
-// ROLE, REPLICAOF, WAIT, WAITAOF of a store without replication. It has no replicas: what waits for
-// them waits for its timeout. And as a replica it has no link to its primary: it behaves as
-// redis-server does then (Store::FollowReplication).
+// ROLE, REPLICAOF, WAIT and WAITAOF. In a cluster, the replicas are the other members. A standalone
+// store has none, so a command that waits for them waits for its timeout. With `replicaof`, it
+// behaves like a redis-server that cannot reach its primary (Store::FollowReplication).
 #include <fmt/core.h>
 
 #include <optional>
@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/persistence.h"
 #include "engine/commands/replication/handlers.h"
 #include "engine/config/config.h"
@@ -53,7 +54,7 @@ class WaitAttempt {
 
  private:
   // As in Redis, a command inside a transaction or a script never waits. An embedded session waits
-  // for the local sync, but not for replicas, because an embedded store cannot have any.
+  // for the local sync, but not for replicas, unless its store belongs to a cluster.
   bool MayPark(bool on_log) const {
     if (ctx_.session.in_script) return false;
     const bool has_event_loop = !ctx_.may_wait;
@@ -65,9 +66,16 @@ class WaitAttempt {
   const TimedWait state_;
 };
 
+// Returns the number of other nodes that have synced all of the session's writes.
+int64_t ReplicasWithWrites(const CommandContext& ctx) {
+  const ClusterNode* node = ctx.services.cluster;
+  return node == nullptr ? 0 : node->CountReplicas(ctx.session.written_position);
+}
+
 }  // namespace
 
 void Role(CommandContext& ctx) {
+  if (ctx.services.cluster != nullptr) return ReplyNodeRole(ctx.services, ctx.reply);
   const std::vector<std::string> primary = ctx.services.config->Words("replicaof");
   if (!primary.empty()) {
     ctx.reply.Array(5);
@@ -84,6 +92,8 @@ void Role(CommandContext& ctx) {
 }
 
 void ReplicaOf(CommandContext& ctx) {
+  if (ctx.services.cluster != nullptr)
+    return ctx.reply.Error("ERR REPLICAOF not allowed in cluster mode.");
   config::Config& config = *ctx.services.config;
   std::string wanted = "no one";
   if (!IsToken(ctx.args[1], "no") || !IsToken(ctx.args[2], "one")) {
@@ -113,8 +123,11 @@ void Wait(CommandContext& ctx) {
   if (!replicas) return;
   const auto timeout_ms = TimeoutArgument(ctx, 2);
   if (!timeout_ms) return;
-  if (*replicas > 0 && attempt.Continue(*timeout_ms, false)) return;
-  ctx.reply.Integer(0);
+  const int64_t reached = ReplicasWithWrites(ctx);
+  // A cluster's log also wakes its waiters when a follower makes progress.
+  const bool on_log = ctx.services.cluster != nullptr;
+  if (reached < *replicas && attempt.Continue(*timeout_ms, on_log)) return;
+  ctx.reply.Integer(reached);
 }
 
 // Inside EXEC it tells of what the client wrote before.
@@ -139,10 +152,12 @@ void WaitAof(CommandContext& ctx) {
   const std::optional<uint64_t> synced = ctx.services.persistence->SyncedPosition();
   const bool is_synced = synced && *synced >= ctx.session.written_position;
   const bool awaits_log = *local == 1 && !is_synced;
-  if ((awaits_log || *replicas > 0) && attempt.Continue(*timeout_ms, awaits_log)) return;
+  const int64_t reached = ReplicasWithWrites(ctx);
+  const bool on_log = awaits_log || ctx.services.cluster != nullptr;
+  if ((awaits_log || reached < *replicas) && attempt.Continue(*timeout_ms, on_log)) return;
   ctx.reply.Array(2);
   ctx.reply.Integer(is_synced ? 1 : 0);
-  ctx.reply.Integer(0);
+  ctx.reply.Integer(reached);
 }
 
 }  // namespace holdfast::commands

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/server/handlers.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/stats/info_field.h"
@@ -22,8 +23,10 @@ struct InfoSectionSpec {
   void (*fill)(const InfoView&, InfoSection&);
 };
 
-void FillClusterSection(const InfoView& /*view*/, InfoSection& section) {
-  section.fields.emplace_back("cluster_enabled", kFlagGauge, false);
+void FillClusterSection(const InfoView& view, InfoSection& section) {
+  const bool is_node = view.services->cluster != nullptr;
+  section.fields.emplace_back("cluster_enabled", kFlagGauge, is_node);
+  if (is_node) AddClusterFields(*view.services, section.fields);
 }
 
 constexpr InfoSectionSpec kInfoSections[] = {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/commands/shared/info_text.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/stats/info_field.h"
 
@@ -17,8 +18,5 @@ namespace holdfast::commands {
 // section, this locks each shard in turn, unless `locks` already holds it.
 std::vector<InfoSection> ReadInfoSections(InfoView& view, keyspace::LockedShards& locks,
                                           std::span<const std::string_view> names);
-
-// Returns the text of INFO's reply.
-std::string FormatInfo(std::span<const InfoSection> sections);
 
 }  // namespace holdfast::commands

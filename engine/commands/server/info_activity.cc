@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/acl/users.h"
+#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/config/config.h"
 #include "engine/pubsub/registry.h"
@@ -218,6 +219,7 @@ void FillStatsSection(const InfoView& view, InfoSection& section) {
 }
 
 void FillReplicationSection(const InfoView& view, InfoSection& section) {
+  if (view.services->cluster != nullptr) return FillNodeReplicationSection(*view.services, section);
   const std::vector<std::string> primary = view.services->config->Words("replicaof");
   section.fields.emplace_back("role", kPlainText, primary.empty() ? "master" : "slave");
   if (!primary.empty()) {

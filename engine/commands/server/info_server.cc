@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/commands/spec/version.h"
 #include "engine/config/config.h"
@@ -25,7 +26,7 @@ constexpr InfoFieldSpec kServer[] = {
     {"redis_git_sha1", kPlainText, "00000000"},
     {"redis_git_dirty", kPlainNumber, 0},
     {"redis_build_id", kPlainText, "0"},
-    {"redis_mode", kPlainText, "standalone"},
+    {"redis_mode", kPlainText, [](View v) { return ServerMode(*v.services); }},
     {"holdfast_version", kPlainText, kHoldfastVersion},
     {"os", kPlainText, [](View v) { return v.process.system; }},
     {"arch_bits", kPlainNumber, sizeof(void*) == 8 ? 64 : 32},

@@ -11,8 +11,7 @@
 namespace holdfast::commands {
 
 inline constexpr std::string_view kAbsentCommands[] = {
-    "asking", "cluster", "failover", "lolwut", "migrate", "psync", "readonly", "readwrite",
-    "replconf", "restore-asking", "sync",
+    "lolwut", "migrate", "psync", "replconf", "restore-asking", "sync",
     // Of Redis 8 and Valkey 9.
     "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
     "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",
@@ -21,11 +20,18 @@ inline constexpr std::string_view kAbsentCommands[] = {
     "vismember", "vlinks", "vrandmember", "vrange", "vrem", "vsetattr", "vsim", "xackdel",
     "xcfgset", "xdelex", "xidmprecord", "xnack"};
 
-// "cluster", "cluster|nodes"
+// The name may be that of a subcommand, such as "commandlog|get".
 inline bool IsAbsentCommand(std::string_view name) {
   const std::string_view command = name.substr(0, name.find('|'));
   return std::ranges::any_of(
       kAbsentCommands, [&](std::string_view absent) { return EqualIgnoringCase(command, absent); });
+}
+
+// Redis has many subcommands of CLUSTER that this store lacks, and earlier versions of this store
+// accepted any name of that form. So a rule may name a subcommand that the table does not have.
+inline bool MayBeAbsentFromTable(std::string_view name) {
+  constexpr std::string_view kPrefix = "cluster|";
+  return IsAbsentCommand(name) || EqualIgnoringCase(name.substr(0, kPrefix.size()), kPrefix);
 }
 
 }  // namespace holdfast::commands

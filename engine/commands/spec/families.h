@@ -21,6 +21,7 @@ std::span<const CommandSpec> SortCommands();
 std::span<const CommandSpec> ConnectionCommands();
 std::span<const CommandSpec> ServerCommands();
 std::span<const CommandSpec> ReplicationCommands();
+std::span<const CommandSpec> ClusterCommands();
 std::span<const CommandSpec> PubSubCommands();
 std::span<const CommandSpec> TransactionCommands();
 std::span<const CommandSpec> AclCommands();

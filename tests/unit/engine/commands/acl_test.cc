@@ -199,7 +199,7 @@ TEST(RenameCommandTest, TakesNamesAwayAndGivesOthers) {
 
 TEST(RenameCommandTest, MayNameWhatOnlyRedisHas) {
   CommandTable table;
-  for (const std::string_view name : {"MIGRATE", "sync", "PSYNC", "CLUSTER", "FAILOVER"})
+  for (const std::string_view name : {"MIGRATE", "sync", "PSYNC", "LOLWUT", "RESTORE-ASKING"})
     EXPECT_TRUE(table.Rename(name, "")) << name;
   EXPECT_TRUE(table.Rename("REPLCONF", "replication-settings"));
 }

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <variant>
 
-#include "engine/commands/server/info.h"
+#include "engine/commands/shared/info_text.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/stats/info_field.h"
 

@@ -1,0 +1,291 @@
+// The rows of the cluster family.
+#include "engine/commands/cluster/handlers.h"
+#include "engine/commands/context.h"
+#include "engine/commands/spec/families.h"
+
+namespace holdfast::commands {
+namespace {
+
+// Runs the handler only if the store belongs to a cluster.
+template <Handler kHandler>
+void OnNode(CommandContext& ctx) {
+  if (ctx.services.cluster == nullptr)
+    return ctx.reply.Error("ERR This instance has cluster support disabled");
+  kHandler(ctx);
+}
+
+constexpr ArgumentSpec kConsistencyLevels[] = {
+    {.name = "linearizable", .type = ArgumentType::kPureToken, .token = "LINEARIZABLE"},
+    {.name = "lease", .type = ArgumentType::kPureToken, .token = "LEASE"},
+    {.name = "stale", .type = ArgumentType::kPureToken, .token = "STALE"},
+    {.name = "default", .type = ArgumentType::kPureToken, .token = "DEFAULT"}};
+
+constexpr ArgumentSpec kConsistencyArguments[] = {{.name = "level",
+                                                   .type = ArgumentType::kOneOf,
+                                                   .flags = kOptional,
+                                                   .arguments = kConsistencyLevels}};
+
+constexpr ArgumentSpec kClusterFailoverOptions[] = {
+    {.name = "force", .type = ArgumentType::kPureToken, .token = "FORCE"},
+    {.name = "takeover", .type = ArgumentType::kPureToken, .token = "TAKEOVER"}};
+
+constexpr ArgumentSpec kClusterFailoverArguments[] = {{.name = "options",
+                                                       .type = ArgumentType::kOneOf,
+                                                       .flags = kOptional,
+                                                       .arguments = kClusterFailoverOptions}};
+
+constexpr ArgumentSpec kSlotArguments[] = {{.name = "slot", .type = ArgumentType::kInteger}};
+
+constexpr ArgumentSpec kSlotAndCountArguments[] = {
+    {.name = "slot", .type = ArgumentType::kInteger},
+    {.name = "count", .type = ArgumentType::kInteger}};
+
+constexpr ArgumentSpec kKeyNameArguments[] = {{.name = "key", .type = ArgumentType::kString}};
+
+constexpr ArgumentSpec kNodeIdArguments[] = {{.name = "node-id", .type = ArgumentType::kString}};
+
+constexpr ArgumentSpec kOptionalNodeIdArguments[] = {
+    {.name = "node-id", .type = ArgumentType::kString, .flags = kOptional}};
+
+constexpr ArgumentSpec kFailoverTarget[] = {
+    {.name = "host", .type = ArgumentType::kString},
+    {.name = "port", .type = ArgumentType::kInteger},
+    {.name = "force", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "FORCE"}};
+
+constexpr ArgumentSpec kFailoverArguments[] = {
+    {.name = "target",
+     .type = ArgumentType::kBlock,
+     .flags = kOptional,
+     .token = "TO",
+     .arguments = kFailoverTarget},
+    {.name = "abort", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "ABORT"},
+    {.name = "milliseconds",
+     .type = ArgumentType::kInteger,
+     .flags = kOptional,
+     .token = "TIMEOUT"}};
+
+constexpr HistoryNote kSlotsHistory[] = {{"4.0.0", "Each node has its ID."},
+                                         {"7.0.0", "Each node has a map of further endpoints."}};
+
+constexpr std::string_view kOutputVaries[] = {"nondeterministic_output"};
+
+// Clients and operators need the topology most while a node has no leader or is loading.
+constexpr uint32_t kTopologyFlags = kLoading | kStale;
+constexpr uint32_t kChangeFlags = kAdmin | kStale | kNoAsyncLoading;
+
+constexpr CommandSpec kClusterSubcommands[] = {
+    {.name = "cluster|consistency",
+     .arity = -2,
+     .flags = kNoScript | kLoading | kStale | kFast,
+     .acl = kAclConnection,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterConsistency>,
+     .summary = "Sets or returns the consistency of the connection's reads.",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .arguments = kConsistencyArguments},
+    {.name = "cluster|countkeysinslot",
+     .arity = 3,
+     .flags = kStale,
+     .group = Group::kCluster,
+     .locking = Locking::kEachShard,
+     .handler = OnNode<ClusterCountKeysInSlot>,
+     .summary = "Returns the number of keys that the node has in a hash slot.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the number of keys in the slot.",
+     .arguments = kSlotArguments},
+    {.name = "cluster|failover",
+     .arity = -2,
+     .flags = kChangeFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterFailover>,
+     .summary = "Asks the leader to hand the leadership to this node.",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .arguments = kClusterFailoverArguments},
+    {.name = "cluster|forget",
+     .arity = 3,
+     .flags = kChangeFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterForget>,
+     .summary = "Removes a member from the cluster.",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .arguments = kNodeIdArguments},
+    {.name = "cluster|getkeysinslot",
+     .arity = 4,
+     .flags = kStale,
+     .group = Group::kCluster,
+     .locking = Locking::kEachShard,
+     .handler = OnNode<ClusterGetKeysInSlot>,
+     .summary = "Returns keys that the node has in a hash slot.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the number of requested keys.",
+     .arguments = kSlotAndCountArguments,
+     .tips = kOutputVaries},
+    {.name = "cluster|help",
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterHelp>,
+     .summary = "Returns a short description of the subcommands.",
+     .since = "5.0.0",
+     .complexity = "O(1)"},
+    {.name = "cluster|info",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterInfo>,
+     .summary = "Returns the state of the node as fields and values.",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .tips = kOutputVaries},
+    {.name = "cluster|keyslot",
+     .arity = 3,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterKeySlot>,
+     .summary = "Returns the hash slot of a key.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the length of the key.",
+     .arguments = kKeyNameArguments},
+    {.name = "cluster|myid",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterMyId>,
+     .summary = "Returns the ID of the node.",
+     .since = "3.0.0",
+     .complexity = "O(1)"},
+    {.name = "cluster|myshardid",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterMyShardId>,
+     .summary = "Returns the ID of the node's shard.",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .tips = kOutputVaries},
+    {.name = "cluster|nodes",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterNodes>,
+     .summary = "Returns one line of text for each member of the cluster.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .tips = kOutputVaries},
+    {.name = "cluster|replicas",
+     .arity = 3,
+     .flags = kAdmin | kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterReplicas>,
+     .summary = "Lists the followers of the leader.",
+     .since = "5.0.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .arguments = kNodeIdArguments,
+     .tips = kOutputVaries},
+    {.name = "cluster|shards",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterShards>,
+     .summary = "Returns the range of slots and the state of each member.",
+     .since = "7.0.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .tips = kOutputVaries},
+    {.name = "cluster|slaves",
+     .arity = 3,
+     .flags = kAdmin | kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterReplicas>,
+     .summary = "The old name of CLUSTER REPLICAS.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .arguments = kNodeIdArguments,
+     .tips = kOutputVaries,
+     .deprecated_since = "5.0.0",
+     .replaced_by = "`CLUSTER REPLICAS`"},
+    {.name = "cluster|slots",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterSlots>,
+     .summary = "Returns the range of slots and the nodes that serve it.",
+     .since = "3.0.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .tips = kOutputVaries,
+     .history = kSlotsHistory,
+     .deprecated_since = "7.0.0",
+     .replaced_by = "`CLUSTER SHARDS`"},
+    {.name = "cluster|status",
+     .arity = 2,
+     .flags = kTopologyFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterStatus>,
+     .summary = "Returns a report on the cluster for human readers.",
+     .since = "7.2.0",
+     .complexity = "O(N), where N is the number of nodes.",
+     .tips = kOutputVaries},
+    {.name = "cluster|transfer",
+     .arity = -2,
+     .flags = kChangeFlags,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterTransfer>,
+     .summary = "Asks the leader to hand the leadership to the given voter, or to any other.",
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .arguments = kOptionalNodeIdArguments},
+};
+
+constexpr CommandSpec kRows[] = {
+    {.name = "asking",
+     .arity = 1,
+     .flags = kFast,
+     .acl = kAclConnection,
+     .group = Group::kCluster,
+     .handler = OnNode<Asking>,
+     .summary = "Has no effect, because slots never migrate.",
+     .since = "3.0.0",
+     .complexity = "O(1)"},
+    {.name = "cluster",
+     .arity = -2,
+     .group = Group::kCluster,
+     .summary = "A container for the commands of a cluster node.",
+     .since = "3.0.0",
+     .complexity = "Depends on the subcommand.",
+     .subcommands = kClusterSubcommands},
+    {.name = "failover",
+     .arity = -1,
+     .flags = kAdmin | kNoScript | kStale,
+     .group = Group::kServer,
+     .handler = Failover,
+     .summary = "Makes the leader of a cluster hand the leadership to a follower.",
+     .since = "6.2.0",
+     .complexity = "O(1)",
+     .arguments = kFailoverArguments},
+    {.name = "readonly",
+     .arity = 1,
+     .flags = kLoading | kStale | kFast,
+     .acl = kAclConnection,
+     .group = Group::kCluster,
+     .handler = OnNode<ReadOnly>,
+     .summary = "Lets a follower answer the connection's reads, which may then be stale.",
+     .since = "3.0.0",
+     .complexity = "O(1)"},
+    {.name = "readwrite",
+     .arity = 1,
+     .flags = kLoading | kStale | kFast,
+     .acl = kAclConnection,
+     .group = Group::kCluster,
+     .handler = OnNode<ReadWrite>,
+     .summary = "Restores the default consistency of the connection's reads.",
+     .since = "3.0.0",
+     .complexity = "O(1)"},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> ClusterCommands() { return kRows; }
+
+}  // namespace holdfast::commands

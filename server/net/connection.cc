@@ -14,6 +14,8 @@
 #include "engine/resp/stale_text.h"
 #include "holdfast/check.h"
 #include "server/net/connection_set.h"
+#include "server/net/leader_link.h"
+#include "server/net/twin_server.h"
 
 namespace holdfast::server {
 namespace {
@@ -72,7 +74,9 @@ bool Connection::Receive() {
   const ssize_t received = ReceiveOnce(input_.data() + input_size_, input_.size() - input_size_);
   if (received == 0) return false;
   if (received < 0) return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
+  if (input_size_ == 0 && !filled_input_) ++pipeline_;
   input_size_ += static_cast<size_t>(received);
+  filled_input_ = input_size_ == input_.size();
   has_moved = true;
   owner_.meter().CountInput(static_cast<uint64_t>(received));
   PublishSizes();
@@ -112,6 +116,17 @@ void Connection::PutBack(size_t offset) {
   parser_ = aof::RequestParser(parser_.limits());
 }
 
+void Connection::SkipTo(size_t offset) {
+  HF_CHECK(parsed_ <= offset && offset <= input_size_ && parser_.idle());
+  parsed_ = offset;
+}
+
+void Connection::SetOrigin(std::string client_address) {
+  HF_CHECK(addresses_.twin && !has_origin());
+  origin_ = std::move(client_address);
+  has_origin_.store(true, std::memory_order_release);
+}
+
 void Connection::DropParsedInput() {
   if (parsed_ == input_size_) {
     parsed_ = input_size_ = 0;
@@ -132,7 +147,7 @@ void Connection::DropRoom() {
 }
 
 void Connection::SealReplies(uint64_t position) {
-  if (output_.end() == sealed_) return;
+  if (output_.end() == sealed_ || failed_) return;
   sealed_ = output_.end();
   if (position == 0 && waits_.empty()) {
     released_ = sealed_;
@@ -142,17 +157,21 @@ void Connection::SealReplies(uint64_t position) {
   waits_.push_back({sealed_, position});
 }
 
+void Connection::Release(uint64_t covered) {
+  while (!waits_.empty() && waits_.front().position <= covered) {
+    released_ = waits_.front().end;
+    waits_.pop_front();
+  }
+}
+
 bool Connection::Send(uint64_t covered) {
   if (unheard_) [[unlikely]] {
     DropOutput();
     return true;
   }
-  while (!waits_.empty() && waits_.front().position <= covered) {
-    released_ = waits_.front().end;
-    waits_.pop_front();
-  }
+  Release(covered);
   wants_write_ = false;
-  while (output_.sent() < released_ && !InHandshake()) {
+  while ((output_.sent() < released_ || AppendFailure()) && !InHandshake()) {
     const ssize_t sent = SendOnce();
     if (sent < 0) {
       if (errno == EINTR) continue;
@@ -186,13 +205,24 @@ ssize_t Connection::SendOnce() {
   return ::sendmsg(fd_, &message, MSG_NOSIGNAL);
 }
 
-void Connection::FailReplies(std::string_view error) {
-  const bool between_replies = output_.sent() == released_;
-  DropOutput();
+void Connection::FailReplies(uint64_t covered, std::string_view error) {
+  if (std::exchange(failed_, true)) return;
+  Release(covered);
+  waits_.clear();
   closing = true;
-  if (!between_replies) return;  // the client is in the middle of one
-  output_.text().append("-").append(error).append("\r\n");
-  SealReplies(0);
+  // The origin of a twin decides itself what its client is told, because it may repeat reads.
+  failure_ = has_origin() ? "" : "-" + std::string(error) + "\r\n";
+}
+
+// This is called when all released output has been sent. Returns true if there is more to send.
+bool Connection::AppendFailure() {
+  if (!failed_) [[likely]]
+    return false;
+  DropOutput();
+  if (failure_) output_.text() += *failure_;
+  failure_.reset();
+  sealed_ = released_ = output_.end();
+  return output_.sent() < released_;
 }
 
 void Connection::DropOutput() {
@@ -284,7 +314,7 @@ void Connection::PublishSizes() {
   const uint64_t shared = output_.SharedBytes();
   shared_output_bytes_.store(shared, std::memory_order_relaxed);
   const uint64_t bytes = sizeof(Connection) + output_.UnsentBytes() - shared + input_.size() +
-                         pubsub::Subscriber::bytes() +
+                         incoming_bytes + pubsub::Subscriber::bytes() +
                          (channel_ == nullptr ? 0 : channel_->HeldBytes()) +
                          session_.shared.queued_bytes.load(std::memory_order_relaxed) +
                          session_.shared.watch_bytes.load(std::memory_order_relaxed) +

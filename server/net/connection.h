@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,12 +30,17 @@
 namespace holdfast::server {
 
 class ConnectionSet;
+class LeaderLink;
+class TwinServer;
 
 struct ConnectionAddresses {
   std::string peer;
   std::string local;
   bool unix_socket = false;
   bool tls = false;
+  bool socket_pair = false;
+  bool full_rights = false;  // It belongs to the embedding program, and needs no user.
+  bool twin = false;         // It came in through the peer port of a cluster.
 };
 
 class Connection final : public commands::ClientConnection,
@@ -72,6 +78,10 @@ class Connection final : public commands::ClientConnection,
   void FailProtocol();
   // The request handed out last is to be handed out again, with all behind it: it was parked.
   void PutBack(size_t offset);
+  // Passes over requests that were put back and have since run on the leader.
+  void SkipTo(size_t offset);
+  // This number changes when input arrives after all earlier requests have been handled.
+  uint64_t pipeline() const { return pipeline_; }
   size_t next_offset() const { return parsed_; }
   // All requests handed out so far are done with: their bytes may be overwritten.
   void DropParsedInput();
@@ -103,12 +113,12 @@ class Connection final : public commands::ClientConnection,
   uint64_t BytesHeldByClient() const {
     return UnsentBytes() - (waits_.empty() ? 0 : sealed_ - std::max(released_, output_.sent()));
   }
-  bool HearsOthers() const { return total() > 0; }
+  bool HearsOthers() const { return total() > 0 || subscribed_on_leader; }
   // On its way out.
   using pubsub::Subscriber::Leave;
-  // What waits for the log will not be sent: its place takes `error`, and then the connection ends,
-  // as nobody could tell which requests that answers.
-  void FailReplies(std::string_view error);
+  // The replies that the log covers up to `covered` are still sent, and `error` takes the place of
+  // all others. The connection then ends, as nobody could tell which requests the error answers.
+  void FailReplies(uint64_t covered, std::string_view error);
   // Nothing more will be sent: gives the memory back at once.
   void DropOutput();
   // Of an idle client: gives back buffers that hold nothing.
@@ -117,8 +127,12 @@ class Connection final : public commands::ClientConnection,
   void PublishSizes();
   void SetLimits(const aof::RequestLimits& limits) { parser_.set_limits(limits); }
 
+  // Makes this connection the twin of a client of another node. It may be called once.
+  void SetOrigin(std::string client_address);
+  bool has_origin() const { return has_origin_.load(std::memory_order_acquire); }
+
   // ClientConnection
-  std::string PeerAddress() const override { return addresses_.peer; }
+  std::string PeerAddress() const override { return has_origin() ? origin_ : addresses_.peer; }
   std::string LocalAddress() const override { return addresses_.local; }
   int FileDescriptor() const override { return fd_; }
   bool UnixSocket() const override { return addresses_.unix_socket; }
@@ -154,6 +168,11 @@ class Connection final : public commands::ClientConnection,
   bool reading = true;      // EPOLLIN is armed, for requests
   bool looking = false;     // the same, while parked: for a goodbye in its channel
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
+  // These members are used only in a cluster.
+  std::unique_ptr<LeaderLink> leader_link;  // It exists once a command has needed another node.
+  std::unique_ptr<TwinServer> twin_server;  // It exists once a twin has sent a request.
+  bool subscribed_on_leader = false;
+  uint64_t incoming_bytes = 0;  // The size of the incomplete reply that the leader is sending.
 
  private:
   void OnLoaded() override;
@@ -166,6 +185,8 @@ class Connection final : public commands::ClientConnection,
   bool HoldsMessage(std::string_view text);
   ssize_t ReceiveOnce(char* room, size_t size);
   ssize_t SendOnce();
+  void Release(uint64_t covered);
+  bool AppendFailure();
   bool unheard_ = false;
   // Of buffers, as last told to the thread; the second of what others share.
   uint64_t counted_bytes_ = 0;
@@ -174,18 +195,24 @@ class Connection final : public commands::ClientConnection,
   ConnectionSet& owner_;
   const int fd_;
   const ConnectionAddresses addresses_;
+  std::string origin_;  // It is written once, before has_origin_ is set.
+  std::atomic<bool> has_origin_{false};
   std::unique_ptr<tls::Channel> channel_;
   commands::Session session_;
   aof::RequestParser parser_;
   std::string input_;  // its size is the room; input_size_ bytes are in use
   size_t input_size_ = 0;
   size_t parsed_ = 0;
+  uint64_t pipeline_ = 0;
+  bool filled_input_ = false;  // The last read may have left input in the socket.
   OutputQueue output_;
   std::vector<mail::Letter> stale_;  // to be told again
   std::string heard_;                // messages that come behind the reply
   uint64_t sealed_ = 0;              // complete replies end at this position of the output
   uint64_t released_ = 0;            // the log covers what comes before
   std::deque<Wait> waits_;
+  bool failed_ = false;                 // FailReplies has been called.
+  std::optional<std::string> failure_;  // It replaces the output after `released_`.
   bool wants_write_ = false;
   RespReply reply_;
   std::atomic<uint64_t> output_bytes_{0};

@@ -31,7 +31,7 @@ Connection& ConnectionSet::Add(int fd, ConnectionAddresses addresses,
                                std::unique_ptr<tls::Channel> channel) {
   auto owned = std::make_unique<Connection>(*this, fd, std::move(addresses), std::move(channel));
   commands::Session& session = owned->session();
-  acl::Begin(session, store_.core().users());
+  if (!owned->addresses().full_rights) acl::Begin(session, store_.core().users());
   store_.clients().Add(session, store_.clock().MonotonicMs());
   const auto [place, is_new] = by_session_id_.emplace(session.id, std::move(owned));
   HF_CHECK(is_new);
@@ -101,7 +101,9 @@ std::vector<Connection*> ConnectionSet::Sweep() {
     const int64_t idle_ms = now_ms - shared.last_interaction_ms.load(std::memory_order_relaxed);
     const bool listens =
         connection->HearsOthers() || shared.monitor.load(std::memory_order_relaxed);
-    const bool idle = timeout_ms > 0 && idle_ms > timeout_ms && !connection->parked && !listens;
+    // The timeout of a twin is that of its client, which the client's own node enforces.
+    const bool exempt = connection->parked || listens || connection->has_origin();
+    const bool idle = timeout_ms > 0 && idle_ms > timeout_ms && !exempt;
     const bool stuck = connection->InHandshake() && idle_ms > kHandshakeMs;
     if (idle || stuck || OverOutputLimit(*connection)) expired.push_back(connection.get());
     if (idle_ms > kRestMs) connection->DropRoom();

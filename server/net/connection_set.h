@@ -47,6 +47,7 @@ class ConnectionSet {
     connection.in_turn = true;
     touched_.push_back(&connection);
   }
+  bool AnyTouched() const { return !touched_.empty(); }
   // Calls `visit` for each touched connection and clears the list. `visit` may erase the connection
   // that it is given, but must not touch any.
   template <typename Visit>

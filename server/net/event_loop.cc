@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <asio/post.hpp>
 #include <chrono>
 #include <utility>
 
 #include "engine/execution/deferred_command.h"
 #include "holdfast/check.h"
+#include "server/net/twin_server.h"
 
 namespace holdfast::server {
 namespace {
@@ -24,7 +26,13 @@ constexpr auto kDrainInterval = std::chrono::milliseconds(1);
 void EndAfterReplies(Connection& connection) {
   commands::Session& session = connection.session();
   DeferredCommand* deferred = connection.parked ? session.deferred.get() : nullptr;
-  const bool reply_follows = deferred != nullptr && (!deferred->waits() || !deferred->Claim());
+  const bool runs_on_leader = connection.leader_link != nullptr &&
+                              connection.leader_link->IsRunningBatch() &&
+                              !session.shared.blocked.load(std::memory_order_relaxed);
+  const bool reply_follows =
+      runs_on_leader || (deferred != nullptr && (!deferred->waits() || !deferred->Claim()));
+  if (!reply_follows && !connection.closing && connection.twin_server != nullptr)
+    connection.twin_server->End();
   (reply_follows ? session.close_after_reply : connection.closing) = true;
 }
 
@@ -32,7 +40,8 @@ void EndAfterReplies(Connection& connection) {
 
 EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context,
                      Poller& poller, const std::shared_ptr<mail::Mailbox>& mailbox,
-                     std::atomic<size_t>& connection_count, HostProgram* host)
+                     std::atomic<size_t>& connection_count, HostProgram* host,
+                     PeerTlsSource peer_tls)
     : store_(store),
       context_(context),
       poller_(poller),
@@ -43,7 +52,14 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
       handshakes_(store, connections_),
       log_waiters_(store.core().log(), connections_),
       parked_(store, connections_),
-      runner_(store, executor_, connections_, parked_),
+      forwarder_({.store = store,
+                  .executor = executor_,
+                  .connections = connections_,
+                  .parked = parked_,
+                  .context = context,
+                  .peer_tls = std::move(peer_tls),
+                  .request_turn = [this] { RequestTurn(); }}),
+      runner_(store, executor_, connections_, parked_, forwarder_),
       cron_timer_(context),
       retry_timer_(context),
       drain_timer_(context) {
@@ -59,6 +75,8 @@ void EventLoop::Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls:
 void EventLoop::Close(Connection& connection) {
   poller_.Remove(connection);
   if (drain_deadline_ && !connection.broken) lingering_.KeepIfSending(connection.fd());
+  if (drain_deadline_ && connection.session().asked_to_stop)
+    shutdown_sockets_.push_back(connection.KeepSocket());
   executor_.ReleaseLoads(connection.session());
   executor_.DropDeferred(connection.session());
   executor_.ResetTransaction(connection.session());
@@ -93,16 +111,17 @@ void EventLoop::StopWhenDrained() {
 }
 
 std::vector<int> EventLoop::CloseAll() {
-  std::vector<int> kept;
+  connections_.TakeTouched([](const Connection&) {});
   while (Connection* connection = connections_.Any()) {
-    if (connection->session().asked_to_stop) kept.push_back(connection->KeepSocket());
+    if (connection->session().asked_to_stop && !drain_deadline_)
+      shutdown_sockets_.push_back(connection->KeepSocket());
     Close(*connection);
   }
   HF_DCHECK(unread_.empty() && !parked_.AnyResumed());
   // Publishers on other threads may be waiting until this thread has taken its messages.
   while (inbox_.HasLetters()) inbox_.Read([](const mail::Letter&) {});
   ChargeBudget();
-  return kept;
+  return std::exchange(shutdown_sockets_, {});
 }
 
 void EventLoop::AwaitEvents() {
@@ -136,7 +155,20 @@ void EventLoop::ArmCronTimer() {
   });
 }
 
+// The twins whose output has arrived at the same time share one turn.
+void EventLoop::RequestTurn() {
+  if (std::exchange(turn_requested_, true)) return;
+  asio::post(context_, [this] {
+    turn_requested_ = false;
+    RunTurns();
+  });
+}
+
 void EventLoop::Cron() {
+  if (store_.services().cluster != nullptr) {
+    forwarder_.CheckLeader();
+    AnswerTouched();
+  }
   for (Connection* connection : connections_.Sweep()) Close(*connection);
   connections_.EvictIfOverLimit();
   AnswerTouched();

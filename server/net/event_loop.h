@@ -26,6 +26,7 @@
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
+#include "server/net/forwarder.h"
 #include "server/net/host_program.h"
 #include "server/net/inbox.h"
 #include "server/net/lingering_sockets.h"
@@ -43,13 +44,14 @@ class EventLoop {
   // The loop works while `context` runs. It decrements `connection_count` for each closed socket.
   EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context, Poller& poller,
             const std::shared_ptr<mail::Mailbox>& mailbox, std::atomic<size_t>& connection_count,
-            HostProgram* host);
+            HostProgram* host, PeerTlsSource peer_tls);
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
   void Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel);
   // Runs no further requests, and stops the context once all replies have been sent, or at
-  // `deadline`. The replies of commands that other threads are running are waited for too.
+  // `deadline`. The replies of commands that other threads or the leader are running are waited for
+  // too.
   void Drain(std::chrono::steady_clock::time_point deadline);
   // This must be called after the context has stopped. It returns duplicates of the sockets of
   // clients that sent SHUTDOWN, which the caller must close.
@@ -62,7 +64,11 @@ class EventLoop {
   void Cron();
   void StopWhenDrained();
 
-  bool HasWork() const { return inbox_.HasLetters() || parked_.AnyResumed() || !unread_.empty(); }
+  bool HasWork() const {
+    return inbox_.HasLetters() || parked_.AnyResumed() || !unread_.empty() ||
+           connections_.AnyTouched();
+  }
+  void RequestTurn();
   void RunTurns();
   bool Turn();
   void OnSocket(Connection& connection, uint32_t events);
@@ -85,7 +91,9 @@ class EventLoop {
   TlsHandshakes handshakes_;
   LogWaiters log_waiters_;
   ParkedConnections parked_;
+  Forwarder forwarder_;
   RequestRunner runner_;
+  bool turn_requested_ = false;
   // The TLS channels of these connections hold input for which their sockets will not be ready.
   std::vector<Connection*> unread_;
   asio::steady_timer cron_timer_;
@@ -94,6 +102,7 @@ class EventLoop {
   std::optional<std::chrono::steady_clock::time_point> drain_deadline_;  // It is set by Drain.
   asio::steady_timer drain_timer_;
   LingeringSockets lingering_;
+  std::vector<int> shutdown_sockets_;  // CloseAll returns them.
 };
 
 }  // namespace holdfast::server

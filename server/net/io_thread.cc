@@ -29,10 +29,12 @@ class SocketInTransit {
 
 }  // namespace
 
-IoThread::IoThread(Store& store, ClientMemory& client_memory, HostProgram* host)
+IoThread::IoThread(Store& store, ClientMemory& client_memory, HostProgram* host,
+                   PeerTlsSource peer_tls)
     : store_(store),
       client_memory_(client_memory),
       host_(host),
+      peer_tls_(std::move(peer_tls)),
       mailbox_(std::make_shared<ThreadMailbox>()),
       poller_(context_, mailbox_->fd()) {}
 
@@ -44,7 +46,7 @@ void IoThread::Run() {
   HF_CHECK(loop_ == nullptr);
   NameThisThread("io");
   loop_ = std::make_unique<EventLoop>(store_, client_memory_, context_, poller_, mailbox_,
-                                      connection_count_, host_);
+                                      connection_count_, host_, peer_tls_);
   context_.run();
   shutdown_sockets_ = loop_->CloseAll();
   loop_.reset();

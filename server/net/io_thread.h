@@ -9,11 +9,13 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
 #include "server/net/host_program.h"
+#include "server/net/peer_tls_source.h"
 #include "server/net/poller.h"
 #include "server/net/thread_mailbox.h"
 #include "server/tls/channel.h"
@@ -30,13 +32,16 @@ class IoThread {
  public:
   // This opens all descriptors that the thread needs, so that a shortage fails the start
   // with std::system_error. `host` is null unless the store is embedded.
-  IoThread(Store& store, ClientMemory& client_memory, HostProgram* host = nullptr);
+  IoThread(Store& store, ClientMemory& client_memory, HostProgram* host = nullptr,
+           PeerTlsSource peer_tls = nullptr);
   ~IoThread();
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
 
   // Makes the calling thread the I/O thread until Stop is called. It may be called once.
   void Run();
+  // This may be called once Run has returned. The caller must close the sockets.
+  std::vector<int> TakeShutdownSockets() { return std::exchange(shutdown_sockets_, {}); }
 
   // Any thread may call the remaining methods.
   void Stop();
@@ -53,6 +58,7 @@ class IoThread {
   Store& store_;
   ClientMemory& client_memory_;
   HostProgram* const host_;
+  const PeerTlsSource peer_tls_;
   asio::io_context context_{1};
   const std::shared_ptr<ThreadMailbox> mailbox_;
   Poller poller_;

@@ -27,7 +27,10 @@ class LogWaiters final : private aof::WatermarkListener {
     const uint64_t covered = log_.Covered();
     if (!given_up || connection.OldestWait() <= covered) [[likely]]
       return covered;
-    if (connection.session().written_position > covered) connection.FailReplies(log_.UnsavedText());
+    const bool shows_lost_changes =
+        connection.OldestWait() != UINT64_MAX && !log_.KeepsUncoveredChanges();
+    if (connection.session().written_position > covered || shows_lost_changes)
+      connection.FailReplies(covered, log_.UnsavedText());
     return UINT64_MAX;
   }
   // Asks for a kLogProgress letter when the log covers the connection's oldest unsent reply.

@@ -61,8 +61,12 @@ void ParkedConnections::Park(Connection& connection, const commands::CommandEntr
 
 void ParkedConnections::NoteCompleted(Connection& connection) {
   HF_DCHECK(!connection.parked && connection.held.holds());
-  const WaitReason probed_for = connection.held.probed_for;
+  NoteProbeSucceeded(connection);
   connection.held.HasRun();
+}
+
+void ParkedConnections::NoteProbeSucceeded(Connection& connection) {
+  const WaitReason probed_for = std::exchange(connection.held.probed_for, WaitReason::kNone);
   if (probed_for != WaitReason::kNone) ResumeAll(schedule_.TakeFollowers(probed_for));
 }
 
@@ -98,7 +102,10 @@ bool ParkedConnections::Unpark(Connection& connection) {
     connection.broken = true;
     return false;
   }
-  if (connection.parked && IsReadingColdKeys(connection.session())) return false;
+  const commands::Session& session = connection.session();
+  if (connection.parked &&
+      (IsReadingColdKeys(session) || session.wait.reason == WaitReason::kForwarded))
+    return false;
   schedule_.Remove(connection.session().id);
   connection.parked = false;
   return true;
@@ -129,6 +136,9 @@ bool ParkedConnections::ContinueWithoutReplies(Connection& connection) {
 bool ParkedConnections::Abandoned(Connection& connection) const {
   const commands::Session& session = connection.session();
   if (session.shared.Leaves()) return true;
+  // The leader runs a forwarded command at once, unless it has reported that the command blocks.
+  if (session.wait.reason == WaitReason::kForwarded)
+    return connection.held.client_ended() && session.shared.blocked.load(std::memory_order_relaxed);
   return connection.held.client_ended() && !IsRunningScript(session) &&
          connection.held.GivenUp(store_.clock().MonotonicNs(), RedisWouldHold(connection));
 }
@@ -146,12 +156,14 @@ bool ParkedConnections::RedisWouldHold(Connection& connection) const {
     case WaitReason::kNone:
     case WaitReason::kColdKeys:
     case WaitReason::kOtherThread:
+    case WaitReason::kForwarded:
       return false;
     case WaitReason::kPause:
     case WaitReason::kLogBacklog:
     case WaitReason::kDiskSpace:
     case WaitReason::kMemory:
     case WaitReason::kScript:
+    case WaitReason::kLeader:
     case WaitReason::kSubscribers:
       break;
   }

@@ -25,6 +25,8 @@ class ParkedConnections {
   void Park(Connection& connection, const commands::CommandEntry& entry);
   // A command that had been parked has now run.
   void NoteCompleted(Connection& connection);
+  // The command has found the leader, so others that wait for one should try as well.
+  void NoteProbeSucceeded(Connection& connection);
   // The connection is about to be closed.
   void Forget(Connection& connection);
 
@@ -35,7 +37,7 @@ class ParkedConnections {
   bool AnyResumed() const { return !resumed_.empty(); }
   std::vector<Connection*> TakeResumed();
   // Ends the parked state of a resumed connection. Returns false if it must not run commands now,
-  // because it is abandoned or its cold keys are still being read.
+  // because it is abandoned, its cold keys are still being read, or it waits for its twin.
   bool Unpark(Connection& connection);
 
   // The client has closed at least its side of the connection.

@@ -7,6 +7,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/execution/deferred_command.h"
 #include "holdfast/check.h"
+#include "server/net/twin_server.h"
 
 namespace holdfast::server {
 namespace {
@@ -74,6 +75,10 @@ void RequestRunner::RunBatch() {
 
 void RequestRunner::OnReady(Connection& connection) {
   HF_DCHECK(batch_size_ == 0);
+  // On a follower, this letter also asks a client to open its twin. See BatchBuilder::Build.
+  if (in_cluster_ && connection.session().deferred == nullptr &&
+      connection.session().loads == nullptr)
+    forwarder_.OpenTwin(connection);
   if (!connection.parked) return;
   const commands::Session& session = connection.session();
   if (session.deferred != nullptr && session.deferred->Done() && !parked_.Abandoned(connection)) {
@@ -97,7 +102,9 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
   if (command.entry == nullptr && SentByBrowser(command.args)) [[unlikely]]
     return RejectBrowser(connection);
   const bool authenticated = session.authenticated;
-  if (Execute(connection, command) == Outcome::kParked) [[unlikely]]
+  const Outcome outcome =
+      in_cluster_ ? ExecuteInCluster(work, command) : Execute(connection, command);
+  if (outcome == Outcome::kParked) [[unlikely]]
     return Park(work, command);
   if (connection.held.holds()) [[unlikely]]
     parked_.NoteCompleted(connection);
@@ -135,6 +142,23 @@ Outcome RequestRunner::Execute(Connection& connection, const PreparedCommand& co
   const Outcome outcome = executor_.Execute(session, command, recording->sink());
   if (outcome == Outcome::kReplied) recording->ReplayTo(connection.reply());
   return outcome;
+}
+
+Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand& command) {
+  Connection& connection = *work.connection;
+  if (connection.addresses().twin) {
+    if (connection.twin_server == nullptr)
+      connection.twin_server = std::make_unique<TwinServer>(store_, executor_, connection);
+    TwinServer& twin = *connection.twin_server;
+    if (twin.Intercept(command)) return Outcome::kReplied;
+    return twin.Finish(command, Execute(connection, command));
+  }
+  if (!forwarder_.BelongsToTwin(connection, command)) {
+    const Outcome outcome = Execute(connection, command);
+    if (outcome == Outcome::kReplied) Forwarder::NoteRanLocally(connection, command);
+    if (connection.session().wait.reason != commands::WaitReason::kLeader) return outcome;
+  }
+  return forwarder_.Route(connection, command, work.offset);
 }
 
 void RequestRunner::Park(const Work& work, const PreparedCommand& command) {

@@ -14,6 +14,7 @@
 #include "engine/store.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
+#include "server/net/forwarder.h"
 #include "server/net/parked_connections.h"
 #include "server/net/reminder.h"
 
@@ -22,8 +23,13 @@ namespace holdfast::server {
 class RequestRunner {
  public:
   RequestRunner(Store& store, Executor& executor, ConnectionSet& connections,
-                ParkedConnections& parked)
-      : store_(store), executor_(executor), connections_(connections), parked_(parked) {}
+                ParkedConnections& parked, Forwarder& forwarder)
+      : store_(store),
+        executor_(executor),
+        connections_(connections),
+        parked_(parked),
+        forwarder_(forwarder),
+        in_cluster_(store.services().cluster != nullptr) {}
 
   void BeginTurn() {
     constexpr uint64_t kLargeBytes = 1 << 20;
@@ -50,6 +56,7 @@ class RequestRunner {
 
   void Run(const Work& work, const PreparedCommand& command);
   Outcome Execute(Connection& connection, const PreparedCommand& command);
+  Outcome ExecuteInCluster(const Work& work, const PreparedCommand& command);
   void Park(const Work& work, const PreparedCommand& command);
   void LookAhead(Connection& connection, size_t offset);
   void RejectBrowser(Connection& connection);
@@ -59,6 +66,8 @@ class RequestRunner {
   Executor& executor_;
   ConnectionSet& connections_;
   ParkedConnections& parked_;
+  Forwarder& forwarder_;
+  const bool in_cluster_;
   size_t batch_size_ = 0;
   // Output above this size is checked against the limits after each command.
   uint64_t large_output_bytes_ = 0;

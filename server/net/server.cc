@@ -48,7 +48,8 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
       client_memory_(store, logger) {
   HF_CHECK(options_.io_threads > 0);
   for (size_t i = 0; i < options_.io_threads; ++i)
-    threads_.push_back(std::make_unique<IoThread>(store, client_memory_, options_.host));
+    threads_.push_back(
+        std::make_unique<IoThread>(store, client_memory_, options_.host, options_.peer_tls));
   listener_ = std::make_unique<Listener>(
       threads_[0]->context(), logger,
       [this](int fd, ConnectionAddresses addresses) { Accept(fd, std::move(addresses)); });
@@ -183,7 +184,16 @@ void Server::Drain(std::chrono::milliseconds timeout) {
   running_.clear();
 }
 
-Result<int> Server::Connect() {
+std::vector<int> Server::TakeShutdownSockets() {
+  HF_CHECK(running_.empty());
+  std::vector<int> sockets;
+  for (const auto& thread : threads_) {
+    for (const int fd : thread->TakeShutdownSockets()) sockets.push_back(fd);
+  }
+  return sockets;
+}
+
+Result<int> Server::Connect(bool full_rights) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
     return MakeError(ErrorCode::kIoError,
@@ -199,8 +209,28 @@ Result<int> Server::Connect() {
                      std::string(spare_file ? kFewFilesLeft : "max number of clients reached"));
   }
   HF_CHECK(::fcntl(ours, F_SETFL, O_NONBLOCK) == 0);
-  LeastLoaded().Adopt(ours, {.peer = "socketpair:0", .local = "socketpair:0", .unix_socket = true});
+  LeastLoaded().Adopt(ours, {.peer = "socketpair:0",
+                             .local = "socketpair:0",
+                             .unix_socket = true,
+                             .socket_pair = true,
+                             .full_rights = full_rights});
   return theirs;
+}
+
+// A twin is not refused for `maxclients`, which its client's own node has enforced.
+void Server::AdoptTwin(int fd, std::string peer_address) {
+  std::shared_ptr<const tls::Context> tls = options_.peer_tls ? options_.peer_tls() : nullptr;
+  if (tls == nullptr || options_.is_spare_file(fd)) {
+    store_.statistics().rejected_connections.fetch_add(1, std::memory_order_relaxed);
+    ::close(fd);
+    return;
+  }
+  const int on = 1;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  SetKeepAlive(fd, static_cast<int>(config_.Integer("tcp-keepalive")));
+  LeastLoaded().Adopt(
+      fd, {.peer = std::move(peer_address), .local = "cluster:0", .tls = true, .twin = true},
+      std::make_unique<tls::Channel>(std::move(tls), fd));
 }
 
 bool Server::HasMaxClients() const {

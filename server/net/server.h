@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <thread>
 #include <vector>
@@ -37,6 +38,9 @@ struct ServerOptions {
   bool tcp = true;              // Whether it listens on `port` and `tls-port`.
   bool any_port = false;        // Whether the system chooses the value of `port`.
   bool unix_socket = true;      // Whether it listens on `unixsocket`.
+  // In a cluster, this returns the current TLS context for connections between nodes. Any thread
+  // may call it. It is empty in a standalone server.
+  std::function<std::shared_ptr<const tls::Context>()> peer_tls = nullptr;
 };
 
 class Server {
@@ -76,12 +80,19 @@ class Server {
   // Closes the listening sockets, sends the remaining replies for at most `timeout`, disconnects
   // the clients and joins the threads.
   void Drain(std::chrono::milliseconds timeout);
+  // After Drain, returns the sockets of the clients that sent SHUTDOWN, which the caller must
+  // close. Otherwise they are closed with the server.
+  std::vector<int> TakeShutdownSockets();
 
   // Any thread may call the remaining methods.
   bool ListensAnywhere() { return listener_->ListensAnywhere(); }
   uint16_t port() { return listener_->port(); }
-  // Serves one end of a new socket pair as a local client, and returns the other end.
-  Result<int> Connect();
+  // Serves one end of a new socket pair as a local client, and returns the other end. With
+  // `full_rights` the client has no user and may do everything, like an embedded session.
+  Result<int> Connect(bool full_rights = false);
+  // Takes ownership of a nonblocking socket from the peer port whose kTwinMark has been read, and
+  // serves it as a client once it has shown a certificate of the cluster.
+  void AdoptTwin(int fd, std::string peer_address);
 
  private:
   Status ListenTcp();

@@ -12,6 +12,16 @@ namespace {
 
 constexpr size_t kMostHandshakes = 1000;  // Each takes 75 KB until its client answers.
 
+// A certificate of the cluster gives full rights, until a preamble names a user.
+void AdmitTwin(Connection& connection) {
+  if (!connection.channel()->HasPeerCertificate()) {
+    connection.broken = connection.closing = true;
+    return;
+  }
+  connection.session().user = nullptr;
+  connection.session().authenticated = true;
+}
+
 }  // namespace
 
 bool TlsHandshakes::Continue(Connection& connection) {
@@ -48,6 +58,7 @@ void TlsHandshakes::AbortOldest() {
 // also name the user that the client is logged in as.
 void TlsHandshakes::Admit(Connection& connection) {
   tls::Channel& channel = *connection.channel();
+  if (connection.addresses().twin) return AdmitTwin(connection);
   for (const std::string& name : channel.UserNames()) {
     if (acl::LogInByCertificate(connection.session(), store_.core().users(), name)) break;
   }

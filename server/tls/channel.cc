@@ -84,21 +84,6 @@ class Records {
   std::array<char, kRecordBytes> room_;
 };
 
-// A name that has a NUL, or that there are several of, names nobody: it might be read as another.
-std::vector<std::string> CommonName(X509* certificate) {
-  const X509_NAME* subject = X509_get_subject_name(certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
-  unsigned char* text = nullptr;
-  const int size =
-      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-  if (size < 0) return {};
-  std::string name(reinterpret_cast<const char*>(text), static_cast<size_t>(size));
-  OPENSSL_free(text);
-  if (name.empty() || name.find('\0') != std::string::npos) return {};
-  return {std::move(name)};
-}
-
 std::vector<std::string> Uris(const X509* certificate) {
   std::vector<std::string> names;
   auto* all = static_cast<GENERAL_NAMES*>(
@@ -129,12 +114,21 @@ Channel::~Channel() {
   ERR_clear_error();
 }
 
+void Channel::StartSession() {
+  HF_CHECK(session_ == nullptr);
+  session_ = context_->NewSession();
+  SSL_set_bio(session_, BIO_new_socket(fd_, BIO_NOCLOSE), Writer(encrypted_));
+}
+
+void Channel::BecomeDialler(std::string_view preface) {
+  StartSession();
+  SSL_set_connect_state(session_);
+  encrypted_ = preface;
+}
+
 Channel::Progress Channel::Handshake() {
   HF_CHECK(!open_);
-  if (session_ == nullptr) {
-    session_ = context_->NewSession();
-    SSL_set_bio(session_, BIO_new_socket(fd_, BIO_NOCLOSE), Writer(encrypted_));
-  }
+  if (session_ == nullptr) StartSession();
   ERR_clear_error();
   const int result = SSL_do_handshake(session_);
   const int error = SSL_get_error(session_, result);
@@ -178,6 +172,7 @@ ssize_t Channel::ReadOn(char* room, size_t size) {
     if (SSL_read_ex(session_, room + read, size - read, &more) != 1) {
       const int error = SSL_get_error(session_, 0);
       ended_ = error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE;
+      if (error == SSL_ERROR_SSL) failure_ = LastReason();
       has_input_ = ended_ && read > 0;  // that it has ended
       break;
     }
@@ -244,12 +239,22 @@ bool Channel::HasPeerCertificate() const {
          SSL_get_verify_result(session_) == X509_V_OK;
 }
 
+std::string Channel::PeerName() const {
+  return HasPeerCertificate() ? CommonNameOf(SSL_get0_peer_certificate(session_)) : std::string();
+}
+
+std::string Channel::CertificateProblem() const {
+  const long verdict = session_ == nullptr ? X509_V_OK : SSL_get_verify_result(session_);
+  return verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict);
+}
+
 std::vector<std::string> Channel::UserNames() const {
   if (!HasPeerCertificate()) return {};
   X509* certificate = SSL_get0_peer_certificate(session_);
   switch (context_->user_from()) {
     case UserFrom::kCommonName:
-      return CommonName(certificate);
+      if (std::string name = CommonNameOf(certificate); !name.empty()) return {std::move(name)};
+      break;
     case UserFrom::kUri:
       return Uris(certificate);
     case UserFrom::kNowhere:

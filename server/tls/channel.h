@@ -24,6 +24,10 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
+  // Makes this the side that begins the handshake, after sending `preface` in plain text. It is
+  // called before Handshake, and needs a context with Settings::dials.
+  void BecomeDialler(std::string_view preface);
+
   enum class Progress { kWaits, kDone, kFailed };
   // When the socket has something, until kDone. Nothing is read or written before.
   Progress Handshake();
@@ -54,6 +58,10 @@ class Channel {
 
   // Shown and found good.
   bool HasPeerCertificate() const;
+  // The common name of that certificate. It is empty if there is none.
+  std::string PeerName() const;
+  // Why the peer's certificate was rejected. It is empty if it was not.
+  std::string CertificateProblem() const;
   // Of the client's certificate, those that may name its user, in the order to be tried.
   std::vector<std::string> UserNames() const;
 
@@ -63,6 +71,7 @@ class Channel {
  private:
   static constexpr size_t kMostEarlyBytes = 64 << 10;
 
+  void StartSession();
   ssize_t ReadOn(char* room, size_t size);
   bool Encrypt(std::string_view bytes);
 

@@ -80,14 +80,16 @@ Result<size_t> Trust(X509_STORE* store, const std::string& path,
 
 }  // namespace
 
-Context::Context() : context_(SSL_CTX_new(TLS_server_method())) { HF_CHECK(context_ != nullptr); }
+Context::Context(bool dials) : context_(SSL_CTX_new(dials ? TLS_method() : TLS_server_method())) {
+  HF_CHECK(context_ != nullptr);
+}
 Context::~Context() { SSL_CTX_free(context_); }
 
 Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
   if (settings.certificates.front().certificate.empty())
     return Refuse("No tls-cert-file configured!");
   if (settings.certificates.front().key.empty()) return Refuse("No tls-key-file configured!");
-  std::shared_ptr<Context> made(new Context());
+  std::shared_ptr<Context> made(new Context(settings.dials));
   HF_TRY_STATUS(made->SetRules(settings));
   HF_TRY_STATUS(made->SetAuthorities(settings));
   HF_TRY_STATUS(made->SetCertificates(settings));

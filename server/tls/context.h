@@ -32,7 +32,7 @@ class Context {
   std::vector<std::string> Warnings() const;
 
  private:
-  Context();
+  explicit Context(bool dials = false);
   Status SetRules(const Settings& settings);
   Status SetAuthorities(const Settings& settings);
   Status SetCertificates(const Settings& settings);

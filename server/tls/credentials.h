@@ -38,6 +38,7 @@ class Credentials {
   bool GiveTo(ssl_st* session) const;
   // "CN = localhost, valid until Dec 24 03:00:00 2027 GMT"
   std::string Text() const;
+  std::string CommonName() const { return CommonNameOf(leaf_.get()); }
 
  private:
   Certificate leaf_;

@@ -63,6 +63,20 @@ std::string LastReason() {
   return reason != nullptr ? reason : "unknown error";
 }
 
+std::string CommonNameOf(const x509_st* certificate) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
+  unsigned char* text = nullptr;
+  const int size =
+      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  if (size < 0) return {};
+  std::string name(reinterpret_cast<const char*>(text), static_cast<size_t>(size));
+  OPENSSL_free(text);
+  if (name.find('\0') != std::string::npos) return {};
+  return name;
+}
+
 Result<std::string> ReadPem(const std::string& path) {
   std::error_code failed;
   const bool regular = std::filesystem::is_regular_file(path, failed);

@@ -30,6 +30,10 @@ Result<Key> KeyIn(const std::string& pem, const std::string& path, const std::st
 // Of a key exchange.
 Result<Key> ParametersIn(const std::string& pem, const std::string& path);
 
+// The result is empty if the subject has no common name, several of them, or one with a NUL, since
+// such a name might be read as another.
+std::string CommonNameOf(const x509_st* certificate);
+
 // What OpenSSL said last on this thread.
 std::string LastReason();
 

@@ -43,6 +43,16 @@ Settings Settings::From(const config::Config& config) {
   return now;
 }
 
+Settings Settings::ForPeers(CertificateFiles files, std::string authority) {
+  Settings peers;
+  peers.certificates.push_back(std::move(files));
+  peers.authorities.push_back(std::move(authority));
+  peers.protocols = "TLSv1.3";
+  peers.caches_sessions = false;
+  peers.dials = true;
+  return peers;
+}
+
 std::string Settings::FileStamp() const {
   std::string stamp = StampOf(dh_file);
   for (const CertificateFiles& files : certificates)

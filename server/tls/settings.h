@@ -33,8 +33,12 @@ struct Settings {
   bool caches_sessions = true;
   int64_t cached_sessions = 0;
   int64_t session_seconds = 0;
+  bool dials = false;  // The context also serves the side that opens a connection.
 
   static Settings From(const config::Config& config);
+  // For both ends of a connection between nodes. Each end verifies the other's chain, but no host
+  // name. Sessions are not resumed.
+  static Settings ForPeers(CertificateFiles files, std::string authority);
   // Of every file that these name: differs once one of them has been replaced.
   std::string FileStamp() const;
 };

@@ -1,10 +1,18 @@
 // Commands that concern connections themselves, as their clients see them: who is killed while it
 // waits, and who wants no replies.
-#include <gtest/gtest.h>
+#include "server/net/connection.h"
 
+#include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
 #include <memory>
 #include <string>
 
+#include "engine/execution/executor.h"
+#include "server/net/connection_set.h"
+#include "server/net/thread_mailbox.h"
 #include "tests/unit/engine/engine_fixture.h"
 #include "tests/unit/server/net/peer.h"
 #include "tests/unit/server/net/running_io_thread.h"
@@ -54,6 +62,39 @@ TEST_F(ConnectionTest, WithoutRepliesOnlyWhoTurnsThemOnIsAnswered) {
   peer.Expect("$5\r\nheard\r\n");
   peer.SendLines({"CLIENT REPLY SKIP", "CLIENT REPLY ON", "CLIENT REPLY maybe"});
   peer.Expect("+OK\r\n-ERR syntax error\r\n");
+}
+
+TEST_F(ConnectionTest, RepliesThatTheLogCoversPrecedeTheErrorForTheOthers) {
+  struct Silence final : Logger {
+    void Write(LogLevel, std::string_view) override {}
+  } silence;
+  Store& store = db_->store();
+  Executor executor(store.execution());
+  server::ClientMemory memory(store, silence);
+  server::Inbox inbox(store.core().pubsub(), std::make_shared<server::ThreadMailbox>());
+  server::ConnectionSet connections(store, memory, executor.statistics(), inbox, nullptr);
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
+  server::Connection& connection = connections.Add(ends[0], {}, nullptr);
+  const std::string large(1 << 20, 'x');  // The socket takes only a part of it at a time.
+  uint64_t position = 0;
+  for (const std::string& text : {large, std::string("covered"), std::string("lost")}) {
+    connection.reply().SimpleString(text);
+    connection.SealReplies(++position);
+  }
+  EXPECT_TRUE(connection.Send(1));
+  std::string received;
+  while (!connection.OutputEmpty()) {
+    connection.FailReplies(2, "UNCERTAIN");
+    EXPECT_TRUE(connection.Send(UINT64_MAX));
+    std::array<char, 4096> part{};
+    for (ssize_t size = 0; (size = ::read(ends[1], part.data(), part.size())) > 0;)
+      received.append(part.data(), static_cast<size_t>(size));
+  }
+  EXPECT_TRUE(received == "+" + large + "\r\n+covered\r\n-UNCERTAIN\r\n");
+  EXPECT_TRUE(connection.closing);
+  connections.Erase(connection);
+  ::close(ends[1]);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "aof/write/log_writer.h"
+#include "engine/persistence/store_persistence.h"
 #include "tests/sim/waiting_thread.h"
 #include "tests/unit/engine/engine_fixture.h"
 #include "tests/unit/engine/sync_gate.h"
@@ -26,7 +27,7 @@ TEST(ReplyWait, AlwaysWaitsForTheSyncAndSoDoReadersOfTheKey) {
   const auto other = db->NewSession();
   ASSERT_EQ(Text(Execute(*other, Command{"SET", kFarKey, "far"})), "OK");
 
-  aof::LogWriter& log = *db->store().core().log().writer();
+  aof::LogWriter& log = *db->store().log().directory().writer();
   const aof::LogPosition before = log.tail();
   gate.Hold();
   auto write = std::async(std::launch::async, [&] {
@@ -59,7 +60,7 @@ TEST(ReplyWait, EverysecWaitsForTheWriteOnly) {
   const auto session = db->NewSession();
   ASSERT_EQ(Execute(*session, "SET warm 1"), "OK");
   gate.Hold();
-  aof::LogWriter& log = *db->store().core().log().writer();
+  aof::LogWriter& log = *db->store().log().directory().writer();
   EXPECT_EQ(Execute(*session, "SET a 1"), "OK");
   EXPECT_GE(log.written(), log.tail());
   EXPECT_EQ(Execute(*session, "GET a"), "1");
@@ -77,7 +78,7 @@ TEST(ReplyWait, ExecWaitsToo) {
   ASSERT_EQ(Text(Execute(*watcher, Command{"WATCH", kKey})), "OK");
   ASSERT_EQ(Execute(*watcher, "MULTI"), "OK");
   ASSERT_EQ(Execute(*watcher, "SET result 1"), "QUEUED");
-  aof::LogWriter& log = *db->store().core().log().writer();
+  aof::LogWriter& log = *db->store().log().directory().writer();
   const aof::LogPosition before = log.tail();
   gate.Hold();
   auto write = std::async(std::launch::async, [&] {

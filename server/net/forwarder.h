@@ -1,0 +1,51 @@
+// Routes the commands of one I/O thread's clients that need the leader while this node does not
+// lead. Such a command is sent to the client's twin, is answered with MOVED, or waits for a leader
+// and is answered with CLUSTERDOWN in the end. The EventLoop owns it, and uses it only in a
+// cluster.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "engine/commands/cluster_node.h"
+#include "engine/execution/prepared_command.h"
+#include "server/net/connection.h"
+#include "server/net/leader_link.h"
+
+namespace holdfast::server {
+
+class Forwarder {
+ public:
+  explicit Forwarder(ForwardingParts parts) : parts_(std::move(parts)) {}
+  Forwarder(const Forwarder&) = delete;
+  Forwarder& operator=(const Forwarder&) = delete;
+
+  // Precedes each attempt to execute a command. Returns true if the command concerns state in a
+  // twin, so that it must be routed although the executor might run it here.
+  bool BelongsToTwin(Connection& connection, const PreparedCommand& command);
+  // `offset` is the position of the command in the connection's input. After kParked, the session
+  // says what the command waits for.
+  Outcome Route(Connection& connection, const PreparedCommand& command, size_t offset);
+  // This node has answered the command.
+  static void NoteRanLocally(Connection& connection, const PreparedCommand& command);
+  // Opens a twin for a client that another one wants to redirect its invalidations to.
+  void OpenTwin(Connection& connection);
+  // Ends the twins that are not on the leader, and the clients that listen to a store that no
+  // longer leads. It is called several times a second.
+  void CheckLeader();
+
+ private:
+  commands::LeaderView Leader() const { return parts_.store.services().cluster->Leader(); }
+  LeaderLink& LinkOf(Connection& connection);
+  bool IsPaused(const commands::Session& session, const commands::CommandEntry& entry) const;
+  Outcome Forward(Connection& connection, const PreparedCommand& command, size_t offset,
+                  const commands::LeaderView& leader);
+  Outcome Refuse(Connection& connection, const PreparedCommand& command, std::string_view error);
+  Outcome WaitForLeader(commands::Session& session, int64_t until_ns) const;
+
+  const ForwardingParts parts_;
+};
+
+}  // namespace holdfast::server

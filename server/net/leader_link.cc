@@ -1,0 +1,265 @@
+#include "server/net/leader_link.h"
+
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <utility>
+
+#include "holdfast/check.h"
+#include "server/net/connection.h"
+#include "server/net/connection_set.h"
+#include "server/net/leader_refusals.h"
+#include "server/net/parked_connections.h"
+
+namespace holdfast::server {
+namespace {
+
+constexpr std::string_view kLeaderLostText =
+    "UNCERTAIN the connection to the leader was lost, so the command may or may not have taken "
+    "effect";
+constexpr int64_t kTwinPatienceNs = 1'000'000'000;
+constexpr int64_t kBlockedTwinPatienceNs = 30 * kTwinPatienceNs;
+// A read may itself be what ends its twin, for example by exceeding the leader's output limit.
+constexpr int kMostFruitlessAttempts = 3;
+
+std::string WithLocalId(std::string_view reply, const RedirectIds& ids) {
+  const std::string remote = ":" + std::to_string(ids.on_leader) + "\r\n";
+  std::string text(reply);
+  if (const size_t place = text.find(remote); place != std::string::npos)
+    text.replace(place, remote.size(), ":" + std::to_string(ids.local) + "\r\n");
+  return text;
+}
+
+}  // namespace
+
+bool LeaderLink::Dial(const commands::LeaderView& leader) {
+  HF_CHECK(twin_ == nullptr && !batch_);
+  std::shared_ptr<const tls::Context> tls = parts_.peer_tls ? parts_.peer_tls() : nullptr;
+  if (tls == nullptr) return false;
+  const TwinOpening opening{.cluster_id = parts_.store.services().cluster->cluster_id(),
+                            .client_address = connection_.PeerAddress()};
+  Twin::Listener& listener = *this;
+  twin_ = std::make_unique<Twin>(parts_.context, std::move(tls), leader, opening, listener);
+  asked_ns_ = parts_.store.clock().MonotonicNs();
+  return true;
+}
+
+TwinPreamble LeaderLink::MakePreamble() {
+  const commands::Session& session = connection_.session();
+  sent_settings_ = SessionSettings::Of(session, parts_.store.config());
+  return {.settings = sent_settings_,
+          .keeps_watches = session.watches_on_leader,
+          .has_written = has_written_ || session.written_position != 0};
+}
+
+void LeaderLink::Send(ForwardedBatch batch) {
+  HF_CHECK(IsOpen() && !batch_ && batch.count > 0);
+  TwinPreamble preamble = MakePreamble();
+  preamble.transaction = batch.transaction;
+  if (connection_.session().reply_mode != commands::ReplyMode::kOn) {
+    preamble.unanswered = batch.count;
+  } else if (batch.transaction) {
+    preamble.unanswered = batch.count - 1;
+  }
+  twin_->SendBatch(preamble, std::exchange(batch.requests, {}));
+  batch_ = std::move(batch);
+  replies_ = 0;
+  asked_ns_ = parts_.store.clock().MonotonicNs();
+}
+
+void LeaderLink::UpdateSettings() {
+  HF_DCHECK(!batch_);
+  const commands::Session& session = connection_.session();
+  // Any twin may be sent the invalidations of another one, whose form depends on the protocol.
+  const bool matters = Listens() || (IsOpen() && session.protocol != sent_settings_.protocol);
+  if (matters && SessionSettings::Of(session, parts_.store.config()) != sent_settings_)
+    twin_->SendSettings(MakePreamble());
+}
+
+bool LeaderLink::Listens() const { return connection_.subscribed_on_leader || tracking_; }
+
+bool LeaderLink::CheckLeader(const commands::LeaderView& leader) {
+  if (twin_ == nullptr) return false;
+  if (twin_->IsOn(leader) && twin_->open()) [[likely]] {
+    deposed_ns_.reset();
+    return false;
+  }
+  const int64_t now_ns = parts_.store.clock().MonotonicNs();
+  if (twin_->IsOn(leader)) {
+    const int64_t longest_ns = std::max(kTwinPatienceNs, LeaderWaitNs(parts_.store.config()));
+    if (now_ns - asked_ns_ < longest_ns) return false;
+  } else {
+    // The id means another client on another leader.
+    if (leader.id != 0) connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
+    if (!deposed_ns_) deposed_ns_ = now_ns;
+    if (now_ns - *deposed_ns_ < PatienceNs(leader)) return false;
+  }
+  OnBroken();
+  return true;
+}
+
+// While no leader is known, the twin's node may still be leading.
+int64_t LeaderLink::PatienceNs(const commands::LeaderView& leader) const {
+  if (leader.id == 0) return batch_ && batch_->may_block ? kBlockedTwinPatienceNs : kTwinPatienceNs;
+  return batch_ && !MayResume(*batch_) ? kTwinPatienceNs : 0;
+}
+
+void LeaderLink::OnFrame(std::string_view frame, bool is_push) {
+  if (connection_.closing || connection_.broken) return;
+  if (!is_push) ++replies_;
+  if (!is_push && batch_ && batch_->shows_redirect && redirect_)
+    return connection_.AppendPush(WithLocalId(frame, *redirect_));
+  connection_.AppendPush(frame);
+}
+
+void LeaderLink::OnInputHandled(size_t pending_bytes) {
+  connection_.incoming_bytes = pending_bytes;
+  const config::OutputBufferLimit limit = parts_.store.config().OutputLimit(
+      connection_.HearsOthers() ? config::ClientClass::kPubsub : config::ClientClass::kNormal);
+  if ((limit.hard_bytes != 0 && pending_bytes > limit.hard_bytes) ||
+      parts_.connections.OverOutputLimit(connection_)) {
+    connection_.broken = connection_.closing = true;
+    connection_.DropOutput();
+    Reset();
+  }
+  parts_.connections.Touch(connection_);
+  parts_.request_turn();
+}
+
+void LeaderLink::OnNotice(const TwinNotice& notice) {
+  using Kind = TwinNotice::Kind;
+  if (notice.kind == Kind::kGreeting) {
+    sent_settings_ = {};
+    UpdateSettings();
+    connection_.session().shared.twin_id.store(notice.session_id, std::memory_order_relaxed);
+    return Wake();
+  }
+  if (!batch_ || notice.ran > batch_->count) return OnBroken();
+  if (notice.kind == Kind::kBlocked) return OnBlocked();
+  const ForwardedBatch batch = *std::move(batch_);
+  batch_.reset();
+  OnTrailer(batch, notice);
+  if (notice.kind == Kind::kEnded) Drop();
+  Wake();
+}
+
+// From now on, the client's departure ends the twin, so that it is not given an element.
+void LeaderLink::OnBlocked() {
+  commands::Session& session = connection_.session();
+  session.shared.blocked.store(true, std::memory_order_relaxed);
+  if (connection_.held.client_ended() || session.close_after_reply) {
+    connection_.closing = true;
+    Reset();
+    Wake();
+  }
+}
+
+void LeaderLink::OnTrailer(const ForwardedBatch& batch, const TwinNotice& trailer) {
+  commands::Session& session = connection_.session();
+  const bool complete = trailer.ran == batch.count;
+  connection_.subscribed_on_leader = trailer.subscribed;
+  tracking_ = trailer.tracking;
+  has_written_ |= trailer.has_written;
+  if (complete && batch.redirect) redirect_ = batch.redirect;
+  if (batch.transaction && complete) {
+    parts_.executor.ResetTransaction(session);
+    // A queued AUTH may have chosen a user that this node does not have.
+    if (trailer.settings &&
+        !trailer.settings->ApplyTo(session, parts_.store.core().users(), parts_.store.config()))
+      connection_.closing = true;
+  } else if (trailer.watching) {
+    session.watches_on_leader = true;
+  } else if (session.watches_on_leader) {
+    session.watch_mark.changed.store(true, std::memory_order_relaxed);
+  }
+  Advance(batch, batch.transaction && !complete ? 0 : trailer.ran);
+  if (trailer.kind == TwinNotice::Kind::kRefused) {
+    search_.NoteUserRefused();
+  } else if (!complete) {
+    const int64_t now_ns = parts_.store.clock().MonotonicNs();
+    // The time that a command has spent blocked on a leader is not time without a leader.
+    if (now_ns - asked_ns_ > kTwinPatienceNs) search_.End();
+    search_.NoteFailure(now_ns);
+  }
+}
+
+// Removes the requests that have run from the client's input.
+void LeaderLink::Advance(const ForwardedBatch& batch, uint64_t ran) {
+  if (ran == 0) return;
+  HF_CHECK(connection_.parked && ran <= batch.count);
+  connection_.SkipTo(batch.transaction ? batch.ends.front() : batch.ends[ran - 1]);
+  connection_.held.HasRun();
+  commands::ReplyMode& mode = connection_.session().reply_mode;
+  if (mode == commands::ReplyMode::kSkipNext) mode = commands::ReplyMode::kOn;
+  parts_.store.statistics().forwarded_commands.fetch_add(ran, std::memory_order_relaxed);
+  search_.End();
+  fruitless_attempts_ = 0;
+}
+
+void LeaderLink::OnBroken() {
+  if (batch_) SettleLostBatch(*batch_);
+  search_.NoteFailure(parts_.store.clock().MonotonicNs());
+  Drop();
+  Wake();
+}
+
+// Without subscriptions, each request has exactly one reply, so the replies show what has run.
+bool LeaderLink::MayResume(const ForwardedBatch& batch) const {
+  if (Listens() || batch.listens || fruitless_attempts_ >= kMostFruitlessAttempts) return false;
+  if (batch.transaction) return replies_ == 0 && batch.unrepeatable == 0;
+  return replies_ >= batch.unrepeatable && replies_ <= batch.count;
+}
+
+void LeaderLink::SettleLostBatch(const ForwardedBatch& batch) {
+  commands::Session& session = connection_.session();
+  if (MayResume(batch)) {
+    ++fruitless_attempts_;
+    has_written_ |= batch.unrepeatable > 0;
+    if (batch.first_watch && *batch.first_watch < replies_) session.watches_on_leader = true;
+    return Advance(batch, replies_);
+  }
+  const bool answered = !connection_.subscribed_on_leader && !batch.listens &&
+                        replies_ >= (batch.transaction ? 1 : batch.count);
+  // Workers that wait for a queue connect again when their server is gone, but exit at an error.
+  const bool was_blocked = session.shared.blocked.load(std::memory_order_relaxed);
+  if (!answered && !was_blocked && !connection_.closing &&
+      session.reply_mode == commands::ReplyMode::kOn) {
+    connection_.reply().Error(kLeaderLostText);
+    parts_.executor.statistics().errors.Add(1);
+    parts_.store.statistics().CountError(connection_.reply().error_code());
+  }
+  connection_.closing = true;
+}
+
+// A client that has missed messages must learn of it, and a lost watch must fail its transaction.
+void LeaderLink::Drop() {
+  commands::Session& session = connection_.session();
+  if (Listens()) connection_.closing = true;
+  if (session.watches_on_leader) session.watch_mark.changed.store(true, std::memory_order_relaxed);
+  Reset();
+}
+
+void LeaderLink::Reset() {
+  twin_.reset();
+  batch_.reset();
+  deposed_ns_.reset();
+  redirect_.reset();
+  tracking_ = false;
+  connection_.subscribed_on_leader = false;
+  connection_.incoming_bytes = 0;
+  connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
+}
+
+// Ends the connection's wait for its twin, if it is in one.
+void LeaderLink::Wake() {
+  commands::Session& session = connection_.session();
+  if (connection_.parked && session.wait.reason == commands::WaitReason::kForwarded) {
+    EndLocalWait(session);
+    if (session.close_after_reply) connection_.closing = true;
+    if (!connection_.closing) parts_.parked.Resume(connection_);
+  }
+  parts_.connections.Touch(connection_);
+  parts_.request_turn();
+}
+
+}  // namespace holdfast::server

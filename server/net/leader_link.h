@@ -1,0 +1,102 @@
+// One client's link to the leader: its current twin, and the batch that the twin is running. It
+// passes the replies on, and decides what becomes of the client when the twin is lost.
+//
+// While a twin opens or runs a batch, the connection is parked with WaitReason::kForwarded and its
+// requests stay in its input. The link then skips the requests that have run, and resumes the
+// connection, which routes the others anew. A request that may have changed something is never sent
+// twice. If its outcome is unknown, the client gets an UNCERTAIN error and is closed.
+//
+// The Connection owns the link, and its I/O thread uses it.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "engine/commands/cluster_node.h"
+#include "engine/execution/executor.h"
+#include "engine/store.h"
+#include "server/net/forwarded_batch.h"
+#include "server/net/leader_search.h"
+#include "server/net/peer_tls_source.h"
+#include "server/net/twin.h"
+
+namespace holdfast::server {
+
+class Connection;
+class ConnectionSet;
+class ParkedConnections;
+
+// The parts of an event loop that forwarding uses.
+struct ForwardingParts {
+  Store& store;
+  Executor& executor;
+  ConnectionSet& connections;
+  ParkedConnections& parked;
+  asio::io_context& context;
+  PeerTlsSource peer_tls;
+  // Makes the loop run a turn soon, in which it serves the touched and resumed connections.
+  std::function<void()> request_turn;
+};
+
+class LeaderLink final : private Twin::Listener {
+ public:
+  LeaderLink(const ForwardingParts& parts, Connection& connection)
+      : parts_(parts), connection_(connection) {}
+
+  LeaderSearch& search() { return search_; }
+  bool HasTwin() const { return twin_ != nullptr; }
+  bool IsOpen() const { return twin_ != nullptr && twin_->open(); }
+  bool IsRunningBatch() const { return batch_.has_value(); }
+  bool tracking() const { return tracking_; }
+  bool has_written() const { return has_written_; }
+
+  // Begins to open a twin. Returns false if this node has no TLS context for its peers.
+  bool Dial(const commands::LeaderView& leader);
+  void Send(ForwardedBatch batch);
+  // Gives the twin up if it is not on the leader or takes too long to open. A running batch gets
+  // some time to finish. Returns true if the twin was given up, which may have closed the client.
+  bool CheckLeader(const commands::LeaderView& leader);
+  // Tells a twin that sends messages on its own about a new protocol or user.
+  void UpdateSettings();
+  // Ends the twin and its state without consequences for the client.
+  void Reset();
+
+ private:
+  void OnFrame(std::string_view frame, bool is_push) override;
+  void OnNotice(const TwinNotice& notice) override;
+  void OnInputHandled(size_t pending_bytes) override;
+  void OnBroken() override;
+
+  bool Listens() const;
+  bool MayResume(const ForwardedBatch& batch) const;
+  int64_t PatienceNs(const commands::LeaderView& leader) const;
+  TwinPreamble MakePreamble();
+  void OnBlocked();
+  void OnTrailer(const ForwardedBatch& batch, const TwinNotice& trailer);
+  void Advance(const ForwardedBatch& batch, uint64_t ran);
+  void SettleLostBatch(const ForwardedBatch& batch);
+  void Drop();
+  void Wake();
+
+  const ForwardingParts& parts_;
+  Connection& connection_;
+  LeaderSearch search_;
+  bool has_written_ = false;
+  int fruitless_attempts_ = 0;  // So many batches in a row were lost without any reply.
+  // These members describe the current twin.
+  std::unique_ptr<Twin> twin_;
+  int64_t asked_ns_ = 0;  // The time at which it was dialled, or was sent its latest batch.
+  std::optional<int64_t> deposed_ns_;  // Since this time its node has not been the known leader.
+  SessionSettings sent_settings_;
+  bool tracking_ = false;
+  std::optional<RedirectIds> redirect_;
+  std::optional<ForwardedBatch> batch_;
+  uint64_t replies_ = 0;  // So many replies of the batch have been passed on.
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,36 @@
+// The errors for a command that needs the leader and has not run. These functions are called by the
+// connection's I/O thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "engine/commands/cluster_node.h"
+#include "engine/config/config.h"
+#include "engine/execution/executor.h"
+
+namespace holdfast::server {
+
+class Connection;
+
+inline constexpr std::string_view kClusterDownText = "CLUSTERDOWN The cluster is down";
+
+// The value of `cluster-leader-wait-ms` in nanoseconds.
+int64_t LeaderWaitNs(const config::Config& config);
+
+// Returns the MOVED error for the command, or nothing if the command is to be forwarded.
+std::optional<std::string> MovedText(const config::Config& config, Connection& connection,
+                                     const PreparedCommand& command,
+                                     const commands::LeaderView& leader);
+
+// Removes what the attempts to run a parked command on this node have left in the session.
+void EndLocalWait(commands::Session& session);
+
+// Answers a parked command with `error`, unless CLIENT REPLY forbids it. EXEC discards its
+// transaction, and its error has no EXECABORT prefix, which would hide it from cluster clients.
+void RefuseUnrun(Executor& executor, Connection& connection, const PreparedCommand& command,
+                 std::string_view error);
+
+}  // namespace holdfast::server

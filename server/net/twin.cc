@@ -1,0 +1,76 @@
+#include "server/net/twin.h"
+
+#include <optional>
+#include <utility>
+
+#include "holdfast/check.h"
+
+namespace holdfast::server {
+
+Twin::Twin(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
+           const commands::LeaderView& leader, const TwinOpening& opening, Listener& listener)
+    : listener_(listener), leader_id_(leader.id), term_(leader.term) {
+  stream_ = PeerStream::Dial(context, std::move(tls), leader.address.host, leader.address.peer_port,
+                             kTwinMark,
+                             {.on_open = [this] { stream_->Flush(); },
+                              .on_data = [this](std::string_view bytes) { OnData(bytes); },
+                              .on_drained = [] {},
+                              .on_closed = [this](const std::string&) { listener_.OnBroken(); }});
+  std::string request;
+  AppendTwinOpening(request, opening);
+  stream_->Write(request);
+}
+
+void Twin::SendSettings(const TwinPreamble& preamble) {
+  HF_CHECK(open_);
+  std::string request;
+  AppendTwinPreamble(request, preamble);
+  stream_->Write(request);
+  stream_->Flush();
+}
+
+void Twin::SendBatch(const TwinPreamble& preamble, std::string requests) {
+  constexpr size_t kMostCopiedBytes = 64 << 10;
+  HF_CHECK(open_);
+  std::string framing;
+  AppendTwinPreamble(framing, preamble);
+  stream_->Write(framing);
+  if (requests.size() <= kMostCopiedBytes) {
+    stream_->Write(requests);
+  } else {
+    const auto owner = std::make_shared<const std::string>(std::move(requests));
+    stream_->WriteShared(*owner, owner);
+  }
+  framing.clear();
+  AppendTwinEnd(framing);
+  stream_->Write(framing);
+  stream_->Flush();
+}
+
+void Twin::OnData(std::string_view bytes) {
+  const std::shared_ptr<ReplyScanner> scanner = scanner_;
+  scanner->Append(bytes);
+  while (scanner.use_count() > 1) {
+    std::string_view frame;
+    const ReplyScanner::Found found = scanner->Next(frame);
+    if (found == ReplyScanner::Found::kNothing)
+      return listener_.OnInputHandled(scanner->pending_bytes());
+    if (found == ReplyScanner::Found::kMalformed) return listener_.OnBroken();
+    Dispatch(found, frame);
+  }
+}
+
+void Twin::Dispatch(ReplyScanner::Found found, std::string_view frame) {
+  if (found != ReplyScanner::Found::kNotice) {
+    // Before the greeting, a reply can only be the refusal of the opening.
+    if (!open_) return listener_.OnBroken();
+    return listener_.OnFrame(frame, found == ReplyScanner::Found::kPush);
+  }
+  const std::optional<TwinNotice> notice = DecodeTwinNotice(frame);
+  if (!notice || (notice->kind == TwinNotice::Kind::kGreeting) == open_)
+    return listener_.OnBroken();
+  open_ = true;
+  listener_.OnNotice(*notice);
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,61 @@
+// The follower's end of the connection to one twin. It opens the twin, and sorts its output into
+// frames for the client and notices. A LeaderLink owns it, and the client's I/O thread uses it.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "engine/commands/cluster_node.h"
+#include "server/net/peer_stream.h"
+#include "server/net/reply_scanner.h"
+#include "server/net/twin_protocol.h"
+
+namespace holdfast::server {
+
+class Twin {
+ public:
+  // These methods are called from Asio handlers, never inside a call to the twin. Each of them may
+  // destroy the twin.
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    virtual void OnFrame(std::string_view frame, bool is_push) = 0;
+    virtual void OnNotice(const TwinNotice& notice) = 0;
+    // All input has been handled, except for `pending_bytes` of an incomplete frame.
+    virtual void OnInputHandled(size_t pending_bytes) = 0;
+    // The connection could not be made, has ended, or has carried something malformed.
+    virtual void OnBroken() = 0;
+  };
+
+  Twin(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
+       const commands::LeaderView& leader, const TwinOpening& opening, Listener& listener);
+  Twin(const Twin&) = delete;
+  Twin& operator=(const Twin&) = delete;
+
+  // Whether the twin has sent its greeting. Nothing may be sent before that.
+  bool open() const { return open_; }
+  // Whether it was opened for this leader and term.
+  bool IsOn(const commands::LeaderView& leader) const {
+    return leader.id == leader_id_ && leader.term == term_;
+  }
+  void SendSettings(const TwinPreamble& preamble);
+  void SendBatch(const TwinPreamble& preamble, std::string requests);
+
+ private:
+  void OnData(std::string_view bytes);
+  void Dispatch(ReplyScanner::Found found, std::string_view frame);
+
+  Listener& listener_;
+  const uint64_t leader_id_;
+  const uint64_t term_;
+  bool open_ = false;
+  // OnData shares the scanner, and learns from its use count that the twin has been destroyed.
+  const std::shared_ptr<ReplyScanner> scanner_ = std::make_shared<ReplyScanner>();
+  std::unique_ptr<PeerStream> stream_;
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,92 @@
+// The messages between a client's connection on a follower, called the origin, and the connection
+// that stands for it on the leader, called its twin. These are plain functions for any thread.
+//
+// The origin sends RESP requests. The first one is an Opening, which the twin answers with a
+// greeting. After that, each batch of the client's requests lies between a Preamble and an end
+// marker, and the twin follows their replies with a trailer. A Preamble without a batch only
+// updates the twin's settings. Decoding ignores further fields, so that a later version can add
+// some.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "engine/acl/users.h"
+#include "engine/config/config.h"
+#include "engine/session/session.h"
+
+namespace holdfast::server {
+
+// No command can have one of these names, because they contain a space.
+inline constexpr std::string_view kTwinOpen = "twin open";
+inline constexpr std::string_view kTwinBegin = "twin begin";
+inline constexpr std::string_view kTwinEnd = "twin end";
+
+// The part of a session that its twin must share.
+struct SessionSettings {
+  std::string user;
+  std::string name;
+  int database = 0;
+  int protocol = 2;
+  config::ReadConsistency consistency = config::ReadConsistency::kLinearizable;
+  bool no_touch = false;
+  bool no_evict = false;
+  bool full_rights = false;  // The session belongs to the embedding program, and has no user.
+
+  bool operator==(const SessionSettings&) const = default;
+  static SessionSettings Of(const commands::Session& session, const config::Config& config);
+  // Returns false, and changes nothing, if the user is absent or disabled or the database is
+  // absent.
+  [[nodiscard]] bool ApplyTo(commands::Session& session, const acl::Users& users,
+                             const config::Config& config) const;
+};
+
+struct TwinOpening {
+  uint64_t cluster_id = 0;
+  std::string client_address;
+};
+
+struct TwinPreamble {
+  SessionSettings settings;
+  uint64_t unanswered = 0;   // So many requests at the start of the batch get no reply.
+  bool transaction = false;  // The batch consists of MULTI, the queued commands and EXEC.
+  bool keeps_watches = false;
+  bool has_written = false;  // The client has written before, possibly without this twin.
+};
+
+struct TwinNotice {
+  // These numbers are sent between nodes, and are never changed.
+  enum class Kind : uint8_t {
+    kGreeting = 0,  // The twin accepts batches.
+    kBlocked = 1,   // The command has begun to block.
+    // The remaining kinds are trailers. The requests after the first `ran` have had no effect.
+    kDone = 2,
+    kNotLeader = 3,
+    kRefused = 4,  // The settings of the preamble could not be applied.
+    kEnded = 5,    // The twin runs nothing more. It may send this at any time.
+  };
+
+  Kind kind = Kind::kDone;
+  uint64_t session_id = 0;
+  uint64_t ran = 0;
+  bool subscribed = false;
+  bool watching = false;
+  bool tracking = false;
+  bool has_written = false;
+  std::optional<SessionSettings> settings = std::nullopt;  // Only a transaction can change them.
+};
+
+void AppendTwinOpening(std::string& out, const TwinOpening& opening);
+void AppendTwinPreamble(std::string& out, const TwinPreamble& preamble);
+void AppendTwinEnd(std::string& out);
+std::string EncodeTwinNotice(const TwinNotice& notice);
+
+// These return nothing if the message is malformed. `args` includes the name of the request.
+std::optional<TwinOpening> DecodeTwinOpening(std::span<const std::string_view> args);
+std::optional<TwinPreamble> DecodeTwinPreamble(std::span<const std::string_view> args);
+std::optional<TwinNotice> DecodeTwinNotice(std::string_view frame);
+
+}  // namespace holdfast::server

@@ -1,0 +1,143 @@
+#include "server/net/twin_server.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/commands/cluster_node.h"
+#include "engine/execution/command_traits.h"
+#include "engine/session/tracking.h"
+#include "server/net/connection.h"
+#include "server/net/leader_refusals.h"
+
+namespace holdfast::server {
+
+bool TwinServer::Intercept(const PreparedCommand& command) {
+  const std::string_view name = command.args[0];
+  if (!connection_.has_origin()) {
+    if (name == kTwinOpen) Open(command.args);
+    return name == kTwinOpen;
+  }
+  if (name == kTwinBegin) {
+    Begin(command.args);
+  } else if (!in_batch_) {
+    connection_.closing = true;
+  } else if (name == kTwinEnd) {
+    EndBatch();
+  } else if (result_ == TwinNotice::Kind::kDone) {
+    connection_.session().reply_mode =
+        ran_ < preamble_.unanswered ? commands::ReplyMode::kOff : commands::ReplyMode::kOn;
+    return false;
+  }
+  return true;
+}
+
+void TwinServer::Open(std::span<const std::string_view> args) {
+  std::optional<TwinOpening> opening = DecodeTwinOpening(args);
+  if (!opening || opening->cluster_id != store_.services().cluster->cluster_id()) {
+    connection_.reply().Error("ERR this node belongs to another cluster");
+    connection_.closing = true;
+    return;
+  }
+  connection_.SetOrigin(std::move(opening->client_address));
+  Notify(TwinNotice::Kind::kGreeting);
+}
+
+void TwinServer::Begin(std::span<const std::string_view> args) {
+  std::optional<TwinPreamble> preamble = DecodeTwinPreamble(args);
+  if (!preamble || ran_ != 0) {
+    connection_.closing = true;
+    return;
+  }
+  preamble_ = *std::move(preamble);
+  in_batch_ = true;
+  result_ = TwinNotice::Kind::kDone;
+  commands::Session& session = connection_.session();
+  if (!preamble_.keeps_watches && !session.watches.empty()) executor_.ResetTransaction(session);
+  // WAIT must cover the writes that were acknowledged before this twin existed.
+  if (preamble_.has_written && !has_run_any_)
+    session.written_position = store_.core().log().Covered();
+  if (preamble_.settings.ApplyTo(session, store_.core().users(), store_.config())) {
+    session.consistency = preamble_.settings.consistency;
+    return;
+  }
+  result_ = TwinNotice::Kind::kRefused;
+  // The client must not go on listening with the rights of its previous user.
+  if (session.subscribed || commands::TrackingFlags(session) != 0) End();
+}
+
+void TwinServer::EndBatch() {
+  commands::Session& session = connection_.session();
+  if (session.transaction.open) executor_.ResetTransaction(session);
+  Notify(result_);
+  in_batch_ = false;
+  ran_ = 0;
+  preamble_.transaction = false;
+}
+
+Outcome TwinServer::Finish(const PreparedCommand& command, Outcome outcome) {
+  using commands::WaitReason;
+  commands::Session& session = connection_.session();
+  if (outcome == Outcome::kParked) {
+    const WaitReason reason = session.wait.reason;
+    if (reason == WaitReason::kLeader) return WaitOrDecline(command);
+    const bool blocks = reason == WaitReason::kKeys || reason == WaitReason::kReplicas ||
+                        reason == WaitReason::kLogSync;
+    if (blocks && in_batch_ && !std::exchange(reported_blocked_, true))
+      Notify(TwinNotice::Kind::kBlocked);
+    return outcome;
+  }
+  waiting_since_ns_.reset();
+  if (!in_batch_) return outcome;
+  has_run_any_ = true;
+  reported_blocked_ = false;
+  // If this node has refused MULTI, the commands after it must not run one by one.
+  if (++ran_ == 1 && preamble_.transaction && !session.transaction.open)
+    session.transaction.open = session.transaction.failed = true;
+  if (session.close_after_reply) End();
+  return outcome;
+}
+
+// A node that has just been elected opens its store in a moment. In all other cases the origin does
+// the waiting, because it can then be sure that the command has not run.
+Outcome TwinServer::WaitOrDecline(const PreparedCommand& command) {
+  constexpr int64_t kLongestWaitNs = 200'000'000;
+  commands::Session& session = connection_.session();
+  const commands::LeaderView leader = store_.services().cluster->Leader();
+  const int64_t now_ns = store_.clock().MonotonicNs();
+  if (!waiting_since_ns_) waiting_since_ns_ = now_ns;
+  const bool may_lead = leader.is_self || (leader.id == 0 && !in_batch_);
+  session.wait.deadline_ns =
+      *waiting_since_ns_ + (in_batch_ ? kLongestWaitNs : LeaderWaitNs(store_.config()));
+  if (may_lead && now_ns < session.wait.deadline_ns) return Outcome::kParked;
+  waiting_since_ns_.reset();
+  if (in_batch_) {
+    EndLocalWait(session);
+    result_ = TwinNotice::Kind::kNotLeader;
+  } else {
+    RefuseUnrun(executor_, connection_, command,
+                may_lead ? kClusterDownText : "ERR this node is not the leader");
+  }
+  return Outcome::kReplied;
+}
+
+void TwinServer::End() {
+  connection_.closing = true;
+  if (connection_.has_origin() && !std::exchange(ended_, true)) Notify(TwinNotice::Kind::kEnded);
+}
+
+// Like a reply, a notice is sent once the log covers what the session has done.
+void TwinServer::Notify(TwinNotice::Kind kind) {
+  const commands::Session& session = connection_.session();
+  TwinNotice notice{.kind = kind,
+                    .session_id = session.id,
+                    .ran = ran_,
+                    .subscribed = session.subscribed,
+                    .watching = !session.watches.empty(),
+                    .tracking = commands::TrackingFlags(session) != 0,
+                    .has_written = session.written_position != 0};
+  if (preamble_.transaction && ran_ > 0)
+    notice.settings = SessionSettings::Of(session, store_.config());
+  connection_.AppendPush(EncodeTwinNotice(notice));
+}
+
+}  // namespace holdfast::server

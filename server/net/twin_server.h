@@ -1,0 +1,56 @@
+// The leader's side of forwarding: it interprets the requests that frame a twin's batches (see
+// twin_protocol.h), and sends the notices. A twin never forwards. If its node does not lead, it
+// skips the rest of the batch and says so in the trailer.
+//
+// A connection from the peer port that sends no opening is an ordinary client with full rights,
+// which is what the command line uses. The Connection owns this object, and its I/O thread uses it.
+// A malformed message closes the connection.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "engine/execution/executor.h"
+#include "engine/store.h"
+#include "server/net/twin_protocol.h"
+
+namespace holdfast::server {
+
+class Connection;
+
+class TwinServer {
+ public:
+  TwinServer(Store& store, Executor& executor, Connection& connection)
+      : store_(store), executor_(executor), connection_(connection) {}
+
+  // Returns true if the request has been dealt with, and must not be executed.
+  bool Intercept(const PreparedCommand& command);
+  // Follows each attempt to execute a request, and returns the outcome that counts.
+  Outcome Finish(const PreparedCommand& command, Outcome outcome);
+  // Tells the origin that no further request will run. The connection is about to close.
+  void End();
+
+ private:
+  void Open(std::span<const std::string_view> args);
+  void Begin(std::span<const std::string_view> args);
+  void EndBatch();
+  Outcome WaitOrDecline(const PreparedCommand& command);
+  void Notify(TwinNotice::Kind kind);
+
+  Store& store_;
+  Executor& executor_;
+  Connection& connection_;
+  bool has_run_any_ = false;
+  bool ended_ = false;
+  // The remaining members describe the current batch.
+  TwinPreamble preamble_;
+  bool in_batch_ = false;
+  TwinNotice::Kind result_ = TwinNotice::Kind::kDone;
+  uint64_t ran_ = 0;
+  bool reported_blocked_ = false;
+  std::optional<int64_t> waiting_since_ns_;
+};
+
+}  // namespace holdfast::server

@@ -1,0 +1,419 @@
+#include "server/cluster/files/node_directory.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/store_persistence.h"
+#include "engine/store.h"
+#include "holdfast/check.h"
+#include "server/cluster/files/node_files.h"
+#include "server/cluster/log/vote_file.h"
+#include "snapshot/checkpoint/checkpoint.h"
+
+namespace holdfast::cluster {
+namespace {
+
+constexpr char kNodeLockName[] = "raft.lock";
+constexpr uint64_t kTermOfNewCluster = 1;
+constexpr size_t kMostSeedsOfNode = 256;
+
+std::unexpected<Error> WithReplaceAdvice(Error error) {
+  if (error.code == ErrorCode::kNotFound) error.code = ErrorCode::kCorruption;
+  if (error.code == ErrorCode::kCorruption) {
+    error.message +=
+        "; run 'cluster replace' on an empty directory to replace this node, or restore a backup "
+        "if no other node is left";
+  }
+  return std::unexpected(std::move(error));
+}
+
+Result<std::unique_ptr<FileLock>> LockInDataDirectory(const StoreParts& parts,
+                                                      std::string_view name) {
+  constexpr auto kRetryInterval = std::chrono::milliseconds(10);
+  if (parts.in_memory)
+    return MakeError(ErrorCode::kInvalidArgument, "a node of a cluster needs a data directory");
+  FileSystem& files = *parts.file_system;
+  const std::string directory = parts.config->Text("dir");
+  if (!HF_TRY(files.Exists(directory))) {
+    HF_TRY_STATUS(files.CreateDirectory(directory));
+    std::string_view path = directory;
+    while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
+    HF_TRY_STATUS(files.SyncDirectory(aof::DirectoryOf(path)));
+  }
+  for (auto left = parts.lock_patience;; left -= kRetryInterval) {
+    auto lock = files.Lock(aof::JoinPath(directory, name));
+    if (lock || lock.error().code != ErrorCode::kBusy) return lock;
+    if (left < kRetryInterval) return MakeError(ErrorCode::kBusy, lock.error().message);
+    std::this_thread::sleep_for(kRetryInterval);
+  }
+}
+
+// Keeps a standalone server out, which does not know the node's lock.
+Result<std::unique_ptr<FileLock>> LockOutStores(const StoreParts& parts) {
+  return LockInDataDirectory(parts, DataDirectory::kLockName);
+}
+
+RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {
+  return {.file_system = parts.file_system,
+          .random = parts.random,
+          .directory = RaftDirectory(*parts.config)};
+}
+
+uint64_t DrawClusterId(RandomSource& random, uint64_t previous_id) {
+  uint64_t id = 0;
+  while (id == 0 || id == previous_id) id = random.NextRandom();
+  return id;
+}
+
+Status CheckHostOf(const NodeAddress& address) {
+  if (IsValidHost(address.host)) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   "the host of a node must be an IP address or a host name");
+}
+
+Status CheckSoleMember(NodeId id, const NodeAddress& address) {
+  HF_TRY_STATUS(CheckHostOf(address));
+  Members members;
+  members.Put({.id = id, .votes = true, .address = address});
+  const Result<Members> parsed = ParseMembersNote(FormatMembersNote(members));
+  if (parsed) return {};
+  return MakeError(ErrorCode::kInvalidArgument, parsed.error().message);
+}
+
+Status RefuseExistingNode(const StoreParts& parts) {
+  const auto identity = HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config));
+  if (!identity) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{} already belongs to node {:016x} of cluster {:016x}: start that "
+                               "node, or use an empty directory",
+                               parts.config->Text("dir"), identity->id, identity->cluster_id));
+}
+
+// Reads raft.node, and accepts it also if a recovery is unfinished.
+Result<NodeFile> ReadNodeFileOf(FileSystem& files, const config::Config& config,
+                                const aof::ClusterMark& mark) {
+  auto node = ReadNodeFile(files, config);
+  if (!node) return WithReplaceAdvice(std::move(node).error());
+  const bool same_cluster =
+      mark.cluster_id == node->identity.cluster_id || mark.cluster_id == node->recovered_from;
+  if (same_cluster && mark.group_id == node->identity.group_id) return node;
+  return WithReplaceAdvice(
+      {ErrorCode::kCorruption, fmt::format("{} and {} belong to different clusters",
+                                           ManifestPath(config), NodeFilePath(config))});
+}
+
+// Returns nothing if the directory is empty or a standalone store's.
+Result<std::optional<aof::Manifest>> ReadManifestOfNode(FileSystem& files,
+                                                        const config::Config& config) {
+  auto manifest = aof::ReadManifest(files, ManifestPath(config));
+  if (manifest && manifest->cluster) return *std::move(manifest);
+  // A standalone store reports what is wrong with its own manifest, and gives its own advice.
+  if (manifest || !files.Exists(NodeFilePath(config)).value_or(false)) return std::nullopt;
+  return WithReplaceAdvice(std::move(manifest).error());
+}
+
+Result<aof::Manifest> RequireManifestOfNode(const StoreParts& parts) {
+  auto manifest = HF_TRY(ReadManifestOfNode(*parts.file_system, *parts.config));
+  if (manifest) return *std::move(manifest);
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{} does not belong to a node of a cluster: use 'cluster init' to "
+                               "make it the first node of a new one",
+                               parts.config->Text("dir")));
+}
+
+// Gives a parameter another value until the end of the scope.
+class OverriddenParameter {
+ public:
+  OverriddenParameter(config::Config& config, std::string_view name, const std::string& value)
+      : config_(config), name_(name), previous_(config.Get({&name, 1}).at(0).second) {
+    HF_CHECK(config_.SetAtStart(name_, {&value, 1}).has_value());
+  }
+  ~OverriddenParameter() { HF_CHECK(config_.SetAtStart(name_, {&previous_, 1}).has_value()); }
+  OverriddenParameter(const OverriddenParameter&) = delete;
+  OverriddenParameter& operator=(const OverriddenParameter&) = delete;
+
+ private:
+  config::Config& config_;
+  const std::string_view name_;
+  const std::string previous_;
+};
+
+// Puts the whole data set into one checkpoint, and returns the manifest that lists it. No log
+// follows that checkpoint, so any later write of a standalone store changes the manifest.
+Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts) {
+  parts.role = nullptr;
+  const OverriddenParameter spills(*parts.config, "eviction-action", "spill");
+  const OverriddenParameter keeps_all_keys(*parts.config, "max-disk", "0");
+  const std::unique_ptr<Store> store = HF_TRY(Store::Open(parts));
+  StorePersistence& persistence = store->log();
+  HF_CHECK(persistence.directory().has_tier());
+  persistence.SkipFinalSave();
+  HF_TRY_STATUS(persistence.SetLogEnabled(false));
+  // A save is refused only while another runs, and the store starts one by itself only rarely.
+  Status saved = persistence.Save();
+  while (!saved && saved.error().code == ErrorCode::kBusy) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    saved = persistence.Save();
+  }
+  HF_TRY_STATUS(std::move(saved));
+  HF_TRY_STATUS(store->Close());
+  return persistence.directory().catalog()->manifest();
+}
+
+// The manifest is still a standalone store's, so any raft files are leftovers of an earlier
+// attempt.
+Status CreateRaftDirectory(const StoreParts& parts, const Vote& vote) {
+  FileSystem& files = *parts.file_system;
+  const std::string directory = RaftDirectory(*parts.config);
+  HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, IncomingDirectory(*parts.config)));
+  HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, directory));
+  HF_TRY_STATUS(files.CreateDirectory(directory));
+  HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(*parts.config)));
+  return VoteFile::Create(files, directory, vote);
+}
+
+// Writes a manifest that lists only `checkpoint`, and removes what `previous` listed besides.
+Status SwitchToSingleCheckpoint(const StoreParts& parts, const aof::Manifest& previous,
+                                const aof::ClusterMark& mark, const aof::HashKey& hash_key,
+                                const aof::CheckpointEntry& checkpoint) {
+  HF_CHECK(!checkpoint.log_sequence);
+  FileSystem& files = *parts.file_system;
+  aof::Manifest manifest;
+  manifest.cluster = mark;
+  manifest.hash_key = hash_key;
+  manifest.checkpoints.push_back(checkpoint);
+  HF_TRY_STATUS(aof::WriteManifest(files, ManifestPath(*parts.config), manifest));
+  manifest.history = previous.history;
+  // The switch has succeeded, and the next store removes whatever is left.
+  static_cast<void>(aof::RemoveSupersededFiles(files, ManifestDirectory(*parts.config),
+                                               parts.config->Text("appendfilename"), manifest));
+  return {};
+}
+
+Status RefuseDirectoryWithData(const StoreParts& parts) {
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  const std::string directory = config.Text("dir");
+  const aof::LogLocation location = HF_TRY(aof::LocateLog(
+      files, directory, config.Text("appenddirname"), config.Text("appendfilename")));
+  bool has_data = location.checkpoint || !location.sources.empty();
+  for (const std::string& name : {config.Text("dbfilename"), std::string(aof::kCheckpointFile)})
+    has_data |= !name.empty() && HF_TRY(files.Exists(aof::JoinPath(directory, name)));
+  if (!has_data) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{} holds a data set, but a node that joins gets its data from the "
+                               "cluster: use an empty directory",
+                               directory));
+}
+
+Result<std::unique_ptr<RaftLog>> OpenLogForRecovery(const StoreParts& parts, uint64_t index) {
+  auto log = RaftLog::Open(LogOptionsOfDirectory(parts), index);
+  if (!log && log.error().code == ErrorCode::kCorruption) {
+    log.error().message += fmt::format(
+        "; if no cluster is left, recover another node, or run 'cluster init' on an empty "
+        "directory with --import and "
+        "the newest checkpoint in {}, which lacks the latest writes",
+        ManifestDirectory(*parts.config));
+  }
+  return log;
+}
+
+// Raises the term, and appends a note in that term which makes `self` the only member.
+Status AppendSoleMember(const StoreParts& parts, RaftLog& log, const Member& self) {
+  FileSystem& files = *parts.file_system;
+  const std::string directory = RaftDirectory(*parts.config);
+  uint64_t term = log.TermOf(log.last_index());
+  // A lost vote does no harm, because no node of the old cluster talks to the new one.
+  if (const auto votes = VoteFile::Open(files, directory))
+    term = std::max(term, votes->vote().term);
+  ++term;
+  HF_TRY_STATUS(VoteFile::Create(files, directory, {.term = term, .voted_for = self.id}));
+  Members members = log.MembersAt(log.last_index()).members;
+  members.list = {self};
+  members.removed.clear();
+  log.Append(MakeEntry(term, parts.clock->NowMs(), FormatMembersNote(members)));
+  while (log.NeedsFlush()) HF_TRY_STATUS(log.Flush());
+  HF_CHECK(log.synced_index() == log.last_index());
+  return {};
+}
+
+// Makes sure that the log can be opened at the newer of the two snapshots. It is opened at the
+// directory's own, because opening removes the segments that do not belong to the given index.
+Status PrepareLogForSnapshot(const StoreParts& parts, uint64_t own_index, const LogPoint& base) {
+  const RaftLogOptions options = LogOptionsOfDirectory(parts);
+  {
+    auto log = RaftLog::Open(options, own_index);
+    if (log && (own_index >= base.index || (*log)->TermOf(base.index) == base.term)) return {};
+    if (!log && (log.error().code != ErrorCode::kCorruption || own_index > base.index))
+      return std::unexpected(std::move(log).error());
+  }
+  return RaftLog::Reset(options, base);
+}
+
+}  // namespace
+
+std::string RaftDirectory(const config::Config& config) {
+  return aof::JoinPath(ManifestDirectory(config), "raft");
+}
+
+std::string IncomingDirectory(const config::Config& config) {
+  return aof::JoinPath(ManifestDirectory(config), "raft.incoming");
+}
+
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
+                                                     const config::Config& config) {
+  const auto manifest = HF_TRY(ReadManifestOfNode(files, config));
+  if (!manifest) return std::nullopt;
+  HF_CHECK(manifest->cluster.has_value());
+  NodeFile node = HF_TRY(ReadNodeFileOf(files, config, *manifest->cluster));
+  if (manifest->cluster->cluster_id != node.identity.cluster_id) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("the recovery of the node in {} was interrupted: run 'cluster "
+                                 "recover --force-single' again",
+                                 config.Text("dir")));
+  }
+  const std::string vote_path = aof::JoinPath(RaftDirectory(config), "raft.vote");
+  if (!HF_TRY(files.Exists(vote_path)))
+    return WithReplaceAdvice({ErrorCode::kCorruption, vote_path + " is missing"});
+  return std::move(node.identity);
+}
+
+Result<std::unique_ptr<FileLock>> LockNode(const StoreParts& parts) {
+  return LockInDataDirectory(parts, kNodeLockName);
+}
+
+Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& config) {
+  const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(config)));
+  auto newest = ReadNewestCheckpoint(files, config, manifest);
+  if (!newest) return WithReplaceAdvice(std::move(newest).error());
+  return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
+}
+
+Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeAddress& address) {
+  HF_TRY_STATUS(CheckSoleMember(id, address));
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  const auto node_lock = HF_TRY(LockNode(parts));
+  HF_TRY_STATUS(RefuseExistingNode(parts));
+  const aof::Manifest saved = HF_TRY(SnapshotStandaloneStore(parts));
+  const auto store_lock = HF_TRY(LockOutStores(parts));
+  if (HF_TRY(aof::ReadManifest(files, ManifestPath(config))) != saved) {
+    return MakeError(ErrorCode::kBusy,
+                     fmt::format("another process has used {} meanwhile: run 'cluster init' again",
+                                 config.Text("dir")));
+  }
+  HF_CHECK(saved.hash_key && !saved.checkpoints.empty());
+  const NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, 0), .id = id};
+  LogPoint base{
+      .index = HF_TRY(ReadSnapshotIndex(files, config)), .term = kTermOfNewCluster, .members = {}};
+  base.members.Put({.id = id, .votes = true, .address = address});
+  HF_TRY_STATUS(CreateRaftDirectory(parts, {.term = kTermOfNewCluster}));
+  HF_TRY_STATUS(RaftLog::Reset(LogOptionsOfDirectory(parts), base));
+  HF_TRY_STATUS(WriteNodeFile(files, config, {.identity = identity}));
+  HF_TRY_STATUS(SwitchToSingleCheckpoint(parts, saved, {identity.cluster_id, identity.group_id},
+                                         *saved.hash_key, saved.checkpoints.back()));
+  return identity;
+}
+
+Status PrepareJoin(const StoreParts& parts, const NodeIdentity& identity) {
+  if (identity.cluster_id == 0 || identity.id == 0)
+    return MakeError(ErrorCode::kInvalidArgument, "the ids of a cluster and a node cannot be 0");
+  if (identity.seeds.size() > kMostSeedsOfNode) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("a node can have at most {} seeds", kMostSeedsOfNode));
+  }
+  for (const NodeAddress& seed : identity.seeds) HF_TRY_STATUS(CheckHostOf(seed));
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  const auto node_lock = HF_TRY(LockNode(parts));
+  const auto store_lock = HF_TRY(LockOutStores(parts));
+  HF_TRY_STATUS(RefuseExistingNode(parts));
+  HF_TRY_STATUS(RefuseDirectoryWithData(parts));
+  HF_TRY_STATUS(files.CreateDirectory(ManifestDirectory(config)));
+  HF_TRY_STATUS(files.SyncDirectory(config.Text("dir")));
+  aof::Manifest manifest;
+  for (uint8_t& byte : manifest.hash_key.emplace())
+    byte = static_cast<uint8_t>(parts.random->NextRandom());
+  // An empty standalone manifest comes first, so raft.node without a manifest is always damage.
+  HF_TRY_STATUS(aof::WriteManifest(files, ManifestPath(config), manifest));
+  HF_TRY_STATUS(CreateRaftDirectory(parts, {}));
+  HF_TRY_STATUS(WriteNodeFile(files, config, {.identity = identity}));
+  manifest.cluster = {.cluster_id = identity.cluster_id, .group_id = identity.group_id};
+  return aof::WriteManifest(files, ManifestPath(config), manifest);
+}
+
+// raft.node changes first and the manifest last, and the node does not start in between. Otherwise
+// it could bring the new list of members to the nodes of the old cluster.
+Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddress& address) {
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  HF_TRY_STATUS(RequireManifestOfNode(parts));  // No lock file is left in an unrelated directory.
+  const auto node_lock = HF_TRY(LockNode(parts));
+  aof::Manifest manifest = HF_TRY(RequireManifestOfNode(parts));
+  HF_CHECK(manifest.cluster.has_value());
+  aof::ClusterMark& mark = *manifest.cluster;
+  const NodeId id = HF_TRY(ReadNodeFileOf(files, config, mark)).identity.id;
+  HF_TRY_STATUS(CheckSoleMember(id, address));
+  const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(files, config));
+  if (snapshot_index == 0) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("the node in {} has not received any data from its cluster: "
+                                 "recover another node, or restore a backup",
+                                 config.Text("dir")));
+  }
+  const auto log = HF_TRY(OpenLogForRecovery(parts, snapshot_index));
+  const NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, mark.cluster_id),
+                              .group_id = mark.group_id,
+                              .id = id};
+  HF_TRY_STATUS(
+      WriteNodeFile(files, config, {.identity = identity, .recovered_from = mark.cluster_id}));
+  HF_TRY_STATUS(AppendSoleMember(parts, *log, {.id = id, .votes = true, .address = address}));
+  mark.cluster_id = identity.cluster_id;
+  HF_TRY_STATUS(aof::WriteManifest(files, ManifestPath(config), manifest));
+  return identity;
+}
+
+Status InstallCheckpoint(const StoreParts& parts, const LogPoint& base) {
+  HF_CHECK(base.index >= kLeastBaseIndex && base.term != 0);
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  const std::string incoming = IncomingDirectory(config);
+  const aof::Manifest manifest = HF_TRY(RequireManifestOfNode(parts));
+  HF_CHECK(manifest.cluster.has_value());
+  // An earlier attempt may have renamed the manifest, and then failed to sync its directory.
+  HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(config)));
+  const uint64_t own_index = HF_TRY(ReadSnapshotIndex(files, config));
+  if (own_index >= base.index) {
+    HF_TRY_STATUS(PrepareLogForSnapshot(parts, own_index, base));
+    return aof::RemoveCheckpointDirectory(files, incoming);
+  }
+  const snapshot::CheckpointMetadata metadata = HF_TRY(snapshot::ReadCheckpoint(files, incoming));
+  if (IndexOfCut(metadata.cut_frame) != base.index) {
+    return MakeError(ErrorCode::kCorruption,
+                     fmt::format("checkpoint {} ends at entry {} instead of {}", incoming,
+                                 IndexOfCut(metadata.cut_frame), base.index));
+  }
+  HF_TRY_STATUS(PrepareLogForSnapshot(parts, own_index, base));
+  const int64_t sequence =
+      manifest.checkpoints.empty() ? 1 : manifest.checkpoints.back().sequence + 1;
+  const aof::CheckpointEntry entry{
+      .name = aof::CheckpointName(config.Text("appendfilename"), sequence),
+      .sequence = sequence,
+      .id = metadata.id};
+  const std::string path = aof::JoinPath(ManifestDirectory(config), entry.name);
+  HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, path));
+  HF_TRY_STATUS(files.Rename(incoming, path));
+  HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(config)));
+  return SwitchToSingleCheckpoint(parts, manifest, *manifest.cluster, metadata.hash_key, entry);
+}
+
+}  // namespace holdfast::cluster

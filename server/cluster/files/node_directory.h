@@ -1,0 +1,61 @@
+// The data directory of a node, and the steps that change it while the node's store and log are
+// closed. docs/formats.md lists its files.
+//
+// Each step is atomic or can be repeated after a crash. One thread calls these functions. An error
+// is a sentence for the operator, which names the way out where there is one.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/config/config.h"
+#include "engine/core/core.h"
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+#include "server/cluster/log/members.h"
+#include "server/cluster/log/raft_log.h"
+
+namespace holdfast::cluster {
+
+// The contents of the file raft.node.
+struct NodeIdentity {
+  uint64_t cluster_id = 0;
+  uint32_t group_id = 0;
+  NodeId id = 0;
+  std::vector<NodeAddress> seeds = {};  // A node asks these nodes to let it join.
+  NodeId replaces = 0;                  // This member is removed once the node has joined.
+};
+
+// <dir>/<appenddirname>/raft, which has raft.node, raft.vote and the segments.
+std::string RaftDirectory(const config::Config& config);
+// The directory in which a checkpoint from another node is collected.
+std::string IncomingDirectory(const config::Config& config);
+
+// Returns nothing if the directory is empty or a standalone store's. It fails if it has only a part
+// of a node's files, or files of different clusters.
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
+                                                     const config::Config& config);
+// Keeps other processes from running or changing the node. It waits for `parts.lock_patience`.
+Result<std::unique_ptr<FileLock>> LockNode(const StoreParts& parts);
+// The index of the newest entry in the directory's checkpoint, or 0 if there is no checkpoint.
+Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& config);
+
+// The next three functions take the node's lock themselves.
+// Makes an empty directory, or that of a standalone store with its data, the first node of a new
+// cluster. It opens the store to take a snapshot, which clears `import` in `parts.config`.
+Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeAddress& address);
+// Makes an empty directory a node that joins its cluster when it starts.
+Status PrepareJoin(const StoreParts& parts, const NodeIdentity& identity);
+// Makes the node the only member of a cluster with a new id. Its whole log becomes committed.
+// If it is interrupted, ReadNodeIdentity fails until it has been run again.
+Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddress& address);
+
+// Puts the verified checkpoint in IncomingDirectory in force, as of `base`. The log is kept if it
+// has that entry with the same term, and otherwise begins anew. The caller holds the node's lock.
+// If the directory's own checkpoint is at least as new, the incoming one is only removed.
+Status InstallCheckpoint(const StoreParts& parts, const LogPoint& base);
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,60 @@
+// Reads and writes the small files that describe a node's directory: raft.node, the manifest and
+// the metadata of the newest checkpoint. docs/formats.md has their bytes.
+//
+// These are plain functions that block on the disk. Any thread may read, and only the holder of the
+// node's lock writes. Errors name the file.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "aof/format/manifest.h"
+#include "engine/config/config.h"
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+#include "server/cluster/files/node_directory.h"
+#include "snapshot/checkpoint/checkpoint.h"
+
+namespace holdfast::cluster {
+
+inline constexpr uint64_t kMostMetadataBytes = uint64_t{256} << 20;
+
+struct NodeFile {
+  NodeIdentity identity;
+  // The id of the cluster that RecoverAsSingleNode took the node from, or 0. The recovery is
+  // unfinished for as long as the manifest has that id.
+  uint64_t recovered_from = 0;
+};
+
+std::string FormatNodeFile(const NodeFile& node);
+// It trusts no byte, and fails with kCorruption or kUnsupported. `path` is only for messages.
+Result<NodeFile> ParseNodeFile(std::string_view text, const std::string& path);
+Result<NodeFile> ReadNodeFile(FileSystem& files, const config::Config& config);
+// Replaces the file atomically and durably.
+Status WriteNodeFile(FileSystem& files, const config::Config& config, const NodeFile& node);
+
+std::string NodeFilePath(const config::Config& config);
+// <dir>/<appenddirname>, which has the manifest and the checkpoints.
+std::string ManifestDirectory(const config::Config& config);
+std::string ManifestPath(const config::Config& config);
+
+struct ListedCheckpoint {
+  std::string path;
+  std::string metadata_bytes;
+  snapshot::CheckpointMetadata metadata;
+};
+
+// Reads only the metadata, and returns nothing if the manifest lists no checkpoint. It fails with
+// kNotFound if the checkpoint has been removed.
+Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
+                                                             const config::Config& config,
+                                                             const aof::Manifest& manifest);
+
+// A longer file is kCorruption.
+Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes);
+// Creates or overwrites the file and syncs it, but not its directory.
+Status WriteWholeFile(FileSystem& files, const std::string& path, std::string_view bytes);
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,144 @@
+#include "server/cluster/files/snapshot_sender.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "aof/format/manifest.h"
+#include "holdfast/check.h"
+#include "server/cluster/files/node_files.h"
+#include "snapshot/checkpoint/hot_list.h"
+
+namespace holdfast::cluster {
+
+class SnapshotSender::OpenCheckpoint {
+ public:
+  // Returns null if the newest checkpoint has another index. It fails with kNotFound if a file is
+  // missing, which happens when a newer snapshot removes the checkpoint meanwhile.
+  static Result<std::shared_ptr<OpenCheckpoint>> Open(const StoreParts& parts, uint64_t index,
+                                                      bool needs_hot_list) {
+    FileSystem& files = *parts.file_system;
+    const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(*parts.config)));
+    auto newest = HF_TRY(ReadNewestCheckpoint(files, *parts.config, manifest));
+    if (!newest || IndexOfCut(newest->metadata.cut_frame) != index) return nullptr;
+    auto checkpoint = std::make_shared<OpenCheckpoint>(*std::move(newest));
+    for (const snapshot::CheckpointFileEntry& entry : checkpoint->listed_.metadata.files) {
+      auto file = files.Open(aof::JoinPath(checkpoint->listed_.path, entry.name), {});
+      if (!file && (needs_hot_list || entry.name != snapshot::kHotListFile))
+        return std::unexpected(std::move(file).error());
+      checkpoint->files_[entry.name] = {.file = file ? *std::move(file) : nullptr,
+                                        .bytes = entry.bytes};
+    }
+    return checkpoint;
+  }
+
+  explicit OpenCheckpoint(ListedCheckpoint listed) : listed_(std::move(listed)) {}
+
+  uint64_t index() const { return IndexOfCut(listed_.metadata.cut_frame); }
+
+  // Fills in the rest of a chunk that has its file and offset.
+  Status Read(Chunk& chunk) {
+    const bool is_metadata = chunk.file == aof::kCheckpointFile;
+    const auto found = files_.find(chunk.file);
+    if (!is_metadata && found == files_.end())
+      return MakeError(ErrorCode::kInvalidArgument, "it asked for a file that is not listed");
+    chunk.file_bytes = is_metadata ? listed_.metadata_bytes.size() : found->second.bytes;
+    if (chunk.offset > chunk.file_bytes)
+      return MakeError(ErrorCode::kInvalidArgument, "it asked for bytes after the end of a file");
+    const uint64_t bytes = std::min(kSnapshotChunkBytes, chunk.file_bytes - chunk.offset);
+    chunk.checkpoint_id = listed_.metadata.id;
+    if (is_metadata) {
+      chunk.bytes = listed_.metadata_bytes.substr(chunk.offset, bytes);
+      return {};
+    }
+    chunk.bytes.resize(bytes);
+    File* file = found->second.file.get();
+    const size_t count = file == nullptr ? 0 : HF_TRY(file->ReadAt(chunk.offset, chunk.bytes));
+    // The hot list is only a hint, which a store ignores if it is damaged. So zeros stand in for
+    // its missing bytes.
+    if (count == bytes || chunk.file == snapshot::kHotListFile) return {};
+    return MakeError(ErrorCode::kCorruption, fmt::format("checkpoint {}: its file {} is too short",
+                                                         listed_.path, chunk.file));
+  }
+
+  // A receiver asks for the files in the order of their names.
+  bool IsLast(const Chunk& chunk) const {
+    return !files_.empty() && chunk.file == files_.rbegin()->first &&
+           chunk.offset + chunk.bytes.size() == chunk.file_bytes;
+  }
+
+ private:
+  struct ListedFile {
+    std::unique_ptr<File> file;  // It is null for a hot list that cannot be opened.
+    uint64_t bytes = 0;
+  };
+
+  const ListedCheckpoint listed_;
+  std::map<std::string, ListedFile> files_;
+};
+
+Chunk SnapshotSender::Answer(NodeId from, const ChunkRequest& request) {
+  const Chunk gone{
+      .snapshot_index = request.snapshot_index, .file = request.file, .offset = request.offset};
+  Chunk chunk = gone;
+  const Status filled = Fill(from, chunk);
+  if (filled) return chunk;
+  readers_.erase(from);
+  report_.Write(LogLevel::kWarning,
+                fmt::format("The snapshot at entry {} cannot be sent to node {:016x}: {}",
+                            request.snapshot_index, from, filled.error().message));
+  return gone;
+}
+
+Status SnapshotSender::Fill(NodeId peer, Chunk& chunk) {
+  Reader* reader = HF_TRY(ReaderFor(peer, chunk.snapshot_index));
+  if (reader == nullptr) return {};
+  reader->asked_ms = parts_.clock->MonotonicMs();
+  HF_TRY_STATUS(reader->checkpoint->Read(chunk));
+  HF_CHECK(chunk.bytes.size() <= kSnapshotChunkBytes);
+  if (reader->checkpoint->IsLast(chunk) && !std::exchange(reader->has_finished, true)) {
+    report_.Write(LogLevel::kNotice, fmt::format("Sent the snapshot at entry {} to node {:016x}",
+                                                 chunk.snapshot_index, peer));
+  }
+  return {};
+}
+
+Result<SnapshotSender::Reader*> SnapshotSender::ReaderFor(NodeId peer, uint64_t index) {
+  const auto known = readers_.find(peer);
+  if (known != readers_.end() && known->second.checkpoint->index() == index) return &known->second;
+  readers_.erase(peer);
+  std::shared_ptr<OpenCheckpoint> checkpoint = HF_TRY(FindOrOpen(index));
+  if (checkpoint == nullptr) return nullptr;
+  report_.Write(LogLevel::kNotice,
+                fmt::format("Sending the snapshot at entry {} to node {:016x}", index, peer));
+  return &(readers_[peer] = {.checkpoint = std::move(checkpoint)});
+}
+
+Result<std::shared_ptr<SnapshotSender::OpenCheckpoint>> SnapshotSender::FindOrOpen(uint64_t index) {
+  constexpr int kAttempts = 3;
+  for (const auto& [peer, reader] : readers_) {
+    if (reader.checkpoint->index() == index) return reader.checkpoint;
+  }
+  for (int attempt = 1; attempt < kAttempts; ++attempt) {
+    auto opened = OpenCheckpoint::Open(parts_, index, /*needs_hot_list=*/true);
+    if (opened || opened.error().code != ErrorCode::kNotFound) return opened;
+  }
+  return OpenCheckpoint::Open(parts_, index, /*needs_hot_list=*/false);
+}
+
+void SnapshotSender::CloseIdle() {
+  const int64_t now_ms = parts_.clock->MonotonicMs();
+  std::erase_if(readers_,
+                [now_ms](const auto& entry) { return now_ms - entry.second.asked_ms >= kIdleMs; });
+}
+
+std::optional<uint64_t> SnapshotSender::OldestIndex() const {
+  std::optional<uint64_t> oldest;
+  for (const auto& [peer, reader] : readers_)
+    oldest = std::min(oldest.value_or(UINT64_MAX), reader.checkpoint->index());
+  return oldest;
+}
+
+}  // namespace holdfast::cluster

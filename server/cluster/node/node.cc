@@ -1,0 +1,282 @@
+#include "server/cluster/node/node.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "engine/persistence/store_persistence.h"
+#include "engine/store.h"
+#include "engine/support/mutex.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "server/cluster/node/node_settings.h"
+#include "server/cluster/node/raft_thread.h"
+#include "server/cluster/node/store_heritage.h"
+#include "server/cluster/node/store_thread.h"
+#include "server/cluster/raft/libraft.h"
+
+namespace holdfast::cluster {
+namespace {
+
+using commands::ClusterView;
+using commands::MemberView;
+
+std::unexpected<Error> RefuseRequest(std::string reason) {
+  return MakeError(ErrorCode::kInvalidArgument, std::move(reason));
+}
+
+Status ForceNodeSettings(config::Config& config) {
+  if (!config.Text("replicaof").empty())
+    return RefuseRequest("a node of a cluster cannot be a replica: remove 'replicaof'");
+  constexpr std::pair<std::string_view, const char*> kForced[] = {
+      {"cluster-enabled", "yes"}, {"appendonly", "yes"}, {"appendfsync", "always"}};
+  for (const auto& [name, value] : kForced) {
+    const std::string words[] = {value};
+    HF_CHECK(config.SetAtStart(name, words).has_value());
+  }
+  return {};
+}
+
+// The nodes have compared `hll-sparse-max-bytes`, because it decides which bytes a value has.
+config::Subscription FixNodeSettings(config::Config& config) {
+  return config.OnChange(
+      {"appendonly", "appendfsync", "hll-sparse-max-bytes"},
+      [sparse_bytes = config.Integer("hll-sparse-max-bytes")](const config::Config& now) -> Status {
+        if (now.Bool("appendonly") && now.Integer("hll-sparse-max-bytes") == sparse_bytes &&
+            now.Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kAlways)
+          return {};
+        return MakeError(ErrorCode::kUnsupported, "it cannot be changed on a node of a cluster");
+      });
+}
+
+// The node's certificate, which is read again when its files are replaced. Any thread may use it.
+class RenewedCredentials {
+ public:
+  RenewedCredentials(const StoreParts& parts, NodeId id) : parts_(parts), id_(id) {}
+
+  Status Load() {
+    PeerCredentials credentials = HF_TRY(LoadPeerCredentials(*parts_.config));
+    if (!IdFitsName(id_, credentials.name)) {
+      return RefuseRequest(
+          "cluster-tls-cert-file has another name than the certificate that this node was set up "
+          "with");
+    }
+    if (const auto warnings = credentials.context->Warnings(); !warnings.empty())
+      return RefuseRequest(warnings.front());
+    const MutexLock lock(mutex_);
+    context_ = std::move(credentials.context);
+    stamp_ = std::move(credentials.file_stamp);
+    return {};
+  }
+  // The previous certificate stays in use if the new files are not usable.
+  void Renew() {
+    {
+      const std::string stamp = PeerFileStamp(*parts_.config);
+      const MutexLock lock(mutex_);
+      if (std::exchange(stamp_, stamp) == stamp) return;
+    }
+    const Status loaded = Load();
+    if (parts_.logger == nullptr) return;
+    parts_.logger->Write(loaded ? LogLevel::kNotice : LogLevel::kWarning,
+                         loaded ? "The node's certificate has been read again"
+                                : "The node keeps its certificate: " + loaded.error().message);
+  }
+  std::shared_ptr<const server::tls::Context> context() const {
+    const MutexLock lock(mutex_);
+    return context_;
+  }
+
+ private:
+  const StoreParts& parts_;
+  const NodeId id_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const server::tls::Context> context_ HF_GUARDED_BY(mutex_);
+  std::string stamp_ HF_GUARDED_BY(mutex_);
+};
+
+class RunningNode final : public Node {
+ public:
+  RunningNode(const StoreParts& parts, NodeIdentity identity, NodeCallbacks callbacks)
+      : parts_(parts),
+        identity_(std::move(identity)),
+        callbacks_(std::move(callbacks)),
+        credentials_(parts_, identity_.id) {}
+  ~RunningNode() override { static_cast<void>(CloseStore()); }
+  RunningNode(const RunningNode&) = delete;
+  RunningNode& operator=(const RunningNode&) = delete;
+
+  Status Start() {
+    HF_TRY_STATUS(CheckLibraft());
+    lock_ = HF_TRY(LockNode(parts_));
+    HF_TRY_STATUS(ForceNodeSettings(*parts_.config));
+    fixed_settings_ = FixNodeSettings(*parts_.config);
+    HF_TRY_STATUS(credentials_.Load());
+    raft_ = HF_TRY(RaftThread::Start({.parts = parts_,
+                                      .identity = identity_,
+                                      .tls = [this] { return credentials_.context(); },
+                                      .periodic = [this] { credentials_.Renew(); },
+                                      .on_twin = callbacks_.on_twin,
+                                      .on_snapshot = [this] { store_wakeup_.Notify(); },
+                                      .on_failure = callbacks_.on_failure}));
+    return {};
+  }
+
+  Result<Store*> OpenStore(const std::function<Status(Store&)>& prepare) override {
+    HF_CHECK(store_ == nullptr);
+    HF_TRY_STATUS(raft_->InstallSnapshot());
+    auto role = std::make_shared<StoreRole>(StoreRoleOptions{
+        .node = this,
+        .config = parts_.config,
+        .clock = parts_.clock,
+        .snapshot_index = HF_TRY(ReadSnapshotIndex(*parts_.file_system, *parts_.config)),
+        .wake_raft = [this] { raft_->Wake(); },
+        .wake_store = [this] { store_wakeup_.Notify(); }});
+    StoreParts parts = parts_;
+    parts.role = role.get();
+    std::unique_ptr<Store> store = HF_TRY(Store::Create(parts));
+    HF_TRY_STATUS(store->Recover());
+    if (prepare) HF_TRY_STATUS(prepare(*store));
+    HF_TRY_STATUS(heritage_.GiveModulesTo(*store));
+    HF_TRY_STATUS(heritage_.GiveUsersTo(*store));
+    HF_TRY_STATUS(WithThreads([&]() -> Status {
+      store_thread_.emplace(*store, *role, store_wakeup_, callbacks_,
+                            [this] { return raft_->HasSnapshot(); });
+      return {};
+    }));
+    store_ = std::move(store);
+    stores_opened_.fetch_add(1, std::memory_order_relaxed);
+    SetRole(std::move(role));
+    return store_.get();
+  }
+
+  // The raft thread keeps serving the store until it is closed, because the cut of the final
+  // snapshot has to be committed.
+  Status CloseStore() override {
+    if (store_ == nullptr) return {};
+    store_thread_.reset();
+    const std::shared_ptr<StoreRole> closing = role();
+    const ClusterView view = raft_->board().View();
+    const bool saves = closing->phase() != StoreRole::Phase::kDiscarded &&
+                       closing->log().Settled() && view.problem.empty();
+    if (!saves) store_->log().SkipFinalSave();
+    store_->EndScripts();
+    heritage_.TakeFrom(*store_);
+    const Status closed = store_->Close();
+    // The log notifies an object of the store, so the raft thread has to let go of it first.
+    SetRole(nullptr);
+    store_.reset();
+    return closed;
+  }
+
+  void HandOver(std::chrono::milliseconds timeout) override {
+    raft_->Retire();
+    if (!Leader().is_self) return;
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (std::chrono::steady_clock::now() < deadline) {
+      const ClusterView view = View();
+      const bool has_successor = std::ranges::any_of(view.members, [&](const MemberView& member) {
+        return member.votes && member.connected && member.id != view.self_id;
+      });
+      if (!has_successor || (view.leader_id != 0 && view.leader_id != view.self_id)) return;
+      std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    }
+  }
+
+  std::shared_ptr<const server::tls::Context> PeerTls() const override {
+    return credentials_.context();
+  }
+  ClusterView View() const override {
+    ClusterView view = raft_->board().View();
+    view.store_reopens = std::max<uint64_t>(stores_opened_.load(std::memory_order_relaxed), 1) - 1;
+    // Open links outlive an expired certificate, but no new client can be forwarded.
+    const std::vector<std::string> warnings = credentials_.context()->Warnings();
+    if (view.problem.empty() && !warnings.empty()) view.problem = warnings.front();
+    return view;
+  }
+  commands::LeaderView Leader() const override { return raft_->board().Leader(); }
+  uint64_t cluster_id() const override { return identity_.cluster_id; }
+  int64_t CountReplicas(uint64_t position) const override {
+    const std::shared_ptr<StoreRole> current = role();
+    return current != nullptr ? current->CountReplicas(position) : 0;
+  }
+
+  Status RequestTransfer(uint64_t id) override {
+    const ClusterView view = View();
+    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
+    const bool fits = std::ranges::any_of(view.members, [&](const MemberView& member) {
+      return member.votes && (id != 0 ? member.id == id : member.id != view.leader_id);
+    });
+    if (!fits)
+      return RefuseRequest(id != 0 ? "that node is not a voter" : "the cluster has no other voter");
+    const auto target = std::ranges::find(view.members, id, &MemberView::id);
+    if (target != view.members.end() && id != view.self_id && !target->connected)
+      return RefuseRequest("that node cannot be reached");
+    raft_->Post([id](Replica& replica) { replica.requests().Add(TransferRequest{id}); });
+    return {};
+  }
+
+  Status RequestRemoval(uint64_t id) override {
+    const ClusterView view = View();
+    if (std::ranges::find(view.members, id, &MemberView::id) == view.members.end())
+      return RefuseRequest("that node is not a member");
+    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
+    size_t voters = 0;
+    size_t reachable = 0;
+    for (const MemberView& member : view.members) {
+      if (!member.votes || member.id == id) continue;
+      ++voters;
+      if (member.connected) ++reachable;
+    }
+    if (voters == 0) return RefuseRequest("the last voter cannot be removed");
+    if (reachable <= voters / 2) {
+      return RefuseRequest(
+          fmt::format("only {} of the {} remaining voters can be reached, which is no majority",
+                      reachable, voters));
+    }
+    raft_->Post([id](Replica& replica) { replica.requests().Add(RemoveRequest{id}); });
+    return {};
+  }
+
+ private:
+  std::shared_ptr<StoreRole> role() const {
+    const MutexLock lock(mutex_);
+    return role_;
+  }
+  void SetRole(std::shared_ptr<StoreRole> role) {
+    raft_->SetStore(role);
+    const MutexLock lock(mutex_);
+    role_ = std::move(role);
+  }
+
+  const StoreParts parts_;
+  const NodeIdentity identity_;
+  const NodeCallbacks callbacks_;
+  std::unique_ptr<FileLock> lock_;
+  config::Subscription fixed_settings_;
+  RenewedCredentials credentials_;
+  aof::Wakeup store_wakeup_;
+  std::unique_ptr<RaftThread> raft_;
+  std::atomic<uint64_t> stores_opened_{0};
+  mutable Mutex mutex_;
+  std::shared_ptr<StoreRole> role_ HF_GUARDED_BY(mutex_);
+  // Only the owner uses the next three.
+  StoreHeritage heritage_;
+  std::unique_ptr<Store> store_;
+  std::optional<StoreThread> store_thread_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Node>> Node::Open(const StoreParts& parts, NodeIdentity identity,
+                                         NodeCallbacks callbacks) {
+  auto node = std::make_unique<RunningNode>(parts, std::move(identity), std::move(callbacks));
+  HF_TRY_STATUS(node->Start());
+  return node;
+}
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,302 @@
+#include "server/cluster/node/raft_thread.h"
+
+#include <algorithm>
+#include <asio/post.hpp>
+#include <chrono>
+#include <future>
+#include <utility>
+#include <variant>
+
+#include "aof/read/log_recovery.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+#include "server/cluster/node/node_settings.h"
+
+namespace holdfast::cluster {
+namespace {
+
+constexpr int64_t kCheckIntervalMs = 500;
+constexpr int64_t kPublishIntervalMs = 5;
+// A node whose disk was full comes back only with this much room, so that it does not fail again
+// right after it has been elected.
+constexpr uint64_t kLeastFreeBytes = uint64_t{2} << 20;
+
+}  // namespace
+
+RaftThread::RaftThread(RaftThreadOptions options)
+    : options_(std::move(options)), board_(options_.parts.logger) {}
+
+Result<std::unique_ptr<RaftThread>> RaftThread::Start(RaftThreadOptions options) {
+  std::unique_ptr<RaftThread> self(new RaftThread(std::move(options)));
+  HF_TRY_STATUS(self->OpenParts());
+  self->Publish();
+  self->Wake();
+  HF_TRY_STATUS(StartThread(self->thread_, [&context = self->context_] {
+    NameThisThread("raft");
+    context.run();
+  }));
+  return self;
+}
+
+RaftThread::~RaftThread() {
+  context_.stop();
+  if (thread_.joinable()) thread_.join();
+  transfer_.reset();
+  CloseReplica();
+}
+
+Status RaftThread::OpenParts() {
+  const config::Config& config = *options_.parts.config;
+  address_ = HF_TRY(AnnouncedAddress(config));
+  const uint16_t port = HF_TRY(PeerPort(config));
+  const auto event = [this](void (Replica::*note)(NodeId)) {
+    return [this, note](NodeId peer) {
+      if (replica_ != nullptr) (*replica_.*note)(peer);
+      Wake();
+    };
+  };
+  mesh_ = HF_TRY(Mesh::Open(
+      context_,
+      {.bind = config.Words("bind"),
+       .port = port,
+       .tls = options_.tls,
+       .logger = options_.parts.logger,
+       .hello = [this, &config] { return MakeHello(config, options_.identity, address_); },
+       .on_message = [this](NodeId from, Message message) { OnMessage(from, std::move(message)); },
+       .on_partial_message = event(&Replica::NotePartialMessage),
+       .on_link_ended = event(&Replica::NoteLinkEnded),
+       .on_writable = [this](NodeId) { Wake(); },
+       .on_twin = options_.on_twin}));
+  mesh_->SetSeeds(options_.identity.seeds);
+  const auto send = [this](NodeId to, Message message) {
+    asio::post(context_, [this, to, sent = std::move(message)] {
+      mesh_->Send(to, sent);
+      mesh_->Flush();
+    });
+  };
+  const auto on_received = [this](const LogPoint& snapshot) {
+    asio::post(context_, [this, snapshot] { OnSnapshot(snapshot); });
+  };
+  transfer_ = HF_TRY(SnapshotTransfer::Start(options_.parts, {send, on_received}));
+  return OpenReplica();
+}
+
+Status RaftThread::OpenReplica() {
+  HF_CHECK(replica_ == nullptr);
+  const StoreParts& parts = options_.parts;
+  const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  auto replica = HF_TRY(Replica::Open({.id = options_.identity.id,
+                                       .config = parts.config,
+                                       .clock = parts.clock,
+                                       .network = mesh_.get(),
+                                       .host = this,
+                                       .log = {.file_system = parts.file_system,
+                                               .random = parts.random,
+                                               .directory = RaftDirectory(*parts.config)}},
+                                      snapshot_index));
+  HF_TRY_STATUS(WithThreads([&]() -> Status {
+    flusher_.emplace(replica->log(), [this] { Wake(); });
+    return {};
+  }));
+  replica_ = std::move(replica);
+  replica_->SetStore(store_);
+  if (retired_) replica_->Retire();
+  problem_.reset();
+  return {};
+}
+
+// The store is told first, because the flusher may be waiting for the disk.
+void RaftThread::CloseReplica() {
+  replica_.reset();
+  flusher_.reset();
+}
+
+void RaftThread::StepAside(const Error& error) {
+  CloseReplica();
+  problem_ = error;
+  checked_ms_ = options_.parts.clock->MonotonicMs();
+  if (error.code == ErrorCode::kCorruption) options_.on_failure(error);
+}
+
+void RaftThread::Wake() {
+  if (turn_posted_.exchange(true, std::memory_order_acq_rel)) return;
+  asio::post(context_, [this] {
+    turn_posted_.exchange(false, std::memory_order_acq_rel);
+    Turn();
+  });
+}
+
+void RaftThread::Post(std::function<void(Replica&)> use) {
+  asio::post(context_, [this, posted = std::move(use)] {
+    if (replica_ != nullptr) posted(*replica_);
+    Wake();
+  });
+}
+
+void RaftThread::RunAndWait(const std::function<void()>& work) {
+  HF_CHECK(std::this_thread::get_id() != thread_.get_id());
+  std::promise<void> done;
+  std::future<void> finished = done.get_future();
+  asio::post(context_, [this, &work, promise = std::move(done)]() mutable {
+    work();
+    Wake();
+    promise.set_value();
+  });
+  finished.wait();
+}
+
+void RaftThread::SetStore(std::shared_ptr<StoreRole> store) {
+  RunAndWait([&] {
+    store_ = std::move(store);
+    if (replica_ != nullptr) replica_->SetStore(store_);
+  });
+}
+
+void RaftThread::Retire() {
+  RunAndWait([this] {
+    retired_ = true;
+    if (replica_ != nullptr) replica_->Retire();
+  });
+}
+
+void RaftThread::OnSnapshot(const LogPoint& snapshot) {
+  if (replica_ != nullptr && replica_->consensus().commit_index() >= snapshot.index) {
+    // The node has caught up from the log meanwhile.
+    static_cast<void>(aof::RemoveCheckpointDirectory(*options_.parts.file_system,
+                                                     IncomingDirectory(*options_.parts.config)));
+    return transfer_->Resume();
+  }
+  arrived_ = snapshot;
+  has_snapshot_.store(true);
+  options_.on_snapshot();
+}
+
+// If the installation fails, the owner has to try again to open the store.
+Status RaftThread::InstallSnapshot() {
+  Status installed;
+  RunAndWait([&] {
+    HF_CHECK(store_ == nullptr);
+    if (!arrived_) return;
+    CloseReplica();
+    installed = InstallCheckpoint(options_.parts, *std::exchange(arrived_, std::nullopt));
+    if (installed) ++snapshots_installed_;
+    has_snapshot_.store(false);
+    transfer_->Resume();
+    if (const Status opened = OpenReplica(); !opened) StepAside(opened.error());
+  });
+  return installed;
+}
+
+void RaftThread::OnMessage(NodeId from, Message message) {
+  if (auto* request = std::get_if<ChunkRequest>(&message)) {
+    const bool is_member = std::ranges::find(peers_, from, &Member::id) != peers_.end();
+    if (is_member) transfer_->OnRequest(from, std::move(*request));
+  } else if (auto* chunk = std::get_if<Chunk>(&message)) {
+    transfer_->OnChunk(from, std::move(*chunk));
+  } else if (replica_ != nullptr) {
+    replica_->Receive(from, std::move(message));
+    Wake();
+  }
+}
+
+void RaftThread::FetchSnapshot(NodeId from, const LogPoint& snapshot) {
+  transfer_->OnOffer(from, snapshot);
+}
+
+void RaftThread::FillReport(FollowerReport& report) const {
+  const TransferProgress progress = transfer_->Progress();
+  report.snapshot_done_bytes = progress.done_bytes;
+  report.snapshot_total_bytes = progress.total_bytes;
+}
+
+std::optional<uint64_t> RaftThread::OldestSentIndex() const { return transfer_->OldestSentIndex(); }
+
+JoinRequest RaftThread::OwnJoinRequest() const {
+  return {options_.identity.id, address_, options_.identity.replaces};
+}
+
+void RaftThread::Turn() {
+  const int64_t now_ms = options_.parts.clock->MonotonicMs();
+  if (now_ms - checked_ms_ >= kCheckIntervalMs) RunPeriodicChecks();
+  if (replica_ != nullptr) {
+    Status status = flusher_->status();
+    if (status) status = replica_->Turn();
+    if (status) {
+      flusher_->WakeIfNeeded();
+    } else {
+      StepAside(status.error());
+    }
+  }
+  mesh_->Flush();
+  const NodeId leader = replica_ != nullptr ? replica_->consensus().leader() : 0;
+  const bool publishes =
+      leader != published_leader_ || now_ms - published_ms_ >= kPublishIntervalMs;
+  if (publishes) {
+    published_leader_ = leader;
+    published_ms_ = now_ms;
+    Publish();
+  }
+  const int64_t next_ms =
+      publishes ? checked_ms_ + kCheckIntervalMs : published_ms_ + kPublishIntervalMs;
+  ArmTimer(replica_ != nullptr ? std::min(next_ms, replica_->NextTurnMs()) : next_ms);
+}
+
+void RaftThread::RunPeriodicChecks() {
+  const StoreParts& parts = options_.parts;
+  checked_ms_ = parts.clock->MonotonicMs();
+  options_.periodic();
+  if (Result<NodeAddress> address = AnnouncedAddress(*parts.config)) address_ = *std::move(address);
+  if (!problem_ || problem_->code == ErrorCode::kCorruption) return;
+  if (problem_->code == ErrorCode::kNoSpace &&
+      parts.file_system->FreeBytes(RaftDirectory(*parts.config)).value_or(0) < kLeastFreeBytes)
+    return;
+  if (const Status opened = OpenReplica(); !opened) StepAside(opened.error());
+}
+
+void RaftThread::Publish() {
+  commands::ClusterView view;
+  if (replica_ != nullptr) {
+    replica_->Describe(view);
+    const Members& members = replica_->consensus().members().members;
+    std::vector<Member> peers = members.list;
+    std::erase_if(peers,
+                  [this](const Member& member) { return member.id == options_.identity.id; });
+    if (peers != peers_) {
+      peers_ = std::move(peers);
+      mesh_->SetPeers(peers_);
+    }
+    // The seeds may be gone by now, and their addresses may belong to others.
+    if (members.Find(options_.identity.id) != nullptr && !mesh_->SeedIds().empty())
+      mesh_->SetSeeds({});
+    if (view.problem.empty() && view.leader_id == 0) view.problem = mesh_->LastRefusal();
+  } else {
+    view = board_.View();
+    view.leader_id = 0;
+    view.problem = problem_ ? problem_->message : std::string();
+  }
+  view.cluster_id = options_.identity.cluster_id;
+  view.group_id = options_.identity.group_id;
+  view.self_id = options_.identity.id;
+  view.self_address = address_;
+  view.snapshots_installed = snapshots_installed_;
+  const TransferProgress progress = transfer_->Progress();
+  view.snapshot_done_bytes = progress.done_bytes;
+  view.snapshot_total_bytes = progress.total_bytes;
+  if (board_.Publish(std::move(view)) && store_ != nullptr) store_->log().NotifyWaiters();
+}
+
+// Setting the timer costs a system call, so one that fires too early is left alone.
+void RaftThread::ArmTimer(int64_t at_ms) {
+  if (at_ms >= timer_ms_) return;
+  timer_ms_ = at_ms;
+  timer_.expires_after(
+      std::chrono::milliseconds(std::max<int64_t>(at_ms - options_.parts.clock->MonotonicMs(), 1)));
+  timer_.async_wait([this](asio::error_code cancelled) {
+    if (cancelled) return;
+    timer_ms_ = INT64_MAX;
+    Wake();
+  });
+}
+
+}  // namespace holdfast::cluster

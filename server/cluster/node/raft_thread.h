@@ -1,0 +1,109 @@
+// The thread that runs a node's Replica, with its links, its timer, and the threads that write its
+// log and transfer snapshots.
+//
+// If the log cannot be written, the replica is closed, so that the node acknowledges nothing and
+// leads no longer. It is opened again from the disk once there is room. Any thread may call the
+// public methods, but the callbacks must not.
+#pragma once
+
+#include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
+#include <asio/steady_timer.hpp>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "engine/core/core.h"
+#include "server/cluster/files/node_directory.h"
+#include "server/cluster/files/snapshot_transfer.h"
+#include "server/cluster/node/log_flusher.h"
+#include "server/cluster/node/status_board.h"
+#include "server/cluster/peers/mesh.h"
+#include "server/cluster/raft/replica.h"
+
+namespace holdfast::cluster {
+
+struct RaftThreadOptions {
+  StoreParts parts;
+  NodeIdentity identity;
+  PeerTls tls;
+  std::function<void()> periodic;  // It is called twice a second.
+  std::function<void(int fd, std::string peer_address)> on_twin;
+  // A snapshot has arrived. The owner closes its store and calls InstallSnapshot.
+  std::function<void()> on_snapshot;
+  std::function<void(const Error&)> on_failure;
+};
+
+class RaftThread final : private ReplicaHost {
+ public:
+  static Result<std::unique_ptr<RaftThread>> Start(RaftThreadOptions options);
+  ~RaftThread() override;
+  RaftThread(const RaftThread&) = delete;
+  RaftThread& operator=(const RaftThread&) = delete;
+
+  // Makes the thread run a turn soon.
+  void Wake();
+  // Runs `use` on the thread later, unless the replica is closed then.
+  void Post(std::function<void(Replica&)> use);
+  // The next three wait for the thread.
+  void SetStore(std::shared_ptr<StoreRole> store);
+  void Retire();
+  // It does nothing unless a snapshot has arrived. No store may be open.
+  Status InstallSnapshot();
+  bool HasSnapshot() const { return has_snapshot_.load(); }
+  const StatusBoard& board() const { return board_; }
+
+ private:
+  explicit RaftThread(RaftThreadOptions options);
+
+  void FetchSnapshot(NodeId from, const LogPoint& snapshot) override;
+  void FillReport(FollowerReport& report) const override;
+  std::optional<uint64_t> OldestSentIndex() const override;
+  JoinRequest OwnJoinRequest() const override;
+  std::vector<NodeId> SeedIds() const override { return mesh_->SeedIds(); }
+
+  Status OpenParts();
+  Status OpenReplica();
+  void CloseReplica();
+  void StepAside(const Error& error);
+  void RunAndWait(const std::function<void()>& work);
+  void OnMessage(NodeId from, Message message);
+  void OnSnapshot(const LogPoint& snapshot);
+  void Turn();
+  void RunPeriodicChecks();
+  void Publish();
+  void ArmTimer(int64_t at_ms);
+
+  const RaftThreadOptions options_;
+  asio::io_context context_{1};
+  asio::executor_work_guard<asio::io_context::executor_type> work_{context_.get_executor()};
+  asio::steady_timer timer_{context_};
+  std::atomic<bool> turn_posted_{false};
+  std::atomic<bool> has_snapshot_{false};
+  StatusBoard board_;
+
+  // Only the thread uses the members from here on, once it runs.
+  NodeAddress address_;
+  std::unique_ptr<Mesh> mesh_;
+  std::unique_ptr<SnapshotTransfer> transfer_;
+  std::shared_ptr<StoreRole> store_;
+  std::unique_ptr<Replica> replica_;  // It is null while the node stands aside.
+  std::optional<LogFlusher> flusher_;
+  std::optional<Error> problem_;  // This is why the node stands aside.
+  std::optional<LogPoint> arrived_;
+  std::vector<Member> peers_;
+  bool retired_ = false;
+  uint64_t snapshots_installed_ = 0;
+  int64_t timer_ms_ = INT64_MAX;
+  int64_t checked_ms_ = 0;
+  int64_t published_ms_ = 0;
+  NodeId published_leader_ = 0;
+  std::thread thread_;
+};
+
+}  // namespace holdfast::cluster

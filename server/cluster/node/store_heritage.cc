@@ -1,0 +1,44 @@
+#include "server/cluster/node/store_heritage.h"
+
+#include <algorithm>
+
+#include "engine/acl/user_lines.h"
+#include "engine/execution/execution.h"
+#include "engine/execution/script_turns.h"
+
+namespace holdfast::cluster {
+
+using commands::ModuleState;
+
+void StoreHeritage::TakeFrom(Store& store) {
+  users_ = acl::WriteUserLines(store.core().users().All());
+  const ScriptTurns::Turn turn = store.execution().script_turns().Take();
+  modules_ = store.modules().List();
+}
+
+Status StoreHeritage::GiveModulesTo(Store& store) const {
+  if (!users_) return {};
+  const ScriptTurns::Turn turn = store.execution().script_turns().Take();
+  const std::vector<ModuleState> loaded = store.modules().List();
+  for (const ModuleState& module : loaded) {
+    if (std::ranges::find(modules_, module.name, &ModuleState::name) == modules_.end())
+      HF_TRY_STATUS(store.modules().Unload(module.name));
+  }
+  for (const ModuleState& module : modules_) {
+    if (std::ranges::find(loaded, module.name, &ModuleState::name) == loaded.end())
+      HF_TRY_STATUS(store.modules().Load({.path = module.path, .args = module.args}, false));
+  }
+  return {};
+}
+
+Status StoreHeritage::GiveUsersTo(Store& store) const {
+  if (!users_) return {};
+  acl::Users& users = store.core().users();
+  const auto entries = acl::ParseUserLines(users, *users_, "the previous store");
+  const acl::Users::Outcome loaded =
+      entries ? users.Load(*entries, acl::LoadMode::kAll) : std::unexpected(entries.error());
+  if (loaded) return {};
+  return MakeError(ErrorCode::kInvalidArgument, "the users cannot be restored: " + loaded.error());
+}
+
+}  // namespace holdfast::cluster

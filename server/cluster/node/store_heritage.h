@@ -1,0 +1,28 @@
+// What a node's next store takes over from the previous one, because no file has it: the users and
+// the modules as they were changed at run time. The node's owner thread uses it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/commands/modules.h"
+#include "engine/store.h"
+#include "holdfast/result.h"
+
+namespace holdfast::cluster {
+
+class StoreHeritage {
+ public:
+  void TakeFrom(Store& store);
+  // The modules come first, because the rules of users may name their commands.
+  Status GiveModulesTo(Store& store) const;
+  Status GiveUsersTo(Store& store) const;
+
+ private:
+  std::optional<std::string> users_;  // It is empty until the first store has been closed.
+  std::vector<commands::ModuleState> modules_;
+};
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,48 @@
+#include "server/cluster/node/store_thread.h"
+
+#include <chrono>
+#include <utility>
+
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+#include "server/cluster/raft/store_effects.h"
+
+namespace holdfast::cluster {
+
+StoreThread::StoreThread(Store& store, StoreRole& role, aof::Wakeup& wakeup,
+                         const NodeCallbacks& callbacks, std::function<bool()> must_discard)
+    : store_(store),
+      role_(role),
+      wakeup_(wakeup),
+      callbacks_(callbacks),
+      must_discard_(std::move(must_discard)),
+      thread_(NewThread([this] { Run(); })) {}
+
+StoreThread::~StoreThread() {
+  stopping_.store(true, std::memory_order_release);
+  wakeup_.Notify();
+  thread_.join();
+}
+
+void StoreThread::Run() {
+  NameThisThread("raft-apply");
+  constexpr std::chrono::milliseconds kPoll(1);
+  constexpr std::chrono::milliseconds kIdle(100);
+  StoreEffects effects(store_, callbacks_.on_leadership);
+  while (!stopping_.load(std::memory_order_acquire)) {
+    const Result<bool> worked = role_.Turn(effects);
+    if (!worked || must_discard_()) role_.Discard(effects);
+    if (!worked) return callbacks_.on_failure(worked.error());
+    if (role_.phase() == StoreRole::Phase::kDiscarded) {
+      store_.core().Report(LogLevel::kNotice,
+                           must_discard_()
+                               ? "The store is reopened from the snapshot that has arrived"
+                               : "The store is reopened, because this node has lost the "
+                                 "leadership while commands were waiting for a majority");
+      return callbacks_.on_store_obsolete();
+    }
+    if (!*worked) wakeup_.Wait(role_.NeedsPolling() ? kPoll : kIdle);
+  }
+}
+
+}  // namespace holdfast::cluster

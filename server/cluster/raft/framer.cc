@@ -1,0 +1,108 @@
+#include "server/cluster/raft/framer.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "holdfast/check.h"
+
+namespace holdfast::cluster {
+namespace {
+
+// While so many entries wait for their commit, new records gather for the next one.
+constexpr int64_t kMostEntriesPending = 2;
+constexpr uint64_t kUsualEntryBytes = uint64_t{256} << 10;
+constexpr size_t kMostHistory = 4096;
+
+}  // namespace
+
+Framer::Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log)
+    : consensus_(consensus),
+      rounds_(rounds),
+      log_(log),
+      framed_(log.covered()),
+      index_(log.reached_index()),
+      history_{{.position = framed_, .index = index_}} {
+  HF_CHECK(consensus.leads() && consensus.log().TermOf(index_) == consensus.term());
+}
+
+Status Framer::Turn() {
+  HF_CHECK(consensus_.leads());
+  CoverWhatIsDone();
+  // libraft takes no entries during a transfer. The store is quiet then.
+  if (consensus_.core().transferring()) return {};
+  if (!marker_ && !rounds_.IsOpen() && log_.wanted_position() > log_.tail())
+    marker_ = log_.AppendMarker();
+  while (const std::optional<LogPosition> end = NextEnd()) HF_TRY_STATUS(SubmitUpTo(*end));
+  CoverWhatIsDone();  // A single voter confirms its rounds at once.
+  return {};
+}
+
+void Framer::CoverWhatIsDone() {
+  std::optional<LogPosition> done;
+  for (; !pending_.empty(); pending_.pop_front()) {
+    const Step& step = pending_.front();
+    if (step.index > consensus_.commit_index() || step.round > rounds_.confirmed()) break;
+    done = step.position;
+  }
+  HF_CHECK(done.value_or(0) <= framed_);
+  if (done) log_.Cover(*done);
+}
+
+// An entry must end where a record ends, and only StableEnd and the cut are known to be such
+// places. The cut is read after StableEnd, so no entry can reach beyond a cut.
+std::optional<LogPosition> Framer::NextEnd() {
+  const LogPosition stable = log_.StableEnd();
+  if (stable > (ends_.empty() ? framed_ : ends_.back())) ends_.push_back(stable);
+  const auto entries = std::ranges::count(pending_, uint64_t{0}, &Step::round);
+  if (ends_.empty() || entries >= kMostEntriesPending) return std::nullopt;
+  const auto beyond = std::ranges::upper_bound(ends_, framed_ + kUsualEntryBytes);
+  const LogPosition end = beyond == ends_.begin() ? ends_.front() : *std::prev(beyond);
+  return std::min(end, log_.CutPosition().value_or(end));
+}
+
+std::string Framer::Gather(LogPosition end) {
+  HF_CHECK(!marker_ || *marker_ >= framed_ + ReplicatedLog::kMarkerBytes);
+  parts_.clear();
+  LogPosition from = framed_;
+  if (marker_ && *marker_ <= end) {
+    log_.Gather(from, *marker_ - ReplicatedLog::kMarkerBytes, parts_);
+    from = *std::exchange(marker_, std::nullopt);
+  }
+  log_.Gather(from, end, parts_);
+  size_t bytes = 0;
+  for (const ByteView part : parts_) bytes += part.size();
+  std::string payload;
+  payload.reserve(bytes);
+  for (const ByteView part : parts_) payload += part;
+  return payload;
+}
+
+Status Framer::SubmitUpTo(LogPosition end) {
+  HF_CHECK(end > framed_);
+  std::string payload = Gather(end);
+  const uint64_t bytes = payload.size();
+  if (bytes == 0) {
+    pending_.push_back({.position = end, .round = rounds_.Begin()});
+    history_.back().position = end;
+  } else {
+    HF_TRY_STATUS(consensus_.Submit(std::move(payload)));
+    HF_CHECK(consensus_.log().last_index() > index_);
+    index_ = consensus_.log().last_index();
+    pending_.push_back({.position = end, .index = index_});
+    history_.push_back(pending_.back());
+    if (history_.size() > kMostHistory) history_.pop_front();
+  }
+  framed_ = end;
+  while (!ends_.empty() && ends_.front() <= end) ends_.pop_front();
+  log_.Reach(end, index_, consensus_.term(), bytes);
+  return {};
+}
+
+std::optional<LogPosition> Framer::PositionOf(uint64_t index) const {
+  const auto beyond = std::ranges::upper_bound(history_, index, {}, &Step::index);
+  if (beyond == history_.begin()) return std::nullopt;
+  return std::prev(beyond)->position;
+}
+
+}  // namespace holdfast::cluster

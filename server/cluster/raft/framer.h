@@ -1,0 +1,57 @@
+// Turns the records in a leading store's ring into entries, and raises the store's watermark when
+// they are committed.
+//
+// A read waits for the position just beyond the tail. If a write follows, its commit confirms the
+// read. Otherwise this class moves the tail by a marker, which is never logged, and covers it after
+// a round of probes. The raft thread uses one object for one store and one term.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/replicated_log.h"
+#include "server/cluster/raft/rounds.h"
+
+namespace holdfast::cluster {
+
+class Framer {
+ public:
+  Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log);
+
+  // Covers what has been committed or confirmed, and submits what is complete.
+  Status Turn();
+  // How far the ring is stored by a member that has the entries up to `index`. It returns nothing
+  // if that member is too far behind to tell.
+  std::optional<LogPosition> PositionOf(uint64_t index) const;
+
+ private:
+  // The ring up to `position` is covered once that entry is committed, or that round is confirmed.
+  struct Step {
+    LogPosition position = 0;
+    uint64_t index = 0;
+    uint64_t round = 0;
+  };
+
+  void CoverWhatIsDone();
+  std::optional<LogPosition> NextEnd();
+  std::string Gather(LogPosition end);
+  Status SubmitUpTo(LogPosition end);
+
+  Consensus& consensus_;
+  Rounds& rounds_;
+  ReplicatedLog& log_;
+  LogPosition framed_;            // Entries and rounds have been begun up to here.
+  uint64_t index_;                // This is the store's newest entry.
+  std::deque<LogPosition> ends_;  // Records end at these positions, which lie beyond `framed_`.
+  std::optional<LogPosition> marker_;  // The marker that ends here has not been passed yet.
+  std::deque<Step> pending_;
+  std::deque<Step> history_;  // It has the newest entries, for PositionOf.
+  std::vector<ByteView> parts_;
+};
+
+}  // namespace holdfast::cluster

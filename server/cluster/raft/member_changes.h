@@ -1,0 +1,23 @@
+// Decides the next change of the members for a request to join or to remove a node. A node joins
+// in steps: it is added without a vote, is promoted once it has caught up, and then the member that
+// it replaces is removed. These are plain functions for the raft thread of a leader.
+#pragma once
+
+#include <optional>
+
+#include "holdfast/result.h"
+#include "server/cluster/log/members.h"
+#include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/messages.h"
+#include "server/cluster/raft/roster.h"
+
+namespace holdfast::cluster {
+
+// These return the new members, or nothing if there is nothing to do for now. An error is the
+// reason why the request can never succeed.
+Result<std::optional<Members>> PlanJoin(const Consensus& consensus, const Roster& roster,
+                                        const JoinRequest& request);
+// The leader does not remove itself. It hands the leadership over first.
+std::optional<Members> PlanRemoval(const Consensus& consensus, const Roster& roster, NodeId id);
+
+}  // namespace holdfast::cluster

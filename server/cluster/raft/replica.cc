@@ -1,0 +1,313 @@
+#include "server/cluster/raft/replica.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "holdfast/check.h"
+
+namespace holdfast::cluster {
+namespace {
+
+// Returns the first entry that fits into `most_bytes` of log before `index`.
+uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) {
+  const uint64_t bytes_after = log.BytesAfter(index);
+  uint64_t low = log.base_index();
+  uint64_t high = index;
+  while (low < high) {
+    const uint64_t middle = low + (high - low) / 2;
+    if (log.BytesAfter(middle) - bytes_after > most_bytes) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+}  // namespace
+
+Replica::Replica(ReplicaOptions options, std::shared_ptr<RaftLog> log,
+                 std::unique_ptr<Consensus> consensus)
+    : options_(std::move(options)),
+      log_(std::move(log)),
+      consensus_(std::move(consensus)),
+      requests_(*consensus_) {
+  FollowLeadership();
+}
+
+Replica::~Replica() {
+  if (store_ == nullptr) return;
+  store_->log().SetDurableIndex(0, log_->syncs());
+  store_->Publish({});
+}
+
+Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
+                                               uint64_t snapshot_index) {
+  VoteFile votes = HF_TRY(VoteFile::Open(*options.log.file_system, options.log.directory));
+  std::shared_ptr<RaftLog> log = HF_TRY(RaftLog::Open(options.log, snapshot_index));
+  auto consensus = HF_TRY(Consensus::Open(
+      {.id = options.id,
+       .clock = options.clock,
+       .network = options.network,
+       .election_timeout_ms = options.config->Integer("cluster-election-timeout-ms"),
+       .seed = options.log.random->NextRandom()},
+      *log, std::move(votes), snapshot_index));
+  return std::unique_ptr<Replica>(new Replica(options, std::move(log), std::move(consensus)));
+}
+
+void Replica::SetStore(std::shared_ptr<StoreRole> store) {
+  // The old store's last snapshot must be known before the log can be offered to anyone.
+  Handle([this] { return NoteSnapshot(); });
+  if (leadership_) leadership_->ForgetStore();
+  store_ = std::move(store);
+}
+
+void Replica::Handle(const std::function<Status()>& event) {
+  if (!failure_) return;
+  consensus_->ReadClock();
+  failure_ = event();
+  FollowLeadership();
+}
+
+void Replica::FollowLeadership() {
+  const bool leads = failure_ && consensus_->leads();
+  if (leadership_ && (!leads || leadership_->term() != consensus_->term())) {
+    leadership_.reset();
+    InformStore();
+  }
+  if (leads && !leadership_) leadership_.emplace(*consensus_, *options_.network);
+}
+
+void Replica::Receive(NodeId from, Message message) {
+  Handle([&]() -> Status {
+    if (from == options_.id || RefuseIfRemoved(from)) return {};
+    return Dispatch(from, std::move(message));
+  });
+}
+
+// The leader sends nothing to a node once it is removed, so this is how that node finds out.
+bool Replica::RefuseIfRemoved(NodeId from) {
+  const MembersEntry& note = consensus_->members();
+  if (!note.members.WasRemoved(from) || note.index > consensus_->commit_index()) return false;
+  options_.network->Send(from, Refusal{"this node has been removed from the cluster"});
+  return true;
+}
+
+Status Replica::Dispatch(NodeId from, Message message) {
+  const auto note_contact = [&](uint64_t term, uint64_t commit_index) {
+    if (!awaited_ && consensus_->IsLeader(from, term) && commit_index != 0)
+      awaited_ = {consensus_->now_ms(), commit_index};
+  };
+  if (auto* append = std::get_if<AppendEntries>(&message)) {
+    const uint64_t term = append->term;
+    const uint64_t commit_index = append->commit_index;
+    HF_TRY_STATUS(consensus_->Receive(from, std::move(*append)));
+    note_contact(term, commit_index);
+  } else if (const auto* result = std::get_if<AppendResult>(&message)) {
+    if (leadership_ && result->term == leadership_->term()) leadership_->roster().NoteHeard(from);
+    return consensus_->Receive(from, *result);
+  } else if (const auto* notice = std::get_if<CommitNotice>(&message)) {
+    if (consensus_->IsLeader(from, notice->term)) least_stored_index_ = notice->least_stored_index;
+    return consensus_->Receive(from, *notice);
+  } else if (const auto* request = std::get_if<RequestVote>(&message)) {
+    return consensus_->Receive(from, *request);
+  } else if (const auto* vote = std::get_if<VoteResult>(&message)) {
+    return consensus_->Receive(from, *vote);
+  } else if (const auto* order = std::get_if<TimeoutNow>(&message)) {
+    return consensus_->Receive(from, *order);
+  } else if (const auto* probe = std::get_if<Probe>(&message)) {
+    Answer(from, *probe);
+  } else if (const auto* answer = std::get_if<ProbeResult>(&message)) {
+    if (leadership_) leadership_->rounds().Receive(from, *answer);
+  } else if (const auto* report = std::get_if<FollowerReport>(&message)) {
+    if (leadership_) leadership_->roster().Receive(from, *report);
+  } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
+    Answer(from, *offer);
+  } else if (auto* refusal = std::get_if<Refusal>(&message)) {
+    refusal_ = std::move(refusal->reason);
+    refused_ms_ = consensus_->now_ms();
+  } else {
+    return PassToLeader(from, message);
+  }
+  return {};
+}
+
+// A node that is still in the leader's term has not voted for a successor.
+void Replica::Answer(NodeId from, const Probe& probe) {
+  if (probe.term != consensus_->term()) return;
+  ElectionClock& clock = consensus_->clock();
+  // A promise delays a failover, so a node makes one only if leases are wanted.
+  const bool promises = consensus_->leader() == from &&
+                        options_.config->Enum<config::ReadConsistency>("read-consistency") ==
+                            config::ReadConsistency::kLease;
+  if (promises) clock.Promise();
+  const auto promised_ms = static_cast<uint64_t>(promises ? clock.timeout_ms() : 0);
+  options_.network->Send(from, ProbeResult{probe.term, probe.round, promised_ms});
+}
+
+// Every leader has the committed entries, so the follower can say how far their logs are equal.
+// That is also how a leader learns that a snapshot has been installed.
+void Replica::Answer(NodeId from, const SnapshotOffer& offer) {
+  if (!consensus_->IsLeader(from, offer.term)) return;
+  const uint64_t stored = std::min(consensus_->commit_index(), log_->synced_index());
+  options_.network->Send(from, AppendResult{.term = offer.term, .last_index = stored});
+  if (stored <= offer.log_base_index && stored < offer.snapshot.index)
+    options_.host->FetchSnapshot(from, offer.snapshot);
+}
+
+// A request travels at most two hops: from a joining node to a member, and from there on.
+Status Replica::PassToLeader(NodeId from, const Message& request) {
+  const auto* join = std::get_if<JoinRequest>(&request);
+  if (!leadership_) {
+    const bool first_hop = from == options_.id || (join != nullptr && join->id == from);
+    if (first_hop && consensus_->leader() != 0)
+      options_.network->Send(consensus_->leader(), request);
+    return {};
+  }
+  if (join != nullptr) return leadership_->Receive(*join);
+  if (const auto* removal = std::get_if<RemoveRequest>(&request))
+    return leadership_->Receive(*removal);
+  if (const auto* transfer = std::get_if<TransferRequest>(&request))
+    leadership_->Receive(*transfer);
+  return {};
+}
+
+void Replica::NotePartialMessage(NodeId from) {
+  Handle([&] { return consensus_->KeepAlive(from); });
+}
+
+void Replica::NoteLinkEnded(NodeId from) {
+  Handle([&]() -> Status {
+    consensus_->NoteLinkEnded(from);
+    return {};
+  });
+}
+
+void Replica::Retire() {
+  retired_ = true;
+  consensus_->Retire();
+}
+
+Status Replica::Turn() {
+  Handle([this] { return RunTurn(); });
+  InformStore();
+  return failure_;
+}
+
+Status Replica::RunTurn() {
+  if (leadership_) HF_TRY_STATUS(leadership_->KeepFollowersAlive());
+  HF_TRY_STATUS(consensus_->Advance());
+  FollowLeadership();
+  HF_TRY_STATUS(NoteSnapshot());
+  HF_TRY_STATUS(TalkToLeader());
+  if (!leadership_) return {};
+  if (retired_) leadership_->Receive(TransferRequest{});
+  InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.
+  HF_TRY_STATUS(leadership_->Turn(store_.get()));
+  HF_TRY_STATUS(consensus_->SendEntries());
+  leadership_->SendNotices();
+  return {};
+}
+
+// Once in a heartbeat, a node reports its progress and repeats what it wants of the leader.
+Status Replica::TalkToLeader() {
+  const int64_t now_ms = consensus_->now_ms();
+  if (reported_ms_ > now_ms - consensus_->clock().heartbeat_ms() && !requests_.due()) return {};
+  reported_ms_ = now_ms;
+  const NodeId leader = consensus_->leader();
+  if (leader != 0 && !leadership_) {
+    FollowerReport report{.term = consensus_->term(),
+                          .applied_index = retired_ ? 0 : AppliedIndex()};
+    options_.host->FillReport(report);
+    options_.network->Send(leader, report);
+  }
+  for (const Message& request : requests_.Take()) HF_TRY_STATUS(PassToLeader(options_.id, request));
+  const JoinRequest join = options_.host->OwnJoinRequest();
+  const Members& members = consensus_->members().members;
+  const Member* self = members.Find(options_.id);
+  if (self != nullptr && self->votes && self->address == join.address &&
+      members.Find(join.replaces) == nullptr)
+    return {};
+  if (leader != 0) return PassToLeader(options_.id, join);
+  for (const NodeId seed : options_.host->SeedIds()) options_.network->Send(seed, join);
+  for (const Member& member : members.list) {
+    if (member.id != options_.id) options_.network->Send(member.id, join);
+  }
+  return {};
+}
+
+// The log before a snapshot stays for members that are behind, up to a limit. It stays without a
+// limit for one that is fetching an older snapshot, which would otherwise never catch up.
+Status Replica::NoteSnapshot() {
+  const uint64_t index = store_ != nullptr ? store_->log().snapshot_index() : 0;
+  // After this replica was opened again, it first has to learn that the entry is committed.
+  if (index <= consensus_->snapshot_index() ||
+      index > std::min(consensus_->commit_index(), log_->synced_index()))
+    return {};
+  const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
+  const uint64_t needed =
+      leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_;
+  const uint64_t keep_from = std::max(needed, FirstRetained(*log_, index, most_bytes));
+  return consensus_->NoteSnapshot(
+      index, std::min(keep_from, options_.host->OldestSentIndex().value_or(keep_from)));
+}
+
+uint64_t Replica::AppliedIndex() const {
+  if (store_ == nullptr || store_->phase() == StoreRole::Phase::kDiscarded) return 0;
+  if (leadership_ && store_->LeadsIn(leadership_->term())) return consensus_->commit_index();
+  return store_->log().reached_index();
+}
+
+void Replica::InformStore() {
+  if (store_ == nullptr) return;
+  const uint64_t commit_index = consensus_->commit_index();
+  RaftStatus status{.log = log_, .commit_index = commit_index};
+  if (leadership_ && leadership_->barrier_index() != 0) {
+    status.leader_term = leadership_->term();
+    status.barrier_index = leadership_->barrier_index();
+    status.hands_over = leadership_->hands_over();
+  }
+  store_->Publish(status);
+  store_->log().SetDurableIndex(std::min(commit_index, log_->synced_index()), log_->syncs());
+  if (!leadership_) store_->log().UpdateAdmission(/*throttled=*/false);
+  if (awaited_ && store_->log().reached_index() >= awaited_->index)
+    store_->SetFreshAt(std::exchange(awaited_, std::nullopt)->time_ms);
+}
+
+int64_t Replica::NextTurnMs() const {
+  const int64_t next_ms = consensus_->NextAdvanceMs();
+  return leadership_ ? std::min(next_ms, leadership_->NextTurnMs()) : next_ms;
+}
+
+void Replica::Describe(commands::ClusterView& view) const {
+  const Members& members = consensus_->members().members;
+  view.first_slot = members.first_slot;
+  view.last_slot = members.last_slot;
+  view.leader_id = consensus_->leader();
+  view.term = consensus_->term();
+  view.first_index = log_->base_index();
+  view.last_index = log_->last_index();
+  view.commit_index = consensus_->commit_index();
+  view.applied_index = AppliedIndex();
+  view.log_bytes = log_->BytesAfter(0);
+  const bool refused = refused_ms_ > consensus_->now_ms() - 4 * consensus_->clock().timeout_ms();
+  view.problem = refused && view.leader_id == 0 ? refusal_ : std::string();
+  view.members.clear();
+  for (const Member& member : members.list) {
+    commands::MemberView& described = view.members.emplace_back();
+    described.id = member.id;
+    described.address = member.address;
+    described.votes = member.votes;
+    described.connected = member.id == options_.id || options_.network->Connected(member.id);
+    if (member.id == options_.id) described.stored_index = log_->synced_index();
+    if (!leadership_ || member.id == options_.id) continue;
+    const FollowerReport report = leadership_->roster().Of(member.id).report;
+    described.connected = described.connected && leadership_->roster().IsResponsive(member.id);
+    described.stored_index = consensus_->core().MatchIndex(member.id);
+    described.snapshot_done_bytes = report.snapshot_done_bytes;
+    described.snapshot_total_bytes = report.snapshot_total_bytes;
+  }
+}
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,116 @@
+// One node's part in the cluster, without threads or sockets: it passes messages to the consensus
+// and the leadership, and keeps the store's role informed. A Node runs it on its raft thread, and
+// the simulation runs several on one thread.
+//
+// The owner delivers events, and then calls Turn, which also reports the failure of an event. After
+// a failure the owner destroys the replica and opens it again from the disk.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/commands/cluster_node.h"
+#include "engine/config/config.h"
+#include "holdfast/clock.h"
+#include "holdfast/result.h"
+#include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/leadership.h"
+#include "server/cluster/raft/messages.h"
+#include "server/cluster/raft/requests.h"
+#include "server/cluster/raft/store_role.h"
+
+namespace holdfast::cluster {
+
+// What a replica asks of its owner.
+class ReplicaHost {
+ public:
+  virtual ~ReplicaHost() = default;
+  virtual void FetchSnapshot(NodeId from, const LogPoint& snapshot) = 0;
+  // Adds the progress of that transfer.
+  virtual void FillReport(FollowerReport& report) const = 0;
+  // A peer that is fetching a snapshot needs the log after this entry.
+  virtual std::optional<uint64_t> OldestSentIndex() const = 0;
+  virtual JoinRequest OwnJoinRequest() const = 0;
+  virtual std::vector<NodeId> SeedIds() const = 0;
+};
+
+struct ReplicaOptions {
+  NodeId id = 0;
+  const config::Config* config = nullptr;
+  Clock* clock = nullptr;
+  Network* network = nullptr;
+  ReplicaHost* host = nullptr;
+  RaftLogOptions log;
+};
+
+class Replica {
+ public:
+  // `snapshot_index` is the newest entry in the node's checkpoint, or 0 if it has none.
+  static Result<std::unique_ptr<Replica>> Open(const ReplicaOptions& options,
+                                               uint64_t snapshot_index);
+  // It tells the store that the node takes no part in the cluster any more.
+  ~Replica();
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+
+  // `store` may be null.
+  void SetStore(std::shared_ptr<StoreRole> store);
+  void Receive(NodeId from, Message message);
+  void NotePartialMessage(NodeId from);
+  void NoteLinkEnded(NodeId from);
+  // The node hands the leadership over, and never seeks it again.
+  void Retire();
+  // It also returns the error of an earlier event.
+  Status Turn();
+  int64_t NextTurnMs() const;
+
+  // The owner calls Flush on the log whenever it needs that, and then Turn.
+  const std::shared_ptr<RaftLog>& log() const { return log_; }
+  const Consensus& consensus() const { return *consensus_; }
+  Requests& requests() { return requests_; }
+  // Fills in what the replica knows.
+  void Describe(commands::ClusterView& view) const;
+
+ private:
+  Replica(ReplicaOptions options, std::shared_ptr<RaftLog> log,
+          std::unique_ptr<Consensus> consensus);
+
+  // Runs one event, unless an earlier one has failed.
+  void Handle(const std::function<Status()>& event);
+  void FollowLeadership();
+  bool RefuseIfRemoved(NodeId from);
+  Status Dispatch(NodeId from, Message message);
+  void Answer(NodeId from, const Probe& probe);
+  void Answer(NodeId from, const SnapshotOffer& offer);
+  Status PassToLeader(NodeId from, const Message& request);
+  Status RunTurn();
+  Status TalkToLeader();
+  Status NoteSnapshot();
+  void InformStore();
+  uint64_t AppliedIndex() const;
+
+  const ReplicaOptions options_;
+  const std::shared_ptr<RaftLog> log_;
+  const std::unique_ptr<Consensus> consensus_;
+  std::optional<Leadership> leadership_;
+  std::shared_ptr<StoreRole> store_;
+  Requests requests_;
+  Status failure_;
+  bool retired_ = false;
+  int64_t reported_ms_ = INT64_MIN;
+  uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
+  // The leader had committed this much at that time. The store is as fresh once it has applied it.
+  struct Freshness {
+    int64_t time_ms = 0;
+    uint64_t index = 0;
+  };
+  std::optional<Freshness> awaited_;
+  std::string refusal_;  // A peer has last refused this node for this reason.
+  int64_t refused_ms_ = INT64_MIN;
+};
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,51 @@
+// What a leader knows about its followers: when they were last heard, and how far they have applied
+// the log. The raft thread uses one object for one term.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+
+#include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/messages.h"
+
+namespace holdfast::cluster {
+
+class Roster {
+ public:
+  struct Follower {
+    int64_t heard_ms = INT64_MIN;
+    int64_t progressed_ms = INT64_MIN;  // Its applied index has last grown at this time.
+    FollowerReport report;
+  };
+
+  explicit Roster(const Consensus& consensus) : consensus_(consensus) {}
+
+  void NoteHeard(NodeId id) { followers_[id].heard_ms = consensus_.now_ms(); }
+  void Receive(NodeId from, const FollowerReport& report);
+  // It is called in each turn, to remember how the commit index has grown.
+  void Sample();
+
+  Follower Of(NodeId id) const;
+  bool HeardWithin(NodeId id, int64_t period_ms) const;
+  // The leader itself always is responsive.
+  bool IsResponsive(NodeId id) const;
+  // Whether it has applied what was committed a second ago.
+  bool HasCaughtUp(NodeId id) const;
+  // Whether followers fall behind in applying, so that no majority is current. Writers then have
+  // to wait, because that delay would be added to a failover.
+  bool MajorityLags() const;
+  uint64_t LeastStoredIndex() const;
+
+ private:
+  struct CommitSample {
+    int64_t time_ms = 0;
+    uint64_t index = 0;
+  };
+
+  const Consensus& consensus_;
+  std::map<NodeId, Follower> followers_;
+  std::deque<CommitSample> commits_;  // It covers the last second.
+};
+
+}  // namespace holdfast::cluster

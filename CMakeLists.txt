@@ -22,6 +22,7 @@ else()
 endif()
 include(cmake/toolchain.cmake)
 include(cmake/dependencies.cmake)
+include(cmake/libraft.cmake)
 
 # A parent project compiles only the libraries that it links, unless it also installs them.
 set(on_demand "")

@@ -1,8 +1,9 @@
-# The installed CMake package: find_package(holdfast [COMPONENTS c cpp server]).
+# The installed CMake package: find_package(holdfast [COMPONENTS c cpp server cluster]).
 #
 #   holdfast::c        the shared library, which needs no other development files
 #   holdfast::cpp      the static C++ library, also named holdfast and holdfast::holdfast
 #   holdfast::server   holdfast::cpp and Listen
+#   holdfast::cluster  holdfast::server and embedded nodes of a cluster
 #
 # Without COMPONENTS, the package defines every target that the calling project can use.
 if(CMAKE_VERSION VERSION_LESS 3.20)
@@ -62,20 +63,25 @@ function(holdfast_import_server problem)
   set(${problem} "${reason}" PARENT_SCOPE)
 endfunction()
 
+function(holdfast_import_cluster problem)
+  holdfast_import_server(reason)
+  set(${problem} "${reason}" PARENT_SCOPE)
+endfunction()
+
 function(holdfast_import_components)
   set(components ${holdfast_FIND_COMPONENTS})
   if(NOT components)
     set(components c)
     if(CMAKE_CXX_COMPILER_LOADED)
-      list(APPEND components cpp server)
+      list(APPEND components cpp server cluster)
     endif()
   endif()
   foreach(component IN LISTS components)
     set(reason "")
-    if(component MATCHES "^(c|cpp|server)$")
+    if(component MATCHES "^(c|cpp|server|cluster)$")
       cmake_language(CALL holdfast_import_${component} reason)
     else()
-      set(reason "the components are c, cpp and server")
+      set(reason "the components are c, cpp, server and cluster")
     endif()
     if(NOT reason)
       set(holdfast_${component}_FOUND TRUE PARENT_SCOPE)

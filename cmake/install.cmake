@@ -35,7 +35,7 @@ endfunction()
 
 set(programs holdfast-server aof-check)
 set(shared_library holdfast_shared)
-set(static_libraries holdfast holdfast_net)
+set(static_libraries holdfast holdfast_net holdfast_cluster)
 holdfast_require_built(programs programs)
 holdfast_require_built(shared_library runtime)
 holdfast_require_built(static_libraries development)
@@ -68,6 +68,10 @@ if(TARGET holdfast_net)
   holdfast_install_pkg_config(holdfast-server
                               "Embedded Redis-compatible data store: the C++ API with Listen"
                               " -std=gnu++23" "-l:libholdfast_net.a -lssl ${cpp_libs}")
+  holdfast_install_pkg_config(holdfast-cluster
+                              "Embedded Redis-compatible data store: the C++ API with clusters"
+                              " -std=gnu++23"
+                              "-l:libholdfast_cluster.a -l:libholdfast_net.a -lssl ${cpp_libs}")
 endif()
 
 # A program that was written for an earlier version works with this one.

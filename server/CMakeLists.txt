@@ -1,5 +1,6 @@
 # holdfast_net serves clients and leaves the process alone. holdfast_process controls the process:
-# signals, resource limits, the OOM score, the pid file and the server's log.
+# signals, resource limits, the OOM score, the pid file and the server's log. holdfast_cluster runs
+# a node of a cluster.
 
 if(NOT HOLDFAST_LISTEN)
   # The shared library exports the same functions in every configuration.
@@ -42,6 +43,40 @@ if(TARGET holdfast_shared)
   target_link_libraries(holdfast_shared PRIVATE OpenSSL::SSL)
 endif()
 
+# Only this source depends on whether libraft's header is there. Nothing links libraft.
+if(HOLDFAST_CLUSTER)
+  set_source_files_properties(cluster/raft/libraft.cc PROPERTIES
+    COMPILE_DEFINITIONS HF_WITH_LIBRAFT COMPILE_OPTIONS "-idirafter;${HOLDFAST_RAFT_INCLUDE_DIR}")
+endif()
+set(CLUSTER_SOURCES "")
+foreach(folder embed files log node peers raft)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS cluster/${folder}/*.cc)
+  holdfast_join(sources cluster_${folder})
+  list(APPEND CLUSTER_SOURCES ${sources})
+endforeach()
+add_library(holdfast_cluster_objects OBJECT ${CLUSTER_SOURCES})
+set_target_properties(holdfast_cluster_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
+target_include_directories(holdfast_cluster_objects PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
+target_link_libraries(holdfast_cluster_objects PRIVATE holdfast_asio fmt::fmt)
+
+add_library(holdfast_cluster STATIC $<TARGET_OBJECTS:holdfast_cluster_objects>)
+add_library(holdfast::cluster ALIAS holdfast_cluster)
+set_target_properties(holdfast_cluster PROPERTIES EXPORT_NAME cluster)
+target_link_libraries(holdfast_cluster PUBLIC holdfast_net PRIVATE fmt::fmt ${CMAKE_DL_LIBS})
+if(TARGET holdfast_shared)
+  target_sources(holdfast_shared PRIVATE $<TARGET_OBJECTS:holdfast_cluster_objects>)
+  target_link_libraries(holdfast_shared PRIVATE ${CMAKE_DL_LIBS})
+endif()
+
+# CI builds this target to check that the sources also compile without libraft.
+if(HOLDFAST_TESTS)
+  set(wrapper ${CMAKE_CURRENT_BINARY_DIR}/without_libraft.cc)
+  file(CONFIGURE OUTPUT ${wrapper} CONTENT "#include \"server/cluster/raft/libraft.cc\"\n")
+  add_library(without_libraft OBJECT EXCLUDE_FROM_ALL ${wrapper})
+  target_include_directories(without_libraft PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
+  target_link_libraries(without_libraft PRIVATE holdfast_asio fmt::fmt)
+endif()
+
 if(NOT HOLDFAST_PROGRAMS)
   return()
 endif()
@@ -51,9 +86,12 @@ holdfast_join(PROCESS_SOURCES process)
 add_library(holdfast_process STATIC ${PROCESS_SOURCES})
 target_link_libraries(holdfast_process PUBLIC holdfast holdfast_asio PRIVATE fmt::fmt)
 
+file(GLOB CLUSTER_CLI_SOURCES CONFIGURE_DEPENDS cluster/cli/*.cc)
+list(APPEND CLUSTER_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/node_service.cc)
+holdfast_join(CLUSTER_CLI_SOURCES cluster_cli)
 add_executable(holdfast-server main.cc allocator.cc backtrace.cc crash_report.cc
-                               signal_stack.cc stderr_tail.cc)
-target_link_libraries(holdfast-server PRIVATE holdfast_net holdfast_process fmt::fmt)
+                               signal_stack.cc stderr_tail.cc ${CLUSTER_CLI_SOURCES})
+target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_process fmt::fmt)
 # The server alone brings its own allocator; an embedder keeps the host program's malloc.
 if(NOT HOLDFAST_SANITIZE)
   target_link_libraries(holdfast-server PRIVATE ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})

@@ -1,5 +1,6 @@
 // holdfast-server: configuration, store, server, in this order; stops with the log synced.
 //   holdfast-server [conf file] [-] [--name value]...
+//   holdfast-server cluster VERB [operands] [conf file] [--name value]...
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <unistd.h>
@@ -15,8 +16,11 @@
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "aof/posix_file_system.h"
@@ -31,8 +35,11 @@
 #include "holdfast/thread_name.h"
 #include "holdfast/thread_stack.h"
 #include "server/allocator.h"
+#include "server/cluster/cli/cluster_command.h"
+#include "server/cluster/files/node_directory.h"
 #include "server/crash_report.h"
 #include "server/net/server.h"
+#include "server/node_service.h"
 #include "server/process/file_limit.h"
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
@@ -58,6 +65,7 @@ constexpr uint64_t kSmallLoadBytes = uint64_t{16} << 20;
 
 constexpr char kUsage[] =
     "Usage: holdfast-server [/path/to/redis.conf] [-] [--name value]...\n"
+    "       holdfast-server cluster VERB ...     (see 'holdfast-server cluster --help')\n"
     "       holdfast-server --version | --help\n"
     "Parameters have the same names and syntax as in redis.conf.\n"
     "With '-', the server also reads parameters from standard input.\n"
@@ -70,14 +78,13 @@ constexpr char kUsage[] =
 
 std::string Product() { return fmt::format("Holdfast {}", holdfast::commands::kHoldfastVersion); }
 
-// Exits the process for what ends here; the configuration is complete otherwise.
-bool LoadConfig(int argc, char** argv, Config& config, holdfast::FileSystem& files, int& status) {
-  const std::vector<std::string_view> arguments(argv + 1, argv + argc);
+// Returns the exit status if the program ends here. Otherwise the configuration is complete.
+std::optional<int> LoadConfig(std::span<const std::string_view> arguments, Config& config,
+                              holdfast::FileSystem& files) {
   const holdfast::config::CommandLine line = holdfast::config::ParseCommandLine(arguments);
   if (line.show_version || line.show_help) {
     fmt::print("{}", line.show_version ? Product() + "\n" : kUsage);
-    status = 0;
-    return false;
+    return 0;
   }
   std::string input;
   if (line.read_stdin) input.assign(std::istreambuf_iterator<char>(std::cin), {});
@@ -85,11 +92,19 @@ bool LoadConfig(int argc, char** argv, Config& config, holdfast::FileSystem& fil
   if (loaded) {
     const std::string directory[] = {holdfast::config::AbsolutePath(config.Text("dir"))};
     HF_CHECK(config.SetAtStart("dir", directory));
-    return true;
+    return std::nullopt;
   }
   fmt::print(stderr, "{}", loaded.error().Block(Product()));
-  status = 1;
-  return false;
+  return 1;
+}
+
+// Runs `holdfast-server cluster ARGUMENTS`, and returns the exit status.
+int RunClusterTool(std::span<const std::string_view> arguments, const holdfast::StoreParts& parts) {
+  const auto command = holdfast::cluster::ParseClusterCommand(arguments);
+  if (!command) return holdfast::cluster::ReportFailure(command.error());
+  if (const auto status = LoadConfig(command->configuration, *parts.config, *parts.file_system))
+    return *status;
+  return holdfast::cluster::RunClusterCommand(*command, parts);
 }
 
 void Daemonize() {
@@ -107,18 +122,6 @@ holdfast::Status OpenLog(const Config& config, holdfast::FileSystem& files, Serv
   const std::string path = config.Path("logfile");
   if (path != config.Text("logfile")) HF_TRY_STATUS(files.CreateDirectory(config.Text("dir")));
   return log.Open(path);
-}
-
-// Empty: there is none.
-std::string PidFile(const Config& config, const Supervisor& supervisor) {
-  const std::string path = config.Path("pidfile");
-  const bool daemonized = config.Bool("daemonize") && !supervisor.present();
-  return path.empty() && daemonized ? "/var/run/redis.pid" : path;
-}
-
-void WritePidFile(const std::string& path, ServerLog& log) {
-  if (path.empty() || holdfast::server::WritePidFile(path)) return;
-  log.Write(LogLevel::kWarning, "can't write the pid file " + path);
 }
 
 holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog& log) {
@@ -191,8 +194,8 @@ class Recovery {
 // The store and the server around it, from the start to the exit status.
 class Service {
  public:
-  Service(Config& config, holdfast::FileSystem& files, Supervisor& supervisor, ServerLog& log)
-      : config_(config), files_(files), supervisor_(supervisor), log_(log) {}
+  Service(const holdfast::StoreParts& parts, Supervisor& supervisor, ServerLog& log)
+      : parts_(parts), config_(*parts.config), supervisor_(supervisor), log_(log) {}
 
   holdfast::Status Start() {
     try {
@@ -209,6 +212,7 @@ class Service {
   int Run() {
     server_->Run();
     settings_.reset();
+    store_->log().LetWaitersGo();  // The thread of the signals may be waiting for a snapshot.
     signals_.reset();
     std::signal(SIGTERM, SIG_IGN);  // it is being obeyed; SIGINT insists, and ends the process
     const holdfast::Status recovered = recovery_->Finish();
@@ -225,13 +229,7 @@ class Service {
 
  private:
   holdfast::Status StartParts() {
-    store_ = HF_TRY(holdfast::Store::Create({.config = &config_,
-                                             .clock = &clock_,
-                                             .random = &random_,
-                                             .file_system = &files_,
-                                             .logger = &log_,
-                                             .lock_patience = kLockPatience,
-                                             .supervised = supervisor_.name()}));
+    store_ = HF_TRY(holdfast::Store::Create(parts_));
     server_.emplace(
         *store_, config_, log_,
         holdfast::server::ServerOptions{.io_threads = holdfast::server::IoThreadCount(config_),
@@ -240,25 +238,25 @@ class Service {
     server_->HoldClients(small ? kSmallLoadingWait : kLoadingWait);
     HF_TRY_STATUS(server_->Listen());
     settings_.emplace(config_, log_);
-    pid_file_ = PidFile(config_, supervisor_);
+    pid_file_ = holdfast::server::PidFilePath(config_, supervisor_.present());
     store_->log().set_shutdown_handler([this](holdfast::Shutdown::Ending ending) {
       supervisor_.Stopping();
       if (ending == holdfast::Shutdown::Ending::kAtOnce) LeaveAtOnce(*server_, pid_file_);
       server_->Stop();
     });
-    signals_.emplace(server_->context(), *store_, log_);
+    signals_.emplace(server_->context(), config_, log_, [this](const auto& request) {
+      static_cast<void>(store_->log().RequestShutdown(request));
+    });
     server_->StartThreads();
-    WritePidFile(pid_file_, log_);
+    holdfast::server::WritePidFileOrWarn(pid_file_, log_);
     recovery_.emplace(*store_, *server_, supervisor_, log_);
     return {};
   }
 
+  const holdfast::StoreParts parts_;
   Config& config_;
-  holdfast::FileSystem& files_;
   Supervisor& supervisor_;
   ServerLog& log_;
-  holdfast::SystemClock clock_;
-  holdfast::SystemRandom random_;
   std::string pid_file_;
   std::unique_ptr<holdfast::Store> store_;
   std::optional<holdfast::server::Server> server_;
@@ -266,6 +264,35 @@ class Service {
   std::optional<holdfast::server::StopSignals> signals_;
   std::optional<Recovery> recovery_;
 };
+
+// The data directory decides whether this is a node of a cluster. It returns the exit status.
+int Serve(const holdfast::StoreParts& parts, Supervisor& supervisor, ServerLog& log) {
+  Config& config = *parts.config;
+  auto identity = holdfast::cluster::ReadNodeIdentity(*parts.file_system, config);
+  if (!identity) {
+    log.Write(LogLevel::kWarning, holdfast::server::NodeAdvice(identity.error(), config));
+    return 1;
+  }
+  if (identity->has_value())
+    return holdfast::server::RunNodeService(parts, std::move(**identity), supervisor);
+  // A node whose volume is missing must not serve an empty store at the cluster's address.
+  if (!config.Text("cluster-tls-cert-file").empty()) {
+    return Fail(log, config,
+                {holdfast::ErrorCode::kInvalidArgument,
+                 "cluster-tls-cert-file is set, but the data directory does not belong to a "
+                 "cluster. Run 'holdfast-server cluster init', 'join' or 'replace' with this "
+                 "configuration, or remove the parameter to run standalone"});
+  }
+  if (config.Bool("cluster-enabled")) {
+    log.Write(LogLevel::kWarning,
+              "cluster-enabled is set, but the data directory does not belong to a cluster, so the "
+              "server runs standalone. Stop it and run 'holdfast-server cluster init' or "
+              "'holdfast-server cluster join' with this configuration to make it a node.");
+  }
+  Service service(parts, supervisor, log);
+  if (auto started = service.Start(); !started) return Fail(log, config, started.error());
+  return service.Run();
+}
 
 }  // namespace
 
@@ -277,8 +304,14 @@ int main(int argc, char** argv) {
   std::signal(SIGHUP, SIG_IGN);
   Config config;
   holdfast::aof::PosixFileSystem files;
-  int status = 0;
-  if (!LoadConfig(argc, argv, config, files, status)) return status;
+  holdfast::SystemClock clock;
+  holdfast::SystemRandom random;
+  holdfast::StoreParts parts{
+      .config = &config, .clock = &clock, .random = &random, .file_system = &files};
+  const std::vector<std::string_view> arguments(argv + 1, argv + argc);
+  if (!arguments.empty() && arguments[0] == "cluster")
+    return RunClusterTool(std::span(arguments).subspan(1), parts);
+  if (const auto status = LoadConfig(arguments, config, files)) return *status;
   ServerLog log;
   log.SetLevel(LevelOf(config));
   if (auto opened = OpenLog(config, files, log); !opened) return Fail(log, config, opened.error());
@@ -292,7 +325,8 @@ int main(int argc, char** argv) {
   Supervisor supervisor(config, log);
   if (config.Bool("daemonize") && !supervisor.present()) Daemonize();
   if (auto fit = Announce(config, files, log); !fit) return Fail(log, config, fit.error());
-  Service service(config, files, supervisor, log);
-  if (auto started = service.Start(); !started) return Fail(log, config, started.error());
-  return service.Run();
+  parts.logger = &log;
+  parts.lock_patience = kLockPatience;
+  parts.supervised = supervisor.name();
+  return Serve(parts, supervisor, log);
 }

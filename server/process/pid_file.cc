@@ -28,4 +28,15 @@ void RemovePidFile(const std::string& path) {
   if (TextOf(path) == OwnText()) ::unlink(path.c_str());
 }
 
+std::string PidFilePath(const config::Config& config, bool supervised) {
+  const std::string path = config.Path("pidfile");
+  const bool daemonized = config.Bool("daemonize") && !supervised;
+  return path.empty() && daemonized ? "/var/run/redis.pid" : path;
+}
+
+void WritePidFileOrWarn(const std::string& path, Logger& logger) {
+  if (path.empty() || WritePidFile(path)) return;
+  logger.Write(LogLevel::kWarning, "can't write the pid file " + path);
+}
+
 }  // namespace holdfast::server

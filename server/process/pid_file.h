@@ -5,8 +5,15 @@
 
 #include <string>
 
+#include "engine/config/config.h"
+#include "holdfast/logger.h"
+
 namespace holdfast::server {
 
+// It is empty if the server has no pid file.
+std::string PidFilePath(const config::Config& config, bool supervised);
+// It does nothing if the path is empty.
+void WritePidFileOrWarn(const std::string& path, Logger& logger);
 // False: it cannot be written, or holds something else.
 bool WritePidFile(const std::string& path);
 // Unless the next server has written its own.

@@ -4,10 +4,8 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <utility>
 
-#include "engine/config/config.h"
-#include "engine/persistence/store_persistence.h"
-#include "engine/store.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 
@@ -25,16 +23,17 @@ commands::ShutdownRequest RequestFor(const config::Config& config, int signal) {
 
 }  // namespace
 
-StopSignals::StopSignals(asio::io_context& context, Store& store, Logger& logger)
-    : store_(store),
+StopSignals::StopSignals(asio::io_context& context, const config::Config& config, Logger& logger,
+                         Stopper stopper)
+    : config_(config),
       logger_(logger),
+      stopper_(std::move(stopper)),
       signals_(context, SIGTERM, SIGINT),
       asker_(NewThread([this] { Ask(); })) {
   Await();
 }
 
 StopSignals::~StopSignals() {
-  store_.log().LetWaitersGo();
   signal_.store(kNoMore);
   signal_.notify_one();
   asker_.join();
@@ -65,7 +64,7 @@ void StopSignals::Ask() {
     signal_.wait(kNone);
     int signal = signal_.load();
     if (signal == kNoMore) return;
-    static_cast<void>(store_.log().RequestShutdown(RequestFor(store_.config(), signal)));
+    stopper_(RequestFor(config_, signal));
     signal_.compare_exchange_strong(signal, kNone);
   }
 }

@@ -7,20 +7,22 @@
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 #include <atomic>
+#include <functional>
 #include <thread>
 
+#include "engine/commands/persistence.h"
+#include "engine/config/config.h"
 #include "holdfast/logger.h"
-
-namespace holdfast {
-class Store;
-}
 
 namespace holdfast::server {
 
 class StopSignals {
  public:
-  StopSignals(asio::io_context& context, Store& store, Logger& logger);
-  // Nobody serves any more, and the store closes. What a signal does from now on is main's matter.
+  using Stopper = std::function<void(const commands::ShutdownRequest&)>;
+
+  StopSignals(asio::io_context& context, const config::Config& config, Logger& logger,
+              Stopper stopper);
+  // It waits for a `stopper` that is running. What a signal does from now on is main's matter.
   ~StopSignals();
   StopSignals(const StopSignals&) = delete;
   StopSignals& operator=(const StopSignals&) = delete;
@@ -33,8 +35,9 @@ class StopSignals {
   void OnSignal(int signal);
   void Ask();
 
-  Store& store_;
+  const config::Config& config_;
   Logger& logger_;
+  const Stopper stopper_;
   asio::signal_set signals_;
   std::atomic<int> signal_{kNone};  // that is being obeyed
   std::thread asker_;

@@ -1,0 +1,197 @@
+#include "server/cluster/cli/cluster_command.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdio>
+#include <exception>
+#include <utility>
+
+#include "holdfast/logger.h"
+#include "server/cluster/cli/directory_verbs.h"
+#include "server/cluster/cli/node_verbs.h"
+#include "server/cluster/cli/terminal_text.h"
+#include "server/cluster/node/node_setup.h"
+
+namespace holdfast::cluster {
+namespace {
+
+constexpr char kClusterUsage[] =
+    R"(Usage: holdfast-server cluster VERB [operands] [conf file] [--name value]...
+The file and the options are those with which the node runs.
+
+These verbs prepare files and exit. The node must not be running.
+  certificates DIR NAME...  Writes an authority and a certificate for each NAME to DIR.
+  init                      Makes the data directory the first node of a new cluster.
+                            The data of a standalone server is kept.
+  join HOST:PORT            Makes an empty data directory a node that joins the cluster
+                            when it starts. PORT is the cluster-port of any member.
+  replace OLD_ID HOST:PORT  Does the same, and the node then removes the member OLD_ID.
+  recover --force-single    Makes the node the only member of a new cluster, after a
+                            majority was lost for good. Acknowledged writes may be lost.
+
+These verbs talk to the running node of the configuration, or with --node HOST:PORT to
+the node at that cluster-port. They need the three cluster-tls-* parameters.
+  status                    Shows the leader, the members and their progress.
+  leave                     Removes the node from its cluster.
+  remove ID                 Removes the member ID.
+  transfer [ID]             Makes the member ID, or any other voter, the leader.
+
+An ID has 40 hexadecimal digits, as 'status' shows them. The first 16 are enough.
+The exit status is 0 on success and 1 otherwise.
+)";
+
+// A node that has just been stopped may still hold its directory for a moment.
+constexpr std::chrono::milliseconds kVerbLockPatience{2000};
+
+struct VerbSyntax {
+  std::string_view name;
+  Verb verb;
+  std::string_view operands;
+  size_t least_operands = 0;
+  bool talks_to_node = false;
+};
+
+constexpr std::array<VerbSyntax, 9> kVerbs = {{
+    {"certificates", Verb::kCertificates, "DIR NAME...", 2},
+    {"init", Verb::kInit, ""},
+    {"join", Verb::kJoin, "HOST:PORT", 1},
+    {"replace", Verb::kReplace, "OLD_ID HOST:PORT", 2},
+    {"recover", Verb::kRecover, ""},
+    {"status", Verb::kStatus, "", 0, true},
+    {"leave", Verb::kLeave, "", 0, true},
+    {"remove", Verb::kRemove, "ID", 1, true},
+    {"transfer", Verb::kTransfer, "", 0, true},
+}};
+
+std::unexpected<Error> UsageError(std::string_view problem) {
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{}; see 'holdfast-server cluster --help'", problem));
+}
+
+Result<NodeId> ParseIdOperand(std::string_view text) {
+  if (const std::optional<NodeId> id = ReadNodeId(text)) return *id;
+  return UsageError(fmt::format("'{}' is not the id of a node", text));
+}
+
+// Removes the operands from the front of `rest`.
+Status TakeOperands(const VerbSyntax& syntax, std::vector<std::string_view>& rest,
+                    ClusterCommand& command) {
+  const auto options = std::ranges::find_if(rest, [](auto word) { return word.starts_with('-'); });
+  const std::span<const std::string_view> words(rest.begin(), options);
+  size_t taken = syntax.least_operands;
+  if (words.size() < taken)
+    return UsageError(fmt::format("'{}' needs {}", syntax.name, syntax.operands));
+  if (syntax.verb == Verb::kCertificates) {
+    if (options != rest.end()) return UsageError("'certificates' takes no options");
+    command.directory = words[0];
+    command.names.assign(words.begin() + 1, words.end());
+    taken = words.size();
+  }
+  if (syntax.verb == Verb::kTransfer && !words.empty() && ReadNodeId(words[0])) taken = 1;
+  const bool has_id = syntax.verb == Verb::kReplace || syntax.verb == Verb::kRemove ||
+                      syntax.verb == Verb::kTransfer;
+  if (has_id && taken > 0) command.id = HF_TRY(ParseIdOperand(words[0]));
+  if (syntax.verb == Verb::kJoin || syntax.verb == Verb::kReplace)
+    command.address = HF_TRY(ParsePeerAddress(words[taken - 1]));
+  if (words.size() > taken + 1)
+    return UsageError(
+        fmt::format("too many operands for '{}', at '{}'", syntax.name, words[taken]));
+  rest.erase(rest.begin(), rest.begin() + static_cast<std::ptrdiff_t>(taken));
+  return {};
+}
+
+// Removes the options that are not parameters of the configuration.
+Status TakeOwnOptions(const VerbSyntax& syntax, std::vector<std::string_view>& rest,
+                      ClusterCommand& command) {
+  if (syntax.verb == Verb::kRecover && std::erase(rest, "--force-single") == 0) {
+    return UsageError(
+        "'recover' can lose acknowledged writes and separates the node from all other members for "
+        "good, so it needs --force-single");
+  }
+  const auto node = std::ranges::find(rest, "--node");
+  if (node == rest.end()) return {};
+  if (!syntax.talks_to_node) return UsageError(fmt::format("'{}' takes no --node", syntax.name));
+  if (node + 1 == rest.end()) return UsageError("--node needs HOST:PORT");
+  command.address = HF_TRY(ParsePeerAddress(node[1]));
+  rest.erase(node, node + 2);
+  return {};
+}
+
+// The store that `init` opens reports much that does not matter here.
+class WarningPrinter final : public Logger {
+ public:
+  void Write(LogLevel level, std::string_view line) override {
+    if (level == LogLevel::kWarning) fmt::print(stderr, "{}\n", ForTerminal(line));
+  }
+};
+
+Status RunVerb(const ClusterCommand& command, const StoreParts& parts) {
+  switch (command.verb) {
+    case Verb::kHelp:
+      fmt::print("{}", kClusterUsage);
+      return {};
+    case Verb::kCertificates:
+      return RunCertificates(command, parts);
+    case Verb::kInit:
+      return RunInit(parts);
+    case Verb::kJoin:
+    case Verb::kReplace:
+      return RunJoin(command, parts);
+    case Verb::kRecover:
+      return RunRecover(parts);
+    case Verb::kStatus:
+      return RunStatus(command, *parts.config);
+    case Verb::kLeave:
+    case Verb::kRemove:
+      return RunRemove(command, *parts.config);
+    case Verb::kTransfer:
+      return RunTransfer(command, *parts.config);
+  }
+  std::unreachable();
+}
+
+}  // namespace
+
+Result<ClusterCommand> ParseClusterCommand(std::span<const std::string_view> arguments) {
+  if (arguments.empty())
+    return UsageError("a verb is missing (to read a file named 'cluster', write ./cluster)");
+  const auto asks_for_help = [](std::string_view word) { return word == "--help" || word == "-h"; };
+  if (arguments[0] == "help" || std::ranges::any_of(arguments, asks_for_help))
+    return ClusterCommand{};
+  const auto* syntax = std::ranges::find(kVerbs, arguments[0], &VerbSyntax::name);
+  if (syntax == kVerbs.end()) {
+    return UsageError(fmt::format(
+        "'{}' is not a verb (to read a file named 'cluster', write ./cluster)", arguments[0]));
+  }
+  ClusterCommand command{.verb = syntax->verb};
+  std::vector<std::string_view> rest(arguments.begin() + 1, arguments.end());
+  HF_TRY_STATUS(TakeOwnOptions(*syntax, rest, command));
+  HF_TRY_STATUS(TakeOperands(*syntax, rest, command));
+  command.configuration = std::move(rest);
+  return command;
+}
+
+int RunClusterCommand(const ClusterCommand& command, StoreParts parts) {
+  WarningPrinter warnings;
+  parts.logger = &warnings;
+  parts.lock_patience = kVerbLockPatience;
+  try {
+    const Status done = RunVerb(command, parts);
+    return done ? 0 : ReportFailure(done.error());
+  } catch (const std::exception& error) {
+    // Asio and std::thread throw if the system has no descriptors, threads or memory left, and fmt
+    // throws if it cannot write.
+    return ReportFailure({.code = ErrorCode::kIoError, .message = error.what()});
+  }
+}
+
+int ReportFailure(const Error& error) {
+  const std::string line = fmt::format("holdfast-server cluster: {}\n", ForTerminal(error.message));
+  static_cast<void>(std::fputs(line.c_str(), stderr));
+  return 1;
+}
+
+}  // namespace holdfast::cluster

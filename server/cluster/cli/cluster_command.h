@@ -1,0 +1,50 @@
+// The command line `holdfast-server cluster VERB [operands] [conf file] [--name value]...`.
+//
+// The main thread calls these functions. Results go to standard output, and errors to standard
+// error.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/core/core.h"
+#include "holdfast/result.h"
+#include "server/cluster/log/members.h"
+
+namespace holdfast::cluster {
+
+enum class Verb : uint8_t {
+  kHelp,
+  kCertificates,
+  kInit,
+  kJoin,
+  kReplace,
+  kRecover,
+  kStatus,
+  kLeave,
+  kRemove,
+  kTransfer,
+};
+
+struct ClusterCommand {
+  Verb verb = Verb::kHelp;
+  NodeId id = 0;  // The member to replace, to remove or to make the leader.
+  std::optional<NodeAddress> address = {};  // The member to join through, or the value of --node.
+  std::string directory = {};               // These two are the operands of `certificates`.
+  std::vector<std::string> names = {};
+  // The arguments that make up the configuration. They refer to the text that was parsed.
+  std::vector<std::string_view> configuration = {};
+};
+
+// `arguments` are those after the word `cluster`.
+Result<ClusterCommand> ParseClusterCommand(std::span<const std::string_view> arguments);
+// `parts.config` has been loaded from `command.configuration`. It returns the exit status.
+int RunClusterCommand(const ClusterCommand& command, StoreParts parts);
+// Prints the error, and returns the exit status for it.
+int ReportFailure(const Error& error);
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,24 @@
+// Sends one command to the peer port of a running node, and waits for the reply. The certificate
+// of the cluster gives the connection full rights. Any thread may call it.
+#pragma once
+
+#include <chrono>
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "holdfast/result.h"
+#include "server/cluster/log/members.h"
+#include "server/tls/context.h"
+
+namespace holdfast::cluster {
+
+// The reply must be a string. An error reply fails with kDenied. If there is no reply within
+// `timeout`, it fails with kUnavailable, and the command may have run.
+Result<std::string> AskNode(const std::shared_ptr<const server::tls::Context>& tls,
+                            const NodeAddress& node,
+                            std::initializer_list<std::string_view> command,
+                            std::chrono::milliseconds timeout);
+
+}  // namespace holdfast::cluster

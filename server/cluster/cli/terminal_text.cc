@@ -1,0 +1,28 @@
+#include "server/cluster/cli/terminal_text.h"
+
+#include <charconv>
+#include <cstddef>
+
+namespace holdfast::cluster {
+
+std::optional<NodeId> ReadNodeId(std::string_view text) {
+  constexpr size_t kShortDigits = 16;
+  constexpr size_t kLongDigits = 40;
+  if (text.size() != kShortDigits && text.size() != kLongDigits) return std::nullopt;
+  if (text.find_first_not_of("0123456789abcdefABCDEF") != text.npos) return std::nullopt;
+  NodeId id = 0;
+  std::from_chars(text.data(), text.data() + kShortDigits, id, 16);
+  return id == 0 ? std::nullopt : std::optional(id);
+}
+
+std::string ForTerminal(std::string_view text) {
+  std::string shown;
+  for (const char c : text) {
+    if (c == '\r') continue;
+    const bool is_control = static_cast<unsigned char>(c) < ' ' || c == '\x7f';
+    shown += is_control && c != '\n' ? '?' : c;
+  }
+  return shown;
+}
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,18 @@
+// The text that the cluster's command line reads and prints. These are plain functions for any
+// thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/cluster/log/members.h"
+
+namespace holdfast::cluster {
+
+// Reads an id of 40 hexadecimal digits, or its first 16 digits.
+std::optional<NodeId> ReadNodeId(std::string_view text);
+// Replaces control characters other than line feeds, so that a peer cannot steer the terminal.
+std::string ForTerminal(std::string_view text);
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,134 @@
+#include "server/node_service.h"
+
+#include <fmt/core.h>
+
+#include <asio/io_context.hpp>
+#include <csignal>
+#include <cstdlib>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "engine/persistence/store_persistence.h"
+#include "engine/start_advice.h"
+#include "engine/store.h"
+#include "server/cluster/node/served_node.h"
+#include "server/cluster/raft/libraft.h"
+#include "server/process/file_limit.h"
+#include "server/process/pid_file.h"
+#include "server/process/process_settings.h"
+#include "server/process/stop_signals.h"
+
+namespace holdfast::server {
+
+// A node's files are never repaired in place, because the other members count on what it stored.
+std::string NodeAdvice(const Error& error, const config::Config& config) {
+  if (error.code != ErrorCode::kCorruption) return WithAdvice(error, config).message;
+  if (error.message.contains("cluster replace")) return error.message;
+  return error.message +
+         "; if a majority of the members is intact, empty the data directory and use "
+         "'holdfast-server cluster replace'";
+}
+
+namespace {
+
+class NodeService {
+ public:
+  NodeService(const StoreParts& parts, Supervisor& supervisor)
+      : parts_(parts),
+        config_(*parts.config),
+        log_(*parts.logger),
+        supervisor_(supervisor),
+        pid_file_(PidFilePath(config_, supervisor.present())) {}
+
+  Status Start(cluster::NodeIdentity identity) {
+    HF_TRY_STATUS(cluster::CheckLibraft());
+    HF_TRY_STATUS(PrepareProcess());
+    node_ = HF_TRY(cluster::ServedNode::Start(
+        parts_, std::move(identity),
+        {.server = {.io_threads = IoThreadCount(config_), .is_spare_file = IsSpareFile},
+         .on_shutdown = [this](Shutdown::Ending ending) { OnShutdown(ending); },
+         .on_failure = [this](const Error&) { context_->stop(); }}));
+    WritePidFileOrWarn(pid_file_, log_);
+    log_.Write(LogLevel::kNotice, "Ready to accept connections");
+    supervisor_.Ready();
+    return {};
+  }
+
+  int Run() {
+    context_->run();
+    supervisor_.Stopping();
+    // The handlers stay in place until the node has stopped, so that another SIGTERM is ignored.
+    std::signal(SIGINT, SIG_DFL);  // A second SIGINT ends the process at once.
+    const Status stopped = node_->Stop();
+    if (!stopped) {
+      log_.Write(LogLevel::kWarning, NodeAdvice(stopped.error(), config_));
+      Exit(1);  // A script may still be running in the store.
+    }
+    signals_.reset();
+    std::signal(SIGTERM, SIG_IGN);
+    if (!pid_file_.empty()) RemovePidFile(pid_file_);
+    log_.Write(LogLevel::kWarning, "Holdfast is now ready to exit, bye bye...");
+    return 0;
+  }
+
+ private:
+  // A signal that arrives while the node starts is handled when Run begins.
+  Status PrepareProcess() {
+    try {
+      context_.emplace();
+      settings_.emplace(config_, log_);
+      signals_.emplace(*context_, config_, log_,
+                       [this](const commands::ShutdownRequest& request) { OnSignal(request); });
+      return {};
+    } catch (const std::exception& error) {
+      // Asio and std::thread throw if the system has no descriptors, threads or memory left.
+      return MakeError(ErrorCode::kIoError, fmt::format("could not start: {}", error.what()));
+    }
+  }
+
+  void OnSignal(const commands::ShutdownRequest& request) {
+    const Status asked = node_->WithStore({}, [&request](Store& store) -> Status {
+      static_cast<void>(store.log().RequestShutdown(request));
+      return {};
+    });
+    // There is nothing to save while the store is being reopened.
+    if (!asked) context_->stop();
+  }
+
+  void OnShutdown(Shutdown::Ending ending) {
+    if (ending == Shutdown::Ending::kInOrder) return context_->stop();
+    supervisor_.Stopping();
+    Exit(0);
+  }
+
+  [[noreturn]] void Exit(int status) const {
+    if (!pid_file_.empty()) RemovePidFile(pid_file_);
+    std::_Exit(status);
+  }
+
+  const StoreParts parts_;
+  config::Config& config_;
+  Logger& log_;
+  Supervisor& supervisor_;
+  const std::string pid_file_;
+  std::optional<asio::io_context> context_;  // The main thread waits in it for a stop.
+  std::optional<ProcessSettings> settings_;
+  std::unique_ptr<cluster::ServedNode> node_;
+  std::optional<StopSignals> signals_;
+};
+
+}  // namespace
+
+int RunNodeService(const StoreParts& parts, cluster::NodeIdentity identity,
+                   Supervisor& supervisor) {
+  NodeService service(parts, supervisor);
+  const Status started = service.Start(std::move(identity));
+  if (started) return service.Run();
+  parts.logger->Write(LogLevel::kWarning, NodeAdvice(started.error(), *parts.config));
+  return 1;
+}
+
+}  // namespace holdfast::server

@@ -1,6 +1,7 @@
-// The functions of holdfast/c_listen.h in a shared library that is built without Asio. No listener
-// can exist there, so only hf_listen can be reached by a correct program.
+// The functions of holdfast/c_listen.h and holdfast/c_cluster.h in a shared library that is built
+// without Asio. Neither a listener nor a node can exist there.
 #include "engine/embed/c_handles.h"
+#include "holdfast/c_cluster.h"
 #include "holdfast/c_listen.h"
 
 namespace {
@@ -24,3 +25,20 @@ int hf_listener_connect(hf_listener* /*listener*/, char** error) {
 }
 
 void hf_listener_free(hf_listener* /*listener*/) {}
+
+hf_db* hf_cluster_open(const char* /*directory*/, const char* const* /*settings*/,
+                       size_t /*setting_pairs*/, const hf_cluster_options* /*options*/,
+                       char** error) {
+  holdfast::SetError(error, kReason);
+  return nullptr;
+}
+
+int hf_cluster_connect(hf_db* /*db*/, char** error) {
+  holdfast::SetError(error, kReason);
+  return -1;
+}
+
+int hf_cluster_make_certificates(const char* /*directory*/, int /*nodes*/, char** error) {
+  holdfast::SetError(error, kReason);
+  return 1;
+}

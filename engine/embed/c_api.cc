@@ -10,6 +10,7 @@
 
 #include "engine/embed/c_guard.h"
 #include "engine/embed/c_handles.h"
+#include "engine/embed/c_open.h"
 #include "holdfast/c.h"
 #include "holdfast/check.h"
 #include "holdfast/db.h"
@@ -56,26 +57,6 @@ hf_reply* NullArgumentReply() {
   reply.type = Reply::Type::kError;
   reply.text = std::string("ERR ") + kNullArgumentText;
   return Wrap(std::move(reply));
-}
-
-hf_db* OpenStore(const char* directory, const char* const* settings, size_t setting_pairs,
-                 std::unique_ptr<holdfast::Logger> logger, char** error) {
-  holdfast::Options options;
-  options.logger = logger.get();
-  if (directory != nullptr) options.directory = directory;
-  for (size_t i = 0; i < setting_pairs; ++i) {
-    if (settings == nullptr || settings[2 * i] == nullptr || settings[2 * i + 1] == nullptr) {
-      SetError(error, kNullArgumentText);
-      return nullptr;
-    }
-    options.settings.emplace_back(settings[2 * i], settings[2 * i + 1]);
-  }
-  auto opened = holdfast::Db::Open(options);
-  if (!opened) {
-    SetError(error, opened.error().message);
-    return nullptr;
-  }
-  return new hf_db{.logger = std::move(logger), .db = std::move(*opened)};
 }
 
 hf_reply* ExecuteArguments(hf_session* session, const char* const* args, const size_t* lengths,
@@ -126,6 +107,28 @@ int TypeNumber(Reply::Type type) {
 
 }  // namespace
 
+hf_db* holdfast::OpenForC(const COpenArguments& arguments, char** error) {
+  std::unique_ptr<Logger> logger;
+  if (arguments.log != nullptr)
+    logger = std::make_unique<LogFunction>(arguments.log, arguments.context);
+  Options options = {.logger = logger.get(), .cluster = arguments.cluster};
+  if (arguments.directory != nullptr) options.directory = arguments.directory;
+  const char* const* settings = arguments.settings;
+  for (size_t i = 0; i < arguments.setting_pairs; ++i) {
+    if (settings == nullptr || settings[2 * i] == nullptr || settings[2 * i + 1] == nullptr) {
+      SetError(error, kNullArgumentText);
+      return nullptr;
+    }
+    options.settings.emplace_back(settings[2 * i], settings[2 * i + 1]);
+  }
+  auto opened = Db::Open(options);
+  if (!opened) {
+    SetError(error, opened.error().message);
+    return nullptr;
+  }
+  return new hf_db{.logger = std::move(logger), .db = std::move(*opened)};
+}
+
 extern "C" {
 
 const char* hf_version(void) { return HF_VERSION; }
@@ -138,8 +141,12 @@ hf_db* hf_open(const char* directory, const char* const* settings, size_t settin
 hf_db* hf_open_with_log(const char* directory, const char* const* settings, size_t setting_pairs,
                         hf_log_function log, void* context, char** error) {
   const auto open = [&] {
-    auto logger = log != nullptr ? std::make_unique<LogFunction>(log, context) : nullptr;
-    return OpenStore(directory, settings, setting_pairs, std::move(logger), error);
+    return holdfast::OpenForC({.directory = directory,
+                               .settings = settings,
+                               .setting_pairs = setting_pairs,
+                               .log = log,
+                               .context = context},
+                              error);
   };
   return CatchExceptions(error, open, [] { return nullptr; });
 }

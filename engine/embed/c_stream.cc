@@ -22,19 +22,28 @@ constexpr RespStream::Received kNullArgument = {RespStream::Status::kClosed,
 constexpr RespStream::Received kAfterException = {
     RespStream::Status::kClosed, "-ERR the session ran out of memory or met an internal error\r\n"};
 
-// A call with a missing argument does not reach the session. Every hf_db is the library's own, so
-// its sessions are too.
+constexpr RespStream::Received kInCluster = {
+    RespStream::Status::kClosed,
+    "-ERR a session of a cluster node cannot exchange RESP, so use hf_cluster_connect\r\n"};
+
+// Returns null for the session of a cluster's node.
+holdfast::EmbeddedSession* AsEmbedded(hf_session& session) {
+  return dynamic_cast<holdfast::EmbeddedSession*>(session.session.get());
+}
+
+// A call with a missing argument does not reach the session.
 template <typename Work>
 int CallStream(hf_session* session, const char** replies, size_t* replies_size, const Work& work) {
   RespStream::Received received = kNullArgument;
   if (session != nullptr && replies != nullptr && replies_size != nullptr) {
-    auto& embedded = static_cast<holdfast::EmbeddedSession&>(*session->session);
-    received = holdfast::CatchExceptions(
-        nullptr, [&] { return work(embedded.stream()); },
-        [&embedded] {
-          holdfast::CatchExceptions(nullptr, [&embedded] { embedded.AbortStream(); }, [] {});
-          return kAfterException;
-        });
+    holdfast::EmbeddedSession* embedded = AsEmbedded(*session);
+    const auto abort = [embedded] {
+      holdfast::CatchExceptions(nullptr, [embedded] { embedded->AbortStream(); }, [] {});
+      return kAfterException;
+    };
+    received = embedded == nullptr ? kInCluster
+                                   : holdfast::CatchExceptions(
+                                         nullptr, [&] { return work(embedded->stream()); }, abort);
   }
   if (replies != nullptr) *replies = received.bytes.empty() ? "" : received.bytes.data();
   if (replies_size != nullptr) *replies_size = replies != nullptr ? received.bytes.size() : 0;
@@ -60,7 +69,8 @@ int hf_session_read(hf_session* session, int64_t timeout_ms, const char** replie
 }
 
 void hf_session_wake(hf_session* session) {
-  if (session != nullptr) static_cast<holdfast::EmbeddedSession&>(*session->session).WakeReader();
+  if (session == nullptr) return;
+  if (holdfast::EmbeddedSession* embedded = AsEmbedded(*session)) embedded->WakeReader();
 }
 
 }  // extern "C"

@@ -11,17 +11,16 @@
 #include <vector>
 
 #include "aof/check/scratch_directory.h"
-#include "aof/posix_file_system.h"
 #include "engine/config/conf_line.h"
 #include "engine/config/config_table.h"
-#include "engine/core/escaping_logger.h"
+#include "engine/embed/embedded_parts.h"
 #include "engine/embed/embedded_session.h"
 #include "engine/embed/listener_registry.h"
 #include "engine/embed/session_door.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/execution.h"
 #include "engine/store.h"
-#include "engine/system_clock.h"
+#include "holdfast/cluster.h"
 #include "holdfast/logger.h"
 
 namespace holdfast {
@@ -68,35 +67,21 @@ std::string QuoteSettings(const Options& options, bool (*selected)(const config:
   return text;
 }
 
+// The program may go to another folder later, as daemons do. (Names on a file system of the
+// caller's are his.)
+std::string HomeOf(const Options& options) {
+  if (options.file_system != nullptr) return options.directory;
+  std::error_code failed;
+  const std::filesystem::path home = std::filesystem::absolute(options.directory, failed);
+  return failed ? options.directory : home.string();
+}
+
 // An open store with all that it needs.
 class EmbeddedStore {
  public:
   Status Start(const Options& options) {
-    config_.SetDefault("port", 0);  // nobody listens, and INFO says so
-    for (const auto& [name, value] : options.settings) HF_TRY_STATUS(Set(name, value));
-    const bool expects_files = config_.IsSet("dir") ||
-                               (config_.IsSet("appendonly") && config_.Bool("appendonly")) ||
-                               (config_.IsSet("save") && !config_.SavePoints().empty());
-    if (options.directory.empty()) HF_TRY_STATUS(KeepNothing());
-    const std::string directory = options.directory.empty() ? scratch_.path() : HomeOf(options);
-    if (!directory.empty()) HF_TRY_STATUS(Set("dir", directory));
-    if (options.file_system != nullptr) HF_TRY_STATUS(LeaveTheMachineAlone());
-    if (options.logger != nullptr) {
-      logger_.emplace(*options.logger);
-      ReportWithoutEffect(options);
-      if (options.directory.empty() && expects_files) {
-        logger_->Write(LogLevel::kWarning,
-                       "The store was opened without a directory, so it persists nothing. The "
-                       "settings dir, appendonly and save do not change that.");
-      }
-    }
-    store_ = HF_TRY(Store::Open(
-        {.config = &config_,
-         .clock = options.clock != nullptr ? options.clock : &clock_,
-         .random = options.random != nullptr ? options.random : &random_,
-         .file_system = options.file_system != nullptr ? options.file_system : &file_system_,
-         .logger = logger_ ? &*logger_ : nullptr,
-         .in_memory = directory.empty()}));
+    HF_TRY_STATUS(parts_.Prepare(options));
+    store_ = HF_TRY(Store::Open(parts_.parts()));
     door_ = std::make_shared<SessionDoor>(*store_);
     return {};
   }
@@ -116,60 +101,7 @@ class EmbeddedStore {
   Store& store() { return *store_; }
 
  private:
-  // The program may go to another folder later, as daemons do. (Names on a file system of the
-  // caller's are his.)
-  static std::string HomeOf(const Options& options) {
-    if (options.file_system != nullptr) return options.directory;
-    std::error_code failed;
-    const std::filesystem::path home = std::filesystem::absolute(options.directory, failed);
-    return failed ? options.directory : home.string();
-  }
-  Status Set(const std::string& name, const std::string& value) {
-    std::optional<std::vector<std::string>> words = std::vector{value};
-    // A value such as "3600 1" for `save` consists of several words, but "" is a word of its own.
-    const auto row = config::FindRow(name);
-    if (row && config::TakesManyArguments(config::kRows[row->index].kind) && !value.empty())
-      words = config::SplitArguments(value);
-    if (!words) return MakeError(ErrorCode::kInvalidArgument, name + ": unbalanced quotes");
-    if (auto set = config_.SetAtStart(name, *words); !set)
-      return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", name, set.error()));
-    return {};
-  }
-  void ReportWithoutEffect(const Options& options) {
-    std::string settings;
-    for (const std::string& setting : config_.InertSettings()) settings += " '" + setting + "'";
-    settings += QuoteSettings(options, IsOfServers);
-    if (!settings.empty()) {
-      logger_->Write(LogLevel::kWarning,
-                     "These settings have no effect in an embedded store:" + settings);
-    }
-    if (const std::string later = QuoteSettings(options, IsOfListeners); !later.empty())
-      logger_->Write(LogLevel::kNotice,
-                     "These settings apply only while the store listens:" + later);
-  }
-  // On a file system of the caller's there is a tier only if it is asked for by name.
-  Status LeaveTheMachineAlone() {
-    using config::EvictionAction;
-    config_.SetDefault("eviction-action", static_cast<int64_t>(EvictionAction::kDrop));
-    const bool spills = config_.Enum<EvictionAction>("eviction-action") == EvictionAction::kSpill;
-    return spills ? Status{} : Set("save", "");
-  }
-  // Without a directory of its own a store may still have more than fits in memory, for as long as
-  // it is open.
-  Status KeepNothing() {
-    HF_TRY_STATUS(Set("appendonly", "no"));
-    HF_TRY_STATUS(Set("save", ""));
-    const bool spills = config_.IsSet("eviction-action") && config_.KeepsTier();
-    if (spills) scratch_ = HF_TRY(aof::ScratchDirectory::Make());
-    return {};
-  }
-
-  aof::ScratchDirectory scratch_;  // outlives the store
-  std::optional<EscapingLogger> logger_;
-  SystemClock clock_;
-  SystemRandom random_;
-  aof::PosixFileSystem file_system_;
-  config::Config config_;
+  EmbeddedParts parts_;
   std::unique_ptr<Store> store_;
   std::shared_ptr<SessionDoor> door_;  // the sessions have it too
   const std::shared_ptr<ListenerRegistry> listeners_ = std::make_shared<ListenerRegistry>();
@@ -232,13 +164,86 @@ class OpenDb final : public Db {
 
 }  // namespace
 
+Status EmbeddedParts::Prepare(const Options& options) {
+  config_.SetDefault("port", 0);  // nobody listens, and INFO says so
+  for (const auto& [name, value] : options.settings) HF_TRY_STATUS(Set(name, value));
+  const bool expects_files = config_.IsSet("dir") ||
+                             (config_.IsSet("appendonly") && config_.Bool("appendonly")) ||
+                             (config_.IsSet("save") && !config_.SavePoints().empty());
+  if (options.directory.empty()) HF_TRY_STATUS(KeepNothing());
+  const std::string directory = options.directory.empty() ? scratch_.path() : HomeOf(options);
+  if (!directory.empty()) HF_TRY_STATUS(Set("dir", directory));
+  if (options.file_system != nullptr) HF_TRY_STATUS(LeaveTheMachineAlone());
+  if (options.logger != nullptr) {
+    logger_.emplace(*options.logger);
+    ReportWithoutEffect(options);
+    if (options.directory.empty() && expects_files) {
+      logger_->Write(LogLevel::kWarning,
+                     "The store was opened without a directory, so it persists nothing. The "
+                     "settings dir, appendonly and save do not change that.");
+    }
+  }
+  parts_ = {.config = &config_,
+            .clock = options.clock != nullptr ? options.clock : &clock_,
+            .random = options.random != nullptr ? options.random : &random_,
+            .file_system = options.file_system != nullptr ? options.file_system : &file_system_,
+            .logger = logger_ ? &*logger_ : nullptr,
+            .in_memory = directory.empty()};
+  return {};
+}
+
+Status EmbeddedParts::Set(const std::string& name, const std::string& value) {
+  std::optional<std::vector<std::string>> words = std::vector{value};
+  // A value such as "3600 1" for `save` consists of several words, but "" is a word of its own.
+  const auto row = config::FindRow(name);
+  if (row && config::TakesManyArguments(config::kRows[row->index].kind) && !value.empty())
+    words = config::SplitArguments(value);
+  if (!words) return MakeError(ErrorCode::kInvalidArgument, name + ": unbalanced quotes");
+  if (auto set = config_.SetAtStart(name, *words); !set)
+    return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", name, set.error()));
+  return {};
+}
+
+void EmbeddedParts::ReportWithoutEffect(const Options& options) {
+  std::string settings;
+  for (const std::string& setting : config_.InertSettings()) settings += " '" + setting + "'";
+  settings += QuoteSettings(options, IsOfServers);
+  if (!settings.empty()) {
+    logger_->Write(LogLevel::kWarning,
+                   "These settings have no effect in an embedded store:" + settings);
+  }
+  if (const std::string later = QuoteSettings(options, IsOfListeners); !later.empty())
+    logger_->Write(LogLevel::kNotice, "These settings apply only while the store listens:" + later);
+}
+
+// On a file system of the caller's there is a tier only if it is asked for by name.
+Status EmbeddedParts::LeaveTheMachineAlone() {
+  using config::EvictionAction;
+  config_.SetDefault("eviction-action", static_cast<int64_t>(EvictionAction::kDrop));
+  const bool spills = config_.Enum<EvictionAction>("eviction-action") == EvictionAction::kSpill;
+  return spills ? Status{} : Set("save", "");
+}
+
+// Without a directory of its own a store may still have more than fits in memory, for as long as
+// it is open.
+Status EmbeddedParts::KeepNothing() {
+  HF_TRY_STATUS(Set("appendonly", "no"));
+  HF_TRY_STATUS(Set("save", ""));
+  const bool spills = config_.IsSet("eviction-action") && config_.KeepsTier();
+  if (spills) scratch_ = HF_TRY(aof::ScratchDirectory::Make());
+  return {};
+}
+
 Result<std::shared_ptr<ListenerRegistry>> ListenersOf(Db& db) {
   const auto* open = dynamic_cast<const OpenDb*>(&db);
   if (open != nullptr) return open->Listeners();
-  return MakeError(ErrorCode::kUnsupported, "only a Db that Db::Open has returned can listen");
+  return MakeError(ErrorCode::kUnsupported,
+                   "only a standalone Db that Db::Open has returned can listen; a node of a "
+                   "cluster has the option client_port instead");
 }
 
 Result<std::unique_ptr<Db>> Db::Open(const Options& options) {
+  if (options.cluster != nullptr) return options.cluster->Open(options);
   auto parts = std::make_unique<EmbeddedStore>();
   HF_TRY_STATUS(parts->Start(options));
   return std::make_unique<OpenDb>(std::move(parts));

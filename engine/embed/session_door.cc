@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "aof/write/log_writer.h"
+#include "aof/write/log_front.h"
 #include "engine/commands/transaction/handlers.h"
 #include "engine/core/retry_waiter.h"
 #include "engine/embed/resp2_shape.h"
@@ -292,7 +292,7 @@ void SessionDoor::Close() {
 // A log that works covers them soon. One that fails will not be written again.
 void SessionDoor::AwaitWaiters() {
   while (waiters_.load(std::memory_order_seq_cst) != 0) {
-    aof::LogWriter* log = store_.core().log().writer();
+    aof::LogFront* log = store_.core().log().writer();
     if (log != nullptr && !log->Stats().last_write_ok) log->LetWaitersGo();
     SleepWhileClosing();
   }

@@ -1,19 +1,25 @@
 // Implements holdfast/subscription.h with a session of its own, so that it works with any Db.
 #include "holdfast/subscription.h"
 
+#include <algorithm>
+#include <iterator>
 #include <span>
 #include <string_view>
 #include <utility>
 
 #include "engine/embed/embedded_session.h"
+#include "engine/embed/pollable_session.h"
 #include "holdfast/reply.h"
 
 namespace holdfast {
 namespace {
 
 Error SubscriptionError(const Reply& reply, ErrorCode usual_code) {
-  const bool unavailable = reply.text.starts_with("CLOSED ") || reply.text.starts_with("FORKED ") ||
-                           reply.text.starts_with("BUSY ");
+  constexpr std::string_view kUnavailableCodes[] = {
+      "CLOSED", "FORKED", "BUSY", "LOADING", "CLUSTERDOWN", "UNCERTAIN", "DISCONNECTED"};
+  const std::string_view code = std::string_view(reply.text).substr(0, reply.text.find(' '));
+  const bool unavailable =
+      std::ranges::find(kUnavailableCodes, code) != std::end(kUnavailableCodes);
   if (unavailable) return {ErrorCode::kUnavailable, reply.text};
   const bool denied = reply.text.starts_with("NOPERM ") || reply.text.starts_with("NOAUTH ");
   return {denied ? ErrorCode::kDenied : usual_code, reply.text};
@@ -50,6 +56,8 @@ class SessionSubscription final : public Subscription {
   }
 
   int descriptor() override {
+    if (auto* pollable = dynamic_cast<PollableSession*>(session_.get()))
+      return pollable->MessageDescriptor();
     if (embedded_ == nullptr || embedded_->InForkedChild()) return -1;
     if (descriptor_ < 0) {
       descriptor_ = embedded_->OpenDescriptor().value_or(-1);

@@ -22,12 +22,6 @@ uint64_t OpenFileLimit() {
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
-// The kernel hands out the lowest free number, so all descriptors below `fd` are in use.
-bool IsReservedFile(int fd) {
-  const uint64_t limit = OpenFileLimit();
-  return static_cast<uint64_t>(fd) + std::min(kReservedFiles, limit / 8) >= limit;
-}
-
 Status CheckOptions(const ListenOptions& options, const config::Config& config) {
   const auto invalid = [](std::string message) {
     return MakeError(ErrorCode::kInvalidArgument, std::move(message));
@@ -46,6 +40,12 @@ Status CheckOptions(const ListenOptions& options, const config::Config& config) 
 }
 
 }  // namespace
+
+// The kernel hands out the lowest free number, so all descriptors below `fd` are in use.
+bool IsReservedFile(int fd) {
+  const uint64_t limit = OpenFileLimit();
+  return static_cast<uint64_t>(fd) + std::min(kReservedFiles, limit / 8) >= limit;
+}
 
 Result<std::shared_ptr<EmbeddedServer>> EmbeddedServer::Start(Db& db, const ListenOptions& options,
                                                               HostProgram& host) {

@@ -61,4 +61,7 @@ class EmbeddedServer final : public ListenerRegistry::Member, private Logger {
   std::unique_ptr<Server> server_ HF_GUARDED_BY(mutex_);
 };
 
+// Whether a new client's socket is one of the last descriptors, which are kept for the store.
+bool IsReservedFile(int fd);
+
 }  // namespace holdfast::server

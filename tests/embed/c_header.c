@@ -1,5 +1,6 @@
 /* Compiles when holdfast/c.h is C. */
 #include <holdfast/c.h>
+#include <holdfast/c_cluster.h>
 #include <holdfast/c_listen.h>
 
 int main(void) {

@@ -1,7 +1,7 @@
 """Runs a program of docs/examples in an empty folder, and checks that it prints what the comment
 "Output:" in its source says.
 
-    example_test.py SOURCE PROGRAM
+    example_test.py SOURCE [PROGRAM]     A Python example needs no PROGRAM.
 """
 
 import os
@@ -15,14 +15,17 @@ TIMEOUT_S = 300
 
 
 def main():
-    source, program = sys.argv[1:]
-    comment = re.search(r"^// Output:\n((?://   .*\n)+)", Path(source).read_text("utf-8"), re.M)
+    source, *program = map(os.path.abspath, sys.argv[1:])
+    mark = "//" if program else "#"
+    comment = re.search(rf"^{mark} Output:\n((?:{mark}   .*\n)+)", Path(source).read_text("utf-8"),
+                        re.M)
     if comment is None:
         sys.exit(f"{source} does not say what it prints")
-    expected = re.sub(r"^//   ", "", comment[1], flags=re.M)
+    expected = re.sub(rf"^{mark}   ", "", comment[1], flags=re.M)
     with tempfile.TemporaryDirectory(prefix="holdfast-example-") as folder:
-        done = subprocess.run([os.path.abspath(program)], cwd=folder, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False)
+        done = subprocess.run(program or [sys.executable, source], cwd=folder,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=TIMEOUT_S, check=False)
     if done.returncode != 0 or done.stdout != expected:
         sys.exit(f"MISMATCH: {source} promises\n{expected}"
                  f"but it exited with {done.returncode} and printed\n{done.stdout}")

@@ -5,6 +5,9 @@
 #   ctest --test-dir build/bench -C suites -R '^embed\.(example_|go)'
 add_custom_target(examples)
 file(GLOB example_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/examples/*.cc)
+if(NOT HOLDFAST_CLUSTER)
+  list(FILTER example_sources EXCLUDE REGEX "/cluster_[^/]*$")
+endif()
 foreach(source ${example_sources})
   cmake_path(GET source STEM name)
   add_executable(example_${name} EXCLUDE_FROM_ALL ${source})
@@ -15,6 +18,9 @@ foreach(source ${example_sources})
                    $<TARGET_FILE:example_${name}>)
 endforeach()
 target_link_libraries(example_sessions PRIVATE holdfast_net)
+if(HOLDFAST_CLUSTER)
+  target_link_libraries(example_cluster_election PRIVATE holdfast_cluster)
+endif()
 
 add_dependencies(examples holdfast_shared)
 add_test(NAME embed.go CONFIGURATIONS suites

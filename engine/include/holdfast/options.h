@@ -1,6 +1,7 @@
 // How an embedded store is opened.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 namespace holdfast {
 
 class Clock;
+class ClusterSetup;
 class FileSystem;
 class Logger;
 class RandomSource;
@@ -31,6 +33,8 @@ struct Options {
   // Where the store reports what an operator should know; null: nowhere. Owned by the caller, must
   // outlive the Db. Called under locks: it must not call the store.
   Logger* logger = nullptr;
+  // Makes the store a node of a cluster. See holdfast/cluster.h.
+  std::shared_ptr<const ClusterSetup> cluster = {};
 };
 
 }  // namespace holdfast

@@ -10,6 +10,7 @@
 
 from . import asyncio as asyncio  # noqa: F401
 from ._client import Connection, Redis
+from ._cluster import Cluster, make_certificates
 from ._errors import ForkedError, StoreClosedError, StoreError
 from ._library import library as _c_library
 from ._listener import Listener
@@ -18,6 +19,7 @@ from ._store import Store
 __version__: str = _c_library.hf_version().decode()
 
 __all__ = [
+    "Cluster",
     "Connection",
     "ForkedError",
     "Listener",
@@ -25,4 +27,5 @@ __all__ = [
     "Store",
     "StoreClosedError",
     "StoreError",
+    "make_certificates",
 ]

@@ -41,8 +41,8 @@ class CallbackThread:
     def on_log(self, _context: object, level: int, line: bytes) -> None:
         self.post(partial(self._logger.log, _LEVELS[level], "%s", line.decode(errors="replace")))
 
-    def on_shutdown(self, function: Callable[[], object], _context: object) -> None:
-        self.post(function)
+    def on_event(self, function: Callable[..., object], _context: object, *values: int) -> None:
+        self.post(partial(function, *values))
 
     def post(self, function: Callable[[], object]) -> None:
         self._queue.put(function)
@@ -74,7 +74,7 @@ def called_by_library() -> bool:
 
     The garbage collector and signal handlers can run any code there, such as close().
     """
-    entries = (CallbackThread.on_log.__code__, CallbackThread.on_shutdown.__code__)
+    entries = (CallbackThread.on_log.__code__, CallbackThread.on_event.__code__)
     frame: FrameType | None = sys._getframe()
     while frame is not None and frame.f_code not in entries:
         frame = frame.f_back

@@ -1,12 +1,14 @@
 """The synchronous client: redis-py with a session of the store in place of each socket."""
 
 import logging
+import socket
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar
 
 import redis
 import redis.connection
 
+from ._cluster import Cluster
 from ._listener import Listener
 from ._options import NO_URL, pool_options, store_of_pool
 from ._session import Session
@@ -32,6 +34,8 @@ def _batches(chunks: Iterable[bytes | memoryview]) -> Iterator[bytes]:
 class Connection(redis.connection.UnixDomainSocketConnection):
     """A connection that runs its commands in `store`, on the calling thread.
 
+    If the store is a node of a cluster, it sends them through a socket pair instead.
+
     The base class tells redis-py that there is no host to resolve or to be redirected from.
     """
 
@@ -42,16 +46,30 @@ class Connection(redis.connection.UnixDomainSocketConnection):
         super().__init__(  # type: ignore[no-untyped-call]
             store.directory or "memory", socket_timeout, **options)
         self.store = store
+        self._to_node = store._database.cluster is not None
         # redis-py reads these two when it reports an error.
         self.host = self.path
         self.port = None
 
-    def _connect(self) -> Session:
-        session = self.store._new_session()
+    def _connect(self) -> Session | socket.socket:
+        session: Session | socket.socket = (
+            self.store._new_socket() if self._to_node else self.store._new_session())
         session.settimeout(self.socket_timeout)
         return session
 
+    def read_response(self, *args: Any, **kwargs: Any) -> Any:
+        if not self._to_node:
+            return super().read_response(*args, **kwargs)
+        self.store._database.check_process()  # A child must not take its parent's replies.
+        try:
+            return super().read_response(*args, **kwargs)
+        except redis.ConnectionError:
+            self.store._check_open()
+            raise
+
     def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        if self._to_node:
+            self.store._check_open()
         if isinstance(command, (bytes, str)):
             command = [command.encode() if isinstance(command, str) else command]
         super().send_packed_command(  # type: ignore[no-untyped-call]
@@ -59,6 +77,9 @@ class Connection(redis.connection.UnixDomainSocketConnection):
 
     def can_read(self, timeout: float | None = 0) -> bool:
         """Replaces the parser's method, which needs a file descriptor if hiredis is installed."""
+        if self._to_node:
+            self.store._check_open()
+            return bool(super().can_read(timeout))  # type: ignore[arg-type]
         if self._sock is None:
             self.connect()  # type: ignore[no-untyped-call]
         session, parser = self._sock, self._parser
@@ -82,25 +103,25 @@ class _Pool(redis.ConnectionPool):
 class Redis(redis.Redis):
     """A redis.Redis whose commands run in an embedded store.
 
-    `directory`, `settings` and `logger` are the arguments of Store. The others are those of
-    redis.Redis, except for the ones that describe a network connection.
+    `directory`, `settings`, `logger` and `cluster` are the arguments of Store. The others are those
+    of redis.Redis, except for the ones that describe a network connection.
     """
 
     store: Store
 
     def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
-                 logger: logging.Logger | None = None,
+                 logger: logging.Logger | None = None, cluster: Cluster | None = None,
                  connection_pool: redis.ConnectionPool | None = None,
                  single_connection_client: bool = False, **options: Any) -> None:
         self._owns_store = connection_pool is None
         if connection_pool is not None:
-            others = [directory, settings, logger, options]
+            others = [directory, settings, logger, cluster, options]
             self.store = store_of_pool(connection_pool, Connection, others)
             super().__init__(connection_pool=connection_pool,
                              single_connection_client=single_connection_client)
             return
         options = pool_options(options, redis.connection.AbstractConnection)
-        self.store = Store(directory, settings=settings, logger=logger)
+        self.store = Store(directory, settings=settings, logger=logger, cluster=cluster)
         try:
             pool = _Pool(connection_class=Connection, store=self.store, **options)
             super().__init__(connection_pool=pool,

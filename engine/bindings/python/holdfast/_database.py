@@ -10,12 +10,14 @@ close() on a thread that already holds them.
 import _thread
 import logging
 import os
+import socket
 import threading
 import weakref
 from collections.abc import Callable
 from ctypes import byref, c_void_p
 
 from ._callbacks import CallbackThread
+from ._cluster import Cluster, c_options
 from ._errors import ForkedError, StoreClosedError, StoreError
 from ._library import LogFunction, c_string, c_strings, library, take_error
 
@@ -36,7 +38,8 @@ def _lock_file_identity(directory: str | None) -> tuple[int, int] | None:
 
 class Database:
     def __init__(self, directory: str | None, settings: dict[str, str],
-                 logger: logging.Logger | None, reference: object) -> None:
+                 logger: logging.Logger | None, cluster: Cluster | None, reference: object) -> None:
+        self.cluster = cluster
         self.directory = directory
         self.name = "an in-memory store" if directory is None else f"the store in {directory}"
         self.forked = False
@@ -51,23 +54,38 @@ class Database:
         error = c_void_p()
         self.handle: int | None = None
 
+        # The callbacks of a node may block, which must not hold up the log.
+        self._roles = None if cluster is None else CallbackThread(self._logger)
+
         def load() -> None:
-            self.handle = library.hf_open_with_log(
-                path, words, len(settings), self._log, None, byref(error))
+            if cluster is None:
+                self.handle = library.hf_open_with_log(
+                    path, words, len(settings), self._log, None, byref(error))
+            else:
+                self.handle = library.hf_cluster_open(
+                    path, words, len(settings), byref(self._cluster_options), byref(error))
 
         _open.add(self)
         try:
+            if cluster is not None and self._roles is not None:
+                self._cluster_options = c_options(cluster, self._roles)
+                self._cluster_options.log = self._log
             self._run_without_signals(load)
         except BaseException:
             self.release(reference)
             raise
         finally:
             if self.handle is None:
-                _open.discard(self)
-                self.callbacks.stop()
+                self._stop_callbacks()
         if self.handle is None:
             raise take_error(error, f"open {self.name}")
         self._lock_file: tuple[int, int] | None = _lock_file_identity(directory)
+
+    def _stop_callbacks(self) -> None:
+        _open.discard(self)
+        if self._roles is not None:
+            self._roles.stop()
+        self.callbacks.stop()
 
     def _run_without_signals(self, function: Callable[[], None]) -> None:
         """Runs `function` to its end, and then raises what a signal handler raised meanwhile.
@@ -108,11 +126,14 @@ class Database:
                 f"{self.name} was opened before fork() and belongs to the parent process; call "
                 "listen() in the parent and connect to it with redis.Redis")
 
-    def check_options(self, settings: dict[str, str], logger: logging.Logger | None) -> None:
+    def check_options(self, settings: dict[str, str], logger: logging.Logger | None,
+                      cluster: Cluster | None) -> None:
         """Refuses options that differ from those with which the store was opened."""
         different = [name for name, value in settings.items() if self._settings.get(name) != value]
         if logger not in (None, self._logger):
             different.append("the logger")
+        if cluster not in (None, self.cluster):
+            different.append("`cluster`")
         if different:
             raise StoreError(
                 f"{self.name} is already open with another value of {', '.join(different)}")
@@ -122,6 +143,18 @@ class Database:
         if self.handle is not None and _lock_file_identity(self.directory) != self._lock_file:
             raise StoreError(f"{self.name} is still open, but its directory has been deleted, "
                              "moved or replaced; close its clients first")
+
+    def connect_to_node(self) -> socket.socket:
+        """Waits while the node replaces its store."""
+        reference, error = object(), c_void_p()
+        try:
+            self.acquire(reference)
+            descriptor = library.hf_cluster_connect(self.handle, byref(error))
+            if descriptor < 0:
+                raise take_error(error, f"connect to {self.name}")
+            return socket.socket(fileno=descriptor)
+        finally:
+            self.release(reference)
 
     def acquire(self, reference: object) -> None:
         """Keeps `handle` valid until release() is called with the same object."""
@@ -145,8 +178,7 @@ class Database:
                 failed = library.hf_close(handle, byref(error))
         finally:
             if handle is not None:  # Ctrl-C may have raised an exception when hf_close returned.
-                _open.discard(self)
-                self.callbacks.stop()
+                self._stop_callbacks()
         if failed:
             raise take_error(error, f"close {self.name}")
 
@@ -158,10 +190,10 @@ _opening = threading.RLock()
 
 
 def open_database(directory: str | None, settings: dict[str, str], logger: logging.Logger | None,
-                  reference: object) -> Database:
+                  cluster: Cluster | None, reference: object) -> Database:
     """Opens the directory unless this process has it open, and acquires a reference."""
     if directory is None:
-        return Database(None, settings, logger, reference)
+        return Database(None, settings, logger, cluster, reference)
     with _opening:
         database = _by_directory.get(directory)
         if database is not None:
@@ -171,7 +203,8 @@ def open_database(directory: str | None, settings: dict[str, str], logger: loggi
                 return database
             except StoreClosedError:
                 pass
-        database = _by_directory[directory] = Database(directory, settings, logger, reference)
+        database = Database(directory, settings, logger, cluster, reference)
+        _by_directory[directory] = database
         return database
 
 

@@ -1,4 +1,4 @@
-"""Loads libholdfast.so and declares the functions of holdfast/c.h and holdfast/c_listen.h.
+"""Loads libholdfast.so and declares the functions of its C interface.
 
 ctypes.CDLL releases the GIL during every call.
 """
@@ -6,7 +6,7 @@ ctypes.CDLL releases the GIL during every call.
 import ctypes
 import os
 import sys
-from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_void_p
+from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
 from typing import Any
 
 from ._errors import StoreError
@@ -16,6 +16,8 @@ NO_TCP_PORT = -1
 
 LogFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 ShutdownFunction = ctypes.CFUNCTYPE(None, c_void_p)
+LeaderFunction = ctypes.CFUNCTYPE(None, c_void_p, c_uint64)
+FollowerFunction = ctypes.CFUNCTYPE(None, c_void_p)
 
 
 class ListenOptions(ctypes.Structure):
@@ -28,6 +30,27 @@ class ListenOptions(ctypes.Structure):
         ("on_shutdown", ShutdownFunction),
         ("context", c_void_p),
         ("socket_pairs_only", c_int),
+    ]
+
+
+class ClusterOptions(ctypes.Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("address", c_char_p),
+        ("peer_port", c_int),
+        ("client_port", c_int),
+        ("peers", POINTER(c_char_p)),
+        ("peer_count", c_size_t),
+        ("certificate_file", c_char_p),
+        ("key_file", c_char_p),
+        ("ca_file", c_char_p),
+        ("join_timeout_ms", c_int64),
+        ("store_timeout_ms", c_int64),
+        ("found", c_int),
+        ("on_leader", LeaderFunction),
+        ("on_follower", FollowerFunction),
+        ("log", LogFunction),
+        ("context", c_void_p),
     ]
 
 
@@ -50,6 +73,10 @@ _SIGNATURES: dict[str, list[Any]] = {
     "hf_listener_port": [c_int, c_void_p],
     "hf_listener_connect": [c_int, c_void_p, _OUT],
     "hf_listener_free": [None, c_void_p],
+    "hf_cluster_open": [
+        c_void_p, c_char_p, POINTER(c_char_p), c_size_t, POINTER(ClusterOptions), _OUT],
+    "hf_cluster_connect": [c_int, c_void_p, _OUT],
+    "hf_cluster_make_certificates": [c_int, c_char_p, c_int, _OUT],
 }
 
 

@@ -26,7 +26,7 @@ class Listener:
         self._options.size = ctypes.sizeof(ListenOptions)
         if on_shutdown is not None:
             self._options.on_shutdown = ShutdownFunction(
-                partial(database.callbacks.on_shutdown, on_shutdown))
+                partial(database.callbacks.on_event, on_shutdown))
         error = c_void_p()
         database.acquire(self._reference)
         self._handle: int | None = library.hf_listen(

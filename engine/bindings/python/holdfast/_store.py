@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NoReturn, TypeAlias
 
 from ._callbacks import called_by_library
+from ._cluster import Cluster
 from ._database import Database, open_database
 from ._errors import StoreClosedError, StoreError
 from ._library import NO_TCP_PORT, ListenOptions, c_strings
@@ -50,7 +51,8 @@ class Store:
     """Opens the store in `directory`, or an in-memory store if that is None.
 
     `settings` are configuration parameters, such as {"appendfsync": "always"}. `logger` receives
-    the store's messages, and defaults to the logger named "holdfast".
+    the store's messages, and defaults to the logger named "holdfast". With `cluster`, the store is
+    a node of a cluster.
 
     If this process already has the directory open, or if `directory` is another Store, both
     objects refer to the same store. It stays open until all of them are closed.
@@ -59,7 +61,7 @@ class Store:
     _database: Database
 
     def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
-                 logger: logging.Logger | None = None) -> None:
+                 logger: logging.Logger | None = None, cluster: Cluster | None = None) -> None:
         texts = {name.lower(): _setting_text(name, value)
                  for name, value in (settings or {}).items()}
         if directory is None and ("dir" in texts or texts.get("appendonly", "").lower() == "yes"):
@@ -70,6 +72,7 @@ class Store:
         self._closed = False
         self._exiting = False
         self._sessions: "weakref.WeakSet[Session]" = weakref.WeakSet()
+        self._node_sockets: "weakref.WeakSet[socket.socket]" = weakref.WeakSet()
         self._listeners: list[Listener] = []
         self._private_listener: Listener | None = None
         if isinstance(directory, Store):
@@ -78,9 +81,9 @@ class Store:
             self._database = directory._database
         else:
             path = None if directory is None else _resolve(directory)
-            self._database = open_database(path, texts, logger, self._reference)
+            self._database = open_database(path, texts, logger, cluster, self._reference)
         try:
-            self._database.check_options(texts, logger)
+            self._database.check_options(texts, logger, cluster)
         except StoreError:
             self.close()
             raise
@@ -167,8 +170,15 @@ class Store:
 
     def _new_socket(self) -> socket.socket:
         self._check_open()
+        pair_end = None if self._database.cluster is None else self._database.connect_to_node()
         with self._lock:
+            if pair_end is not None:
+                self._node_sockets.add(pair_end)
+                if self._closed:
+                    pair_end.close()
             self._check_open()
+            if pair_end is not None:
+                return pair_end
             if self._private_listener is None:
                 options = ListenOptions(port=NO_TCP_PORT, socket_pairs_only=True)
                 self._private_listener = Listener(self._database, options)
@@ -184,6 +194,10 @@ class Store:
             return
         with self._lock:
             sessions, listeners = list(self._sessions), list(self._listeners)
+            node_sockets = list(self._node_sockets)
+        for pair_end in node_sockets:
+            with contextlib.suppress(OSError):
+                pair_end.shutdown(socket.SHUT_RDWR)
         for listener in listeners:
             listener.close()
         for session in sessions:

@@ -18,6 +18,7 @@ from typing import Any, NoReturn
 import redis.asyncio
 import redis.asyncio.connection
 
+from ._cluster import Cluster
 from ._listener import Listener
 from ._options import NO_URL, pool_options, store_of_pool
 from ._store import Location, Settings, Store
@@ -77,7 +78,11 @@ class Connection(redis.asyncio.connection.UnixDomainSocketConnection):
         _connections.add(self)
 
     async def _connect(self) -> None:
-        self._socket = pair_end = self.store._new_socket()
+        if self.store._database.cluster is None:
+            pair_end = self.store._new_socket()
+        else:  # The call waits while the node replaces its store.
+            pair_end = await asyncio.to_thread(self.store._new_socket)
+        self._socket = pair_end
         try:
             self._reader, self._writer = await asyncio.open_unix_connection(sock=pair_end)
         except BaseException:
@@ -120,18 +125,18 @@ class Redis(redis.asyncio.Redis):
     store: Store
 
     def __init__(self, directory: Location = None, *, settings: "Settings | None" = None,
-                 logger: logging.Logger | None = None,
+                 logger: logging.Logger | None = None, cluster: Cluster | None = None,
                  connection_pool: redis.asyncio.ConnectionPool | None = None,
                  single_connection_client: bool = False, **options: Any) -> None:
         self._owns_store = connection_pool is None
         if connection_pool is not None:
-            others = [directory, settings, logger, options]
+            others = [directory, settings, logger, cluster, options]
             self.store = store_of_pool(connection_pool, Connection, others)
             super().__init__(connection_pool=connection_pool,
                              single_connection_client=single_connection_client)
             return
         options = pool_options(options, redis.asyncio.connection.AbstractConnection)
-        self.store = Store(directory, settings=settings, logger=logger)
+        self.store = Store(directory, settings=settings, logger=logger, cluster=cluster)
         try:
             pool = redis.asyncio.ConnectionPool(
                 connection_class=Connection, store=self.store, **options)

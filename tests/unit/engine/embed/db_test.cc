@@ -122,9 +122,9 @@ TEST(DbOpen, ANewerManifestIsRefusedUntouched) {
   std::string manifest = disk.Contents(kManifestPath).value();
   const size_t version = manifest.find("v=1");
   ASSERT_NE(version, std::string::npos);
-  manifest[version + 2] = '2';
+  manifest[version + 2] = '3';
   disk.SetContents(kManifestPath, manifest);
-  ExpectRefused(disk, ErrorCode::kUnsupported, "version 2");
+  ExpectRefused(disk, ErrorCode::kUnsupported, "version 3");
 }
 
 TEST(DbOpen, HalfAManifestIsRefusedUntouched) {

@@ -1,0 +1,25 @@
+// The part of hf_open that hf_cluster_open shares. Any thread may call it. It is defined in
+// c_api.cc.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "holdfast/c.h"
+#include "holdfast/options.h"
+
+namespace holdfast {
+
+struct COpenArguments {
+  const char* directory = nullptr;
+  const char* const* settings = nullptr;
+  size_t setting_pairs = 0;
+  hf_log_function log = nullptr;
+  void* context = nullptr;
+  std::shared_ptr<const ClusterSetup> cluster = {};
+};
+
+// Returns null and sets `error` on failure. It may throw std::bad_alloc.
+hf_db* OpenForC(const COpenArguments& arguments, char** error);
+
+}  // namespace holdfast

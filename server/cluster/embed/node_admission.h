@@ -1,0 +1,18 @@
+// Turns the directory of an embedded store into a node's, by founding a cluster or joining one.
+// The thread that opens the Db calls it.
+#pragma once
+
+#include <chrono>
+
+#include "engine/core/core.h"
+#include "holdfast/cluster.h"
+#include "holdfast/result.h"
+#include "server/cluster/files/node_directory.h"
+
+namespace holdfast::cluster {
+
+// It repeats its request until `deadline` while no peer answers.
+Result<NodeIdentity> FoundOrJoin(const StoreParts& parts, const ClusterOptions& options,
+                                 std::chrono::steady_clock::time_point deadline);
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,96 @@
+"""Tests stores that are nodes of a cluster, and the example that uses them."""
+
+import asyncio
+import contextlib
+import os
+import queue
+import socket
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+import holdfast
+from harness import Case, wait_for_blocked
+
+HERE = Path(__file__).resolve().parent
+
+
+def free_ports(count):
+    with contextlib.ExitStack() as stack:
+        taken = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [listener.getsockname()[1] for listener in taken]
+
+
+class ClusterTest(Case):
+    def setUp(self):
+        super().setUp()
+        self.folder = Path(self.directory)
+        self.ports = free_ports(3)
+        self.events = queue.SimpleQueue()
+        holdfast.make_certificates(self.folder / "tls", 3)
+
+    def node(self, number, **changes):
+        options = dict(
+            peer_port=self.ports[number - 1], peers=[f"127.0.0.1:{port}" for port in self.ports],
+            found=number == 1, certificate_file=self.folder / f"tls/node-{number}.crt",
+            key_file=self.folder / f"tls/node-{number}.key", ca_file=self.folder / "tls/ca.crt",
+            on_leader=lambda term: self.events.put((number, term)),
+            on_follower=lambda: self.events.put((number, None)))
+        return self.open(self.folder / str(number), cluster=holdfast.Cluster(**options | changes),
+                         settings={"cluster-election-timeout-ms": 2000,
+                                   "cluster-leader-wait-ms": 60000})
+
+    def test_both_clients_work_on_a_follower_and_callbacks_tell_of_a_handover(self):
+        first, second, third = map(self.node, (1, 2, 3))
+        number, first_term = self.events.get()
+        self.assertEqual(number, 1)
+        self.assertEqual(second.pipeline().incr("n").incr("n").execute(), [1, 2])
+
+        async def increment():
+            async with holdfast.asyncio.Redis(third.store) as client:
+                return await client.incr("n")
+
+        self.assertEqual(asyncio.run(increment()), 3)
+        with self.assertRaisesRegex(holdfast.StoreError, "client_port"):
+            second.listen(0)
+
+        # Closing one handle ends its blocking command, although the node keeps running.
+        other = self.open(second.store)
+        blocked = self.threads.submit(other.blpop, "nothing")
+        wait_for_blocked(first)
+        other.close()
+        self.assertRaises(holdfast.StoreClosedError, blocked.result)
+
+        if (child := os.fork()) == 0:
+            try:
+                second.get("n")
+            except holdfast.ForkedError:
+                os._exit(0)
+            finally:
+                os._exit(1)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+
+        first.close()
+        events = dict([self.events.get(), self.events.get()])
+        self.assertIsNone(events.pop(1))
+        self.assertGreater(events.popitem()[1], first_term)
+        self.assertEqual([second.incr("n"), third.incr("n")], [4, 5])
+
+    def test_wrong_options_are_refused(self):
+        with self.assertRaisesRegex(holdfast.StoreError, "no peer admitted"):
+            self.node(2, join_timeout=0.01)
+        with self.assertRaisesRegex(holdfast.StoreError, "first of the peers"):
+            self.node(2, found=True)
+        with self.assertRaisesRegex(holdfast.StoreError, "needs a directory"):
+            holdfast.Store(cluster=holdfast.Cluster(peer_port=self.ports[0]))
+        self.assertRaises(ValueError, self.node, 1, peer_port=65536)
+        self.assertRaises(TypeError, self.node, 1, peers="127.0.0.1:1")
+
+    def test_the_example_prints_what_it_promises(self):
+        example = HERE.parents[2] / "docs/examples/cluster_sessions.py"
+        subprocess.run([sys.executable, "-B", HERE.parent / "example_test.py", example], check=True)
+
+
+if __name__ == "__main__":
+    unittest.main()

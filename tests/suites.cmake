@@ -11,6 +11,9 @@
 set(ARGUMENTS_crash/torn_group --step 7)
 set(ARGUMENTS_compat/eviction --megabytes 16)
 set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
+if(NOT HOLDFAST_CLUSTER)
+  set(ARGUMENTS_crash/swarm --cluster none)
+endif()
 # Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
 # difference between the two shows up in a campaign and not in the run for an unrelated change.
 foreach(suite acl events field_expiry streams)
@@ -34,6 +37,13 @@ foreach(suite ${suites})
   string(REGEX REPLACE "_test\\.py$" "" suite ${suite})
   add_suite(${suite} ${suite}_test.py ${ARGUMENTS_${suite}})
 endforeach()
+if(HOLDFAST_CLUSTER)
+  add_suite(cluster/forward cluster/forward_test.py)
+  add_suite(cluster/clients cluster/clients_test.py)
+  add_suite(cluster/situations cluster/situations_test.py)
+  add_suite(cluster/nemesis cluster/nemesis_test.py)
+  add_suite("cluster/nemesis stale" cluster/nemesis_test.py --consistency stale)
+endif()
 add_suite("crash/kill9 tiered" crash/kill9_test.py --tiered)
 add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40)
 # CI installs these packages in a step of its own, so that downloads do not count against the timeout.

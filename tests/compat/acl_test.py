@@ -66,7 +66,10 @@ class Rules:
         v = self.v
         name = v.case(v.pick(self.names))
         if v.chance(0.06):
-            name += b"|" + v.pick([b"0", b"get", b"x", b"", b"a|b"])
+            part = v.pick([b"0", b"get", b"x", b"", b"a|b"])
+            # A rule may name any subcommand of CLUSTER (docs/redis-differences.md).
+            if not name.lower().startswith(b"cluster"):
+                name += b"|" + part
         return v.pick([b"+", b"-"]) + name
 
     def password(self):

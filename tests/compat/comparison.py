@@ -142,8 +142,10 @@ class Side:
 class Comparison:
     """The pair of servers. Counts what it compared."""
 
-    def __init__(self, reference, subject, subject_port=None, skip=(), spill_percent=0):
+    def __init__(self, reference, subject, subject_port=None, skip=(), spill_percent=0,
+                 rules=reply_rules):
         self.sides = (Side(reference), Side(subject, subject_port))
+        self.rules = rules
         self.skip = skip
         self.spill_percent = spill_percent
         self.spills = 0
@@ -276,9 +278,9 @@ class Comparison:
         if name == b"EXEC" and reference[:1] == b"*":
             parts = elements(reference), elements(subject)
             same = None not in parts and len(parts[0]) == len(parts[1]) == len(queue) and all(
-                reply_rules.acceptable(*three) for three in zip(queue, *parts))
+                self.rules.acceptable(*three) for three in zip(queue, *parts))
         else:
-            same = reply_rules.acceptable(command, reference, subject)
+            same = self.rules.acceptable(command, reference, subject)
         self.allowed += same
         return same
 
@@ -372,7 +374,7 @@ class Comparison:
         replies = [side.admin.pipeline(commands) for side in self.sides]
         found = [Mismatch(number, [b"DATA", b"db %d" % database] + command, reference, subject)
                  for command, reference, subject in zip(commands, *replies)
-                 if not reply_rules.acceptable(command, reference, subject)]
+                 if not self.rules.acceptable(command, reference, subject)]
         for side in self.sides:
             scanned = self._scan(side)
             if scanned != set(keys):

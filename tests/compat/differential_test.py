@@ -8,6 +8,7 @@ last commands, and a minimal replay found by leaving commands out.
   differential_test.py                      about 60,000 commands, then argument abuse (CI)
   differential_test.py --commands 500000    the campaign
   differential_test.py --abuse              every command x every position x every hostile value
+  differential_test.py --node follower      against the leader or a follower of three nodes
   differential_test.py --self-test          redis against redis, then against a lying proxy
 """
 
@@ -20,12 +21,14 @@ import sys
 import time
 
 import argument_abuse
+import reply_rules
 from altering_proxy import ALTERATIONS, AlteringProxy
+from cluster_differences import NodeRules
 from comparison import Comparison, minimise, signature
 from seeds import default_seed
 from server_grammar import FAMILIES, Generator
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
-                            memory_only, server_under_test)
+from server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add_server_argument,
+                            is_redis, memory_only, server_under_test)
 from scenarios import section_steps
 
 # The policy is Redis's default, and not ours.
@@ -90,6 +93,8 @@ def run_random(comparison, arguments, report):
     last_note = time.monotonic()
     while comparison.commands < arguments.commands and not report.full():
         steps = random_section(arguments.seed, section, arguments)
+        if arguments.node:
+            steps = comparison.rules.adapt(steps)
         found = comparison.run_section(steps)
         for position, mismatch in enumerate(found):
             report.take(mismatch, section, steps, position == 0)
@@ -104,6 +109,8 @@ def run_random(comparison, arguments, report):
 
 def run_abuse(comparison, arguments, report):
     for section, steps in enumerate(argument_abuse.sections()):
+        if arguments.node:
+            steps = comparison.rules.adapt(steps)
         for position, mismatch in enumerate(comparison.run_section(steps)):
             report.take(mismatch, section, steps, position == 0)
         if report.full():
@@ -115,16 +122,25 @@ def whole_run(arguments):
     return arguments.section is None and not arguments.families and not arguments.self_test
 
 
+def start_subject(path, flags, role):
+    """Starts the server under test: standalone, or as a cluster in which it has this role."""
+    if not role:
+        return ServerProcess(path, flags)
+    return ServerProcess(os.path.join(REPOSITORY, "tests", "cluster", "as_server.py"), flags,
+                         wrapper=["env", "HOLDFAST_SERVER=" + path, "HOLDFAST_ROLE=" + role])
+
+
 def compare_servers(arguments, subject_path, alteration=None):
     """One whole run. Returns (commands, distinct mismatches, alterations made)."""
     flags = memory_only(None, FLAGS)
     subject_flags = flags + ([] if is_redis(subject_path) else FLAGS_OF_OURS) + arguments.flag
     with ServerProcess(REDIS_SERVER, flags) as reference, \
-            ServerProcess(subject_path, subject_flags) as subject:
+            start_subject(subject_path, subject_flags, arguments.node) as subject:
         proxy = AlteringProxy(subject.port, alteration) if alteration else None
         comparison = Comparison(reference, subject, proxy.port if proxy else None,
                                 [name.upper() for name in arguments.skip],
-                                arguments.spill_percent)
+                                arguments.spill_percent,
+                                NodeRules(arguments.node) if arguments.node else reply_rules)
         report = Report(comparison, arguments)
         started = time.monotonic()
         if not arguments.abuse:
@@ -140,6 +156,9 @@ def compare_servers(arguments, subject_path, alteration=None):
               % (comparison.commands, seconds, os.path.basename(subject_path), arguments.seed,
                  len(report.known), sum(report.known.values()), comparison.equal,
                  comparison.allowed, comparison.deaths), flush=True)
+        if arguments.node:
+            for difference, count in comparison.rules.counts.most_common():
+                print("%7d intended: %s" % (count, difference))
         if arguments.spill_percent:
             print("everything was spilled %d times, long values were taken along unread %d times"
                   % (comparison.spills, comparison.references))
@@ -182,6 +201,8 @@ def main():
                         help="extra flags of the server under test, as one string")
     parser.add_argument("--spill-percent", type=int, default=0, metavar="N",
                         help="before N percent of the steps every key moves to the cold tier")
+    parser.add_argument("--node", choices=("leader", "follower"),
+                        help="test this node of a cluster of three instead of a standalone server")
     parser.add_argument("--abuse", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()

@@ -13,6 +13,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+import skips  # noqa: E402
 from cases import Failed, cases_in, expect, run_suite  # noqa: E402
 from server_process import built  # noqa: E402
 from swarm import commands, embedding, invariants  # noqa: E402
@@ -23,6 +24,7 @@ from swarm.datatypes import TYPES, Target  # noqa: E402
 from swarm.durability import Durability  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
 from swarm.framing import Single  # noqa: E402
+from swarm.members import Members  # noqa: E402
 from swarm.model import DROPS_ALL, DROPS_EXPIRING, Model  # noqa: E402
 from swarm.population import Shape  # noqa: E402
 from swarm.server import Server  # noqa: E402
@@ -199,6 +201,29 @@ def case_embedded_routes(fixture):
     host.stop()
 
 
+def case_nodes_that_differ(fixture):
+    """Each node leads a cluster of its own here, so equally long logs can hold different data."""
+    members = Members(fixture.server.options, os.path.join(fixture.server.process.folder, "nodes"),
+                      Configuration(PLAIN))
+    keys = [(0, b"same"), (0, b"other")]
+    try:
+        if "libraft" in members.all[0].process.tool("init", check=False).stdout:
+            return skips.skip("cluster", "this server cannot run a cluster")
+        for member in members.all[1:]:
+            member.process.tool("init")
+        for member in members:
+            members.cluster.nodes.append(member.process.start())
+            member.process.retry("MSET", "same", 1, "other", 1)
+        members.compare_digests(keys)
+        for member in members:
+            member.process.must("SET", "other", int(member is members.all[0]))
+        text = expect_finding("digest", lambda: members.compare_digests(keys))
+        expect("only the key that differs is named", "other" in text and "same" not in text)
+    finally:
+        members.close()
+    return None
+
+
 def run_case(case, binary, folder):
     fixture = Fixture(argparse.Namespace(server=binary, time_factor=3, memory_factor=1), folder)
     try:
@@ -211,7 +236,7 @@ def run_case(case, binary, folder):
 
 
 def main():
-    return run_suite(__doc__, cases_in(globals()), run_case)
+    return skips.exit_status(run_suite(__doc__, cases_in(globals()), run_case))
 
 
 if __name__ == "__main__":

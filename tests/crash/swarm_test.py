@@ -6,13 +6,15 @@ disturbances. Throughout, the process must live, answer in time and keep to its 
 every reply must agree with a model of the acknowledged writes, also after kill -9 and restarts.
 
 Every fourth seed embeds the store in a host program (swarm_host.cc). Its clients then use TCP,
-hf_session_feed, Execute and ExecuteAll side by side.
+hf_session_feed, Execute and ExecuteAll side by side. One seed in twenty runs a cluster of
+three nodes, sends its commands through the leader or a follower, and compares the nodes' digests.
 
   swarm_test.py                                     the fixed seeds that CI runs
   swarm_test.py --seeds 1000 --keep-going           seeds 1 to 1000, with a summary
   swarm_test.py --seeds 5000- --hours 8 --jobs 8    as many seeds as fit, from 5000 on
   swarm_test.py --seed 17 --verbose --keep          one seed, step by step; keeps its files
   swarm_test.py --embedded all                      every seed embeds the store
+  swarm_test.py --cluster all --seconds 300         every seed runs a cluster
 
 A seed sends the same commands every time, but threads race differently, so a rare finding may need
 --repeat. The parts are in the folder swarm:
@@ -27,6 +29,8 @@ A seed sends the same commands every time, but threads race differently, so a ra
   round, life             the course of a round and of a seed
   server, directory       the process; failed starts, aof-check and damage
   embedding               the host program, and the routes of its clients
+  cluster, members        the course of a seed with a cluster; its nodes
+  followers               what happens to a follower meanwhile
 """
 
 import argparse
@@ -47,6 +51,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from resp import ConnectionLost  # noqa: E402
 from server_process import add_server_argument, aof_check, built, server_under_test  # noqa: E402
+from swarm.cluster import ClusterLife, is_clustered  # noqa: E402
 from swarm.embedding import is_embedded  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
 from swarm.life import Life  # noqa: E402
@@ -54,7 +59,7 @@ from swarm.server import log_tail  # noqa: E402
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
-         "embedded": "some"}
+         "embedded": "some", "cluster": "some"}
 
 Result = collections.namedtuple("Result", "seed kind report counts")
 
@@ -79,6 +84,8 @@ def parse_options():
     parser.add_argument("--host", help="default: the swarm_host that was built with the server")
     parser.add_argument("--embedded", choices=("some", "all", "none"),
                         help="the seeds that embed the store (default: some)")
+    parser.add_argument("--cluster", choices=("some", "all", "none"),
+                        help="the seeds that run a cluster (default: some)")
     parser.add_argument("--seed", type=int, help="run this seed alone")
     parser.add_argument("--seeds", type=parse_seeds, help="N, A-B or A- (default: %s, or 1- with "
                         "a time limit)" % DEFAULT_SEEDS)
@@ -97,6 +104,12 @@ def parse_options():
     parser.add_argument("--memory-factor", type=float, help="multiplies the memory margin")
     parser.set_defaults(**KNOBS)
     options = parser.parse_args()
+    if options.cluster == options.embedded == "all":
+        parser.error("a seed cannot both embed the store and run a cluster")
+    if options.cluster == "all":
+        options.embedded = "none"
+    if options.embedded == "all":
+        options.cluster = "none"
     options.server = server_under_test(options)
     folder = os.path.dirname(options.server)
     beside = [os.path.join(folder, *path, "aof-check") for path in ((), ("..", "tools"))]
@@ -147,7 +160,7 @@ def find(life):
 def run_seed(seed, options):
     gc.disable()  # Looking through the model's many tuples would take a third of the time.
     folder = os.path.realpath(tempfile.mkdtemp(prefix="holdfast-swarm-"))
-    life = Life(seed, options, folder)
+    life = (ClusterLife if is_clustered(seed, options.cluster) else Life)(seed, options, folder)
     finding = None
     try:
         finding = find(life)
@@ -155,8 +168,10 @@ def run_seed(seed, options):
             return Result(seed, None, "", life.counts)
         lines = ["PROBLEM in seed %d (%s): %s" % (seed, finding.kind, finding),
                  "  repeat it: " + repeat_command(seed, options), "  what the seed did:",
-                 *("    " + line for line in life.history), "  the end of the server's log:",
-                 *("    " + line for line in log_tail(life.log_path))]
+                 *("    " + line for line in life.history)]
+        for path in filter(os.path.exists, life.log_paths()):
+            lines.append("  the end of %s:" % os.path.basename(path))
+            lines += ["    " + line for line in log_tail(path)]
         if options.keep:
             lines.append("  its files are in " + folder)
         return Result(seed, finding.kind, "\n".join(lines), life.counts)
@@ -207,11 +222,15 @@ def main():
             print(result.report, flush=True)
         if counts["seeds"] % 100 == 0:
             print("%d seeds so far" % counts["seeds"], flush=True)
-    print("%d seeds (%d embedded) in %.0f s (%.1f CPU seconds each): %d replies agreed with the "
-          "model, %d could not be checked, %d writes were refused"
-          % (counts["seeds"], counts["embedded"], time.monotonic() - started,
+    print("%d seeds (%d embedded, %d with a cluster) in %.0f s (%.1f CPU seconds each): %d replies "
+          "agreed with the model, %d could not be checked, %d writes were refused"
+          % (counts["seeds"], counts["embedded"], counts["clustered"], time.monotonic() - started,
              sum(os.times()[:4]) / counts["seeds"], counts["checked"], counts["unchecked"],
              counts["refused"]))
+    if counts["clustered"]:
+        print("in the clusters, %d nodes were killed and %d snapshots were installed; %d seeds "
+              "ended early after an unplanned election or snapshot"
+              % (counts["killed nodes"], counts["installed"], counts["interrupted"]))
     for kind, failed in sorted(found.items()):
         print("%-12s in %d: %s" % (kind, len(failed), " ".join(map(str, sorted(failed)))))
     print("FAILED" if found else "no findings")

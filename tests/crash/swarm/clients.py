@@ -112,7 +112,8 @@ def subscribers(round_):
     messages = [random_bytes(rng, log_uniform(rng, 1, 20_000)) for _ in range(40)]
     noise = [random_bytes(rng, 200_000)] * rng.choice((0, 40))
     round_.meanwhile(*([b"PUBLISH", b"news", message] for message in messages),
-                     *([b"PUBLISH", b"noise", message] for message in noise))
+                     *([b"PUBLISH", b"noise", message] for message in noise),
+                     to=round_.server.front)
     yield
     reader.awaited += len(messages)
     complete(reader, round_.server.bound_s)

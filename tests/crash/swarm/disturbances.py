@@ -83,7 +83,7 @@ def flush(round_):
     if round_.server.configuration["save"]:  # With rules for snapshots, a flush makes one.
         round_.durability.allow_snapshot()
     errand = round_.meanwhile(["FLUSHALL" if database is None else "FLUSHDB", mode],
-                              database=database or 0)
+                              database=database or 0, to=round_.server.front)
     round_.flush = errand, DATABASES if database is None else (database,)
     yield
     accepted("a flush", errand.reply)
@@ -117,6 +117,7 @@ def spill_everything(round_):
 def _reconfigure(round_, names):
     server = round_.server
     changes = {name: round_.rng.choice({**MAIN, **TUNING}[name]) for name in names}
+    changes.update({name: value for name, value in server.fixed.items() if name in changes})
     wanted = Configuration({**server.configuration, **changes})
     round_.allow(wanted)
     round_.life.note("CONFIG SET %s" % changes)

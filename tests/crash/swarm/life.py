@@ -17,8 +17,6 @@ from swarm.round import Killed, Round
 from swarm.server import Server
 from swarm.traffic import PATTERNS, Traffic, subset
 
-ROUNDS = 7
-RESTART_SHARE = 0.14
 SMALLEST_LIMIT = 8 * MB
 # These shares of the seeds have a giant collection. It tests most where pages can be evicted.
 GIANT_SHARE, GIANT_SHARE_WITH_PAGING = 0.1, 0.7
@@ -26,6 +24,9 @@ GIANT_SHARE, GIANT_SHARE_WITH_PAGING = 0.1, 0.7
 
 class Life:
     """Owns the server processes of a seed, and the folder with their directories."""
+
+    ROUNDS = 7
+    RESTART_SHARE = 0.14
 
     def __init__(self, seed, options, folder):
         self.seed, self.options, self.folder = seed, options, folder
@@ -54,17 +55,23 @@ class Life:
         if self.options.verbose:
             print("seed %d: %s" % (self.seed, text), flush=True)
 
+    def log_paths(self):
+        return [self.log_path]
+
     def run(self):
         self.note(self.traffic.describe())
         if self.embedded:
             self.note("the store is embedded in " + self.options.host)
-        os.mkdir(self.data_path)
+        os.makedirs(self.data_path, exist_ok=True)
         self._first_start()
-        for number in range(ROUNDS):
+        for number in range(self.ROUNDS):
             # Each round has its own random source, so a reply cannot shift later choices.
             self.rng = self.traffic.rng = random.Random("%d/%d" % (self.seed, number))
             self._round(number)
         self.rng = random.Random("%d/end" % self.seed)
+        self._finish()
+
+    def _finish(self):
         if self.rng.random() < 0.5:
             self._compare()
         else:
@@ -95,14 +102,14 @@ class Life:
                   if rng.random() < 0.25}
         if pattern is Traffic.read:  # A typical worker reads its data and then waits for a job.
             groups.setdefault("lanes", clients.workers_that_wait.__name__)
-        restarts = rng.random() < RESTART_SHARE
+        restarts = rng.random() < self.RESTART_SHARE
         kill_at = rng.random() if restarts and rng.random() < 0.6 else None
         plan = self.traffic.plan(pattern, rng.choice((1, 1, 2, 3, 4, 8)))
         self.note("round %d: %s on %d lanes%s%s" % (
             number, pattern.__name__, len(plan), "".join(", " + name for name in groups.values()),
             "" if kill_at is None else ", kill -9 at %.0f%%" % (100 * kill_at)))
         try:
-            Round(self, rng, plan).run([DISTURBANCES[name][1] for name in groups.values()], kill_at)
+            self._play(plan, [DISTURBANCES[name][1] for name in groups.values()], kill_at)
         except Killed:
             on_disk = self.durability.on_disk()
         else:
@@ -111,6 +118,9 @@ class Life:
             on_disk = self._end_process(clean=True)
         self.rng = random.Random("%d/%d/restart" % (self.seed, number))
         self._restart(on_disk)
+
+    def _play(self, plan, disturbances, kill_at):
+        Round(self, self.rng, plan).run(disturbances, kill_at)
 
     def _end_process(self, clean):
         """Returns the model of what the directory holds afterwards."""
@@ -178,7 +188,7 @@ class Life:
         server = self.server
         ceiling = MemoryCeiling(server.configuration["maxmemory"], memory_of(server.info("memory")),
                                 max(shape.bytes for shape in self.traffic.shapes), self.options)
-        check_contents(server, self.model)
+        check_contents(server.front, self.model)
         ceiling.check(server.info("memory"))
 
     def check_backup(self, model, in_place):

@@ -6,7 +6,7 @@ import time
 from swarm import invariants
 from swarm.connections import EVERYTHING, Connection, Lane, complete, exchange
 from swarm.contents import settle
-from swarm.finding import Finding, wait_until
+from swarm.finding import Finding
 from swarm.framing import GAVE_UP_WAITING, Request
 from swarm.model import DROPS_ALL
 from swarm.server import LONG_WORK_FACTOR
@@ -35,10 +35,11 @@ class Round:
         self.cleanup = contextlib.ExitStack()
         self.started_at = time.monotonic()
         depth = rng.choice((4, 16, 100, EVERYTHING))
-        self.lanes = [self._own(Lane(self.server, requests, database, depth))
+        self.lanes = [self.own(Lane(self.server.front, requests, database, depth))
                       for database, requests in plan]
         self.errands = []
         self.unread = []
+        self.observers = []  # Disturbances may add their own to those that watch the server.
         self.first_after_traffic = []  # Functions that run before the invariants are checked.
         self.refusals = self.server.configuration.refusals
         self.limits = [self.server.configuration["maxmemory"]]
@@ -47,25 +48,27 @@ class Round:
         self.flush = None  # An errand that empties databases, and their numbers.
         self.observed = rng.random() < 0.7  # INFO makes the server look keys up, which hides cases.
 
-    def _own(self, connection):
+    def own(self, connection):
+        """Closes the connection when the round ends."""
         self.cleanup.callback(connection.close)
         return connection
 
     def connect(self, invalidations=False):
         """A connection that is closed when the round ends."""
-        return self._own(Connection(self.server, invalidations))
+        return self.own(Connection(self.server.front, invalidations))
 
     def send_without_reading(self, commands):
         """Adds a client that sends commands when the traffic starts, and never reads a reply."""
         self.unread.append((self.connect(), [(b"CLIENT", b"NO-EVICT", b"OFF"), *commands]))
 
-    def meanwhile(self, *commands, database=0):
-        """Sends commands on a connection of their own at a random point of the traffic."""
+    def meanwhile(self, *commands, database=0, to=None):
+        """Sends commands on a connection of their own at a random point of the traffic.
+        In a cluster, they go to the leader unless `to` names another node."""
         errand = Errand(*([word if isinstance(word, bytes) else str(word).encode() for word in args]
                           for args in commands))
-        lane = Lane(self.server, [errand], database, delay=self.rng.uniform(0.01, 0.9))
+        lane = Lane(to or self.server, [errand], database, delay=self.rng.uniform(0.01, 0.9))
         lane.patience = LONG_WORK_FACTOR
-        self.errands.append(self._own(lane))
+        self.errands.append(self.own(lane))
         return errand
 
     def allow(self, configuration):
@@ -84,18 +87,22 @@ class Round:
             except Finding:  # The figures say most while the round's clients are still connected.
                 self.life.note("INFO then: " + self.server.figures())
                 raise
-        self._await_departures()
+        self.server.front.await_departures()
+        self.server.await_departures()
         invariants.check_writes_resume(self.server)
+
+    def bytes_under_way(self, paged):
+        """The size of the keys that the lanes and the idle clients may need at the same time."""
+        return self.idle_bytes + sum(max(request.paged_bytes if paged else request.bytes
+                                         for request in lane.requests) for lane in self.lanes)
 
     def _traffic(self, kill_at):
         server = self.server
-        under_way = sum(max(request.paged_bytes if self.evicts_any_page else request.bytes
-                            for request in lane.requests) for lane in self.lanes)
         ceiling = invariants.MemoryCeiling(
             max(self.limits) if all(self.limits) else 0,
-            invariants.memory_of(server.info("memory")), under_way + self.idle_bytes,
-            server.options)
-        observers = self._observers(ceiling) if self.observed else []
+            invariants.memory_of(server.info("memory")),
+            self.bytes_under_way(self.evicts_any_page), server.options)
+        observers = self.observers + (self._observers(ceiling) if self.observed else [])
         for connection, commands in self.unread:
             connection.send(commands)
         exchange(self.lanes + self.errands, server.bound_s, observers, kill_at)
@@ -116,10 +123,10 @@ class Round:
         invariants.check_memory_returns(server, self.idle_bytes)
 
     def _observers(self, ceiling):
-        return [self._own(invariants.Observer(
+        return [self.own(invariants.Observer(
                     self.server, (b"INFO", b"memory"),
                     lambda text: ceiling.check(invariants.parse_info(text)))),
-                self._own(invariants.Observer(
+                self.own(invariants.Observer(
                     self.server, invariants.PROBE,
                     lambda reply: invariants.check_probe(reply, self.refusals)))]
 
@@ -134,11 +141,3 @@ class Round:
             racing = {key for lane in self.lanes for request in lane.requests
                       for operation in request.operations for key in operation.keys}
             model.flush(databases, racing if errand.reply == b"OK" else model.states)
-
-    def _await_departures(self):
-        """Commands of a client that has left may still run until the server has noticed it."""
-        server = self.server
-        if not wait_until(lambda: server.info("clients")["connected_clients"] == "1",
-                          server.bound_s):
-            raise Finding("hang", "clients that left %.0f s ago are still connected:\n%s"
-                          % (server.bound_s, server.must("CLIENT", "LIST").decode()))

@@ -1,6 +1,5 @@
 """One process of the server under test, with a connection for administration."""
 
-import os
 import signal
 import socket
 import subprocess
@@ -32,6 +31,8 @@ class Server:
                                      start=False, ready_timeout_s=self.long_bound_s, tls=False)
         self.process.log_path = log_path
         self.client = None
+        self.front = self  # Clients that work on data connect to this server.
+        self.fixed = {}  # CONFIG SET cannot give these parameters another value.
 
     @property
     def port(self):
@@ -100,6 +101,12 @@ class Server:
             if info[field] != "ok":
                 raise Finding("snapshot", "%s is %s" % (field, info[field]))
 
+    def await_departures(self):
+        """Commands of a client that has left may still run until the server has noticed it."""
+        if not wait_until(lambda: self.info("clients")["connected_clients"] == "1", self.bound_s):
+            raise Finding("hang", "clients that left %.0f s ago are still connected:\n%s"
+                          % (self.bound_s, self.must("CLIENT", "LIST").decode()))
+
     def figures(self):
         """The fields of INFO that help to understand a finding, if the server still answers."""
         try:
@@ -150,7 +157,5 @@ class Server:
 
 
 def log_tail(path, lines=15):
-    if not os.path.exists(path):
-        return []
     with open(path, errors="replace") as log:
         return [line.rstrip()[:240] for line in log.readlines()[-lines:]]

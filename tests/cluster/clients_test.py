@@ -1,0 +1,216 @@
+#!/usr/bin/env python3
+"""Stock cluster clients and queue, lock and session libraries work across kill -9 of the leader.
+
+The programs in clients/ run side by side, with the packages that tests/libraries pins. Each knows
+only the address of one follower. A program repeats a step, such as a write or a job, and prints
+"step ok" or "step failed: REASON" for it. After every kill, all programs must succeed again while
+the old leader is still down. When its standard input ends, a program checks that nothing that was
+acknowledged is lost, and exits with 0.
+
+By default, only the programs run whose packages `tests/libraries/run --quick` installs.
+"""
+
+import argparse
+import collections
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+from dataclasses import dataclass
+
+from nodes import PATIENCE_S, TESTS, Cluster, wait_for
+
+sys.path.append(os.path.join(TESTS, "libraries"))
+
+import skips  # noqa: E402
+from bounded import end_group  # noqa: E402
+from cases import expect, run_cases, select_names  # noqa: E402
+from catalogue import CASES  # noqa: E402
+from installing import NotInstalled, install  # noqa: E402
+from server_process import REPOSITORY, add_server_argument, server_under_test  # noqa: E402
+
+LIBRARIES = {case.name: case for case in CASES}
+INSTALL_TIMEOUT_S = 600
+STEPS = 3  # A program has recovered when so many further steps have succeeded.
+
+
+@dataclass(frozen=True)
+class Program:
+    file: str
+    library: str  # The program uses the packages of this case of tests/libraries.
+    cluster_client: bool = False
+
+    @property
+    def name(self):
+        return os.path.splitext(self.file)[0]
+
+
+PROGRAMS = (
+    Program("redis_py_cluster.py", "redis-py lock", cluster_client=True),
+    Program("ioredis-cluster.js", "redlock", cluster_client=True),
+    Program("go_redis_cluster.go", "redis_rate", cluster_client=True),
+    Program("bullmq.js", "bullmq"),
+    Program("rq_jobs.py", "rq"),
+    Program("celery_jobs.py", "celery"),
+    Program("huey_jobs.py", "huey"),
+    Program("dramatiq_jobs.py", "dramatiq"),
+    Program("redlock.js", "redlock"),
+    Program("redis_py_lock.py", "redis-py lock"),
+    Program("connect-redis.js", "connect-redis"),
+    Program("flask_sessions.py", "flask-session"),
+)
+
+
+class Running:
+    """One program, in a process group of its own."""
+
+    def __init__(self, name, command, port, failovers, folder):
+        self.name, self.longest_recovery_s = name, 0
+        self.problem = None  # A program that has failed does not keep the others from being tested.
+        self.log_path = os.path.join(folder, name + ".log")
+        environment = {"REDIS_PORT": str(port), "REDIS_URL": "redis://127.0.0.1:%d/0" % port,
+                       "FAILOVERS": str(failovers)}
+        with open(self.log_path, "ab") as log:
+            self.process = subprocess.Popen(
+                command.arguments, env=os.environ | command.environment | environment,
+                stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True)
+
+    def output(self):
+        with open(self.log_path, encoding="utf-8", errors="replace") as log:
+            return log.read()
+
+    def successes(self):
+        return self.output().count("step ok\n")
+
+    def fail(self, problem):
+        self.problem = "%s %s" % (self.name, problem)
+        print("--- %s:\n%s" % (self.problem, self.output().replace("step ok\n", "")[-3000:]))
+        end_group(self.process.pid)
+
+    def wait_for_final_check(self):
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(PATIENCE_S)
+        if not self.problem and self.process.returncode != 0:
+            self.fail("does not pass its final check")
+
+    def summary(self):
+        reasons = collections.Counter(re.findall("step failed: (.{0,100})", self.output()))
+        return "  %-18s %5d steps succeeded, %d failed; the longest recovery took %.1f s%s" % (
+            self.name, self.successes(), reasons.total(), self.longest_recovery_s,
+            "".join("\n%8d %s" % (count, reason) for reason, count in reasons.most_common(3)))
+
+    def close(self):
+        end_group(self.process.pid)
+        self.process.stdin.close()
+        self.process.wait()
+
+
+def wait_for_progress(programs):
+    """Returns the seconds that each program needed for its next successful steps."""
+    goals = {each: each.successes() + STEPS for each in programs if not each.problem}
+    start, seconds = time.monotonic(), {}
+    while goals:
+        time.sleep(0.02)
+        waited = time.monotonic() - start
+        for program, goal in goals.items():
+            if program.successes() >= goal:
+                seconds[program] = waited
+            elif program.process.poll() is not None:
+                program.fail("has ended")
+            elif waited > PATIENCE_S:
+                program.fail("makes no progress")
+        goals = {each: goals[each] for each in goals if each not in seconds and not each.problem}
+    return seconds
+
+
+def fail_over(cluster, entry, programs):
+    """Kills the leader, which is not `entry`, and starts it again once the programs work."""
+    if cluster.leader() is entry:
+        cluster.transfer(cluster.others(entry)[0])
+    wait_for_progress(programs)
+    cluster.leader().kill()
+    for program, seconds in wait_for_progress(programs).items():
+        program.longest_recovery_s = max(program.longest_recovery_s, seconds)
+    cluster.settle()
+
+
+def lists_all_nodes(node):
+    return len(node.retry("CLUSTER", "SLOTS")[0][2:]) == 3
+
+
+def run_programs(options, commands, redirect, folder):
+    flags = ["--cluster-redirect", redirect]
+    with Cluster(options.server, folder, flags=flags, names=3) as cluster, \
+            contextlib.ExitStack() as stack:
+        entry = cluster.followers()[0]
+        wait_for("%s lists all nodes" % entry, lambda: lists_all_nodes(entry))
+        programs = [stack.enter_context(contextlib.closing(
+            Running(program.name, command, entry.port, options.failovers, folder)))
+            for program, command in commands.items()]
+        wait_for_progress(programs)
+        for _ in range(options.failovers):
+            fail_over(cluster, entry, programs)
+        for program in programs:
+            program.process.stdin.close()
+        for program in programs:
+            program.wait_for_final_check()
+            print(program.summary())
+        cluster.expect_equal_digests()
+    problems = [program.problem for program in programs if program.problem]
+    expect("; ".join(problems), not problems)
+
+
+def install_programs(options):
+    """Returns the command of each selected program."""
+    offered = [each for each in PROGRAMS if options.full or LIBRARIES[each.library].quick]
+    names = select_names([program.name for program in offered], options.only)
+    commands = {}
+    for program in (each for each in offered if each.name in names):
+        library = LIBRARIES[program.library]
+        try:
+            commands[program] = install(options.cache, INSTALL_TIMEOUT_S, library.language,
+                                        library.packages,
+                                        os.path.join(TESTS, "cluster", "clients", program.file))
+        except NotInstalled as reason:
+            skips.skip(program.name, str(reason))
+    return commands
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
+    add_server_argument(parser)
+    parser.add_argument("--full", action="store_true", help="run all programs, and more failovers")
+    parser.add_argument("--failovers", type=int, help="per cluster (1, or 10 with --full)")
+    parser.add_argument("--only", nargs="+", help="run the programs whose names contain these")
+    parser.add_argument("--cache", default=os.path.join(REPOSITORY, "build", "libraries"),
+                        help="where libraries are installed (default: %(default)s)")
+    options = parser.parse_args()
+    options.server = server_under_test(options)
+    options.failovers = options.failovers or (10 if options.full else 1)
+    return options
+
+
+def main():
+    options = parse_options()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The programs and nodes are ended.
+    commands = install_programs(options)
+    cluster_clients = {each: command for each, command in commands.items() if each.cluster_client}
+
+    def case_followers_forward(folder):
+        run_programs(options, commands, "forward", folder)
+
+    def case_followers_redirect(folder):
+        run_programs(options, cluster_clients, "moved", folder)
+
+    cases = [case_followers_forward] + ([case_followers_redirect] if cluster_clients else [])
+    failures = run_cases(cases, lambda case, folder: case(folder)) if commands else []
+    for failure in failures:
+        print("PROBLEM: %s" % failure)
+    return skips.exit_status(bool(failures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,46 @@
+// A library for LD_PRELOAD that makes a node's disk slow or full while the node runs.
+//
+// $HOLDFAST_DISK_FAULT names a symbolic link. If its target is a number, every sync takes that many
+// milliseconds longer. If it is "full", writes fail with ENOSPC. If it is "broken", syncs fail with
+// EIO. Without the link, the disk works as usual.
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+typedef struct {
+  char name[16];
+} Fault;
+
+static Fault CurrentFault(void) {
+  Fault fault = {{0}};
+  const char* link = getenv("HOLDFAST_DISK_FAULT");
+  if (link == NULL || readlink(link, fault.name, sizeof fault.name - 1) < 0) fault.name[0] = '\0';
+  return fault;
+}
+
+static int Sync(const char* function, int fd) {
+  const Fault fault = CurrentFault();
+  if (strcmp(fault.name, "broken") == 0) {
+    errno = EIO;
+    return -1;
+  }
+  const int delay_ms = atoi(fault.name);
+  if (delay_ms > 0) usleep((useconds_t)delay_ms * 1000);
+  return ((int (*)(int))dlsym(RTLD_NEXT, function))(fd);
+}
+
+int fsync(int fd) { return Sync("fsync", fd); }
+
+int fdatasync(int fd) { return Sync("fdatasync", fd); }
+
+ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {
+  if (strcmp(CurrentFault().name, "full") == 0) {
+    errno = ENOSPC;
+    return -1;
+  }
+  return pwritev2(fd, vectors, count, offset, 0);
+}

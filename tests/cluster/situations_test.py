@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Runs clusters of real processes through situations in which other replicated stores have failed.
+
+The numbered cases are the acceptance situations of the cluster's design. Every case is short by
+default, and then makes no claim about time. `--full` runs them at full length, which takes more
+than an hour, and also checks the failover time and that heavy work causes no election.
+"""
+
+import argparse
+import signal
+import sys
+import tempfile
+import time
+
+import nodes  # noqa: F401 (It extends the module path.)
+import operation_cases
+import peer_port_cases
+import recovery_cases
+import safety_cases
+import skips
+from cases import cases_in, run_cases
+from server_process import add_server_argument, server_under_test
+from stage import Stage
+
+CASES = [case for module in (safety_cases, recovery_cases, operation_cases, peer_port_cases)
+         for case in cases_in(vars(module))]
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
+    add_server_argument(parser)
+    parser.add_argument("--only", default="", help="run the cases whose names contain this")
+    parser.add_argument("--full", action="store_true", help="run the cases at full length")
+    parser.add_argument("--kills", type=int, help="for failover_time (2, or 100 with --full)")
+    parser.add_argument("--megabytes", type=int, help="for join_under_load (8, or 1024)")
+    parser.add_argument("--minutes", type=float, default=60, help="for situation 8 with --full")
+    options = parser.parse_args()
+    options.server = server_under_test(options)
+    return options
+
+
+def main():
+    options = parse_options()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The nodes and volumes are removed.
+    with tempfile.TemporaryDirectory(prefix="holdfast-clusters-") as shared_folder:
+        stage = Stage(options, shared_folder)
+
+        def run(case, folder):
+            start = time.monotonic()
+            try:
+                stage.run(case, folder)
+            finally:
+                print("%5.1f s  " % (time.monotonic() - start), end="")
+        try:
+            failures = run_cases(CASES, run, options.only)
+        finally:
+            stage.close()
+    for failure in failures:
+        print("PROBLEM: %s" % failure)
+    return skips.exit_status(bool(failures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

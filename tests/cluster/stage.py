@@ -1,0 +1,97 @@
+"""What the cases of situations_test.py run on: their options, their folder and shared clusters."""
+
+import contextlib
+import os
+
+from nodes import Cluster
+from cases import PROBLEMS
+
+
+class Stage:
+    def __init__(self, options, shared_folder):
+        self.options, self.binary, self.full = options, options.server, options.full
+        self.folder = None  # This is the present case's own folder.
+        self._shared_folder = shared_folder
+        self._shared = {}
+        self._cleanups = None
+        self._started = 0
+
+    def size(self, short, full):
+        return full if self.full else short
+
+    def run(self, case, folder):
+        self.folder = folder
+        with contextlib.ExitStack() as self._cleanups:
+            case(self)
+
+    def _new_cluster(self, parent, **options):
+        self._started += 1
+        return Cluster(self.binary, os.path.join(parent, "cluster-%d" % self._started), **options)
+
+    def own_cluster(self, **options):
+        """A cluster that ends with the case. The options are those of Cluster."""
+        return self.enter(self._new_cluster(self.folder, **options))
+
+    def shared_cluster(self, cuttable=False):
+        """Three healthy nodes without keys. They must have equal digests when the case ends."""
+        return self.enter(self._borrow(cuttable))
+
+    def enter(self, context):
+        """Enters a context that lasts until the end of the case."""
+        return self._cleanups.enter_context(context)
+
+    def defer(self, function, *arguments):
+        self._cleanups.callback(function, *arguments)
+
+    @contextlib.contextmanager
+    def _borrow(self, cuttable):
+        cluster = self._shared.pop(cuttable, None)
+        cluster = cluster or self._new_cluster(self._shared_folder, cuttable=cuttable).__enter__()
+        try:
+            yield cluster
+            cluster.settle()
+            cluster.expect_equal_digests()
+            cluster.leader().retry("FLUSHALL")
+            cluster.check_logs()
+        except BaseException:
+            cluster.close(failed=True)
+            raise
+        self._shared[cuttable] = cluster
+
+    def close(self):
+        with contextlib.ExitStack() as stack:
+            for cluster in self._shared.values():
+                stack.callback(cluster.close)
+
+
+@contextlib.contextmanager
+def configured(cluster, name, value):
+    """Sets a parameter on all nodes for a while. A node that restarts keeps the setting."""
+    original, flags = cluster.nodes[0].retry("CONFIG", "GET", name)[1], cluster.flags
+    cluster.flags = flags + ["--" + name, value]
+    for node in cluster.nodes:
+        node.retry("CONFIG", "SET", name, value)
+    yield
+    cluster.flags = flags
+    cluster.settle()
+    for node in cluster.nodes:
+        node.retry("CONFIG", "SET", name, original)
+
+
+def term_of(cluster):
+    return max(node.info().get("raft_term", 0) for node in cluster.running())
+
+
+def without_election(cluster, action, attempts=5):
+    """Runs steps that need a steady leader. They may fail only if a slow machine has caused an
+    election meanwhile, and are then repeated."""
+    for attempt in range(1, attempts + 1):
+        cluster.settle()
+        term = term_of(cluster)
+        try:
+            return action()
+        except PROBLEMS as problem:
+            cluster.settle().retry("SET", "a leader commits", attempt)
+            if attempt == attempts or term_of(cluster) == term:
+                raise
+            print("repeating after an election: %s" % problem, flush=True)

@@ -87,15 +87,17 @@ foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
   set_property(TEST ${name}.1 APPEND PROPERTY FAIL_REGULAR_EXPRESSION "${NO_TEST_RAN}")
 endforeach()
 
-foreach(name embed engine server)
+foreach(name cluster embed engine server)
   target_link_libraries(${name}_test PRIVATE engine_fixtures)
 endforeach()
+target_sources(cluster_test PRIVATE unit/engine/commands/command_fixture.cc)
 target_sources(embed_test PRIVATE unit/engine/thread_limit.cc)
 target_sources(server_test PRIVATE unit/engine/thread_limit.cc)
 # Some tests of the engine run an I/O thread.
 target_link_libraries(engine_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(commands_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(server_test PRIVATE holdfast_net holdfast_process OpenSSL::SSL)
+target_link_libraries(cluster_test PRIVATE holdfast_cluster holdfast_asio)
 # UBSan needs a free descriptor to check a virtual call on a type that it has not seen yet. Some of
 # these tests use up all descriptors, so it has to see their types in the tests' own code first.
 if(HOLDFAST_SANITIZE MATCHES undefined)
@@ -138,6 +140,7 @@ endif()
 
 add_subdirectory(released)
 include(suites.cmake)
+include(cluster/simulation.cmake)
 include(crash/swarm_host.cmake)
 
 # Compiles and runs the program that a page shows, which is its C++ block that begins with #include.

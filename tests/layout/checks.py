@@ -176,7 +176,8 @@ def check_headers(sources: list[Source]):
 def check_macros(sources: list[Source]):
     for source in sources:
         for match in re.finditer(r"^[ \t]*#[ \t]*define[ \t]+(\w+)", source.text, re.MULTILINE):
-            if not match.group(1).startswith("HF_"):
+            is_foreign = layers.FOREIGN_MACROS.get(str(source.path)) == match.group(1)
+            if not match.group(1).startswith("HF_") and not is_foreign:
                 yield (
                     f"{place(source, match)}: macro {match.group(1)}: "
                     "only HF_ macros, everything else is constexpr or a template"

@@ -179,10 +179,58 @@ LAYERS = (
     Layer("server/embed", (PUBLIC, "engine/*", "server/net")),
     # Knows sockets and parameters, neither commands nor the store.
     Layer("server/tls", (PUBLIC, "engine/config")),
+    # The replicated log of a node, which knows neither consensus nor sockets.
+    Layer("server/cluster/log", (PUBLIC, "aof", "engine/commands/cluster_node")),
+    # Consensus, and its connection to a store. It has no threads or sockets, so it can be simulated.
+    Layer("server/cluster/raft", (PUBLIC, "aof", "engine/*", "server/cluster/log")),
+    # A node's data directory, and the copying of checkpoints between nodes.
+    Layer(
+        "server/cluster/files",
+        (PUBLIC, "aof", "snapshot", "engine/*", "server/cluster/log", "server/cluster/raft/messages"),
+    ),
+    # The links between nodes.
+    Layer(
+        "server/cluster/peers",
+        (
+            PUBLIC,
+            "aof",
+            "engine/*",
+            "server/net",
+            "server/tls",
+            "server/cluster/log",
+            "server/cluster/raft/messages",
+        ),
+    ),
+    # A running node: its directory, its threads and its stores.
+    Layer(
+        "server/cluster/node",
+        (
+            PUBLIC,
+            "aof",
+            "snapshot",
+            "engine/*",
+            "server/net",
+            "server/tls",
+            "server/cluster/log",
+            "server/cluster/raft",
+            "server/cluster/files",
+            "server/cluster/peers",
+        ),
+    ),
+    # A node inside a host program.
+    Layer(
+        "server/cluster/embed",
+        (PUBLIC, "aof", "engine/*", "server/net", "server/tls", "server/embed", "server/cluster/*"),
+    ),
+    # The verbs of `holdfast-server cluster`.
+    Layer(
+        "server/cluster/cli",
+        (PUBLIC, "aof", "engine/*", "server/net", "server/tls", "server/process", "server/cluster/*"),
+    ),
     # main() hands the machine's file system to the store.
     Layer(
         "server",
-        (PUBLIC, "engine/*", "aof/posix_file_system", "server/net", "server/process"),
+        (PUBLIC, "engine/*", "aof/posix_file_system", "server/net", "server/process", "server/cluster/*"),
     ),
     Layer("tools", (PUBLIC, "aof", "snapshot", "engine/*")),
     # Programs as users write them.
@@ -226,7 +274,8 @@ THIRD_PARTY = (
     ThirdParty("GoogleTest", r"(gtest|gmock)/.*", CHECKING),
     ThirdParty("Google Benchmark", r"benchmark/.*", CHECKING),
     ThirdParty("LMDB and SQLite", r"(lmdb|sqlite3)\.h", ("bench",)),
-    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "server"), True),
+    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "server", "server/cluster/raft"), True),
+    ThirdParty("libraft", r"raft\.h", ("server/cluster/raft",), True),
     ThirdParty(
         "POSIX",
         r"(unistd|fcntl|dirent|glob|poll|pthread|sched|semaphore|signal|sysexits|syslog|termios|"
@@ -242,6 +291,7 @@ THIRD_PARTY = (
             "engine/embed",
             "server/*",
             "tools",
+            "docs/examples",
         ),
         True,
     ),
@@ -263,6 +313,9 @@ DISK_CALL_USERS = ("aof", *CHECKING)
 # Single files with a reason of their own.
 DISK_CALL_FILES = {"server/process/server_log.cc": "the operator's text log: no data depends on it"}
 
+# Macros that a foreign header needs, by the file that defines them around its #include.
+FOREIGN_MACROS = {"server/cluster/raft/libraft.cc": "static_assert"}
+
 FILE_LINES_MAX = 800
 TEST_FILE_LINES_MAX = 1200
 FILE_LINES_GOAL_P95 = 450
@@ -279,6 +332,7 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
     "memtable": ("memtable",),
     "snapshot": ("snapshot",),
     "engine/keyspace": ("engine/keyspace",),
+    "server/cluster": ("server/cluster/log", "server/cluster/raft"),
     # Only the listed files of these two folders are measured. Add the files of each new class here.
     "engine/execution": (
         "engine/execution/state",
@@ -293,6 +347,7 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
         "engine/execution/memory_admission.*",
         "engine/execution/park.*",
         "engine/execution/reject.*",
+        "engine/execution/role_gate.*",
         "engine/execution/replayer.*",
         "engine/execution/script_runner.*",
         "engine/execution/serve_overdue.*",

@@ -109,7 +109,8 @@ def check_options(pages: Pages, scripts: dict[str, str], parameters: set[str]) -
                 program, words = command.groups()
                 tail = program.split("/")[-1]
                 if tail in SERVERS:
-                    known = parameters
+                    # The verbs of `holdfast-server cluster` have two options of their own.
+                    known = parameters | ({"force-single", "node"} if "cluster" in words else set())
                 else:
                     said = options_text(BUILT.get(tail, program), scripts)
                     if said is None:

@@ -337,19 +337,22 @@ def case_bytes_written(fixture):
 
 
 def damage_table_files(server):
-    """The server is stopped meanwhile, so that no compaction replaces a file."""
+    """Returns the damaged files. The server is stopped meanwhile, so that it creates no others."""
+    damaged = set()
     os.kill(server.pid, signal.SIGSTOP)
     for path in glob.glob(os.path.join(server.folder, "live-tier", "*.sst")):
         with contextlib.suppress(FileNotFoundError), open(path, "r+b") as table:
             for offset in range(100_000, os.path.getsize(path) * 9 // 10, 400_000):
                 byte = os.pread(table.fileno(), 1, offset)
                 os.pwrite(table.fileno(), bytes([byte[0] ^ 0x10]), offset)
+                damaged.add(path)
     os.kill(server.pid, signal.SIGCONT)
+    return damaged
 
 
 def case_damaged_table_file(fixture):
     server, client, numbers = with_cold_collections(fixture)
-    damage_table_files(server)
+    damaged = damage_table_files(server)
     reads = {"HGET": lambda n: ["HGET", "hash", n], "LINDEX": lambda n: ["LINDEX", "list", n],
              "XRANGE": lambda n: ["XRANGE", "stream", n, n]}
     failed = {name: [] for name in reads}
@@ -369,12 +372,21 @@ def case_damaged_table_file(fixture):
         if {*range(number - 16, number + 48), numbers[-1]}.isdisjoint(failed["XRANGE"]):
             (_, entries), = client.must("XREAD", "COUNT", 20, "STREAMS", "stream", number)
             expect("XREAD gives the entries before the damage", len(entries) == 20)
-    for command in (["HGETALL", "hash"], ["LRANGE", "list", 0, -1], ["XRANGE", "stream", "-", "+"],
-                    ["HSET", "hash", failed["HGET"][0], "new"],
-                    ["LSET", "list", failed["LINDEX"][0], "new"]):
+    values = [value(number) for number in numbers]
+    for command, is_right in (
+            (["HGETALL", "hash"], lambda items: sorted(items[1::2]) == sorted(values)),
+            (["LRANGE", "list", 0, -1], lambda items: items == values),
+            (["XRANGE", "stream", "-", "+"], lambda items: [row[1][1] for row in items] == values),
+            (["HSET", "hash", failed["HGET"][0], "new"], lambda added: added == 0),
+            (["LSET", "list", failed["LINDEX"][0], "new"], lambda status: status == "OK")):
         reply = client.command(*command)
-        expect("%s is answered %.100r" % (command, reply),
-               isinstance(reply, ReplyError) and reply.startswith("IOERR"))
+        if isinstance(reply, ReplyError):
+            expect("%s is answered %.100r" % (command, reply), reply.startswith("IOERR"))
+            continue
+        # A compaction that had read its input before the damage replaces it with an intact file.
+        eventually("%s succeeds only because a damaged file was replaced" % command,
+                   lambda: not all(map(os.path.exists, damaged)))
+        expect("%s is answered %.100r" % (command, reply), is_right(reply))
 
 
 def case_cold_collection_limit(fixture):

@@ -53,6 +53,11 @@ list(APPEND TEST_FOLDERS ${CMAKE_CURRENT_SOURCE_DIR}/sim ${CMAKE_CURRENT_SOURCE_
 set(FIXTURE_SOURCES cold_store_fixture.cc engine_fixture.cc fake_cold_store.cc)
 list(TRANSFORM FIXTURE_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 set(assigned ${SIM_SOURCES} ${FIXTURE_SOURCES})
+if(NOT HOLDFAST_CLUSTER)
+  # These tests need libraft.
+  list(APPEND assigned ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/consensus_test.cc
+                       ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/embedded_node_test.cc)
+endif()
 holdfast_join(FIXTURE_SOURCES fixtures)
 add_library(engine_fixtures OBJECT ${FIXTURE_SOURCES})
 target_link_libraries(engine_fixtures PRIVATE holdfast_sim fmt::fmt GTest::gtest GTest::gmock)

@@ -1,0 +1,183 @@
+// Tests the workarounds for libraft that docs/cluster-design.md lists. One node gets the messages
+// of peers that the test plays. The simulation in tests/cluster covers whole clusters.
+#include "server/cluster/raft/consensus.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "tests/sim/simulated_file_system.h"
+#include "tests/unit/aof/log_fixture.h"
+
+namespace holdfast::cluster {
+namespace {
+
+class ConsensusTest : public testing::Test, public Network {
+ protected:
+  static constexpr NodeId kSelf = 1;
+  static constexpr NodeId kPeer = 2;
+  static constexpr NodeId kOther = 3;
+  static constexpr uint64_t kBase = 2;  // The node's snapshot ends at this entry, of term 1.
+  static constexpr uint64_t kTerm = 5;  // The node begins in this term.
+  static constexpr int64_t kTimeoutMs = 1000;
+
+  void Send(NodeId /*to*/, const Message& message) override { sent_.push_back(message); }
+  uint64_t QueuedBytes(NodeId /*to*/) const override { return 0; }
+  bool Connected(NodeId /*to*/) const override { return true; }
+
+  static Members Three(bool self_votes = true, bool others_vote = true) {
+    Members members;
+    members.Put({kSelf, self_votes, {"a", 1, 2}});
+    members.Put({kPeer, others_vote, {"b", 1, 2}});
+    members.Put({kOther, others_vote, {"c", 1, 2}});
+    return members;
+  }
+  static Entry Command() { return MakeEntry(kTerm, 0, "*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n"); }
+  static AppendEntries Heartbeat() { return {kTerm, kBase, 1, kBase}; }
+
+  // Opens the node, and lets the promise run out with which every node starts.
+  void Open(const Members& members = Three()) {
+    const RaftLogOptions options{.file_system = &disk_, .random = &random_, .directory = "/raft"};
+    disk_.SetContents("/raft/other", "");
+    ASSERT_TRUE(RaftLog::Reset(options, {kBase, 1, members}));
+    ASSERT_TRUE(VoteFile::Create(disk_, "/raft", {kTerm, 0}));
+    log_ = RaftLog::Open(options, kBase).value();
+    node_ = Consensus::Open({kSelf, &clock_, this, kTimeoutMs, 1}, *log_,
+                            VoteFile::Open(disk_, "/raft").value(), kBase)
+                .value();
+    clock_.AdvanceMs(kTimeoutMs);
+    node_->ReadClock();
+  }
+
+  void Pass(int64_t ms) {
+    constexpr int64_t kStepMs = 10;
+    for (; ms > 0; ms -= kStepMs) {
+      clock_.AdvanceMs(kStepMs);
+      node_->ReadClock();
+      while (log_->NeedsFlush()) ASSERT_TRUE(log_->Flush());
+      ASSERT_TRUE(node_->Advance());
+    }
+  }
+
+  // Returns the newest message of this type, and forgets all that were sent.
+  template <typename Type>
+  std::optional<Type> Take() {
+    std::optional<Type> newest;
+    for (const Message& message : std::exchange(sent_, {})) {
+      if (const auto* typed = std::get_if<Type>(&message)) newest = *typed;
+    }
+    return newest;
+  }
+
+  void WinPreVote() {
+    Pass(2 * kTimeoutMs);
+    ASSERT_TRUE(Take<RequestVote>().value().pre_vote);
+    ASSERT_TRUE(node_->Receive(kPeer, VoteResult{kTerm + 1, true, true}));
+    ASSERT_FALSE(Take<RequestVote>().value().pre_vote);
+    ASSERT_EQ(node_->term(), kTerm + 1);
+  }
+
+  sim::SimulatedFileSystem disk_;
+  aof::TestClock clock_;
+  aof::TestRandom random_{1};
+  std::vector<Message> sent_;
+  std::unique_ptr<RaftLog> log_;
+  std::unique_ptr<Consensus> node_;
+};
+
+TEST_F(ConsensusTest, ACandidateThatIsCutOffDoesNotRaiseItsTermAgain) {
+  Open();
+  WinPreVote();
+  Pass(10 * kTimeoutMs);
+  EXPECT_TRUE(Take<RequestVote>().value().pre_vote);
+  EXPECT_EQ(node_->term(), kTerm + 1);
+}
+
+TEST_F(ConsensusTest, ARefusedPreVoteCarriesTheVotersTerm) {
+  Open();
+  ASSERT_TRUE(node_->Receive(kPeer, RequestVote{2, kBase + 9, 1, /*pre_vote=*/true}));
+  const VoteResult result = Take<VoteResult>().value();
+  EXPECT_FALSE(result.granted);
+  EXPECT_EQ(result.term, kTerm);
+}
+
+TEST_F(ConsensusTest, AMemberVotesBeforeItKnowsThatItIsAVoter) {
+  Open(Three(/*self_votes=*/false));
+  ASSERT_TRUE(node_->Receive(kPeer, Heartbeat()));
+  const RequestVote request{kTerm + 1, kBase, 1};
+  ASSERT_TRUE(node_->Receive(kOther, request));
+  EXPECT_FALSE(Take<VoteResult>().value().granted) << "its leader is still alive";
+  Pass(2 * kTimeoutMs);
+  EXPECT_EQ(node_->leader(), 0U);
+  ASSERT_TRUE(node_->Receive(kOther, request));
+  EXPECT_TRUE(Take<VoteResult>().value().granted);
+}
+
+TEST_F(ConsensusTest, AFollowerVotesAtOnceWhenTheLeadersLinkHasEnded) {
+  Open();
+  ASSERT_TRUE(node_->Receive(kPeer, Heartbeat()));
+  node_->NoteLinkEnded(kPeer);
+  ASSERT_TRUE(node_->Receive(kOther, RequestVote{kTerm + 1, kBase, 1}));
+  EXPECT_TRUE(Take<VoteResult>().value().granted);
+}
+
+TEST_F(ConsensusTest, ASingleVoterBeginsANewTerm) {
+  Open(Three(/*self_votes=*/true, /*others_vote=*/false));
+  EXPECT_TRUE(node_->leads());
+  EXPECT_EQ(node_->term(), kTerm + 1);
+}
+
+TEST_F(ConsensusTest, AnAppendOfAnOldTermOnlyLearnsTheTerm) {
+  Open();
+  ASSERT_TRUE(node_->Receive(kPeer, AppendEntries{kTerm - 1, kBase, 1, kBase}));
+  const AppendResult result = Take<AppendResult>().value();
+  EXPECT_EQ(result.term, kTerm);
+  EXPECT_EQ(result.last_index, 0U);
+  EXPECT_EQ(node_->leader(), 0U);
+}
+
+TEST_F(ConsensusTest, AMessageMayBeginBeforeTheSnapshotAndChangeTheMembersInItsMiddle) {
+  Open();
+  Members two = Three();
+  two.Remove(kOther);
+  const std::vector<Entry> entries = {MakeEntry(1, 0, std::string(BarrierNote())), Command(),
+                                      MakeEntry(kTerm, 0, FormatMembersNote(two)), Command()};
+  ASSERT_TRUE(node_->Receive(kPeer, AppendEntries{kTerm, kBase - 1, 1, kBase, entries}));
+  Pass(1);
+  EXPECT_EQ(Take<AppendResult>().value().last_index, kBase + 3);
+  EXPECT_EQ(node_->members().members, two);
+  EXPECT_EQ(node_->core().uncommitted_members_index(), kBase + 2);
+}
+
+TEST_F(ConsensusTest, AnyContactWithTheLeaderPreventsAnElection) {
+  Open();
+  ASSERT_TRUE(node_->Receive(kPeer, Heartbeat()));
+  for (int round = 0; round < 10; ++round) {
+    Pass(kTimeoutMs / 2);
+    ASSERT_TRUE(node_->KeepAlive(kPeer));
+  }
+  EXPECT_FALSE(Take<RequestVote>());
+  EXPECT_EQ(node_->leader(), kPeer);
+}
+
+TEST_F(ConsensusTest, ALeaderGivesUpItsTermIfAFollowerHasLostEntries) {
+  Open();
+  WinPreVote();
+  ASSERT_TRUE(node_->Receive(kPeer, VoteResult{kTerm + 1, true, false}));
+  ASSERT_TRUE(node_->leads());
+  ASSERT_TRUE(node_->Submit(std::string(BarrierNote())));
+  Pass(1);
+  const uint64_t last = log_->last_index();
+  ASSERT_TRUE(node_->Receive(kPeer, AppendResult{kTerm + 1, 0, last}));
+  EXPECT_EQ(node_->commit_index(), last);
+  const Status lost = node_->Receive(kPeer, AppendResult{kTerm + 1, last, last - 1});
+  EXPECT_TRUE(!lost && lost.error().message.contains("has lost entries"));
+}
+
+}  // namespace
+}  // namespace holdfast::cluster

@@ -197,6 +197,16 @@ class TlsMesh final : public Mesh, IncomingLink::Owner, OutgoingLink::Owner {
     std::unique_ptr<IncomingLink> greeted = TakeUngreeted(link);
     if (!peers_.contains(hello.id) && peers_.size() >= kMostLinkedPeers)
       return LogIncomingProblem(link.remote_address(), "too many nodes are connected");
+    const auto known = peers_.find(hello.id);
+    if (known != peers_.end() && known->second.incoming &&
+        known->second.outgoing->address() != hello.address) {
+      incoming_log_.Write(
+          LogLevel::kWarning,
+          fmt::format("Node {} has connected from {} while its link from {} is still open. If two "
+                      "nodes run on copies of one directory, stop the copy at once",
+                      NodeIdText(hello.id), PeerEndpointText(hello.address),
+                      PeerEndpointText(known->second.outgoing->address())));
+    }
     peers_[hello.id].incoming = std::move(greeted);
     DialAt(hello.id, hello.address);
   }

@@ -297,6 +297,10 @@ TEST_F(MeshTest, ANewLinkReplacesTheOldOne) {
   auto second = DialB("a", opening);
   ASSERT_TRUE(RunUntil([&] { return b_.received.size() >= 2 && first->closed; }));
   EXPECT_TRUE(b_.ended.empty());
+  EXPECT_THAT(b_.log, testing::Not(HasSubstr("copies of one directory")));
+  const auto copy = DialB("a", EncodeGreeting({WireHello("a", b_.hello.address.peer_port)}));
+  ASSERT_TRUE(RunUntil([&] { return second->closed; }));
+  EXPECT_THAT(b_.log, HasSubstr("copies of one directory"));
 }
 
 TEST_F(MeshTest, SeedsAreIdentifiedAndMayIncludeTheNodeItself) {

@@ -56,6 +56,7 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
                   .executor = executor_,
                   .connections = connections_,
                   .parked = parked_,
+                  .dials = dials_,
                   .context = context,
                   .peer_tls = std::move(peer_tls),
                   .request_turn = [this] { RequestTurn(); }}),

@@ -26,6 +26,7 @@
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
+#include "server/net/dial_queue.h"
 #include "server/net/forwarder.h"
 #include "server/net/host_program.h"
 #include "server/net/inbox.h"
@@ -87,6 +88,7 @@ class EventLoop {
   // Each of these parts uses only the parts above it.
   Executor executor_;
   Inbox inbox_;
+  DialQueue dials_;
   ConnectionSet connections_;
   TlsHandshakes handshakes_;
   LogWaiters log_waiters_;

@@ -36,11 +36,14 @@ bool LeaderLink::Dial(const commands::LeaderView& leader) {
   HF_CHECK(twin_ == nullptr && !batch_);
   std::shared_ptr<const tls::Context> tls = parts_.peer_tls ? parts_.peer_tls() : nullptr;
   if (tls == nullptr) return false;
-  const TwinOpening opening{.cluster_id = parts_.store.services().cluster->cluster_id(),
-                            .client_address = connection_.PeerAddress()};
+  TwinOpening opening{.cluster_id = parts_.store.services().cluster->cluster_id(),
+                      .client_address = connection_.PeerAddress()};
   Twin::Listener& listener = *this;
-  twin_ = std::make_unique<Twin>(parts_.context, std::move(tls), leader, opening, listener);
-  asked_ns_ = parts_.store.clock().MonotonicNs();
+  twin_ = std::make_unique<Twin>(leader, listener);
+  ticket_.emplace(parts_.dials, parts_.store.clock().MonotonicNs(),
+                  [this, own_tls = std::move(tls), own_opening = std::move(opening)] {
+                    twin_->Dial(parts_.context, own_tls, own_opening);
+                  });
   return true;
 }
 
@@ -87,7 +90,7 @@ bool LeaderLink::CheckLeader(const commands::LeaderView& leader) {
   const int64_t now_ns = parts_.store.clock().MonotonicNs();
   if (twin_->IsOn(leader)) {
     const int64_t longest_ns = std::max(kTwinPatienceNs, LeaderWaitNs(parts_.store.config()));
-    if (now_ns - asked_ns_ < longest_ns) return false;
+    if (ticket_ && now_ns - ticket_->since_ns() < longest_ns) return false;
   } else {
     // The id means another client on another leader.
     if (leader.id != 0) connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
@@ -129,6 +132,8 @@ void LeaderLink::OnInputHandled(size_t pending_bytes) {
 void LeaderLink::OnNotice(const TwinNotice& notice) {
   using Kind = TwinNotice::Kind;
   if (notice.kind == Kind::kGreeting) {
+    parts_.dials.NoteOpened(parts_.store.clock().MonotonicNs());
+    ticket_.reset();
     sent_settings_ = {};
     UpdateSettings();
     connection_.session().shared.twin_id.store(notice.session_id, std::memory_order_relaxed);
@@ -240,6 +245,7 @@ void LeaderLink::Drop() {
 }
 
 void LeaderLink::Reset() {
+  ticket_.reset();
   twin_.reset();
   batch_.reset();
   deposed_ns_.reset();

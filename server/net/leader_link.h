@@ -20,6 +20,7 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/execution/executor.h"
 #include "engine/store.h"
+#include "server/net/dial_queue.h"
 #include "server/net/forwarded_batch.h"
 #include "server/net/leader_search.h"
 #include "server/net/peer_tls_source.h"
@@ -37,6 +38,7 @@ struct ForwardingParts {
   Executor& executor;
   ConnectionSet& connections;
   ParkedConnections& parked;
+  DialQueue& dials;
   asio::io_context& context;
   PeerTlsSource peer_tls;
   // Makes the loop run a turn soon, in which it serves the touched and resumed connections.
@@ -90,7 +92,8 @@ class LeaderLink final : private Twin::Listener {
   int fruitless_attempts_ = 0;  // So many batches in a row were lost without any reply.
   // These members describe the current twin.
   std::unique_ptr<Twin> twin_;
-  int64_t asked_ns_ = 0;  // The time at which it was dialled, or was sent its latest batch.
+  std::optional<DialQueue::Ticket> ticket_;  // It is held until the twin is open.
+  int64_t asked_ns_ = 0;                     // The time at which it was sent its latest batch.
   std::optional<int64_t> deposed_ns_;  // Since this time its node has not been the known leader.
   SessionSettings sent_settings_;
   bool tracking_ = false;

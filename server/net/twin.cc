@@ -7,11 +7,11 @@
 
 namespace holdfast::server {
 
-Twin::Twin(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
-           const commands::LeaderView& leader, const TwinOpening& opening, Listener& listener)
-    : listener_(listener), leader_id_(leader.id), term_(leader.term) {
-  stream_ = PeerStream::Dial(context, std::move(tls), leader.address.host, leader.address.peer_port,
-                             kTwinMark,
+void Twin::Dial(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
+                const TwinOpening& opening) {
+  HF_CHECK(stream_ == nullptr);
+  stream_ = PeerStream::Dial(context, std::move(tls), leader_.address.host,
+                             leader_.address.peer_port, kTwinMark,
                              {.on_open = [this] { stream_->Flush(); },
                               .on_data = [this](std::string_view bytes) { OnData(bytes); },
                               .on_drained = [] {},

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/commands/cluster_node.h"
 #include "server/net/peer_stream.h"
@@ -31,16 +32,19 @@ class Twin {
     virtual void OnBroken() = 0;
   };
 
-  Twin(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
-       const commands::LeaderView& leader, const TwinOpening& opening, Listener& listener);
+  Twin(commands::LeaderView leader, Listener& listener)
+      : listener_(listener), leader_(std::move(leader)) {}
   Twin(const Twin&) = delete;
   Twin& operator=(const Twin&) = delete;
 
+  // Begins to connect. It is called once.
+  void Dial(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
+            const TwinOpening& opening);
   // Whether the twin has sent its greeting. Nothing may be sent before that.
   bool open() const { return open_; }
   // Whether it was opened for this leader and term.
   bool IsOn(const commands::LeaderView& leader) const {
-    return leader.id == leader_id_ && leader.term == term_;
+    return leader.id == leader_.id && leader.term == leader_.term;
   }
   void SendSettings(const TwinPreamble& preamble);
   void SendBatch(const TwinPreamble& preamble, std::string requests);
@@ -50,8 +54,7 @@ class Twin {
   void Dispatch(ReplyScanner::Found found, std::string_view frame);
 
   Listener& listener_;
-  const uint64_t leader_id_;
-  const uint64_t term_;
+  const commands::LeaderView leader_;
   bool open_ = false;
   // OnData shares the scanner, and learns from its use count that the twin has been destroyed.
   const std::shared_ptr<ReplyScanner> scanner_ = std::make_shared<ReplyScanner>();

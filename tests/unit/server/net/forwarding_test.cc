@@ -1,12 +1,15 @@
 // The parts of forwarding that need no cluster. tests/cluster/forward_test.py covers the rest.
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "aof/format/request_parser.h"
+#include "server/net/dial_queue.h"
 #include "server/net/leader_search.h"
 #include "server/net/reply_scanner.h"
 #include "server/net/twin_protocol.h"
@@ -119,6 +122,29 @@ TEST(LeaderSearch, RetriesUntilItsDeadlineAndThenSparesTheRestOfThePipeline) {
   EXPECT_EQ(search.Next(none, 1, 2 * kWaitNs, kWaitNs), kGiveUp);
   EXPECT_EQ(search.Next(none, 2, 2 * kWaitNs, kWaitNs), kWait);
   EXPECT_EQ(search.wake_ns(), 3 * kWaitNs);
+}
+
+TEST(DialQueue, AdmitsInOrderAndExtendsThePatienceOnlyWhileTwinsOpen) {
+  constexpr size_t kMost = DialQueue::kMostAtOnce;
+  DialQueue queue;
+  std::vector<size_t> dialled;
+  std::deque<std::optional<DialQueue::Ticket>> tickets(kMost + 3);
+  for (size_t i = 0; i < tickets.size(); ++i)
+    tickets[i].emplace(queue, 10, [&dialled, i] { dialled.push_back(i); });
+  EXPECT_EQ(dialled.size(), kMost);
+  tickets[kMost].reset();  // This client leaves while it waits.
+  EXPECT_EQ(dialled.size(), kMost);
+  tickets[0].reset();  // This dial fails.
+  EXPECT_EQ(dialled.back(), kMost + 1);
+  EXPECT_EQ(tickets[kMost + 2].value().since_ns(), 10);
+  queue.NoteOpened(20);
+  EXPECT_EQ(tickets[kMost + 2].value().since_ns(), 20);
+  tickets[1].reset();
+  EXPECT_EQ(dialled.back(), kMost + 2);
+  queue.NoteOpened(30);
+  EXPECT_EQ(tickets[kMost + 2].value().since_ns(), 20);
+  EXPECT_EQ(tickets[2].value().since_ns(), 10);
+  EXPECT_EQ(dialled.size(), kMost + 2);
 }
 
 }  // namespace

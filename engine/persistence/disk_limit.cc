@@ -102,15 +102,20 @@ void DiskLimit::Follow() {
 }
 
 // The live tier comes first, so that a table which a checkpoint shares with it counts there.
+//
+// Of a node's Raft log, only the part after the newest snapshot counts, as with an AOF. The rest is
+// kept for other members, so neither a snapshot nor the deletion of keys would free it.
 void DiskLimit::Measure() {
   const std::lock_guard measuring(measuring_mutex_);
-  const std::string directories[] = {directory_.TierDirectory(), directory_.LogDirectory()};
+  const std::string logs = directory_.LogDirectory();
+  const std::string directories[] = {directory_.TierDirectory(), logs + "/raft", logs};
   const auto found = BytesInEach(directories);
   if (!found) return;
-  HF_CHECK(found->size() == 2);
+  HF_CHECK(found->size() == std::size(directories));
   const aof::LogFront* log = core_.log().writer();
-  const uint64_t zeros = log != nullptr ? log->Stats().filled_bytes : 0;
-  DiskUsage usage{.outside = found->back() - std::min(found->back(), zeros)};
+  const aof::LogStats stats = log != nullptr ? log->Stats() : aof::LogStats();
+  DiskUsage usage{.outside = found->back() - std::min(found->back(), stats.filled_bytes)};
+  if (core_.role() != nullptr) usage.outside += stats.current_bytes;
   usage.total = found->front() + usage.outside;
   if (tier_ != nullptr) {
     const snapshot::LiveTierLayout layout = tier_->live_tier().Layout();

@@ -32,6 +32,8 @@ Connection& ConnectionSet::Add(int fd, ConnectionAddresses addresses,
   auto owned = std::make_unique<Connection>(*this, fd, std::move(addresses), std::move(channel));
   commands::Session& session = owned->session();
   if (!owned->addresses().full_rights) acl::Begin(session, store_.core().users());
+  // A twin's client may have sent CLIENT NO-EVICT. The twin learns that with its first settings.
+  if (owned->addresses().twin) session.shared.no_evict.store(true, std::memory_order_relaxed);
   store_.clients().Add(session, store_.clock().MonotonicMs());
   const auto [place, is_new] = by_session_id_.emplace(session.id, std::move(owned));
   HF_CHECK(is_new);

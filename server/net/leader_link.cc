@@ -72,9 +72,13 @@ void LeaderLink::Send(ForwardedBatch batch) {
 
 void LeaderLink::UpdateSettings() {
   HF_DCHECK(!batch_);
+  if (!IsOpen()) return;
   const commands::Session& session = connection_.session();
-  // Any twin may be sent the invalidations of another one, whose form depends on the protocol.
-  const bool matters = Listens() || (IsOpen() && session.protocol != sent_settings_.protocol);
+  // Any twin may be evicted, or be sent the invalidations of another one, whose form depends on the
+  // protocol.
+  const bool matters =
+      Listens() || session.protocol != sent_settings_.protocol ||
+      session.shared.no_evict.load(std::memory_order_relaxed) != sent_settings_.no_evict;
   if (matters && SessionSettings::Of(session, parts_.store.config()) != sent_settings_)
     twin_->SendSettings(MakePreamble());
 }

@@ -63,7 +63,7 @@ class LeaderLink final : private Twin::Listener {
   // Gives the twin up if it is not on the leader or takes too long to open. A running batch gets
   // some time to finish. Returns true if the twin was given up, which may have closed the client.
   bool CheckLeader(const commands::LeaderView& leader);
-  // Tells a twin that sends messages on its own about a new protocol or user.
+  // Tells the twin about new settings that matter before its next batch.
   void UpdateSettings();
   // Ends the twin and its state without consequences for the client.
   void Reset();

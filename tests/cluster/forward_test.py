@@ -216,6 +216,25 @@ def case_lost_leader(_, leader, follower):
         same(idle.must("INCR", "n"), 4)
 
 
+def case_no_evict_protects_a_new_twin(_, leader, follower):
+    """While one protected client exceeds the limit, the leader evicts every other one at once."""
+    with leader.connect() as operator, leader.connect() as large, follower.connect() as client:
+        for each in (operator, large, client):
+            each.must("CLIENT", "NO-EVICT", "ON")
+        large.must("MULTI")
+        large.must("SET", "queued", b"x" * (1 << 20))
+        evicted = fields(operator.must("INFO", "stats"))["evicted_clients"]
+        operator.must("CONFIG", "SET", "maxmemory-clients", "256kb")
+        try:
+            same(client.command("INCR", "n"), 1)
+            with leader.connect():
+                wait_for("an unprotected client is evicted", lambda: evicted < fields(
+                    operator.must("INFO", "stats"))["evicted_clients"])
+            same(client.command("INCR", "n"), 2)
+        finally:
+            operator.must("CONFIG", "SET", "maxmemory-clients", 0)
+
+
 def case_no_leader(cluster, _, follower):
     """If each command of the pipeline waited, its replies would take more than ten minutes."""
     follower.must("CONFIG", "SET", "cluster-leader-wait-ms", 300)

@@ -245,13 +245,13 @@ SMALL_LOG = ["--cluster-log-retention", "1mb", "--auto-aof-rewrite-min-size", "1
 
 
 def expect_bounded_logs(stage, cluster):
-    """Overwrites a few keys. Nobody asks for a checkpoint."""
+    """Overwrites a few keys. Nobody asks for a checkpoint. The log is cut in segments of 16 MB."""
     megabytes = stage.size(24, 512)
     fill(cluster.leader(), megabytes, distinct=8)
 
     def is_short(node):
         cluster.leader().retry("SET", "tick", 1)
-        return node.info().get("raft_log_bytes", 1 << 60) < 12 * MEGABYTE
+        return node.info().get("raft_log_bytes", 1 << 60) < 20 * MEGABYTE
     for node in cluster.running():
         wait_for("the log of %s is cut after %d MB" % (node, megabytes), lambda: is_short(node))
 

@@ -13,6 +13,7 @@ import tempfile
 import time
 
 import nodes  # noqa: F401 (It extends the module path.)
+import feature_cases
 import operation_cases
 import peer_port_cases
 import recovery_cases
@@ -22,8 +23,8 @@ from cases import cases_in, run_cases
 from server_process import add_server_argument, server_under_test
 from stage import Stage
 
-CASES = [case for module in (safety_cases, recovery_cases, operation_cases, peer_port_cases)
-         for case in cases_in(vars(module))]
+MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases)
+CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 
 def parse_options():

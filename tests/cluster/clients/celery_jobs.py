@@ -7,6 +7,8 @@ from steps import URL, run_jobs
 from workers import start_worker
 
 app = Celery("celery_jobs", broker=URL, backend=URL)
+# Without this, the worker exits on any error reply, including UNCERTAIN.
+app.conf.broker_channel_error_retry = True
 
 
 @app.task(name="negate")

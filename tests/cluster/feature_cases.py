@@ -1,0 +1,89 @@
+"""Nodes together with modules, users, a disk limit and many clients."""
+
+import collections
+import os
+
+from nodes import is_error, wait_for
+from cases import expect
+from server_process import REPOSITORY
+from workload import MEGABYTE, expect_filled, fill, value_of
+
+MODULES = os.path.join(REPOSITORY, "tests", "modules")
+SHOP = os.path.join(MODULES, "shop.lua")
+
+
+def reopen_store_of(cluster, leader):
+    """Cuts the leader off while it has an uncommitted write, so that it must discard its store."""
+    reopens = leader.info()["raft_store_reopens"]
+    with leader.connect() as client:
+        cluster.links.isolate(leader)
+        client.send(b"SET uncommitted 1\r\n")
+        cluster.leader(cluster.others(leader))
+        wait_for("the store is reopened",
+                 lambda: leader.info().get("raft_store_reopens", 0) > reopens)
+    cluster.settle()
+
+
+def case_modules_and_users_outlive_a_store(stage):
+    cluster = stage.own_cluster(cuttable=True, flags=["--enable-module-command", "yes",
+                                                      "--module-directory", MODULES])
+    leader = cluster.leader()
+    leader.must("MODULE", "LOAD", SHOP)
+    leader.must("ACL", "SETUSER", "clerk", "on", ">secret", "~*", "+shop.total", "+get")
+    leader.retry("SET", "stock", 10)
+    # The log has the effects of a module's command, so the followers do not need the module.
+    expect("the module works", leader.must("SHOP.RESERVE", "stock", "basket", 3) == [7, 3])
+    cluster.expect_equal_digests()
+    reopen_store_of(cluster, leader)
+    cluster.transfer(leader)
+    with leader.connect() as client:
+        client.must("AUTH", "clerk", "secret")
+        expect("the module is still there", client.must("SHOP.TOTAL", "stock", "basket") == 10)
+        expect("the user is still restricted", is_error(client.command("DEL", "stock"), "NOPERM"))
+
+
+DISK_LIMIT = 12 * MEGABYTE
+VALUE_SIZE = 16 << 10
+LIMITED = ["--maxmemory", "4mb", "--max-disk", DISK_LIMIT]
+
+
+def case_max_disk_refuses_only_live_data(stage):
+    """The log that is kept for an absent member must not use up the limit."""
+    cluster = stage.own_cluster(flags=LIMITED)
+    cluster.followers()[0].kill()
+    leader = cluster.leader()
+    count = fill(leader, 2 * DISK_LIMIT // MEGABYTE, VALUE_SIZE, distinct=50)
+    expect_filled(leader, count, VALUE_SIZE)
+    numbers = iter(range(count, 4 * DISK_LIMIT // VALUE_SIZE))
+    with leader.connect() as client:
+        refused = next((number for number in numbers if is_error(client.command(
+            "SET", "fill:%d" % number, value_of(number, VALUE_SIZE)), "MAXDISK")), None)
+    expect("new data is refused in the end", refused)
+    expect("half of the limit is usable, not %d values" % refused,
+           refused * VALUE_SIZE > DISK_LIMIT // 2)
+    leader.retry("FLUSHALL")
+    wait_for("writes are accepted again", lambda: leader.command("SET", "key", "value") == "OK")
+    cluster.settle()
+    cluster.expect_equal_digests()
+
+
+def case_only_the_leader_drops_cold_keys(stage):
+    cluster = stage.own_cluster(flags=LIMITED + ["--max-disk-policy", "drop-coldest"])
+    leader = cluster.leader()
+    count = fill(leader, stage.size(16, 64), VALUE_SIZE)
+    wait_for("cold keys are dropped", lambda: leader.retry("DBSIZE") < count)
+    cluster.expect_equal_digests()
+    kept = leader.retry("DBSIZE")
+    expect("a quarter of the limit is usable, not %d values" % kept,
+           kept * VALUE_SIZE > DISK_LIMIT // 4)
+
+
+def case_many_clients_begin_to_forward_at_once(stage):
+    """Their handshakes together take longer than a command may wait for a leader."""
+    cluster = stage.shared_cluster()
+    follower = cluster.followers()[0]
+    clients = [stage.enter(follower.connect(timeout_s=300)) for _ in range(stage.size(300, 3000))]
+    for client in clients:
+        client.send(b"SET key value\r\n")
+    replies = collections.Counter(client.read_reply() for client in clients)
+    expect("all commands succeed: %s" % replies, set(replies) == {b"+OK\r\n"})

@@ -31,6 +31,7 @@ NOT_IN_SOURCES = {
     "log-always": "made of `log-` and the policy",
     "log-everysec": "the same",
     "log-no": "the same",
+    "broker_channel_error_retry": "a setting of Celery",
     "admin-config": "an example",
     "app-data": "an example",
     "holdfast_shared": "a target of CMake",

@@ -312,7 +312,7 @@ Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeA
                                  config.Text("dir")));
   }
   HF_CHECK(saved.hash_key && !saved.checkpoints.empty());
-  const NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, 0), .id = id};
+  NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, 0), .id = id};
   LogPoint base{
       .index = HF_TRY(ReadSnapshotIndex(files, config)), .term = kTermOfNewCluster, .members = {}};
   base.members.Put({.id = id, .votes = true, .address = address});
@@ -371,9 +371,9 @@ Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddr
                                  config.Text("dir")));
   }
   const auto log = HF_TRY(OpenLogForRecovery(parts, snapshot_index));
-  const NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, mark.cluster_id),
-                              .group_id = mark.group_id,
-                              .id = id};
+  NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, mark.cluster_id),
+                        .group_id = mark.group_id,
+                        .id = id};
   HF_TRY_STATUS(
       WriteNodeFile(files, config, {.identity = identity, .recovered_from = mark.cluster_id}));
   HF_TRY_STATUS(AppendSoleMember(parts, *log, {.id = id, .votes = true, .address = address}));

@@ -80,7 +80,7 @@ class SnapshotSender::OpenCheckpoint {
 };
 
 Chunk SnapshotSender::Answer(NodeId from, const ChunkRequest& request) {
-  const Chunk gone{
+  Chunk gone{
       .snapshot_index = request.snapshot_index, .file = request.file, .offset = request.offset};
   Chunk chunk = gone;
   const Status filled = Fill(from, chunk);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures collections that are larger than memory, in Holdfast and optionally in Kvrocks.
+"""Measures data sets that are larger than memory, in Holdfast and optionally in Kvrocks.
 
   bench/beyond_memory.py --kvrocks PATH              runs all workloads for 5 rounds
   bench/beyond_memory.py --baseline OLD --only hget  compares with another build of Holdfast
@@ -11,10 +11,11 @@ batches of 16 commands, and values and members are JSON documents of 256 bytes. 
 miss ends the benchmark. Each data set is filled once, in new servers, and shared by its workloads.
 
 Holdfast runs with `maxmemory 64mb` and `appendfsync everysec`. Kvrocks has no memory limit, so it
-gets a block cache of 32 MB, which also holds indexes and filters, and two write buffers of 8 MB for
-each column family. Lists, streams and hashes write to two column families, which makes 64 MB in
-all. Sorted sets write to three, so they may use 16 MB more. Kvrocks gets LZ4 compression, which by
-default it applies from level 2 on, and it does not sync its log. The kernel's page cache is not
+gets a block cache of 32 MB, which also holds indexes and filters, and two write buffers for each
+column family. They have 16 MB for strings and small hashes, whose data goes to one column family,
+and 8 MB for large collections, which write to two. That makes 64 MB in all. Sorted sets write to
+three, so they may use 16 MB more. Kvrocks gets one worker for each core and LZ4 compression, which
+by default it applies from level 2 on, and it does not sync its log. The kernel's page cache is not
 limited, so most reads do not reach the device. A redis-server can be given as --server or
 --baseline, and runs without a memory limit.
 
@@ -51,7 +52,7 @@ WITH_LZ4 = "Holdfast, LZ4"
 
 KVROCKS_FLAGS = ["--rocksdb.block_cache_size", "32",
                  "--rocksdb.cache_index_and_filter_blocks", "yes",
-                 "--rocksdb.write_buffer_size", "8",
+                 "--workers", str(os.cpu_count()),
                  "--rocksdb.max_write_buffer_number", "2",
                  "--rocksdb.compression", "lz4",
                  "--log-dir", "stdout"]
@@ -62,9 +63,22 @@ class DataSet(NamedTuple):
     elements_per_key: int  # --scale multiplies this number.
     fill: str  # The fill gets a row in the table if it is one of the workloads.
     workloads: dict[str, str]  # These names and titles are in the order in which they must run.
+    write_buffer_mb: int = 8  # This is the size of one of Kvrocks's write buffers.
 
 
+# A workload whose name has this ending sends one command at a time.
+UNPIPELINED = "-unpipelined"
+
+# In the first two data sets, each element is a key.
 DATA_SETS = [
+    DataSet(1, 1_200_000, "fill-strings", {
+        "fill-strings": "SET of new keys, up to {size} strings",
+        "zipf": "90% GET and 10% SET, Zipf 0.99 over {size} strings",
+        "get": "GET, uniform over {size} strings",
+        "get" + UNPIPELINED: "GET without a pipeline, uniform over {size} strings",
+        "set": "SET, uniform over {size} strings"}, write_buffer_mb=16),
+    DataSet(1, 120_000, "fill-small-hashes", {
+        "hset-small": "HSET, uniform over {size} hashes of 10 fields"}, write_buffer_mb=16),
     DataSet(1, 800_000, "rpush", {
         "rpush": "RPUSH to one list, up to {size} items",
         "rpush-lpop": "RPUSH and LPOP on a list of {size} items"}),
@@ -109,9 +123,10 @@ def progress(text: str) -> None:
 class Server:
     """A server that is suspended except during its turns."""
 
-    def __init__(self, name: str, binary: str, folder: str, load_program: str) -> None:
+    def __init__(self, name: str, binary: str, folder: str, load_program: str,
+                 data: DataSet) -> None:
         if name == "Kvrocks":
-            flags = KVROCKS_FLAGS
+            flags = [*KVROCKS_FLAGS, "--rocksdb.write_buffer_size", str(data.write_buffer_mb)]
         else:
             flags = logged("everysec", [] if is_redis(binary) else ["--maxmemory", MEMORY_BYTES])
         if name == WITH_LZ4:
@@ -137,10 +152,12 @@ class Server:
             file.write("5")
 
     def run(self, work: str, elements: int, seconds: float, commands: int = 0,
-            clients: int = CLIENTS, batch: int = BATCH) -> Sample:
+            clients: int = CLIENTS, batch: int = BATCH, filled: int = 0) -> Sample:
+        if work.endswith(UNPIPELINED):
+            work, batch = work.removesuffix(UNPIPELINED), 1
         self.loads += 1  # Each load has its own seed, so it does not repeat the previous one.
         words = [self.load_program, self.process.port, work, clients, batch, elements, commands,
-                 seconds, self.loads]
+                 seconds, self.loads, filled]
         self.reset_peak_rss()
         cpu, written = self.process.cpu_seconds(), self.written_bytes()
         with self.turn():
@@ -178,13 +195,13 @@ class Server:
 
 
 @contextlib.contextmanager
-def started(arguments: argparse.Namespace) -> Iterator[list[Server]]:
+def started(arguments: argparse.Namespace, data: DataSet) -> Iterator[list[Server]]:
     with contextlib.ExitStack() as stack:
         servers = []
         for name, binary in arguments.binaries.items():
             folder = stack.enter_context(
                 tempfile.TemporaryDirectory(prefix="holdfast-bench-", dir=arguments.dir))
-            servers.append(Server(name, binary, folder, arguments.load_program))
+            servers.append(Server(name, binary, folder, arguments.load_program, data))
             stack.callback(servers[-1].process.kill)
         yield servers
 
@@ -206,12 +223,13 @@ def fill(arguments: argparse.Namespace, servers: list[Server], data: DataSet,
     parts: dict[str, list[Sample]] = {server.name: [] for server in servers}
     rounds = min(arguments.rounds, elements)
     for number in range(rounds):
-        commands = elements * (number + 1) // rounds - elements * number // rounds
+        filled = elements * number // rounds
+        commands = elements * (number + 1) // rounds - filled
         for server in in_turn(servers, number):
             own = parts[server.name]
             if not any(part.out_of_time for part in own):
                 left = limit - sum(part.seconds for part in own)
-                own.append(server.run(data.fill, elements, left, commands))
+                own.append(server.run(data.fill, elements, left, commands, filled=filled))
     return {name: combined(own) for name, own in parts.items()}
 
 
@@ -254,7 +272,7 @@ def run_data_set(arguments: argparse.Namespace, data: DataSet) -> Iterator[list[
         return
     size = max(10, round(data.elements_per_key * arguments.scale))
     elements = data.keys * size
-    with started(arguments) as servers:
+    with started(arguments, data) as servers:
         fills = fill(arguments, servers, data, elements)
         for name, sample in fills.items():
             progress("%s, %s: the fill %s %.1f s, with a peak RSS of %.0f MB and %.0f MB written"
@@ -284,7 +302,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--lz4", action="store_true",
                         help="adds a Holdfast with the codec that Kvrocks gets")
     parser.add_argument("--scale", type=float, default=1,
-                        help="multiplies the size of each collection (default: 1)")
+                        help="multiplies the size of each data set (default: 1)")
     parser.add_argument("--seconds", type=float, default=2,
                         help="length of one server's turn (default: 2)")
     parser.add_argument("--rounds", type=int, default=5, help="turns of each server (default: 5)")
@@ -331,11 +349,11 @@ def main() -> None:
             for row in run_data_set(arguments, data):
                 rows.append(row)
     finally:  # The finished rows are printed even if a later workload fails.
-        table("Collections beyond memory, %d clients, %d commands a batch" % (CLIENTS, BATCH),
+        table("Data beyond memory, %d clients, %d commands a batch" % (CLIENTS, BATCH),
               ["Workload", "Server", "Commands/s", "Ratio to Kvrocks", "CPU us/command", "p99 ms",
                "Peak RSS MB", "Bytes written/command"], rows)
     print("\nFigures are medians of %d rounds of %g s, and peak RSS is the highest of any round. "
-          "The RPUSH row covers one whole fill." % (arguments.rounds, arguments.seconds))
+          "A fill's row covers the whole fill." % (arguments.rounds, arguments.seconds))
 
 
 if __name__ == "__main__":

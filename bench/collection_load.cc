@@ -1,11 +1,12 @@
 // The load generator of bench/beyond_memory.py. Each client sends a batch of commands, waits for
 // all of the replies and checks them, and then sends its next batch.
 //
-//   collection_load PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED
+//   collection_load PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED]
 //
 // WORK is a name in kWorks. ELEMENTS is the size of the data set. The load ends after COMMANDS
 // commands or SECONDS seconds, whichever comes first; COMMANDS may be 0 for no limit. A WORK that
-// starts with "fill" needs one client, and ends when it has added all elements.
+// starts with "fill" ends when it has added all elements, and skips the first FILLED of them. The
+// fill of a stream needs one client.
 //
 // The output is one line: the number of commands, the elapsed seconds, the p99 latency in seconds,
 // and 1 if the time ran out or else 0. A latency runs from sending a batch to reading the reply.
@@ -20,6 +21,7 @@
 #include <array>
 #include <charconv>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -35,6 +37,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr size_t kValueBytes = 256;
 constexpr uint64_t kHashes = 240;
+constexpr uint64_t kFieldsOfSmallHash = 10;
 constexpr uint64_t kRangeLength = 10;
 constexpr uint64_t kElementsPerFillCommand = 100;
 constexpr int kReplyTimeoutMs = 120'000;
@@ -105,6 +108,28 @@ class Document {
   std::array<char, kValueBytes> bytes_;
 };
 
+// Draws ranks from 0 to count - 1 with a Zipf exponent of 0.99, by inverting the integral of the
+// density.
+class Zipf {
+ public:
+  explicit Zipf(uint64_t count)
+      : count_(count),
+        first_(std::pow(0.5, kPower)),
+        last_(std::pow(static_cast<double>(count) + 0.5, kPower)) {}
+
+  uint64_t Rank(uint64_t random) const {
+    const double share = std::ldexp(static_cast<double>(random), -64);
+    const double rank = std::pow(first_ + share * (last_ - first_), 1 / kPower);
+    return std::clamp<uint64_t>(static_cast<uint64_t>(std::llround(rank)), 1, count_) - 1;
+  }
+
+ private:
+  static constexpr double kPower = 1 - 0.99;
+  const uint64_t count_;
+  const double first_;
+  const double last_;
+};
+
 // The reply that a command must get.
 struct Expected {
   char type;            // The first byte of the reply. A null reply is never accepted.
@@ -115,10 +140,34 @@ struct Expected {
 // Generates commands. Each public method that returns Expected appends one command to output().
 class Commands {
  public:
-  Commands(uint64_t elements, uint64_t seed) : elements_(elements), random_(NextRandom(seed)) {}
+  Commands(uint64_t elements, uint64_t seed, uint64_t filled)
+      : elements_(elements), zipf_(elements), random_(NextRandom(seed)), added_(filled) {}
 
   std::string& output() { return output_; }
   bool filled() const { return added_ == elements_; }
+
+  Expected FillStrings() { return SetString(added_++); }
+  Expected GetAnyString() { return GetString(Below(elements_)); }
+  Expected SetAnyString() { return SetString(Below(elements_)); }
+  Expected UsePopularString() {
+    // The factor is a prime that scatters the popular keys, so that they were not added together.
+    const uint64_t element = zipf_.Rank(NextRandom(random_)) * 2'654'435'761 % elements_;
+    return Below(10) == 0 ? SetString(element) : GetString(element);
+  }
+
+  Expected FillSmallHashes() {
+    Append({"HSET", "hash:" + std::to_string(added_++)}, 2 * kFieldsOfSmallHash);
+    for (uint64_t i = 0; i < kFieldsOfSmallHash; ++i) {
+      AppendArgument("field:" + std::to_string(i));
+      AppendArgument(NewDocument().text());
+    }
+    return {':', 0, kFieldsOfSmallHash};
+  }
+  Expected OverwriteFieldOfSmallHash() {
+    Append({"HSET", "hash:" + std::to_string(Below(elements_)),
+            "field:" + std::to_string(Below(kFieldsOfSmallHash)), NewDocument().text()});
+    return {':', 0, 0};
+  }
 
   Expected Push() {
     Append({"RPUSH", "list", NewDocument().text()});
@@ -195,6 +244,15 @@ class Commands {
   uint64_t RangeStart() { return Below(elements_ - kRangeLength + 1); }
   Document NewDocument() { return Document(NextRandom(random_)); }
 
+  Expected GetString(uint64_t element) {
+    Append({"GET", "key:" + std::to_string(element)});
+    return {'$', 1};
+  }
+  Expected SetString(uint64_t element) {
+    Append({"SET", "key:" + std::to_string(element), NewDocument().text()});
+    return {'+', 0};
+  }
+
   uint64_t fields_per_hash() const {
     if (elements_ % kHashes != 0) Die("ELEMENTS must be a multiple of the number of hashes");
     return elements_ / kHashes;
@@ -217,8 +275,9 @@ class Commands {
   }
 
   const uint64_t elements_;
+  const Zipf zipf_;
   uint64_t random_;
-  uint64_t added_ = 0;
+  uint64_t added_;
   uint64_t turn_ = 0;
   std::string output_;
 };
@@ -229,6 +288,12 @@ struct Work {
 };
 
 constexpr auto kWorks = std::to_array<Work>({
+    {"fill-strings", &Commands::FillStrings},
+    {"zipf", &Commands::UsePopularString},
+    {"get", &Commands::GetAnyString},
+    {"set", &Commands::SetAnyString},
+    {"fill-small-hashes", &Commands::FillSmallHashes},
+    {"hset-small", &Commands::OverwriteFieldOfSmallHash},
     {"rpush", &Commands::Push},
     {"rpush-lpop", &Commands::PushOrPop},
     {"fill-stream", &Commands::FillStream},
@@ -255,7 +320,10 @@ bool ScanValue(std::string_view input, Reply& reply) {
   if (type != ':' && type != '$' && type != '*') {
     const size_t line_end = input.find('\r', reply.end);
     if (line_end == std::string_view::npos) return false;
-    Die("the server replied " + std::string(input.substr(reply.end, line_end - reply.end)));
+    const std::string_view line = input.substr(reply.end, line_end - reply.end);
+    if (line != "+OK") Die("the server replied " + std::string(line));
+    reply.end = line_end + 2;
+    return reply.end <= input.size();
   }
   // A range has dozens of lines, so each is parsed in one pass, without a search for its end.
   int64_t number = 0;
@@ -347,12 +415,13 @@ struct Options {
   uint64_t commands;
   double seconds;
   uint64_t seed;
+  uint64_t filled;
 };
 
 class Load {
  public:
   explicit Load(const Options& options)
-      : options_(options), commands_(options.elements, options.seed) {
+      : options_(options), commands_(options.elements, options.seed, options.filled) {
     for (size_t i = 0; i < options.clients; ++i)
       polled_.push_back({clients_.emplace_back(options.port).socket(), POLLIN, 0});
   }
@@ -399,7 +468,8 @@ class Load {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 9) Die("usage: PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED");
+  if (argc != 9 && argc != 10)
+    Die("usage: PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED]");
   const auto work = std::ranges::find(kWorks, std::string_view(argv[2]), &Work::name);
   if (work == kWorks.end()) Die("there is no work named " + std::string(argv[2]));
   const Options options{.port = Parse<uint16_t>(argv[1]),
@@ -409,9 +479,11 @@ int main(int argc, char** argv) {
                         .elements = Parse<uint64_t>(argv[5]),
                         .commands = Parse<uint64_t>(argv[6]),
                         .seconds = Parse<double>(argv[7]),
-                        .seed = Parse<uint64_t>(argv[8])};
+                        .seed = Parse<uint64_t>(argv[8]),
+                        .filled = argc == 10 ? Parse<uint64_t>(argv[9]) : 0};
   if (options.clients == 0 || options.batch == 0) Die("CLIENTS and BATCH must be at least 1");
   if (options.elements < kRangeLength) Die("ELEMENTS is smaller than one range");
+  if (options.filled >= options.elements) Die("FILLED must be smaller than ELEMENTS");
   Load(options).Run();
   return 0;
 }

@@ -3,15 +3,20 @@
 
   bench/hit_ratio.py [TRACES]     a folder of NAME.u64.zst (default: $HOLDFAST_TRACES, ../shared/traces)
   bench/hit_ratio.py --shards 1   one shard instead of as many (up to 256) as have 64 entries each
+  bench/hit_ratio.py --also P2.lis.zst P12.lis.zst --policies s3fifo exact
+                                  adds traces in the format of the ARC paper, or as NAME.u64.zst
 
 Runs build/bench/bench/hit_ratio_bench: the engine's own policy code on its tables, every entry one
-unit. The columns beside are measured elsewhere on the same traces: exact LRU, Redis's LRU with 5 and
-10 samples, its LFU at 1,000 and 10,000 requests a second, S3-FIFO with exact lists, and what knowing
-the future would give. Bars of allkeys-s3fifo: a mean of 60.0, no cell a point below exact LRU or the
-best of Redis's, corda-vault at least 33.0.
+unit. The policy `exact` is the published S3-FIFO, and `baseline` is allkeys-s3fifo in the program
+that --baseline names. The columns beside are measured elsewhere on the same traces: exact LRU,
+Redis's LRU with 5 and 10 samples, its LFU at 1,000 and 10,000 requests a second, S3-FIFO with exact
+lists, and what knowing the future would give. Bars of allkeys-s3fifo: a mean of 60.2, no cell a point
+below exact LRU or the best of Redis's, corda-vault at least 33.0, and on the traces of --also no cell
+two points below the exact algorithm.
 """
 
 import argparse
+import array
 import os
 import shutil
 import subprocess
@@ -46,20 +51,49 @@ KNOWN = {
              (91.77, 91.72, 91.77, 91.23, 91.46, 92.17, 93.94),
              (93.38, 93.39, 93.39, 93.22, 93.17, 93.26, 94.80)),
 }
-POLICIES = ("s3fifo", "lru", "lfu", "random")
-MEAN_BAR, BELOW_BAR, VAULT_BAR = 60.0, 1.0, 33.0
+POLICIES = ("s3fifo", "exact", "lru", "lfu", "random")
+MEAN_BAR, BELOW_BAR, VAULT_BAR, BELOW_EXACT_BAR = 60.2, 1.0, 33.0, 2.0
 
 
-def measure(program, path, shards):
-    """{(policy, size): ratio} of one trace."""
-    decoder = subprocess.Popen(["zstd", "-dcq", path], stdout=subprocess.PIPE)
-    command = [program] + (["--shards", str(shards)] if shards else []) + \
-        list(POLICIES) + ["--"] + list(SIZES)
-    run = subprocess.run(command, stdin=decoder.stdout, capture_output=True, text=True, check=True)
-    if decoder.wait() != 0:
-        sys.exit("%s does not decode" % path)
-    lines = (line.split() for line in run.stdout.splitlines())
-    return {(policy, size): float(ratio) for policy, size, _, ratio in lines}
+def read_trace(path: str) -> bytes:
+    """Returns the key numbers. A line of an ARC trace starts with a block and a count of blocks."""
+    data = subprocess.run(["zstd", "-dcq", path], stdout=subprocess.PIPE, check=True).stdout
+    if path.endswith(".u64.zst"):
+        return data
+    numbers: dict[int, int] = {}
+    trace = array.array("Q")
+    for line in data.splitlines():
+        first, count = map(int, line.split()[:2])
+        trace.extend(numbers.setdefault(block, len(numbers)) for block in range(first, first + count))
+    return trace.tobytes()
+
+
+def measure(arguments: argparse.Namespace, path: str) -> dict[tuple[str, str], float]:
+    """Returns the hit ratios of one trace by policy and size."""
+    trace = read_trace(path)
+    shards = ["--shards", str(arguments.shards)] if arguments.shards else []
+    ratios = {}
+    for policy in arguments.policies:
+        words = [arguments.baseline, *shards, "s3fifo"] if policy == "baseline" else [
+            arguments.program, *shards, policy]
+        run = subprocess.run([*words, "--", *SIZES], input=trace, stdout=subprocess.PIPE, check=True)
+        for line in run.stdout.decode().splitlines():
+            _, size, _, ratio = line.split()
+            ratios[policy, size] = float(ratio)
+    return ratios
+
+
+def report_other_trace(arguments: argparse.Namespace, path: str) -> list[str]:
+    """Prints the rows of a trace without known figures, and returns the bars that it misses."""
+    ratios, name, missed = measure(arguments, path), os.path.basename(path).split(".")[0], []
+    for size in SIZES:
+        print("| %s | %s%% | " % (name, size)
+              + " | ".join("%.2f" % ratios[policy, size] for policy in arguments.policies) + " |"
+              + " |" * len(COLUMNS), flush=True)
+        if ratios["s3fifo", size] < ratios["exact", size] - BELOW_EXACT_BAR:
+            missed.append("%s at %s%%: %.2f, the exact algorithm %.2f"
+                          % (name, size, ratios["s3fifo", size], ratios["exact", size]))
+    return missed
 
 
 def judge(trace, size, ratio, known):
@@ -80,27 +114,36 @@ def main():
     parser.add_argument("--shards", type=int, default=0)
     parser.add_argument("--program", default=os.path.join(REPOSITORY, "build", "bench", "bench",
                                                           "hit_ratio_bench"))
+    parser.add_argument("--baseline", metavar="PROGRAM", help="hit_ratio_bench of another build")
+    parser.add_argument("--policies", nargs="+", choices=POLICIES, default=POLICIES,
+                        help="s3fifo and exact always run")
+    parser.add_argument("--also", nargs="+", default=[], metavar="TRACE")
     arguments = parser.parse_args()
+    policies = arguments.policies = list(dict.fromkeys(
+        ["s3fifo", "exact", *arguments.policies] + (["baseline"] if arguments.baseline else [])))
     paths = {name: os.path.join(arguments.traces, name + ".u64.zst") for name in KNOWN}
     absent = [path for path in paths.values() if not os.path.exists(path)]
     if absent:
         sys.exit("there is no %s; give the folder of the traces" % absent[0])
     if not shutil.which("zstd") or not os.access(arguments.program, os.X_OK):
         sys.exit("needs zstd and %s (tools/build bench)" % arguments.program)
-    print("| trace | size | " + " | ".join("**%s**" % name for name in POLICIES) + " | "
-          + " | ".join(COLUMNS) + " |\n|" + "---|" * (2 + len(POLICIES) + len(COLUMNS)))
-    sums, missed, cells = dict.fromkeys(POLICIES, 0.0), [], 0
+    print("| trace | size | " + " | ".join("**%s**" % name for name in policies) + " | "
+          + " | ".join(COLUMNS) + " |\n|" + "---|" * (2 + len(policies) + len(COLUMNS)))
+    sums, missed, cells = dict.fromkeys(policies, 0.0), [], 0
     for trace, known in KNOWN.items():
-        ratios = measure(arguments.program, paths[trace], arguments.shards)
+        ratios = measure(arguments, paths[trace])
         for size, row in zip(SIZES, known):
             cells += 1
-            for policy in POLICIES:
+            for policy in policies:
                 sums[policy] += ratios[policy, size]
             missed += judge(trace, size, ratios["s3fifo", size], row)
             print("| %s | %s%% | " % (trace, size)
-                  + " | ".join("%.2f" % ratios[policy, size] for policy in POLICIES) + " | "
+                  + " | ".join("%.2f" % ratios[policy, size] for policy in policies) + " | "
                   + " | ".join("%.2f" % value for value in row) + " |", flush=True)
-    print("mean: " + ", ".join("%s %.2f" % (name, sums[name] / cells) for name in POLICIES))
+    for path in arguments.also:
+        missed += report_other_trace(arguments, path)
+    print("mean of the first %d rows: " % cells
+          + ", ".join("%s %.2f" % (name, sums[name] / cells) for name in policies))
     if sums["s3fifo"] / cells < MEAN_BAR:
         missed.append("mean of allkeys-s3fifo: %.2f" % (sums["s3fifo"] / cells))
     print("\n".join("MISSED " + line for line in missed) or "every bar is reached")

@@ -5,8 +5,8 @@
 //
 // A trace is unsigned 64-bit key numbers, one a request. Prints "POLICY PERCENT SHARDS RATIO"
 // lines, the cache being PERCENT of the trace's keys (20 entries at least), in as many shards (256
-// at most) as have 64 entries each. hit_ratio.py runs it over a folder of traces and holds the
-// bars.
+// at most) as have 64 entries each. The policy `exact` is the published S3-FIFO, without shards.
+// hit_ratio.py runs it over a folder of traces and holds the bars.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "bench/exact_s3fifo.h"
 #include "eviction/victim.h"
 #include "eviction/victim_pool.h"
 #include "memtable/table.h"
@@ -35,11 +36,10 @@ struct NamedPolicy {
   Rank rank;
   uint64_t requests_per_s;  // the trace's clock
 };
-constexpr NamedPolicy kPolicies[] = {{"s3fifo", Rank::kQueues, 1000},
-                                     {"lru", Rank::kLru, 1},
-                                     {"lfu", Rank::kLfu, 1000},
-                                     {"lfu-fast", Rank::kLfu, 10000},
-                                     {"random", Rank::kRandom, 1000}};
+constexpr NamedPolicy kPolicies[] = {
+    {"s3fifo", Rank::kQueues, 1000}, {"exact", Rank::kQueues, 1000},
+    {"lru", Rank::kLru, 1},          {"lfu", Rank::kLfu, 1000},
+    {"lfu-fast", Rank::kLfu, 10000}, {"random", Rank::kRandom, 1000}};
 
 class Cache {
  public:
@@ -139,9 +139,13 @@ void Measure(const std::vector<uint64_t>& trace, uint64_t keys, const NamedPolic
       std::max<uint64_t>(20, static_cast<uint64_t>(static_cast<double>(keys) * percent / 100));
   const auto shards = static_cast<uint32_t>(
       std::bit_floor(std::clamp<uint64_t>(capacity / kEntriesPerShard, 1, most_shards)));
-  Cache cache(policy, capacity, shards);
-  uint64_t hits = 0;
-  for (const uint64_t key : trace) hits += cache.Access(key) ? 1 : 0;
+  const auto count_hits = [&trace](auto cache) {
+    uint64_t hits = 0;
+    for (const uint64_t key : trace) hits += cache.Access(key) ? 1 : 0;
+    return hits;
+  };
+  const uint64_t hits = policy.name == "exact" ? count_hits(ExactS3Fifo(keys, capacity))
+                                               : count_hits(Cache(policy, capacity, shards));
   fmt::print("{} {} {} {:.3f}\n", policy.name, percent, shards,
              100.0 * static_cast<double>(hits) / static_cast<double>(trace.size()));
 }

@@ -8,7 +8,11 @@
 // it is known enters the main queue at once. So a scan passes through the small queue alone: keys
 // that come from a slower tier enter like new ones.
 //
-// A key's turn in the small queue is when a sixteenth of the shard's keys have entered it since.
+// The ghost table is asked only about the recent past. A key that returns after more than half a
+// lap of the main queue would probably leave it again before its next use, and push out a key that
+// is still of use. Without this limit, a loop over more keys than fit would flush the main queue.
+//
+// A key's turn in the small queue is when a fourteenth of the shard's keys have entered it since.
 // Another sixteenth comes while it waits to be found by a sample: together the tenth or so that the
 // paper gives the small queue. No queue's length is counted, so none can drift.
 //
@@ -34,9 +38,9 @@ class ShardQueues {
   uint32_t EnterMain();
   // The state of one that comes back to the queue in which it was.
   uint32_t Return(bool main, uint32_t hits);
-  // Chooses one of some neighbours out of a shard of `resident` keys. If the first in turn was hit
-  // it moves on: then null if the caller has other neighbours to show (`more`), else the next is
-  // looked at.
+  // Chooses one of some neighbours out of a shard of `resident` keys. If the first in turn was hit,
+  // it moves on. If the caller has other neighbours to show (`more`), the result is null in that
+  // case, and also if none of these is near the head of its queue.
   memtable::Entry* Choose(std::span<memtable::Entry* const> sample, size_t resident, bool more);
   // The key was evicted out of `resident` keys, itself included.
   void Evicted(uint64_t hash, size_t resident);
@@ -48,10 +52,18 @@ class ShardQueues {
  private:
   memtable::Entry* Oldest(std::span<memtable::Entry* const> sample, bool main) const;
   bool MovesOn(memtable::Entry& entry);
+  void FollowMainQueue(size_t resident);
 
   uint32_t small_clock_ = 0;  // keys that entered the small queue so far
   uint32_t main_clock_ = 0;   // ... the main queue
   GhostTable ghost_;
+
+  // A lap is the time in which as many keys enter the main queue as the shard has. Like the
+  // horizon, it is counted in evictions.
+  uint64_t lap_ = 0;  // 0 until it has been measured
+  uint64_t horizon_ = 0;
+  uint32_t marked_clock_ = 0;  // the main queue's clock when the current measurement began
+  uint32_t evictions_ = 0;     // since then
 };
 
 }  // namespace holdfast::eviction

@@ -11,9 +11,9 @@ using memtable::Entry;
 
 namespace {
 
-// After a key that was hit, other neighbours show who is next better than the same ones do. (On the
-// traces: 60.0, 60.1 and 60.1 points with 1, 2 and 3.)
-constexpr int kQueueSamples = 2;
+// After a key that was hit, other neighbours show who is next better than the same ones do. Most
+// evictions need only one sample.
+constexpr int kQueueSamples = 4;
 
 // Those that can go: a write of the others is on its way, and they go when it has landed.
 size_t OfThese(std::span<Entry*> sample) {

@@ -15,8 +15,13 @@
 //
 // The background thread gives freed pages back although no thread allocates any more: memory that
 // a burst of large replies took is the machine's again within seconds.
+//
+// All threads share one arena. Entries are allocated by whichever thread writes or loads a key, and
+// are evicted in no relation to that. With several arenas, each would keep half-empty pages that
+// the others cannot use. Threads take small blocks from their own caches, so they seldom meet
+// there.
 extern "C" const char* const malloc_conf;
-extern "C" const char* const malloc_conf = "thp:always,background_thread:true";
+extern "C" const char* const malloc_conf = "thp:always,background_thread:true,narenas:1";
 
 // Another allocator (that of a sanitizer) has none.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_size,

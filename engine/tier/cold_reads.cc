@@ -17,6 +17,10 @@ using keyspace::Load;
 using keyspace::Need;
 
 constexpr size_t kMostKeysABatch = 128;
+// A read from the page cache costs less than waking a thread, so one thread takes this many. A
+// batch that took longer for each key has waited for the disk.
+constexpr size_t kQuickBatchKeys = 32;
+constexpr auto kQuickRead = std::chrono::microseconds(100);
 // Of long values, those that take some milliseconds have a thread that no longer one holds up.
 constexpr uint64_t kBriefBytes = uint64_t{4} << 20;
 
@@ -185,10 +189,8 @@ void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
   }
   if (stopped) {
     for (std::shared_ptr<Load>& load : loads) Refuse({std::move(load), now});
-  } else if (loads.size() == 1) {
-    wake_.notify_one();
   } else if (!loads.empty()) {
-    wake_.notify_all();
+    wake_.notify_one();  // It wakes the next thread if it leaves any requests.
   }
 }
 
@@ -200,15 +202,21 @@ void ColdReads::ReadLoop() {
     wake_.wait(lock, [this] { return stop_ || !waiting_.empty(); });
     if (stop_) return;
     // Shared among the threads: a disk answers several reads as fast as one.
-    const size_t share = (waiting_.size() + parts_.threads - 1) / parts_.threads;
+    size_t share = (waiting_.size() + parts_.threads - 1) / parts_.threads;
+    if (quick_) share = std::max(share, std::min(waiting_.size(), kQuickBatchKeys));
     const auto taken =
         waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(share, kMostKeysABatch));
     batch.assign(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(taken));
     waiting_.erase(waiting_.begin(), taken);
+    const bool left_some = !waiting_.empty();
     lock.unlock();
+    if (left_some) wake_.notify_one();
+    const Clock::time_point started = Clock::now();
     std::vector<LongRequest> longs = ReadBatch(batch);
+    const bool quick = Clock::now() - started < kQuickRead * std::ssize(batch);
     batch.clear();
     lock.lock();
+    quick_ = quick;
     // If Stop came, it refuses them.
     for (LongRequest& request : longs) waiting_long_.push_back(std::move(request));
     if (!longs.empty()) wake_long_.notify_all();

@@ -127,6 +127,7 @@ class ColdReads {
   std::condition_variable wake_;
   std::condition_variable wake_long_;
   bool stop_ = false;
+  bool quick_ = false;  // The last batch did not have to wait for the disk.
   std::deque<Request> waiting_;
   std::deque<LongRequest> waiting_long_;
   std::vector<std::thread> threads_;

@@ -152,21 +152,22 @@ class Connection final : public commands::ClientConnection,
   Answer ReceiveShutdown() override;
 
   // State that the parts of the EventLoop keep per connection.
-  bool broken = false;      // the peer is gone, or the connection was killed
-  bool waiting = false;     // replies of it wait for the log
-  bool closing = false;     // no more requests; closes when the output has left
-  bool parked = false;      // a command waits for admission, a pause or the log
-  bool resumed = false;     // ... or did: its next requests are to be looked at
-  HeldCommand held;         // that command, with all its tries
-  size_t looked_ahead = 0;  // requests from the next one on whose cold keys are being read
-  bool has_moved = false;   // bytes, in or out, since idle clients were last looked for
-  bool in_turn = false;     // touched in this turn: replies are to be sent at its end
-  bool reads_on = false;    // its channel has input for the next turn
-  bool has_read = false;    // in this turn
-  bool epoll_out = false;   // EPOLLOUT is armed
-  bool epoll_gone = false;  // EPOLLRDHUP is armed, for parked ones
-  bool reading = true;      // EPOLLIN is armed, for requests
-  bool looking = false;     // the same, while parked: for a goodbye in its channel
+  bool broken = false;        // the peer is gone, or the connection was killed
+  bool waiting = false;       // replies of it wait for the log
+  bool closing = false;       // no more requests; closes when the output has left
+  bool parked = false;        // a command waits for admission, a pause or the log
+  bool resumed = false;       // ... or did: its next requests are to be looked at
+  HeldCommand held;           // that command, with all its tries
+  size_t looked_ahead = 0;    // requests from the next one on whose cold keys are being read
+  bool has_moved = false;     // bytes, in or out, since idle clients were last looked for
+  bool in_turn = false;       // touched in this turn: replies are to be sent at its end
+  bool reads_on = false;      // its channel has input for the next turn
+  bool has_read = false;      // in this turn
+  bool epoll_out = false;     // EPOLLOUT is armed
+  bool epoll_gone = false;    // EPOLLRDHUP is armed, for parked ones
+  bool reading = true;        // EPOLLIN is armed, for requests
+  bool looking = false;       // the same, while parked: for a goodbye in its channel
+  bool epoll_behind = false;  // It is parked, but EPOLLIN is still armed. See Poller::Update.
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
   // These members are used only in a cluster.
   std::unique_ptr<LeaderLink> leader_link;  // It exists once a command has needed another node.

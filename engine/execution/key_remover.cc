@@ -54,7 +54,13 @@ bool KeyRemover::MayDrop() const {
          !thread_.batch.paused() && thread_.role.TryLead();
 }
 
-EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
+EvictionEnd KeyRemover::EvictForCommand(uint64_t target_bytes) {
+  const EvictionRules& rules = thread_.batch.rules();
+  return EvictUntil(target_bytes, rules.slice_ns,
+                    !rules.spills || thread_.batch.budget().BeyondLeeway());
+}
+
+EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool persistent) {
   // An eviction commits, and would log half of a script's changes with it.
   HF_CHECK(!thread_.script.running());
   if (!MayEvict()) return EvictionEnd::kHeld;
@@ -70,6 +76,10 @@ EvictionEnd KeyRemover::EvictTo(uint64_t target_bytes, int64_t slice_ns) {
       break;
     }
     if (victim != Victim::kPassed) fruitless = victim == Victim::kEvicted ? 0 : fruitless + 1;
+    if (!persistent && victim == Victim::kMustStay && fruitless > 1) {
+      end = EvictionEnd::kHeld;
+      break;
+    }
     if (victim != Victim::kPassed && fruitless != 0 && fruitless % kFruitless == 0) {
       // The keys may be elsewhere by now, unless it is only the queue of cold writes that is full.
       if (victim == Victim::kNone || budget.leaving() == 0) picker_.Forget();

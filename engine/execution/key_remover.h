@@ -41,7 +41,12 @@ class KeyRemover {
 
   // Evicts until at most `target_bytes` stay in memory, or for about `slice_ns` if that is not
   // negative.
-  EvictionEnd EvictTo(uint64_t target_bytes, int64_t slice_ns);
+  EvictionEnd EvictTo(uint64_t target_bytes, int64_t slice_ns) {
+    return EvictUntil(target_bytes, slice_ns, /*persistent=*/true);
+  }
+  // The same for a command, which evicts for one slice. When its victims have to wait for the tier,
+  // it leaves the search for others to the eviction thread, unless memory is far above the limit.
+  EvictionEnd EvictForCommand(uint64_t target_bytes);
   // Spills keys so that a replayed command fits. It never drops a key. It fails only during an
   // import, which can be repeated, if the tier cannot be written.
   Status MakeRoomForReplay(const PreparedCommand& command);
@@ -63,6 +68,7 @@ class KeyRemover {
   enum class Lookup : uint8_t { kLocked, kNoSuchKey, kUnreadable };
 
   bool MayEvict() const { return thread_.batch.rules().spills || MayDrop(); }
+  EvictionEnd EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool persistent);
   Victim EvictNext();
   Victim VictimOf(const keyspace::PagesShed& shed);
   Victim EvictFromTable(keyspace::Shard& shard, int database);

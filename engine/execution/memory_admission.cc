@@ -110,7 +110,7 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   if (evicts || budget.leaving() > 0) thread_.execution.eviction_cycle().Wake();
   if (!budget.AboveLimit(incoming)) return Grant();
   EvictionEnd end = EvictionEnd::kNothingLeft;
-  if (evicts) end = remover_.EvictTo(budget.limit() - incoming, rules.slice_ns);
+  if (evicts) end = remover_.EvictForCommand(budget.limit() - incoming);
   if (end == EvictionEnd::kNothingLeft && budget.FarAboveLimit()) QueuePostponedWrites();
   const bool over = budget.AboveLimit(0);
   thread_.core.statistics().NoteOverLimit(over, thread_.core.clock().MonotonicNs());
@@ -185,8 +185,7 @@ void MemoryAdmission::MakeRoomForReads() {
   eviction::MemoryBudget& budget = thread_.batch.budget();
   if (!budget.AboveHigh(0)) return;
   thread_.execution.eviction_cycle().Wake();
-  if (budget.FarAboveLimit() && thread_.batch.evicts())
-    remover_.EvictTo(budget.limit(), thread_.batch.rules().slice_ns);
+  if (budget.FarAboveLimit() && thread_.batch.evicts()) remover_.EvictForCommand(budget.limit());
 }
 
 void MemoryAdmission::EvictToLowMark() {

@@ -32,9 +32,6 @@ constexpr uint64_t kMostBlockBytes = uint64_t{32} << 20;
 // Each landing is a file that will be compacted: even in a hurry they are not made of a few items.
 constexpr milliseconds kHurriedGather{4};
 constexpr milliseconds kCongestedPause{5};
-constexpr int kMostCongestedPauses = 400;  // two seconds
-constexpr int kFirstUncongested = 8;       // landings after a wait that was in vain
-constexpr int kMostUncongested = 256;
 constexpr milliseconds kLongestRetry{1000};  // the disk has room again, or works
 constexpr size_t kKeysPerProbe = 256;        // their rows are in memory meanwhile
 
@@ -432,27 +429,22 @@ Status ColdWrites::LandOnce(const std::vector<snapshot::ColdWrite>& writes) {
   return parts_.rows->Land(writes);
 }
 
-// A disk that is nearly full has no room to compact, but perhaps for what lands. So after a wait in
-// vain some land without one, twice as many each time.
 Status ColdWrites::AwaitCompaction() {
   if (!parts_.rows->Congested()) {
-    in_vain_ = 0;
+    compaction_waits_.CaughtUp();
     return {};
   }
-  if (unwaited_ > 0) {
-    --unwaited_;
-    return {};
-  }
+  milliseconds left = compaction_waits_.Next();
+  if (left.count() == 0) return {};
   {
     const std::lock_guard lock(mutex_);
     ++congestions_;
   }
-  for (int left = kMostCongestedPauses; left > 0; --left) {
+  for (; left.count() > 0; left -= kCongestedPause) {
     if (!Pause(kCongestedPause)) return MakeError(ErrorCode::kUnavailable, "the store is closing");
     if (!parts_.rows->Congested()) return {};
   }
-  in_vain_ = std::clamp(2 * in_vain_, kFirstUncongested, kMostUncongested);
-  unwaited_ = in_vain_;
+  compaction_waits_.WaitedInVain();
   return {};
 }
 

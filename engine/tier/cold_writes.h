@@ -31,6 +31,7 @@
 #include "engine/keyspace/cold_store.h"
 #include "engine/tier/cold_batch.h"
 #include "engine/tier/cold_rows.h"
+#include "engine/tier/compaction_waits.h"
 #include "eviction/memory_budget.h"
 #include "holdfast/logger.h"
 
@@ -52,6 +53,7 @@ struct ColdWritesParts {
   std::chrono::milliseconds first_retry{50};
   // What cannot be read for so long never will be: a sector is broken.
   std::chrono::milliseconds patience{20'000};
+  std::chrono::milliseconds compaction_wait_step{10};  // See CompactionWaits.
 };
 
 struct ColdWritesFigures {
@@ -158,14 +160,13 @@ class ColdWrites {
 
   ColdWritesParts parts_;
   std::array<ShardsQueue, kQueues> queues_;
-  std::array<ColdBatch, kQueues> taken_;  // the landing thread's, like the next five
+  std::array<ColdBatch, kQueues> taken_;  // the landing thread's, like the next four
   std::array<ColdBatch, kQueues> long_;   // taken, with a long collection: its queue waits
   // Of each queue: the last wait that was asked for before it was emptied, and before what has
   // landed of it was.
   std::array<uint64_t, kQueues> taken_waits_{};
   std::array<uint64_t, kQueues> landed_waits_{};
-  int in_vain_ = 0;   // landings that the last vain wait allowed
-  int unwaited_ = 0;  // those of them that are left
+  CompactionWaits compaction_waits_{parts_.compaction_wait_step};
 
   std::atomic<uint64_t> bytes_{0};  // queued or taken
   std::atomic<uint64_t> block_bytes_{0};

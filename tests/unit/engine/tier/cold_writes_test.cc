@@ -69,7 +69,8 @@ class ColdWritesTest : public testing::Test {
                         .logger = &lines_,
                         .gather = gather,
                         .first_retry = first_retry,
-                        .patience = patience});
+                        .patience = patience,
+                        .compaction_wait_step = std::chrono::hours(1)});
     writes_->Start();
   }
   void Note(const ColdLanded& item) {
@@ -485,6 +486,22 @@ TEST_F(ColdWritesTest, LandsNothingWhileCompactionsAreBehind) {
   rows_.Congest(false);
   waiter.join();
   EXPECT_EQ(rows_.landings().size(), 1U);
+}
+
+TEST(CompactionWaitsTest, WaitsGrowUntilTwoSecondsWereInVain) {
+  CompactionWaits waits(milliseconds(400));
+  const auto in_vain = [&waits] {
+    const milliseconds time = waits.Next();
+    waits.WaitedInVain();
+    return time.count();
+  };
+  for (const int expected : {400, 800, 800}) EXPECT_EQ(in_vain(), expected);
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(waits.Next().count(), 0);
+  EXPECT_EQ(in_vain(), 2000);
+  for (int i = 0; i < 16; ++i) EXPECT_EQ(waits.Next().count(), 0);
+  EXPECT_EQ(in_vain(), 2000);
+  waits.CaughtUp();
+  EXPECT_EQ(in_vain(), 400);
 }
 
 // A disk that is nearly full cannot compact, and a start on it must not wait for each landing.

@@ -1,0 +1,55 @@
+// Decides how long a landing waits while compactions are behind. Writers wait for landings, so the
+// waits start short and grow, which slows the writers down instead of stopping them.
+//
+// A disk that is nearly full has no room to compact, but may have room for what lands. After two
+// seconds of waiting in vain, some landings therefore do not wait, twice as many each time.
+//
+// This is a plain value of the landing thread.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+namespace holdfast {
+
+class CompactionWaits {
+ public:
+  using Time = std::chrono::milliseconds;
+
+  // Each wait is longer than the one before by `step`.
+  explicit CompactionWaits(Time step) : step_(step) {}
+
+  // Compactions are behind. Returns the longest time that this landing should wait for them.
+  Time Next() {
+    if (unwaited_ > 0) {
+      --unwaited_;
+      return Time(0);
+    }
+    last_ = granted_ > 0 ? kPatience : std::min(last_ + step_, kPatience - spent_);
+    return last_;
+  }
+  // That time has passed, and they are still behind.
+  void WaitedInVain() {
+    spent_ = std::min(spent_ + last_, kPatience);
+    if (spent_ == kPatience)
+      unwaited_ = granted_ = std::clamp(2 * granted_, kFirstUnwaited, kMostUnwaited);
+  }
+  // A landing has found that they keep up.
+  void CaughtUp() {
+    last_ = spent_ = Time(0);
+    granted_ = unwaited_ = 0;
+  }
+
+ private:
+  static constexpr Time kPatience{2000};
+  static constexpr int kFirstUnwaited = 8;
+  static constexpr int kMostUnwaited = 256;
+
+  const Time step_;
+  Time last_{0};
+  Time spent_{0};     // in vain
+  int granted_ = 0;   // the landings without a wait that the last such time allowed
+  int unwaited_ = 0;  // those of them that are left
+};
+
+}  // namespace holdfast

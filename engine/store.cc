@@ -388,6 +388,7 @@ void Store::SampleFigures() {
   persistence_->disk_guard().Look();
   LimitReaders(keyspace(), core_.clients(), config().Integer("tracking-table-max-keys"),
                static_cast<uint64_t>(now_ns));
+  if (cold_tier_ != nullptr) cold_tier_->FollowSpills(now_ns);
   // What readers brought back, when no writer comes.
   if (keyspace().budget().AboveHigh(0)) execution_->eviction_cycle().Wake();
   if (now_ns - memory_sampled_ns_ < kMemoryIntervalNs) return;

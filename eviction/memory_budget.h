@@ -40,12 +40,24 @@ class MemoryBudget {
   }
   uint64_t staying() const { return used() - std::min(used(), leaving()); }
 
+  // Asks eviction to work so much further ahead of need, up to a sixteenth of the limit. The next
+  // two marks come down by that much for the bytes that stay. See eviction/spill_pace.h.
+  void SetAhead(uint64_t bytes) { ahead_.store(bytes, std::memory_order_relaxed); }
+  uint64_t ahead() const { return AheadOf(low_.load(std::memory_order_relaxed)); }
+
   // With `more` bytes to come: background eviction should be at work (99% of the limit),
   bool AboveHigh(uint64_t more) const {
-    return more + used() > high_.load(std::memory_order_relaxed);
+    const uint64_t high = high_.load(std::memory_order_relaxed);
+    const uint64_t wanted = more + used();
+    if (wanted <= high - AheadOf(high)) [[likely]]
+      return false;
+    return wanted > high || more + staying() > high - AheadOf(high);
   }
   // it may rest (98%),
-  uint64_t low() const { return low_.load(std::memory_order_relaxed); }
+  uint64_t low() const {
+    const uint64_t low = low_.load(std::memory_order_relaxed);
+    return low - AheadOf(low);
+  }
   // writers must make room themselves first,
   bool AboveLimit(uint64_t more) const { return more + used() > limit(); }
   // and must wait until there is some (the limit and a quarter percent). What was there before the
@@ -70,10 +82,15 @@ class MemoryBudget {
   // Small, because what the holders have not reported comes as a surprise when a limit is set.
   static constexpr int64_t kUnlimitedGrain = 4 << 10;
 
+  uint64_t AheadOf(uint64_t mark) const {
+    return std::min(ahead_.load(std::memory_order_relaxed), mark / 16);
+  }
+
   const uint32_t holders_;
   std::atomic<uint64_t> limit_{kUnlimited};
   std::atomic<uint64_t> high_{kUnlimited};
   std::atomic<uint64_t> low_{kUnlimited};
+  std::atomic<uint64_t> ahead_{0};
   std::atomic<uint64_t> lowest_ceiling_{kUnlimited};
   std::atomic<uint64_t> ceiling_{kUnlimited};  // comes down to that with what is used
   std::atomic<int64_t> grain_{kUnlimitedGrain};

@@ -293,6 +293,10 @@ void ColdTier::FollowMemoryLimit() {
   if (MemoryIsCounted()) CountMemory();
 }
 
+void ColdTier::FollowSpills(int64_t now_ns) {
+  core_.keyspace().budget().SetAhead(spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes));
+}
+
 void ColdTier::Housekeep() {
   held_bytes_.store(tier_->Figures().memory_bytes + references_.MemoryBytes());
   CountMemory();

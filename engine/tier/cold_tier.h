@@ -17,6 +17,7 @@
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
 #include "engine/tier/sweep_thread.h"
+#include "eviction/spill_pace.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -113,6 +114,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // budget, some long values that nobody names any more are freed, and what is dead leaves the
   // disk.
   void Housekeep();
+  // By the same thread, several times a second: lets eviction work ahead while much is spilled.
+  void FollowSpills(int64_t now_ns);
   // Any thread, after the memory limit changed: adjusts the share that is set aside for the tier.
   void FollowMemoryLimit();
 
@@ -155,6 +158,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::atomic<bool> holds_writers_{false};
   uint64_t next_value_id_ = 0;  // Housekeep's, like the next
   uint64_t values_given_ = 0;
+  eviction::SpillPace spill_pace_;
 };
 
 }  // namespace holdfast

@@ -111,7 +111,10 @@ void ColdWrites::Count(int64_t bytes) {
 uint64_t ColdWrites::ByteBound() const {
   if (!parts_.budget->limited()) return kMostBytes;
   const uint64_t part = parts_.loading && parts_.loading() ? kLoadingPart : kBytesPart;
-  return std::clamp(parts_.budget->limit() / part, kLeastBytes, kMostBytes);
+  // Of the room that eviction makes ahead of need, half is for the entries and half for their
+  // copies.
+  const uint64_t bytes = parts_.budget->limit() / part + parts_.budget->ahead() / 2;
+  return std::clamp(bytes, kLeastBytes, kMostBytes);
 }
 
 uint64_t ColdWrites::BlockBound() const {
@@ -225,6 +228,7 @@ ColdWritesFigures ColdWrites::Figures() const {
           .probed_items = probed_items_,
           .landed_items = landed_items_,
           .landed_bytes = landed_bytes_,
+          .spilled_bytes = spilled_bytes_.load(std::memory_order_relaxed),
           .landings = landings_,
           .failed_landings = failures_,
           .waits_for_compaction = congestions_,
@@ -450,10 +454,12 @@ Status ColdWrites::AwaitCompaction() {
 
 void ColdWrites::ReportTaken() {
   std::vector<keyspace::ColdLanded> landed;
+  uint64_t spilled_bytes = 0;
   for (ColdBatch& batch : taken_) {
     landed.clear();
     batch.ForEach([&](const ColdBatch::Record& record) {
       if (!record.write) return;
+      if (!record.erase) spilled_bytes += static_cast<uint64_t>(record.leaving_bytes);
       landed.push_back({.shard = record.shard,
                         .key = record.address(),
                         .ticket = record.ticket,
@@ -464,6 +470,7 @@ void ColdWrites::ReportTaken() {
     ReportByShard(landed, parts_.landed);
     Release(batch);
   }
+  spilled_bytes_.fetch_add(spilled_bytes, std::memory_order_relaxed);
 }
 
 // False: Stop came first.

@@ -5,6 +5,8 @@
 #include <thread>
 #include <vector>
 
+#include "eviction/spill_pace.h"
+
 namespace holdfast::eviction {
 namespace {
 
@@ -36,6 +38,42 @@ TEST(MemoryBudgetTest, MarksStandBelowAndAboveTheLimit) {
   budget.SetLimit(0);
   EXPECT_FALSE(budget.limited());
   EXPECT_FALSE(budget.FarAboveLimit());
+}
+
+TEST(MemoryBudgetTest, WorkingAheadLowersTheMarksForWhatStays) {
+  MemoryBudget budget(256);
+  budget.SetLimit(100 * kMegabyte);
+  budget.SetAhead(4 * kMegabyte);
+  EXPECT_EQ(budget.low(), 94 * kMegabyte);
+  budget.Add(static_cast<int64_t>(95 * kMegabyte));
+  EXPECT_FALSE(budget.AboveHigh(0));
+  EXPECT_TRUE(budget.AboveHigh(1));
+  budget.Add(4 * kMegabyte);
+  budget.AddLeaving(4 * kMegabyte);
+  EXPECT_FALSE(budget.AboveHigh(0)) << "eviction has already chosen enough";
+  budget.Add(1);
+  budget.AddLeaving(kMegabyte);
+  EXPECT_TRUE(budget.AboveHigh(0)) << "99% of the limit is in use";
+  EXPECT_FALSE(budget.AboveLimit(0));
+}
+
+TEST(MemoryBudgetTest, WorkingAheadTakesAtMostASixteenthOfAnyLimit) {
+  MemoryBudget budget(256);
+  budget.SetAhead(1000 * kMegabyte);
+  EXPECT_FALSE(budget.AboveHigh(UINT32_MAX));
+  budget.SetLimit(1600);
+  EXPECT_EQ(budget.ahead(), 98u);
+  EXPECT_EQ(budget.low(), 1470u);
+}
+
+TEST(SpillPaceTest, RisesWithTheRateAndFadesWhenSpillsEnd) {
+  constexpr int64_t kStepNs = 100'000'000;
+  SpillPace pace;
+  EXPECT_EQ(pace.Update(kStepNs, 0), 0u);
+  EXPECT_EQ(pace.Update(2 * kStepNs, 1000), 1250u);
+  EXPECT_EQ(pace.Update(2 * kStepNs, 1000), 1250u) << "no time has passed";
+  EXPECT_EQ(pace.Update(3 * kStepNs, 1000), 1125u);
+  EXPECT_EQ(pace.Update(20 * kStepNs, 1000), 0u);
 }
 
 // Who writes after the limit was lowered does not wait until all has left that was there.

@@ -179,7 +179,10 @@ TEST(LogRingTest, ThreadsAppendAtOnce) {
   std::string bytes;
   while (running.load() > 0 || done < ring.tail()) {
     const LogPosition end = ring.StableEnd();
-    if (end <= done) continue;
+    if (end <= done) {
+      std::this_thread::yield();
+      continue;
+    }
     bytes = Gathered(ring, done, end);
     ring.Release(end);
     done = end;

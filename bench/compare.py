@@ -13,6 +13,7 @@ CPU is the server's own (user and system time of all its threads), read from /pr
   compare.py --parts headline --also build/valkey/bin/valkey-server
                                              the table of README.md and docs/performance.md
   compare.py --parts headline --baseline OLD also compares this build with another one
+  compare.py --parts defaults --baseline OLD what the automatic snapshots cost under full load
 """
 
 import argparse
@@ -139,6 +140,34 @@ def speed_row(policy, pipeline, test, samples):
             "%.0f k" % (rate[1] / 1e3)] + [
                 "%.3f" % median_of(side, name) for name in ("p50", "p99") for side in (ours, redis)
             ] + [spread]
+
+
+def defaults(arguments: argparse.Namespace) -> None:
+    """Measures the CPU of SETs with default settings, and with the log but no snapshots.
+
+    The turns are long, because snapshots are rare. Each has a new server, whose background work
+    ends with it."""
+    usual = ["--io-threads", 1]
+    sides = {"log alone": (arguments.subject, flags_for(arguments.subject, "everysec", 1)),
+             "defaults": (arguments.subject, usual)}
+    if arguments.baseline:
+        sides["baseline, defaults"] = (arguments.baseline, usual)
+    requests = 60 * KEYS // arguments.divide
+    samples: dict[str, list[dict[str, float]]] = {side: [] for side in sides}
+    for number in range(arguments.rounds):
+        for side in in_turn(sides, number):
+            with ServerProcess(*sides[side]) as server:
+                sample = measure(server, "set", requests, 100)
+                with server.connect() as client:
+                    found = re.search(rb"aof_rewrites:(\d+)", client.must("INFO", "persistence"))
+                samples[side].append({**sample, "snapshots": int(found[1]) if found else 0})
+                server.kill()
+    alone = median_of(samples["log alone"], "cpu")
+    table("%d SETs in pipelines of 100, %d rounds" % (requests, arguments.rounds),
+          ["", "CPU by that of the log alone", "CPU us/SET", "SET/s", "Snapshots"],
+          [[side, ratio(median_of(own, "cpu"), alone), "%.2f" % median_of(own, "cpu"),
+            "%.0f" % median_of(own, "rate"), "%.0f" % median_of(own, "snapshots")]
+           for side, own in samples.items()])
 
 
 def fill_in_order(server, count, arguments=b""):
@@ -398,7 +427,7 @@ def machine():
 
 
 PARTS = {"speed": speed, "memory": memory, "replay": replay, "rdb": rdb, "fsyncs": fsyncs,
-         "scaling": scaling, "headline": headline}
+         "scaling": scaling, "headline": headline, "defaults": defaults}
 
 
 def version(path):
@@ -417,7 +446,7 @@ def main():
     parser.add_argument("--also", nargs="*", default=[], type=os.path.abspath, metavar="SERVER",
                         help="headline: more servers to compare with, such as valkey-server")
     parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
-                        help="headline: another build of Holdfast, shown in a second table")
+                        help="headline and defaults: another build of Holdfast to compare with")
     parser.add_argument("--parts", nargs="*", choices=sorted(PARTS), default=None)
     parser.add_argument("--policies", nargs="*", default=["off", "everysec", "always"])
     parser.add_argument("--pipelines", nargs="*", type=int, default=[1, 16, 100])

@@ -32,6 +32,7 @@ struct LogFigures {
   uint64_t syncs = 0;
   uint64_t rewrites = 0;
   uint64_t changes_since_save = 0;
+  uint64_t replay_ms = 0;  // the estimate of what a start would need now
   bool save_scheduled = false;
   uint64_t disk_bytes = 0;  // of the log, the checkpoints and the tier, when last looked at
   bool disk_full = false;   // more than max-disk

@@ -188,7 +188,8 @@ Value DefaultFor(const Config& config, size_t index) {
 void PutRow(const Config& config, size_t index, ConfLines& lines) {
   const ConfigRow& row = kRows[index];
   const Value value = config.ValueAt(index);
-  const bool changed = value != DefaultFor(config, index);
+  const bool kept = (row.flags & kKeptIfSet) != 0 && config.IsSetAt(index);
+  const bool changed = kept || value != DefaultFor(config, index);
   // There is no line for no primary: one that stands in the file goes.
   if (row.rule == ConfigRule::kReplicaOf && value.text.empty()) return;
   if (row.rule == ConfigRule::kSave) return PutSave(value, index, lines);

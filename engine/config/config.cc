@@ -67,11 +67,6 @@ Config::Config() {
   }
 }
 
-bool Config::IsSet(RowKey key) const {
-  const std::lock_guard turn(set_mutex_);
-  return set_[key.index];
-}
-
 void Config::SetDefault(ScalarKey key, int64_t value) {
   const std::lock_guard turn(set_mutex_);
   default_scalars_[key.index] = value;
@@ -235,6 +230,9 @@ Status Config::Set(std::span<const Setting> settings, SetContext context) {
   std::vector<Change> changes;
   HF_TRY_STATUS(Parse(settings, rows, changes));
   HF_TRY_STATUS(Apply(changes));
+  for (const RowMatch& row : rows) {
+    if ((kRows[row.index].flags & kKeptIfSet) != 0) set_[row.index] = true;
+  }
   ReportInert(changes);
   return {};
 }

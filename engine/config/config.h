@@ -129,8 +129,9 @@ class Config {
   // parameters may be set, no listener is called. The error is the reason alone.
   std::expected<void, std::string> SetAtStart(std::string_view name,
                                               std::span<const std::string> words);
-  // Whether SetAtStart gave the parameter a value.
-  bool IsSet(RowKey key) const;
+  // Whether SetAtStart gave the parameter a value, or Set if it is kKeptIfSet. It takes no lock.
+  bool IsSet(RowKey key) const { return IsSetAt(key.index); }
+  bool IsSetAt(size_t index) const { return set_[index].load(std::memory_order_relaxed); }
   // Before the Db opens: what it is in this store if nothing sets it.
   void SetDefault(ScalarKey key, int64_t value);
   Value DefaultAt(size_t index) const;
@@ -185,11 +186,11 @@ class Config {
 
   std::array<std::atomic<int64_t>, kRowCount> scalars_;
   std::array<std::atomic<uint64_t>, 3 * kClientClasses> output_limits_;
+  std::array<std::atomic<bool>, kRowCount> set_{};
   mutable std::mutex text_mutex_;  // guards texts_, conf_path_
   std::array<std::string, kRowCount> texts_;
   std::string conf_path_;
   mutable std::mutex set_mutex_;  // guards the rest; taken before text_mutex_
-  std::array<bool, kRowCount> set_{};
   std::array<int64_t, kRowCount> default_scalars_;
   std::vector<Watch> watches_;
   uint64_t next_watch_ = 1;

@@ -68,6 +68,8 @@ inline constexpr uint16_t kHidden = 1 << 3;      // CONFIG GET only by its exact
 inline constexpr uint16_t kInert = 1 << 4;       // see above
 inline constexpr uint16_t kNotLoading = 1 << 5;  // not by CONFIG SET while the log is replayed
 inline constexpr uint16_t kFile = 1 << 6;        // of which CONFIG SET reads the same one again
+// Setting it has an effect even if the value is the default, so CONFIG REWRITE keeps it.
+inline constexpr uint16_t kKeptIfSet = 1 << 7;
 
 struct ConfigRow {
   std::string_view name;
@@ -245,9 +247,11 @@ inline constexpr ConfigRow kRows[] = {
         "rewrites."),
     Memory("auto-aof-rewrite-min-size", "", 0, kUsualRewriteMinBytes, 0,
            "Minimum size of the AOF for an automatic rewrite."),
-    Int("max-replay-time", "", 0, INT_MAX, 1000, 0,
+    Int("max-replay-time", "", 0, INT_MAX, 1000, kKeptIfSet,
         "Approximate limit, in milliseconds, on the time to replay the AOF at startup. The server "
-        "takes a snapshot whenever the AOF would take longer. The limit is off if it is 0, or if "
+        "takes a snapshot whenever the AOF would take longer. Unless you set this parameter, even "
+        "to its default, these snapshots use at most an eighth of one core, and the AOF grows "
+        "meanwhile. The limit is off if it is 0, or if "
         "you change `auto-aof-rewrite-percentage` or `auto-aof-rewrite-min-size` from its default. "
         "Those two parameters then start the snapshots, as in Redis."),
     Bool("aof-load-truncated", "", true, 0,

@@ -8,6 +8,8 @@
 #include "engine/config/value_text.h"
 #include "engine/core/core.h"
 #include "engine/persistence/data_directory.h"
+#include "engine/support/thread_cpu.h"
+#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -26,6 +28,12 @@ constexpr int64_t kSnapshotRetryNs = 5 * kOneSecondNs;
 
 // A log without changes consists of its header and one or two empty frames.
 constexpr uint64_t kUntouchedLogBytes = 256;
+
+// A log of this size gets its snapshot whatever that costs. The cost depends on the data in memory,
+// so a large store may have a longer log.
+constexpr uint64_t LongestPacedLog(uint64_t memory_bytes) {
+  return std::max(uint64_t{4} << 30, 2 * memory_bytes);
+}
 
 // A snapshot may need as much disk space as the log that it replaces.
 bool SnapshotMayNotFitLater(uint64_t log_bytes, std::optional<uint64_t> free_bytes) {
@@ -58,11 +66,15 @@ void SavePolicy::RecordReplay(uint64_t commands, uint64_t bytes, int64_t took_ns
   replay_estimate_.Learn(length, took_ns);
 }
 
-void SavePolicy::RecordStart() { started_ns_ = core_.clock().MonotonicNs(); }
+void SavePolicy::RecordStart() {
+  started_ns_ = core_.clock().MonotonicNs();
+  pacer_.RecordStart(ReadForPacer());
+}
 
 void SavePolicy::RecordEnd() {
   HF_CHECK(successes_ + consecutive_failures_ <= attempts_);
   last_duration_seconds_ = SecondsSince(started_ns_);
+  pacer_.RecordEnd(ReadForPacer());
   ++attempts_;
 }
 
@@ -115,7 +127,8 @@ bool SavePolicy::SnapshotDue() const {
 
 bool SavePolicy::LogTooLong(std::optional<uint64_t> free_bytes) const {
   if (UsesSizeRule()) return ExceedsSizeRule();
-  return ReplayTakesTooLong() || SnapshotMayNotFitLater(LogBytes(), free_bytes);
+  return (ReplayTakesTooLong() && MayUseCpuForSnapshot()) ||
+         SnapshotMayNotFitLater(LogBytes(), free_bytes);
 }
 
 // Without a tier, a rewrite costs as much as the whole data set, so the log may grow in proportion
@@ -143,13 +156,42 @@ bool SavePolicy::ReplayTakesTooLong() const {
   HF_CHECK(directory_.has_tier());
   const int64_t limit_ns = core_.config().Integer("max-replay-time") * kOneMillisecondNs;
   if (replay_ns_ >= limit_ns) return true;
-  LogLength length = replay_meter_.SinceCut(directory_.tier());
-  length.bytes = LogBytes();
-  length.changes = replayed_commands_ + core_.statistics().Sum().changes - changes_at_save_;
   return replay_estimate_.CallsForSnapshot(
-      length, limit_ns,
+      LengthOfLog(core_.statistics().Sum().changes), limit_ns,
       {.since_ns = core_.clock().MonotonicNs() - last_success_ns_,
        .took_ns = std::max<int64_t>(last_duration_seconds_, 0) * kOneSecondNs});
+}
+
+bool SavePolicy::MayUseCpuForSnapshot() const {
+  return core_.config().IsSet("max-replay-time") ||
+         LogBytes() >= LongestPacedLog(core_.keyspace().budget().used()) ||
+         pacer_.Allows(ReadForPacer());
+}
+
+SnapshotPacer::Reading SavePolicy::ReadForPacer() const {
+  const ColdTier::Work work =
+      directory_.has_tier() ? directory_.tier()->WorkDone() : ColdTier::Work();
+  return {.now_ns = core_.clock().MonotonicNs(),
+          .thread_cpu_ns = ThreadCpuNs(),
+          .tier_cpu_ns = work.cpu_ns,
+          .landed_bytes = work.landed_bytes};
+}
+
+LogLength SavePolicy::LengthOfLog(uint64_t changes) const {
+  LogLength length = replay_meter_.SinceCut(directory_.tier());
+  length.bytes = LogBytes();
+  length.changes = replayed_commands_ + changes - std::min(changes, changes_at_save_);
+  return length;
+}
+
+int64_t SavePolicy::EstimatedReplayNs(uint64_t changes) const {
+  if (core_.loading() || core_.log().active() == nullptr) return 0;
+  LogLength length = LengthOfLog(changes);
+  // Nobody counts the commands of a rewritten log, so they are taken for short SETs.
+  constexpr uint64_t kBytesOfShortCommand = 80;
+  if (!directory_.has_tier() && successes_ > 0)
+    length.changes += core_.log().writer()->Stats().base_bytes / kBytesOfShortCommand;
+  return std::max(replay_ns_, replay_estimate_.Ns(length));
 }
 
 // A store with a log takes a final snapshot so that the next start has nothing to replay. A store
@@ -172,6 +214,7 @@ bool SavePolicy::HasUnsavedChanges(uint64_t changes) const {
 
 void SavePolicy::FillFigures(uint64_t changes, bool running, commands::LogFigures& figures) const {
   figures.changes_since_save = changes - std::min(changes, changes_at_save_);
+  figures.replay_ms = static_cast<uint64_t>(EstimatedReplayNs(changes) / kOneMillisecondNs);
   figures.last_rewrite_seconds = last_duration_seconds_;
   if (running) figures.current_rewrite_seconds = SecondsSince(started_ns_);
   figures.failed_rewrites = consecutive_failures_;

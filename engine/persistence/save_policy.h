@@ -11,6 +11,7 @@
 #include "engine/commands/persistence.h"
 #include "engine/persistence/replay_estimate.h"
 #include "engine/persistence/replay_meter.h"
+#include "engine/persistence/snapshot_pacer.h"
 
 namespace holdfast {
 
@@ -33,6 +34,7 @@ class SavePolicy {
 
   // Records the replay at startup, which shows how fast this machine replays a log.
   void RecordReplay(uint64_t commands, uint64_t bytes, int64_t took_ns);
+  // One thread records both the start and the outcome of a save, and its CPU time is the save's.
   void RecordStart();
   void RecordSuccess(Baseline baseline);
   // A save that the log needs as its base is retried much sooner than any other.
@@ -70,6 +72,10 @@ class SavePolicy {
   bool UsesSizeRule() const;
   bool ExceedsSizeRule() const;
   bool ReplayTakesTooLong() const;
+  bool MayUseCpuForSnapshot() const;
+  LogLength LengthOfLog(uint64_t changes) const;
+  int64_t EstimatedReplayNs(uint64_t changes) const;
+  SnapshotPacer::Reading ReadForPacer() const;
   uint64_t LogBytes() const;
 
   Core& core_;
@@ -82,6 +88,7 @@ class SavePolicy {
   int64_t replay_ns_ = 0;           // the time that replaying them took
   ReplayEstimate replay_estimate_;
   ReplayMeter replay_meter_;
+  SnapshotPacer pacer_;
 
   int64_t started_ns_ = 0;  // of the current or last save
   int64_t last_duration_seconds_ = -1;

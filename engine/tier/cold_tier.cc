@@ -297,6 +297,12 @@ void ColdTier::FollowSpills(int64_t now_ns) {
   core_.keyspace().budget().SetAhead(spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes));
 }
 
+ColdTier::Work ColdTier::WorkDone() const {
+  const ColdWritesFigures writes = writes_->Figures();
+  return {.cpu_ns = writes.cpu_ns + tier_->CpuNs(),
+          .landed_bytes = writes.landed_bytes + tier_->PieceBytesLanded()};
+}
+
 void ColdTier::Housekeep() {
   held_bytes_.store(tier_->Figures().memory_bytes + references_.MemoryBytes());
   CountMemory();

@@ -122,6 +122,13 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // What of the budget is its.
   uint64_t MemoryBytes() const;
 
+  // What all writes and compactions have cost so far, and what they have landed. It does not block.
+  struct Work {
+    int64_t cpu_ns = 0;
+    uint64_t landed_bytes = 0;
+  };
+  Work WorkDone() const;
+
   void Add(commands::TierFields& fields) const override;
   // The last try to write to it failed; the next comes by itself.
   bool Failing() const { return writes_->Failing(); }

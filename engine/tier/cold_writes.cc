@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/keyspace/breather.h"
+#include "engine/support/thread_cpu.h"
 #include "engine/tier/value_references.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
@@ -229,6 +230,7 @@ ColdWritesFigures ColdWrites::Figures() const {
           .landed_items = landed_items_,
           .landed_bytes = landed_bytes_,
           .spilled_bytes = spilled_bytes_.load(std::memory_order_relaxed),
+          .cpu_ns = cpu_ns_.load(std::memory_order_relaxed),
           .landings = landings_,
           .failed_landings = failures_,
           .waits_for_compaction = congestions_,
@@ -244,6 +246,7 @@ void ColdWrites::Loop() {
   while (Gather()) {
     TakeQueued();
     if (!LandAndReport() || !LandLong()) return;
+    cpu_ns_.store(ThreadCpuNs(), std::memory_order_relaxed);
   }
 }
 

@@ -63,6 +63,7 @@ struct ColdWritesFigures {
   uint64_t landed_items = 0;
   uint64_t landed_bytes = 0;   // of keys and values, except for pieces of collections
   uint64_t spilled_bytes = 0;  // of memory that has become free because it landed
+  int64_t cpu_ns = 0;          // of the landing thread
   uint64_t landings = 0;
   uint64_t failed_landings = 0;
   uint64_t waits_for_compaction = 0;
@@ -173,6 +174,7 @@ class ColdWrites {
   std::atomic<uint64_t> block_bytes_{0};
   std::atomic<uint64_t> items_{0};
   std::atomic<uint64_t> spilled_bytes_{0};
+  std::atomic<int64_t> cpu_ns_{0};
   std::atomic<bool> failing_{false};
   std::atomic<bool> closed_{true};
   // Why the landing thread should look: something is queued, much is, memory is short. Set once

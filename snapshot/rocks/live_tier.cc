@@ -347,6 +347,9 @@ Status LiveTier::VerifyChecksums() {
   return FromRocks(database_->db->VerifyChecksum(), "verifying the cold tier");
 }
 
+int64_t LiveTier::CpuNs() const { return database_->cpu_ns.load(); }
+uint64_t LiveTier::PieceBytesLanded() const { return database_->piece_bytes_landed.load(); }
+
 LiveTierFigures LiveTier::Figures() const {
   LiveTierFigures figures;
   for (rocksdb::ColumnFamilyHandle* family : database_->families) {

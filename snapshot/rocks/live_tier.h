@@ -196,6 +196,10 @@ class LiveTier {
   // Reads every block of every file.
   Status VerifyChecksums();
   LiveTierFigures Figures() const;
+  // The CPU time of the files that were built and of the compactions that have ended. Unlike
+  // Figures, these two never wait for RocksDB.
+  int64_t CpuNs() const;
+  uint64_t PieceBytesLanded() const;
   LiveTierLayout Layout() const;
 
  private:

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
 #include "snapshot/rocks/landing_files.h"
 #include "snapshot/rocks/live_tier.h"
@@ -245,8 +246,10 @@ Status LiveTier::TakeIn(const std::function<void(Landing&)>& fill) {
   Landing landing(*database_);
   Status written;
   database_->writer->Run([&] {
+    const int64_t before_ns = ThreadCpuNs();
     fill(landing);
     written = landing.Write();
+    database_->cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
   });
   HF_TRY_STATUS(written);
   const std::lock_guard lock(database_->landing_mutex);

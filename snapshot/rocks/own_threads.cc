@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -20,7 +21,8 @@ struct Job {
   void (*run)(void*);
   void* argument;
   void* tag;
-  void (*dropped)(void*);  // instead of `run`; may be null
+  void (*dropped)(void*);        // instead of `run`; may be null
+  std::atomic<int64_t>* cpu_ns;  // may be null
 };
 
 // The threads of one priority. The first is there from the start, or work might find none; others
@@ -93,7 +95,9 @@ class Workers {
       const Job job = jobs_.front();
       jobs_.pop_front();
       lock.unlock();
+      const int64_t before_ns = ThreadCpuNs();
       job.run(job.argument);
+      if (job.cpu_ns != nullptr) job.cpu_ns->fetch_add(ThreadCpuNs() - before_ns);
       lock.lock();
     }
   }
@@ -112,13 +116,14 @@ class Workers {
 
 class EnvWithOwnThreads final : public rocksdb::EnvWrapper {
  public:
-  explicit EnvWithOwnThreads(std::unique_ptr<rocksdb::Env> env) : EnvWrapper(std::move(env)) {
+  EnvWithOwnThreads(std::unique_ptr<rocksdb::Env> env, std::atomic<int64_t>* cpu_ns)
+      : EnvWrapper(std::move(env)), cpu_ns_(cpu_ns) {
     for (const Priority used : {HIGH, LOW}) Of(used).AllowAtLeast(1);
   }
 
   void Schedule(void (*run)(void*), void* argument, Priority priority, void* tag,
                 void (*dropped)(void*)) override {
-    Of(priority).Add({run, argument, tag, dropped});
+    Of(priority).Add({run, argument, tag, dropped, cpu_ns_});
   }
   void WaitForJoin() override {  // for jobs: RocksDB starts no other threads
     for (Workers& workers : workers_) workers.AwaitRest();
@@ -143,13 +148,15 @@ class EnvWithOwnThreads final : public rocksdb::EnvWrapper {
   Workers& Of(Priority priority) { return workers_[priority]; }
   const Workers& Of(Priority priority) const { return workers_[priority]; }
 
+  std::atomic<int64_t>* const cpu_ns_;
   std::array<Workers, TOTAL> workers_;
 };
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> WithOwnThreads(std::unique_ptr<rocksdb::Env> env) {
-  return std::make_unique<EnvWithOwnThreads>(std::move(env));
+std::unique_ptr<rocksdb::Env> WithOwnThreads(std::unique_ptr<rocksdb::Env> env,
+                                             std::atomic<int64_t>* cpu_ns) {
+  return std::make_unique<EnvWithOwnThreads>(std::move(env), cpu_ns);
 }
 
 }  // namespace holdfast::snapshot

@@ -7,10 +7,14 @@
 
 #include <rocksdb/env.h>
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 
 namespace holdfast::snapshot {
 
-std::unique_ptr<rocksdb::Env> WithOwnThreads(std::unique_ptr<rocksdb::Env> env);
+// The CPU time of each job is added to `cpu_ns`, unless that is null. It must outlive the result.
+std::unique_ptr<rocksdb::Env> WithOwnThreads(std::unique_ptr<rocksdb::Env> env,
+                                             std::atomic<int64_t>* cpu_ns = nullptr);
 
 }  // namespace holdfast::snapshot

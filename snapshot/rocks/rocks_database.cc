@@ -149,7 +149,7 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::Open(
   database->notes = std::make_shared<MemoryFiles>(options.directory);
   const auto disk = options.disk != nullptr ? options.disk : rocksdb::FileSystem::Default();
   HF_TRY_STATUS(EmptyTierDirectory(*disk, options.directory));
-  database->env = WithOwnThreads(TierEnv(disk, database->notes));
+  database->env = WithOwnThreads(TierEnv(disk, database->notes), &database->cpu_ns);
   if (!options.checkpoint.empty())
     HF_TRY_STATUS(FillTierDirectory(*database->env, options.directory, options.checkpoint));
   database->statistics = rocksdb::CreateDBStatistics();

@@ -93,6 +93,7 @@ struct LiveTier::Database {
   std::string directory;
   rocksdb::ReadOptions read;
   std::shared_ptr<MemoryFiles> notes;
+  std::atomic<int64_t> cpu_ns{0};  // The environment's threads add to it, so it outlives them.
   std::unique_ptr<rocksdb::Env> env;
   rocksdb::Options options;
   rocksdb::Options landing;  // of the files that land

@@ -30,6 +30,7 @@ OURS_ALONE = {
     "evicted_scripts": "Valkey 9's",
     "expired_fields": "Valkey 9's",
     "pubsub_clients": "Valkey 9's",
+    "aof_estimated_replay_ms": "how long a start would replay the log now",
     "aof_unsynced_bytes": "what a power cut could take, with everysec and no",
     "aof_fsyncs": "how well group commit works",
     "durability": "what a crash leaves: the log by its policy, a snapshot, nothing",

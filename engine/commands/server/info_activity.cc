@@ -78,6 +78,7 @@ constexpr InfoFieldSpec kLogFields[] = {
     {"aof_delayed_fsync", kEventCounter, [](View v) { return v.log.delayed_syncs; }},
     {"aof_unsynced_bytes", kBytesGauge, [](View v) { return v.log.unsynced_bytes; }},
     {"aof_fsyncs", kEventCounter, [](View v) { return v.log.syncs; }},
+    {"aof_estimated_replay_ms", kMillisecondsGauge, [](View v) { return v.log.replay_ms; }},
 };
 
 // As Redis guesses it: what is left takes as long a byte as what is done.

@@ -141,6 +141,21 @@ TEST_F(Rewrite, NothingNewForDefaults) {
             "save 3600 1\nsave 300 100\nsave 60 10000\n");
 }
 
+TEST_F(Rewrite, AReplayTimeThatWasSetIsKeptEvenIfItIsTheDefault) {
+  Config config;
+  const Setting refused[] = {{"max-replay-time", "1000"}, {"maxmemory", "much"}};
+  ASSERT_FALSE(config.Set(refused));
+  EXPECT_THAT(RewriteText(config, ""), Not(HasSubstr("max-replay-time")));
+  const Setting same[] = {{"max-replay-time", "1000"}, {"appendfsync", "everysec"}};
+  ASSERT_TRUE(config.Set(same));
+  const std::string text = RewriteText(config, "");
+  EXPECT_THAT(text, HasSubstr("max-replay-time 1000\n"));
+  EXPECT_THAT(text, Not(HasSubstr("appendfsync")));
+  Config again;
+  Load(again, disk_, text);
+  EXPECT_TRUE(again.IsSet("max-replay-time"));
+}
+
 // The policy's default depends on what becomes of the evicted: a start must find the same.
 TEST_F(Rewrite, ThePolicyIsWrittenWhereItIsNotTheDefaultOfItsAction) {
   Config config;

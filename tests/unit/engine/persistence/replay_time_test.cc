@@ -138,6 +138,39 @@ TEST_F(ReplayTimeTest, ASnapshotCutsTheLogShortWhenItWouldTakeTooLong) {
   EXPECT_TRUE(Eventually([&] { return Rewrites() != "0"; }));
 }
 
+// The clock moves only when the test says so, and every snapshot costs some CPU time.
+class PacedSnapshotTest : public ReplayTimeTest {
+ protected:
+  void TearDown() override { Close(); }
+  // Leaves a log that is too long again after the first snapshot.
+  void OutgrowTheLogTwice() {
+    clock_ = &still_;
+    Open();
+    db_->store().core().config().SetDefault("max-replay-time", 1);
+    ASSERT_EQ(Run("SET key " + std::string(1'000'000, 'v')), "OK");
+    ASSERT_TRUE(Eventually([&] { return Rewrites() == "1"; }));
+    EXPECT_EQ(Persistence(*session_, "aof_estimated_replay_ms"), "0");
+    ASSERT_EQ(Run("SET key " + std::string(1'000'000, 'w')), "OK");
+    LetItLook();
+    ASSERT_EQ(Rewrites(), "1");
+    EXPECT_EQ(Persistence(*session_, "aof_estimated_replay_ms"), "3");
+  }
+
+  TestClock still_;
+};
+
+TEST_F(PacedSnapshotTest, TheNextSnapshotWaitsForItsShareOfTheCpu) {
+  OutgrowTheLogTwice();
+  still_.SetMs(still_.NowMs() + 3'600'000);
+  EXPECT_TRUE(Eventually([&] { return Rewrites() == "2"; }));
+}
+
+TEST_F(PacedSnapshotTest, AReplayTimeThatWasSetDoesNotWait) {
+  OutgrowTheLogTwice();
+  ASSERT_EQ(Run("CONFIG SET max-replay-time 1"), "OK");
+  EXPECT_TRUE(Eventually([&] { return Rewrites() == "2"; }));
+}
+
 TEST_F(ReplayTimeTest, TheSizeDecidesWhereSomebodyHasSetIt) {
   Open({{"max-replay-time", "1"}, {"auto-aof-rewrite-min-size", "1gb"}});
   Change("HSET", 20'000);

@@ -1,0 +1,16 @@
+#include "engine/persistence/snapshot_pacer.h"
+
+namespace holdfast {
+
+bool SnapshotPacer::Allows(const Reading& now) const {
+  int64_t cost_ns = end_.thread_cpu_ns - start_.thread_cpu_ns;
+  if (end_.landed_bytes > start_.landed_bytes) {
+    const double share = static_cast<double>(end_.landed_bytes - start_.landed_bytes) /
+                         static_cast<double>(now.landed_bytes - start_.landed_bytes);
+    cost_ns +=
+        static_cast<int64_t>(share * static_cast<double>(now.tier_cpu_ns - start_.tier_cpu_ns));
+  }
+  return cost_ns == 0 || now.now_ns - start_.now_ns >= kTimePerCpuTime * cost_ns;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,35 @@
+// Spaces snapshots so that they, and the compactions that follow them, take at most an eighth of
+// one core. The cost of the last snapshot decides how long the next one has to wait.
+//
+// The tier's threads also write the keys that eviction spills. Their CPU time is therefore charged
+// to the snapshot in proportion to the bytes that were written while it ran.
+//
+// This is a plain value, which its owner's lock protects.
+#pragma once
+
+#include <cstdint>
+
+namespace holdfast {
+
+class SnapshotPacer {
+ public:
+  // The counters at one moment. None of them ever decreases.
+  struct Reading {
+    int64_t now_ns = 0;
+    int64_t thread_cpu_ns = 0;  // of the thread that runs the snapshot
+    int64_t tier_cpu_ns = 0;    // of the tier's writes and compactions
+    uint64_t landed_bytes = 0;
+  };
+  static constexpr int64_t kTimePerCpuTime = 8;
+
+  void RecordStart(const Reading& now) { start_ = end_ = now; }
+  void RecordEnd(const Reading& now) { end_ = now; }
+  // Whether the next snapshot may start. The first one always may.
+  bool Allows(const Reading& now) const;
+
+ private:
+  Reading start_;
+  Reading end_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,43 @@
+// The share of the CPU that automatic snapshots may take.
+#include "engine/persistence/snapshot_pacer.h"
+
+#include <gtest/gtest.h>
+
+namespace holdfast {
+namespace {
+
+SnapshotPacer::Reading PacerReading(int64_t now_s, int64_t thread_s, int64_t tier_s,
+                                    uint64_t landed) {
+  constexpr int64_t kNs = 1'000'000'000;
+  return {.now_ns = now_s * kNs,
+          .thread_cpu_ns = thread_s * kNs,
+          .tier_cpu_ns = tier_s * kNs,
+          .landed_bytes = landed};
+}
+
+TEST(SnapshotPacerTest, TheFirstSnapshotDoesNotWait) {
+  EXPECT_TRUE(SnapshotPacer().Allows(PacerReading(0, 0, 100, 1000)));
+}
+
+TEST(SnapshotPacerTest, ASnapshotAndItsCompactionsTakeAnEighthOfTheTime) {
+  SnapshotPacer pacer;
+  pacer.RecordStart(PacerReading(100, 10, 50, 1000));
+  pacer.RecordEnd(PacerReading(103, 11, 52, 2000));
+  EXPECT_FALSE(pacer.Allows(PacerReading(123, 11, 52, 2000)));
+  EXPECT_TRUE(pacer.Allows(PacerReading(124, 11, 52, 2000)));
+  // A compaction of two seconds has ended since.
+  EXPECT_FALSE(pacer.Allows(PacerReading(139, 11, 54, 2000)));
+  EXPECT_TRUE(pacer.Allows(PacerReading(140, 11, 54, 2000)));
+}
+
+// Otherwise a store that spills all the time would never get another snapshot.
+TEST(SnapshotPacerTest, LaterSpillsAreNotChargedToTheSnapshot) {
+  SnapshotPacer pacer;
+  pacer.RecordStart(PacerReading(0, 0, 0, 0));
+  pacer.RecordEnd(PacerReading(2, 0, 2, 2000));
+  EXPECT_FALSE(pacer.Allows(PacerReading(15, 0, 15, 15'000)));
+  EXPECT_TRUE(pacer.Allows(PacerReading(17, 0, 17, 17'000)));
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -337,6 +337,7 @@ void Store::FollowMemoryConfig(bool has_entries) {
   rules.spills &= cold_tier_ != nullptr;
   const bool restate = has_entries && rules.use != core_.eviction_rules().Get().use;
   core_.eviction_rules().Set(rules);
+  if (!rules.spills) budget.SetAhead(0);
   TellTimeForRanks();
   if (restate) execution_->eviction_cycle().Restate();
   if (budget.AboveHigh(0)) execution_->eviction_cycle().Wake();

@@ -4,7 +4,7 @@
 // `maxmemory` a write wakes background eviction, which works down to 98%. Above the limit it evicts
 // keys itself, for as long as `maxmemory-eviction-tenacity` says. A quarter percent above the limit
 // it is parked until there is room, and if no room comes for ten seconds it is refused.
-// One thread uses this class.
+// The first two marks are lower under heavy spills (MemoryBudget::SetAhead). One thread uses this.
 #pragma once
 
 #include <cstdint>

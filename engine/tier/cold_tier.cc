@@ -294,7 +294,9 @@ void ColdTier::FollowMemoryLimit() {
 }
 
 void ColdTier::FollowSpills(int64_t now_ns) {
-  core_.keyspace().budget().SetAhead(spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes));
+  const uint64_t ahead = spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes);
+  // With `drop`, keys may still return to the tier, but working ahead would delete others.
+  core_.keyspace().budget().SetAhead(core_.eviction_rules().Get().spills ? ahead : 0);
 }
 
 ColdTier::Work ColdTier::WorkDone() const {

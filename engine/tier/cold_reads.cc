@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/keyspace/load.h"
+#include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -17,10 +18,11 @@ using keyspace::Load;
 using keyspace::Need;
 
 constexpr size_t kMostKeysABatch = 128;
-// A read from the page cache costs less than waking a thread, so one thread takes this many. A
-// batch that took longer for each key has waited for the disk.
+// A small read from the page cache costs less than waking a thread, so one thread takes several.
 constexpr size_t kQuickBatchKeys = 32;
-constexpr auto kQuickRead = std::chrono::microseconds(100);
+constexpr uint64_t kQuickReadBytes = uint64_t{16} << 10;
+// A batch has waited for the disk if its thread slept once for so many reads.
+constexpr int64_t kReadsPerWait = 4;
 // Of long values, those that take some milliseconds have a thread that no longer one holds up.
 constexpr uint64_t kBriefBytes = uint64_t{4} << 20;
 
@@ -45,6 +47,10 @@ uint64_t BytesToRead(const keyspace::PieceLoad& load) {
     if (piece.height == 0 || load.extent == memtable::ReadExtent::kSubtree) bytes += piece.bytes;
   }
   return bytes;
+}
+
+bool IsSmall(const Load& load) {
+  return load.pieces == nullptr || BytesToRead(*load.pieces) <= kQuickReadBytes;
 }
 
 Error Closing() { return {ErrorCode::kUnavailable, "the store is closing"}; }
@@ -203,7 +209,9 @@ void ColdReads::ReadLoop() {
     if (stop_) return;
     // Shared among the threads: a disk answers several reads as fast as one.
     size_t share = (waiting_.size() + parts_.threads - 1) / parts_.threads;
-    if (quick_) share = std::max(share, std::min(waiting_.size(), kQuickBatchKeys));
+    while (quick_ && share < std::min(waiting_.size(), kQuickBatchKeys) &&
+           IsSmall(*waiting_[share].load))
+      ++share;
     const auto taken =
         waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(share, kMostKeysABatch));
     batch.assign(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(taken));
@@ -211,9 +219,9 @@ void ColdReads::ReadLoop() {
     const bool left_some = !waiting_.empty();
     lock.unlock();
     if (left_some) wake_.notify_one();
-    const Clock::time_point started = Clock::now();
+    const int64_t waits = ThreadWaits();
     std::vector<LongRequest> longs = ReadBatch(batch);
-    const bool quick = Clock::now() - started < kQuickRead * std::ssize(batch);
+    const bool quick = (ThreadWaits() - waits) * kReadsPerWait < std::ssize(batch);
     batch.clear();
     lock.lock();
     quick_ = quick;

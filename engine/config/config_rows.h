@@ -251,7 +251,7 @@ inline constexpr ConfigRow kRows[] = {
         "Approximate limit, in milliseconds, on the time to replay the AOF at startup. The server "
         "takes a snapshot whenever the AOF would take longer. Unless you set this parameter, even "
         "to its default, these snapshots use at most an eighth of one core, and the AOF grows "
-        "meanwhile. The limit is off if it is 0, or if "
+        "meanwhile, except in a cluster. The limit is off if it is 0, or if "
         "you change `auto-aof-rewrite-percentage` or `auto-aof-rewrite-min-size` from its default. "
         "Those two parameters then start the snapshots, as in Redis."),
     Bool("aof-load-truncated", "", true, 0,

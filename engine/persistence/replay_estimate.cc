@@ -40,6 +40,13 @@ int64_t ReplayEstimate::Ns(const LogLength& log) const {
       std::min(pace_ * UsualNs(log) + static_cast<double>(log.slow_commands_ns), kLongestNs));
 }
 
+int64_t ReplayEstimate::NsWithSpills(const LogLength& log, int64_t since_ns) const {
+  const double extra_ns =
+      std::min(kMostExtraNsPerLoadedByte * static_cast<double>(log.loaded_bytes),
+               static_cast<double>(since_ns));
+  return Ns(log) + static_cast<int64_t>(extra_ns);
+}
+
 // Large values that stay in memory and keep changing are needed again right after each snapshot.
 // If they counted at once, snapshots would run all the time and gain nothing.
 bool ReplayEstimate::CallsForSnapshot(LogLength log, int64_t most_ns,
@@ -47,12 +54,8 @@ bool ReplayEstimate::CallsForSnapshot(LogLength log, int64_t most_ns,
   if (log.changes == 0) log.slow_commands_ns = 0;
   if (last.since_ns / kResidentPauseFactor < std::max(most_ns, last.took_ns))
     log.resident_bytes = 0;
-  // The running store has done the same loads since the snapshot, so they take no longer than that.
   const bool paused = last.since_ns / kLoadedPauseFactor >= last.took_ns;
-  const double extra_ns =
-      std::min(kMostExtraNsPerLoadedByte * static_cast<double>(log.loaded_bytes),
-               paused ? static_cast<double>(last.since_ns) : 0.0);
-  return Ns(log) + static_cast<int64_t>(extra_ns) >= most_ns;
+  return NsWithSpills(log, paused ? last.since_ns : 0) >= most_ns;
 }
 
 void ReplayEstimate::Learn(const LogLength& replayed, int64_t took_ns) {

@@ -24,6 +24,9 @@ struct LogLength {
 class ReplayEstimate {
  public:
   int64_t Ns(const LogLength& log) const;
+  // This adds the time to spill the loaded values again. The running store has done the same work
+  // within `since_ns`, so it takes no longer than that.
+  int64_t NsWithSpills(const LogLength& log, int64_t since_ns) const;
   struct LastSnapshot {
     int64_t since_ns = 0;
     int64_t took_ns = 0;

@@ -162,8 +162,9 @@ bool SavePolicy::ReplayTakesTooLong() const {
        .took_ns = std::max<int64_t>(last_duration_seconds_, 0) * kOneSecondNs});
 }
 
+// A node of a cluster also replays its log after it has lost the leadership, while clients wait.
 bool SavePolicy::MayUseCpuForSnapshot() const {
-  return core_.config().IsSet("max-replay-time") ||
+  return core_.config().IsSet("max-replay-time") || core_.role() != nullptr ||
          LogBytes() >= LongestPacedLog(core_.keyspace().budget().used()) ||
          pacer_.Allows(ReadForPacer());
 }
@@ -187,11 +188,14 @@ LogLength SavePolicy::LengthOfLog(uint64_t changes) const {
 int64_t SavePolicy::EstimatedReplayNs(uint64_t changes) const {
   if (core_.loading() || core_.log().active() == nullptr) return 0;
   LogLength length = LengthOfLog(changes);
-  // Nobody counts the commands of a rewritten log, so they are taken for short SETs.
+  // A value is counted at each use, but a replay has to read it only once.
+  length.resident_bytes = std::min(length.resident_bytes, core_.keyspace().budget().used());
+  // The number of commands in a rewritten log is not known, so this assumes that they are short.
   constexpr uint64_t kBytesOfShortCommand = 80;
   if (!directory_.has_tier() && successes_ > 0)
     length.changes += core_.log().writer()->Stats().base_bytes / kBytesOfShortCommand;
-  return std::max(replay_ns_, replay_estimate_.Ns(length));
+  const int64_t since_ns = core_.clock().MonotonicNs() - last_success_ns_;
+  return std::max(replay_ns_, replay_estimate_.NsWithSpills(length, since_ns));
 }
 
 // A store with a log takes a final snapshot so that the next start has nothing to replay. A store

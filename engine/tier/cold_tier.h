@@ -79,7 +79,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // Of others than these: loads that wait, and keys that were read so far.
   uint64_t ReadsWaiting() const { return reads_->Waiting(); }
   uint64_t KeysRead() const { return reads_->KeysRead(); }
-  uint64_t BytesRead() const { return reads_->BytesRead() + tier_->Figures().piece_bytes_read; }
+  uint64_t BytesRead() const { return reads_->BytesRead() + tier_->PieceBytesRead(); }
 
   // ---- snapshots; no lock held
   // See ColdWrites.
@@ -114,7 +114,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // budget, some long values that nobody names any more are freed, and what is dead leaves the
   // disk.
   void Housekeep();
-  // By the same thread, several times a second: lets eviction work ahead while much is spilled.
+  // The same thread calls this several times a second, so that eviction works ahead of heavy
+  // spills.
   void FollowSpills(int64_t now_ns);
   // Any thread, after the memory limit changed: adjusts the share that is set aside for the tier.
   void FollowMemoryLimit();

@@ -349,6 +349,7 @@ Status LiveTier::VerifyChecksums() {
 
 int64_t LiveTier::CpuNs() const { return database_->cpu_ns.load(); }
 uint64_t LiveTier::PieceBytesLanded() const { return database_->piece_bytes_landed.load(); }
+uint64_t LiveTier::PieceBytesRead() const { return database_->pieces->bytes_read(); }
 
 LiveTierFigures LiveTier::Figures() const {
   LiveTierFigures figures;

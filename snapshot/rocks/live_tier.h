@@ -197,9 +197,10 @@ class LiveTier {
   Status VerifyChecksums();
   LiveTierFigures Figures() const;
   // The CPU time of the files that were built and of the compactions that have ended. Unlike
-  // Figures, these two never wait for RocksDB.
+  // Figures, these three never wait for RocksDB.
   int64_t CpuNs() const;
   uint64_t PieceBytesLanded() const;
+  uint64_t PieceBytesRead() const;
   LiveTierLayout Layout() const;
 
  private:

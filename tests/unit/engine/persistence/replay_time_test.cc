@@ -161,7 +161,7 @@ class PacedSnapshotTest : public ReplayTimeTest {
 
 TEST_F(PacedSnapshotTest, TheNextSnapshotWaitsForItsShareOfTheCpu) {
   OutgrowTheLogTwice();
-  still_.SetMs(still_.NowMs() + 3'600'000);
+  still_.SetMs(still_.NowMs() + 600'000);
   EXPECT_TRUE(Eventually([&] { return Rewrites() == "2"; }));
 }
 

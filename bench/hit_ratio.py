@@ -10,7 +10,7 @@ Runs build/bench/bench/hit_ratio_bench: the engine's own policy code on its tabl
 unit. The policy `exact` is the published S3-FIFO, and `baseline` is allkeys-s3fifo in the program
 that --baseline names. The columns beside are measured elsewhere on the same traces: exact LRU,
 Redis's LRU with 5 and 10 samples, its LFU at 1,000 and 10,000 requests a second, S3-FIFO with exact
-lists, and what knowing the future would give. Bars of allkeys-s3fifo: a mean of 60.2, no cell a point
+lists, and what knowing the future would give. Bars of allkeys-s3fifo: a mean of 60.26, no cell a point
 below exact LRU or the best of Redis's, corda-vault at least 33.0, and on the traces of --also no cell
 two points below the exact algorithm.
 """
@@ -52,7 +52,7 @@ KNOWN = {
              (93.38, 93.39, 93.39, 93.22, 93.17, 93.26, 94.80)),
 }
 POLICIES = ("s3fifo", "exact", "lru", "lfu", "random")
-MEAN_BAR, BELOW_BAR, VAULT_BAR, BELOW_EXACT_BAR = 60.2, 1.0, 33.0, 2.0
+MEAN_BAR, BELOW_BAR, VAULT_BAR, BELOW_EXACT_BAR = 60.26, 1.0, 33.0, 2.0
 
 
 def read_trace(path: str) -> bytes:

@@ -92,7 +92,7 @@ void ShardQueues::Evicted(uint64_t hash, size_t resident) {
   FollowMainQueue(resident);
 }
 
-// The lap is measured four times in each, and the measurements are averaged.
+// Each quarter of a lap gives one measurement of its length, and these are averaged.
 void ShardQueues::FollowMainQueue(size_t resident) {
   const uint64_t quarter = resident / 4 + 1;
   if (evictions_ < UINT32_MAX) ++evictions_;

@@ -18,8 +18,8 @@
 //
 // All threads share one arena. Entries are allocated by whichever thread writes or loads a key, and
 // are evicted in no relation to that. With several arenas, each would keep half-empty pages that
-// the others cannot use. Threads take small blocks from their own caches, so they seldom meet
-// there.
+// the others cannot use. Threads take small blocks from their own caches, so they seldom need the
+// arena's locks. The environment variable MALLOC_CONF overrides these settings.
 extern "C" const char* const malloc_conf;
 extern "C" const char* const malloc_conf = "thp:always,background_thread:true,narenas:1";
 

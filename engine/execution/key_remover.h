@@ -44,7 +44,7 @@ class KeyRemover {
   EvictionEnd EvictTo(uint64_t target_bytes, int64_t slice_ns) {
     return EvictUntil(target_bytes, slice_ns, /*persistent=*/true);
   }
-  // The same for a command, which evicts for one slice. When its victims have to wait for the tier,
+  // A command calls this to evict for one slice. When its victims have to wait for the tier,
   // it leaves the search for others to the eviction thread, unless memory is far above the limit.
   EvictionEnd EvictForCommand(uint64_t target_bytes);
   // Spills keys so that a replayed command fits. It never drops a key. It fails only during an

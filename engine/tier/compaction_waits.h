@@ -47,9 +47,9 @@ class CompactionWaits {
 
   const Time step_;
   Time last_{0};
-  Time spent_{0};     // in vain
-  int granted_ = 0;   // the landings without a wait that the last such time allowed
-  int unwaited_ = 0;  // those of them that are left
+  Time spent_{0};     // This much time has been spent waiting without success.
+  int granted_ = 0;   // So many landings were last allowed to skip their wait.
+  int unwaited_ = 0;  // So many of them are left.
 };
 
 }  // namespace holdfast

@@ -10,7 +10,7 @@
 //
 // The ghost table is asked only about the recent past. A key that returns after more than half a
 // lap of the main queue would probably leave it again before its next use, and push out a key that
-// is still of use. Without this limit, a loop over more keys than fit would flush the main queue.
+// is still of use. This keeps loops of about twice the shard's size from flushing the main queue.
 //
 // A key's turn in the small queue is when a fourteenth of the shard's keys have entered it since.
 // Another sixteenth comes while it waits to be found by a sample: together the tenth or so that the

@@ -41,7 +41,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     # What each command clears on its stack takes some hundred bytes: `rep stos`, which g++ takes for
     # that, needs longer to begin than a loop needs for all of it.
-    add_compile_options(-mmemset-strategy=unrolled_loop:512:noalign,libcall:-1:noalign)
+    add_compile_options(-mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign)
   endif()
 endif()
 if(HOLDFAST_SANITIZE)

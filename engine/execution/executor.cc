@@ -65,12 +65,19 @@ void Executor::EndTurn() {
 }
 
 void Executor::Prepare(const Session& session, PreparedCommand& command) {
-  command.entry = thread_.core.table().Resolve(command.args);
+  command.entry = lookup_.Resolve(command.args);
   if (command.entry == nullptr) return;
   const size_t place = command.entry->one_key ? 1 : FirstKeyOfScript(*command.entry, command.args);
   if (place == 0 || command.args.size() <= place) return;
-  command.key = thread_.keyspace.Handle(session.database, command.args[place]);
-  __builtin_prefetch(command.key.shard, 1);
+  // The handle is filled in place. Copying one that has just been written stalls the processor.
+  keyspace::KeyHandle& key = command.key;
+  const std::string_view name = command.args[place];
+  key.ref.name = name;
+  key.ref.hash = memtable::KeyedHash(thread_.keyspace.seed(), name);
+  key.ref.slot = memtable::SlotOf(name);
+  key.shard = &thread_.keyspace.ShardOf(key.ref.slot);
+  key.database = session.database;
+  __builtin_prefetch(key.shard, 1);
 }
 
 void Executor::Prefetch(std::span<const PreparedCommand> batch) {

@@ -27,6 +27,7 @@
 #include "engine/execution/prepared_command.h"
 #include "engine/execution/role_gate.h"
 #include "engine/execution/script_runner.h"
+#include "engine/execution/state/command_lookup.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"
@@ -104,6 +105,7 @@ class Executor final {
   }
 
   ThreadState thread_;
+  CommandLookup lookup_{thread_.core.table()};
   Committer committer_{thread_};
   KeyRemover remover_{thread_, committer_};
   MemoryAdmission memory_{thread_, remover_};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 namespace holdfast {
 
@@ -23,12 +24,41 @@ void PrefetchEach(const keyspace::Keyspace& keyspace, size_t count, const KeyAt&
   for (size_t i = 0; i < count; ++i) keyspace::Keyspace::PrefetchEntry(buckets[i], key_at(i));
 }
 
+bool SearchesCollection(const PreparedCommand& command) {
+  using memtable::ValueType;
+  if (command.entry == nullptr || !command.entry->one_key || command.args.size() < 3) return false;
+  const std::optional<ValueType> type = command.entry->value_type;
+  return type == ValueType::kHash || type == ValueType::kSet || type == ValueType::kSortedSet;
+}
+
+// A search of a small collection would wait for one cache line after the other. Only the entry says
+// where they are, and it can be read only under the lock. A shard that is in use is skipped.
+void PrefetchPack(const KeyHandle& key) {
+  constexpr size_t kMostBytes = 512;
+  constexpr size_t kLineBytes = 64;
+  keyspace::ShardLock& lock = key.shard->lock;
+  if (lock.HasWaiters() || !lock.TryLock()) return;
+  const memtable::Table* table = key.shard->table(key.database);
+  const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (entry != nullptr && entry->type() != memtable::ValueType::kString) {
+    const std::string_view pack = entry->Packed().substr(0, kMostBytes);
+    for (size_t at = 0; at < pack.size(); at += kLineBytes) __builtin_prefetch(&pack[at]);
+  }
+  lock.Unlock();
+}
+
 }  // namespace
 
 void KeyLocker::Prefetch(std::span<const PreparedCommand> batch) {
-  const memtable::Reclaimer::Guard guard(reader_);
-  PrefetchEach(keyspace_, std::min(batch.size(), kMaxPrefetchedCommands),
-               [batch](size_t i) -> const KeyHandle& { return batch[i].key; });
+  batch = batch.first(std::min(batch.size(), kMaxPrefetchedCommands));
+  {
+    const memtable::Reclaimer::Guard guard(reader_);
+    PrefetchEach(keyspace_, batch.size(),
+                 [batch](size_t i) -> const KeyHandle& { return batch[i].key; });
+  }
+  for (const PreparedCommand& command : batch) {
+    if (SearchesCollection(command)) PrefetchPack(command.key);
+  }
 }
 
 void KeyLocker::PrefetchCollected() {

@@ -22,7 +22,8 @@ class KeyLocker {
   KeyLocker(keyspace::Keyspace& keyspace, KeyLoader& loader)
       : keyspace_(keyspace), loader_(loader), reader_(keyspace.reclaimer()) {}
 
-  // Prefetches the keys of the first kMaxPrefetchedCommands commands. It takes no lock.
+  // Prefetches the keys of the first kMaxPrefetchedCommands commands, and the small collections
+  // that they search. It waits for no lock.
   void Prefetch(std::span<const PreparedCommand> batch);
 
   // Each of these returns the keys that it has locked. They are valid until the next such call.

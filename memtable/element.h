@@ -69,13 +69,14 @@ class ElementCode {
     return out + size();
   }
   // Whether the code that begins there is this one: the first byte says how far it reaches.
-  bool IsAt(const char* code) const {
+  bool IsAt(const char* code) const { return HasHeadOf(code) && HasBodyOf(code); }
+  // The two halves of IsAt. Codes with equal heads have equal sizes.
+  bool HasHeadOf(const char* code) const {
     if (*code != head_[0]) return false;
-    if (head_bytes_ > 1 &&
-        (code[1] != head_[1] || std::memcmp(code + 1, head_ + 1, head_bytes_ - size_t{1}) != 0))
-      return false;
-    return body_.empty() || IsBody(code + head_bytes_);
+    return head_bytes_ == 1 ||
+           (code[1] == head_[1] && std::memcmp(code + 1, head_ + 1, head_bytes_ - size_t{1}) == 0);
   }
+  bool HasBodyOf(const char* code) const { return body_.empty() || IsBody(code + head_bytes_); }
   // Of a name: that of the element.
   uint64_t Hash(const HashSeed& seed) const;
 

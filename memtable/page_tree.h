@@ -100,13 +100,14 @@ class PageTree {
   // asks FirstPage for the lowest item.
   template <typename Belongs>
   Place Find(const Belongs& belongs) const {
+    return Search([&](const Node& node) { return Bisect(node, belongs); });
+  }
+  // The same where `belongs` agrees with `key` on every child that has a different key.
+  template <typename Belongs>
+  Place Find(uint64_t key, const Belongs& belongs) const {
     return Search([&](const Node& node) {
-      size_t low = 0;
-      for (size_t high = node.count; high - low > 1;) {
-        const size_t middle = low + (high - low) / 2;
-        (belongs(node.children()[middle], node.level) ? low : high) = middle;
-      }
-      return low;
+      const size_t index = IndexOfKey(node, key);
+      return node.children()[index].key != key ? index : Bisect(node, belongs);
     });
   }
   Place FindKey(uint64_t key) const {
@@ -194,7 +195,7 @@ class PageTree {
   template <typename Choose>
   Place Search(const Choose& choose) const {
     const Place place = Descend([&](const Node& node) {
-      Fetch(&node, kNodeBytes);
+      if (node.level == 0) Fetch(&node, kNodeBytes);  // The few nodes above are usually cached.
       return choose(node);
     });
     if (place) Fetch(LeafOf(place).below, kFetchedPageBytes);
@@ -203,8 +204,18 @@ class PageTree {
   // Brings lines of memory at once which would be waited for one after the other.
   static void Fetch(const void* from, size_t bytes) {
     constexpr size_t kLine = 64;
+#pragma GCC unroll 16
     for (size_t at = 0; at < bytes; at += kLine)
       __builtin_prefetch(static_cast<const char*>(from) + at);
+  }
+  template <typename Belongs>
+  static size_t Bisect(const Node& node, const Belongs& belongs) {
+    size_t low = 0;
+    for (size_t high = node.count; high - low > 1;) {
+      const size_t middle = low + (high - low) / 2;
+      (belongs(node.children()[middle], node.level) ? low : high) = middle;
+    }
+    return low;
   }
   static size_t IndexOfKey(const Node& node, uint64_t key);
   static const Child& LeafOf(const Place& place) {

@@ -8,7 +8,31 @@ namespace holdfast::memtable {
 
 std::string EmptyRun(uint8_t shape) { return {static_cast<char>(shape), '\0', '\0'}; }
 
+namespace {
+
+// Each item begins where the previous one ends, so a search is one long chain of loads. The names
+// of a collection often have the same length, and then the next address needs no load.
+template <size_t kElements>
+const char* FindByFirstElement(std::string_view run, const ElementCode& name) {
+  const size_t name_bytes = name.size();
+  const char* const end = run.data() + run.size();
+  for (const char* item = run.data() + kRunHeaderBytes; item != end;) {
+    if (name.HasHeadOf(item)) {
+      if (name.HasBodyOf(item)) return item;
+      item += name_bytes;
+    } else {
+      item += ElementBytes(item);
+    }
+    if constexpr (kElements == 2) item += ElementBytes(item);
+  }
+  return nullptr;
+}
+
+}  // namespace
+
 const char* FindItem(std::string_view run, const ItemKind& kind, const ElementCode& name) {
+  if (kind.name == 0)
+    return kind.elements == 1 ? FindByFirstElement<1>(run, name) : FindByFirstElement<2>(run, name);
   for (const char* item : ItemsIn(run, kind)) {
     if (name.IsAt(NameOfItem(item, kind))) return item;
   }

@@ -1,5 +1,10 @@
 #include "memtable/sorted_cut.h"
 
+#include <bit>
+#include <cstddef>
+#include <cstring>
+#include <limits>
+
 #include "memtable/paged_items.h"
 #include "memtable/run.h"
 
@@ -25,10 +30,15 @@ class CutOrder {
     return order < 0 || (order == 0 && cut_.behind);
   }
   PageTree::Place PageIn(const PageTree& pages) const {
-    return pages.Find([this](const PageTree::Child& child, uint8_t level) {
+    const auto belongs = [this](const PageTree::Child& child, uint8_t level) {
       if (cut_.score && child.key != key_) return child.key < key_;
       return Before(PageTree::FirstPage(child, level).data() + kRunHeaderBytes);
-    });
+    };
+    return cut_.score ? pages.Find(key_, belongs) : pages.Find(belongs);
+  }
+  // Every item with a lower score stands before the cut.
+  double least_score() const {
+    return cut_.score.value_or(-std::numeric_limits<double>::infinity());
   }
 
  private:
@@ -36,14 +46,41 @@ class CutOrder {
   const uint64_t key_;
 };
 
+// Returns the length of the score's code if the score is below `bound`, and 0 otherwise. At least
+// kLongestScoreBytes can be read, so one load serves for integers of every length.
+constexpr ptrdiff_t kLongestScoreBytes = 9;
+size_t BytesOfScoreBelow(const char* code, double bound) {
+  const auto first = static_cast<uint8_t>(*code);
+  if (first < kShortString) return first < bound ? 1 : 0;
+  uint64_t word = 0;
+  std::memcpy(&word, code + 1, sizeof(word));
+  if (first == kDouble) return std::bit_cast<double>(word) < bound ? kLongestScoreBytes : 0;
+  const size_t bytes = size_t{first} - kLongString;
+  const size_t unused_bits = 64 - 8 * bytes;
+  const int64_t score = static_cast<int64_t>(word << unused_bits) >> unused_bits;
+  return static_cast<double>(score) < bound ? 1 + bytes : 0;
+}
+
 void FindIn(SortedSpot& spot, const CutOrder& order) {
   if (spot.run.empty()) return;
-  spot.next = spot.run.data() + kRunHeaderBytes;
-  for (const char* end = spot.run.data() + spot.run.size();
-       spot.next != end && order.Before(spot.next); ++spot.before) {
-    spot.last = spot.next;
-    spot.next = NextItem(spot.next, kSorted);
+  const char* const end = spot.run.data() + spot.run.size();
+  const char* next = spot.run.data() + kRunHeaderBytes;
+  const char* last = nullptr;
+  size_t before = 0;
+  // Most items are passed because of their score alone.
+  for (const double bound = order.least_score(); end - next >= kLongestScoreBytes; ++before) {
+    const size_t score_bytes = BytesOfScoreBelow(next, bound);
+    if (score_bytes == 0) break;
+    last = next;
+    next += score_bytes + ElementBytes(next + score_bytes);
   }
+  for (; next != end && order.Before(next); ++before) {
+    last = next;
+    next = NextItem(next, kSorted);
+  }
+  spot.next = next;
+  spot.last = last;
+  spot.before = before;
 }
 
 }  // namespace

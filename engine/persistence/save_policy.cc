@@ -29,12 +29,6 @@ constexpr int64_t kSnapshotRetryNs = 5 * kOneSecondNs;
 // A log without changes consists of its header and one or two empty frames.
 constexpr uint64_t kUntouchedLogBytes = 256;
 
-// A log of this size gets its snapshot whatever that costs. The cost depends on the data in memory,
-// so a large store may have a longer log.
-constexpr uint64_t LongestPacedLog(uint64_t memory_bytes) {
-  return std::max(uint64_t{4} << 30, 2 * memory_bytes);
-}
-
 // A snapshot may need as much disk space as the log that it replaces.
 bool SnapshotMayNotFitLater(uint64_t log_bytes, std::optional<uint64_t> free_bytes) {
   constexpr uint64_t kShareOfFreeSpace = 3;
@@ -165,7 +159,7 @@ bool SavePolicy::ReplayTakesTooLong() const {
 // A node of a cluster also replays its log after it has lost the leadership, while clients wait.
 bool SavePolicy::MayUseCpuForSnapshot() const {
   return core_.config().IsSet("max-replay-time") || core_.role() != nullptr ||
-         LogBytes() >= LongestPacedLog(core_.keyspace().budget().used()) ||
+         SnapshotPacer::IsTooLongToWait(LogBytes(), core_.keyspace().budget().used()) ||
          pacer_.Allows(ReadForPacer());
 }
 

@@ -26,6 +26,11 @@ class SnapshotPacer {
   void RecordEnd(const Reading& now) { end_ = now; }
   // Whether the next snapshot may start. The first one always may.
   bool Allows(const Reading& now) const;
+  // Such a log gets its snapshot whatever that costs. The cost depends on the data in memory, so a
+  // large store may have a longer log.
+  static constexpr bool IsTooLongToWait(uint64_t log_bytes, uint64_t memory_bytes) {
+    return log_bytes >= uint64_t{4} << 30 && log_bytes >= 2 * memory_bytes;
+  }
 
  private:
   Reading start_;

@@ -39,5 +39,13 @@ TEST(SnapshotPacerTest, LaterSpillsAreNotChargedToTheSnapshot) {
   EXPECT_TRUE(pacer.Allows(PacerReading(17, 0, 17, 17'000)));
 }
 
+TEST(SnapshotPacerTest, ALogOfFourGigabytesAndTwiceTheMemoryDoesNotWait) {
+  constexpr uint64_t kGigabyte = uint64_t{1} << 30;
+  EXPECT_FALSE(SnapshotPacer::IsTooLongToWait(4 * kGigabyte - 1, 0));
+  EXPECT_TRUE(SnapshotPacer::IsTooLongToWait(4 * kGigabyte, 2 * kGigabyte));
+  EXPECT_FALSE(SnapshotPacer::IsTooLongToWait(19 * kGigabyte, 10 * kGigabyte));
+  EXPECT_TRUE(SnapshotPacer::IsTooLongToWait(20 * kGigabyte, 10 * kGigabyte));
+}
+
 }  // namespace
 }  // namespace holdfast

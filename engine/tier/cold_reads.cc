@@ -126,6 +126,7 @@ ColdReadsFigures ColdReads::Figures() const {
   };
   return {.reads = read(reads_),
           .batches = read(batches_),
+          .inline_reads = read(inline_reads_),
           .absent = read(absent_),
           .bytes = read(bytes_),
           .long_values = read(long_values_),
@@ -162,6 +163,7 @@ void ColdReads::Stop() {
   wake_long_.notify_all();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
+  quick_.store(false, std::memory_order_relaxed);  // StartReads has to refuse from now on.
   std::deque<Request> unread;
   std::deque<LongRequest> unread_long;
   {
@@ -175,6 +177,7 @@ void ColdReads::Stop() {
 
 void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
   const Clock::time_point now = Clock::now();
+  if (loads.size() == 1 && ReadIfCached({loads.front(), now})) return;
   bool stopped = false;
   {
     const std::lock_guard lock(mutex_);
@@ -200,6 +203,29 @@ void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
   }
 }
 
+// Handing one read to another thread and back costs more than a read from the page cache. Returns
+// true if the load has been reported.
+bool ColdReads::ReadIfCached(const Request& request) {
+  const Load& load = *request.load;
+  if (load.reference || load.pieces != nullptr) return false;
+  // A busy reader may be opening a table, and RocksDB would make this thread wait for it.
+  if (!quick_.load(std::memory_order_relaxed) || busy_.load(std::memory_order_relaxed) > 0 ||
+      !backoff_.TakeTurn())
+    return false;
+  auto row = parts_.rows->ReadCached(RowKeyOf(load.address()));
+  const bool is_complete = row && !(*row && (*row)->header.fields_expire && IsAsked(load.need));
+  if (is_complete && Clock::now() - request.asked < parts_.slow_inline_read) {
+    backoff_.NoteQuick();
+  } else {
+    backoff_.NoteWasted();
+  }
+  if (!is_complete) return false;
+  batches_.fetch_add(1, std::memory_order_relaxed);
+  inline_reads_.fetch_add(1, std::memory_order_relaxed);
+  HF_CHECK(!ReadRow(request, std::move(row)));
+  return true;
+}
+
 void ColdReads::ReadLoop() {
   NameThisThread("cold-read");
   std::vector<Request> batch;
@@ -209,8 +235,8 @@ void ColdReads::ReadLoop() {
     if (stop_) return;
     // Shared among the threads: a disk answers several reads as fast as one.
     size_t share = (waiting_.size() + parts_.threads - 1) / parts_.threads;
-    while (quick_ && share < std::min(waiting_.size(), kQuickBatchKeys) &&
-           IsSmall(*waiting_[share].load))
+    while (quick_.load(std::memory_order_relaxed) &&
+           share < std::min(waiting_.size(), kQuickBatchKeys) && IsSmall(*waiting_[share].load))
       ++share;
     const auto taken =
         waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(share, kMostKeysABatch));
@@ -220,11 +246,13 @@ void ColdReads::ReadLoop() {
     lock.unlock();
     if (left_some) wake_.notify_one();
     const int64_t waits = ThreadWaits();
+    busy_.fetch_add(1, std::memory_order_relaxed);
     std::vector<LongRequest> longs = ReadBatch(batch);
+    busy_.fetch_sub(1, std::memory_order_relaxed);
     const bool quick = (ThreadWaits() - waits) * kReadsPerWait < std::ssize(batch);
     batch.clear();
     lock.lock();
-    quick_ = quick;
+    quick_.store(quick, std::memory_order_relaxed);
     // If Stop came, it refuses them.
     for (LongRequest& request : longs) waiting_long_.push_back(std::move(request));
     if (!longs.empty()) wake_long_.notify_all();

@@ -26,6 +26,7 @@
 
 #include "engine/keyspace/cold_store.h"
 #include "engine/tier/cold_rows.h"
+#include "engine/tier/inline_read_backoff.h"
 #include "engine/tier/value_references.h"
 #include "holdfast/result.h"
 
@@ -53,14 +54,16 @@ struct ColdReadsParts {
       loaded;
   ValueReferences* references = nullptr;  // to long values that are not to be read
   size_t threads = 4;
+  std::chrono::microseconds slow_inline_read{1000};
   memtable::HashSeed seed = {};  // the data set's: by it collections are in order
 };
 
 struct ColdReadsFigures {
-  uint64_t reads = 0;    // of keys
-  uint64_t batches = 0;  // of these reads
-  uint64_t absent = 0;   // keys that were not there
-  uint64_t bytes = 0;    // of values
+  uint64_t reads = 0;         // of keys
+  uint64_t batches = 0;       // of these reads
+  uint64_t inline_reads = 0;  // The thread that asked for these keys read them from the page cache.
+  uint64_t absent = 0;        // keys that were not there
+  uint64_t bytes = 0;         // of values
   uint64_t long_values = 0;
   uint64_t errors = 0;
   uint64_t waiting = 0;
@@ -83,6 +86,8 @@ class ColdReads {
   // What waits is reported as kUnavailable, as is what comes later.
   void Stop();
 
+  // A single key that is in the page cache may be read on this thread, and is then reported before
+  // this returns. See LiveTier::ReadCached for what that can wait for.
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads);
   // On this thread: all are reported when it returns.
   void ReadInPlace(std::span<const std::shared_ptr<keyspace::Load>> loads);
@@ -102,6 +107,7 @@ class ColdReads {
     snapshot::ColdHeader header;
   };
 
+  bool ReadIfCached(const Request& request);
   void ReadLoop();
   void LongLoop(uint64_t longest);
   std::vector<LongRequest> ReadBatch(std::span<const Request> batch);
@@ -122,12 +128,15 @@ class ColdReads {
   std::atomic<uint64_t> bytes_{0};
   std::atomic<uint64_t> long_values_{0};
   std::atomic<uint64_t> errors_{0};
+  std::atomic<uint64_t> inline_reads_{0};
+  std::atomic<bool> quick_{false};  // The last batch did not have to wait for the disk.
+  std::atomic<int> busy_{0};        // The number of the pool's threads that are reading a batch.
+  InlineReadBackoff backoff_;
 
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;
   std::condition_variable wake_long_;
   bool stop_ = false;
-  bool quick_ = false;  // The last batch did not have to wait for the disk.
   std::deque<Request> waiting_;
   std::deque<LongRequest> waiting_long_;
   std::vector<std::thread> threads_;

@@ -50,6 +50,11 @@ class ColdRows {
   virtual Status DropSpace(snapshot::SpaceId space) = 0;
   virtual Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) = 0;
+  // See LiveTier::ReadCached. By default nothing can be read without waiting.
+  virtual Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) {
+    static_cast<void>(key);
+    return MakeError(ErrorCode::kUnavailable, "not cached");
+  }
   virtual Result<std::optional<snapshot::ColdValue>> ReadLong(
       const snapshot::ColdKey& key, const snapshot::ColdHeader& header) = 0;
   virtual Result<BlockRef> ReadValue(const snapshot::ColdHeader& header) = 0;
@@ -80,6 +85,9 @@ class LiveTierRows final : public ColdRows {
   Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override {
     return tier_.Read(keys, depth);
+  }
+  Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) override {
+    return tier_.ReadCached(key);
   }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {

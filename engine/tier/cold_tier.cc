@@ -250,6 +250,7 @@ void ColdTier::Add(commands::TierFields& fields) const {
   fields.emplace_back("cold_last_landing_status", kStatusGauge, !writes.failing);
   const ColdReadsFigures reads = reads_->Figures();
   fields.emplace_back("cold_read_batches", kEventCounter, reads.batches);
+  fields.emplace_back("cold_reads_inline", kEventCounter, reads.inline_reads);
   fields.emplace_back("cold_reads_absent", kEventCounter, reads.absent);
   fields.emplace_back("cold_reads_failed", kEventCounter, reads.errors);
   fields.emplace_back("cold_reads_waiting", kCountGauge, reads.waiting);
@@ -296,7 +297,10 @@ void ColdTier::FollowMemoryLimit() {
 void ColdTier::FollowSpills(int64_t now_ns) {
   const uint64_t ahead = spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes);
   // With `drop`, keys may still return to the tier, but working ahead would delete others.
-  core_.keyspace().budget().SetAhead(core_.eviction_rules().Get().spills ? ahead : 0);
+  // CONFIG SET may switch to it between the first check and the store, so it is checked again.
+  eviction::MemoryBudget& budget = core_.keyspace().budget();
+  if (core_.eviction_rules().Get().spills) budget.SetAhead(ahead);
+  if (!core_.eviction_rules().Get().spills) budget.SetAhead(0);
 }
 
 ColdTier::Work ColdTier::WorkDone() const {

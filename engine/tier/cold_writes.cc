@@ -331,12 +331,14 @@ std::vector<snapshot::ColdWrite> ColdWrites::WritesTaken() {
   for (const ColdBatch& batch : taken_) {
     batch.ForEach([&](const ColdBatch::Record& record) {
       if (!record.write || std::ranges::find(dead, record.space) != dead.end()) return;
-      writes.push_back({.key = RowKeyOf(record.address()),
-                        .erase = record.erase,
-                        .header = RowHeaderOf(record),
-                        .payload = record.value(),
-                        .collection = record.collection.get(),
-                        .first_field_expiry_ms = record.facts.first_field_expiry_ms});
+      writes.push_back(
+          {.key = RowKeyOf(record.address()),
+           .erase = record.erase,
+           .header = RowHeaderOf(record),
+           .payload = record.value(),
+           .collection = record.collection.get(),
+           .first_field_expiry_ms = record.facts.first_field_expiry_ms,
+           .frees_memory = record.evict || (!record.erase && record.leaving_bytes > 0)});
     });
   }
   HF_CHECK(writes.size() <= items);
@@ -386,6 +388,10 @@ bool ColdWrites::Probe() {
       if (record.probe) records.push_back(&record);
     });
   }
+  // Neighbours in the tier's order share tables, index blocks and often a data block.
+  std::ranges::sort(records, {}, [](const ColdBatch::Record* record) {
+    return std::pair(record->space, record->order);
+  });
   std::vector<keyspace::ColdProbed> found;
   for (std::span<const ColdBatch::Record* const> left = records; !left.empty();) {
     const auto some = left.first(std::min(left.size(), kKeysPerProbe));

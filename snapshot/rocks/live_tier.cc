@@ -6,6 +6,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/table_cuts.h"
@@ -47,6 +48,20 @@ Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const Col
   if (depth == ReadDepth::kHeader) return values;
   for (size_t i = 0; i < keys.size(); ++i) HF_TRY_STATUS(ReadBehindRow(keys[i], depth, values[i]));
   return values;
+}
+
+Result<std::optional<ColdValue>> LiveTier::ReadCached(const ColdKey& key) {
+  const auto must_wait = [] { return MakeError(ErrorCode::kUnavailable, "not cached"); };
+  if (IsCut(key.name)) return must_wait();
+  rocksdb::PinnableSlice bytes;
+  const rocksdb::Status found = database_->db->Get(OnlyCached(), database_->family(kRows),
+                                                   ToSlice(EncodeColdKey(key)), &bytes);
+  if (found.IsNotFound()) return std::nullopt;
+  if (found.IsTimedOut()) return must_wait();
+  HF_TRY_STATUS(FromRocks(found, "reading a cold key"));
+  const ColdRow row = HF_TRY(DecodeColdRow(ToView(bytes)));
+  if (row.header.value_id != 0) return must_wait();
+  return ColdValue{.header = row.header, .payload = std::string(row.payload)};
 }
 
 // The sweep may remove the pieces of a row that is replaced before they are held. So the row is

@@ -64,6 +64,8 @@ struct ColdWrite {
   const memtable::CollectionImage* collection = nullptr;
   // Of a hash: the key is to be found when the first of its fields expires.
   UnixMs first_field_expiry_ms = memtable::kNoExpiry;
+  // Memory is freed when it has landed, so writers may be waiting for it.
+  bool frees_memory = false;
 };
 
 struct ColdValue {
@@ -112,6 +114,11 @@ class LiveTier {
   // One result per key, in their order: null if there is no row.
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      ReadDepth depth);
+  // Reads one row as Read does with kRow, but only from the kernel's page cache, so an I/O thread
+  // may call it. It fails with kUnavailable if it would have to read the disk or more than the row.
+  // After any error, Read gives the answer. It can still wait for RocksDB's locks: briefly after
+  // the set of tables has changed, and for as long as another thread opens a table that it needs.
+  Result<std::optional<ColdValue>> ReadCached(const ColdKey& key);
   // The value of a row that Read found with kRow to be long. Null: the key has no row any more. May
   // take as long as half a gigabyte takes.
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
@@ -196,7 +203,7 @@ class LiveTier {
   // Reads every block of every file.
   Status VerifyChecksums();
   LiveTierFigures Figures() const;
-  // The CPU time of the files that were built and of the compactions that have ended. Unlike
+  // The CPU time of the tier's own threads, with the compactions that have ended. Unlike
   // Figures, these three never wait for RocksDB.
   int64_t CpuNs() const;
   uint64_t PieceBytesLanded() const;
@@ -232,8 +239,8 @@ class LiveTier {
                         std::vector<uint64_t>& suspects);
   Result<std::vector<std::string>> StaleAmong(std::vector<std::string> hints);
   Status EraseChunks(std::span<const std::string> keys);
-  // `fill` runs on the writing thread.
-  Status TakeIn(const std::function<void(Landing&)>& fill);
+  // The files are built by a thread of low priority, or by the caller if they are urgent.
+  Status TakeIn(const std::function<void(Landing&)>& fill, bool urgent = false);
   void Fill(Landing& landing, std::span<const ColdWrite> writes);
   void PutString(Landing& landing, std::string_view payload, ColdHeader& header);
   Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);

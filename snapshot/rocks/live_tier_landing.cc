@@ -242,15 +242,22 @@ class LiveTier::Landing {
   std::string counter_;
 };
 
-Status LiveTier::TakeIn(const std::function<void(Landing&)>& fill) {
+Status LiveTier::TakeIn(const std::function<void(Landing&)>& fill, bool urgent) {
   Landing landing(*database_);
   Status written;
-  database_->writer->Run([&] {
-    const int64_t before_ns = ThreadCpuNs();
+  const auto build = [&] {
     fill(landing);
     written = landing.Write();
-    database_->cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
-  });
+  };
+  if (urgent) {
+    build();
+  } else {
+    database_->writer->Run([&] {
+      const int64_t before_ns = ThreadCpuNs();
+      build();
+      database_->cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
+    });
+  }
   HF_TRY_STATUS(written);
   const std::lock_guard lock(database_->landing_mutex);
   return TakeInLocked(landing);
@@ -274,7 +281,8 @@ Status LiveTier::TakeInLocked(Landing& landing) {
 }
 
 Status LiveTier::Land(std::span<const ColdWrite> writes) {
-  return TakeIn([&](Landing& landing) { Fill(landing, writes); });
+  return TakeIn([&](Landing& landing) { Fill(landing, writes); },
+                std::ranges::any_of(writes, &ColdWrite::frees_memory));
 }
 
 void LiveTier::Fill(Landing& landing, std::span<const ColdWrite> writes) {

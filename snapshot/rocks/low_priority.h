@@ -1,6 +1,7 @@
 // The tier's background work at a low CPU priority: building sorted files and compacting them takes
 // tens of milliseconds of a core at a time, which a command would wait for on a busy machine. Only
 // work that holds no lock of ours is lowered: who waits for a lock waits for its holder's priority.
+// For the same reason, a file whose landing frees memory is built at the normal priority.
 //
 // Private to snapshot/.
 #pragma once

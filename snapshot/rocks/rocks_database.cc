@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/tier_files.h"
 
@@ -147,7 +148,7 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::Open(
   auto database = std::make_unique<Database>();
   database->directory = options.directory;
   database->notes = std::make_shared<MemoryFiles>(options.directory);
-  const auto disk = options.disk != nullptr ? options.disk : rocksdb::FileSystem::Default();
+  const auto disk = options.disk != nullptr ? options.disk : DiskWithCachedReads();
   HF_TRY_STATUS(EmptyTierDirectory(*disk, options.directory));
   database->env = WithOwnThreads(TierEnv(disk, database->notes), &database->cpu_ns);
   if (!options.checkpoint.empty())

@@ -34,6 +34,11 @@ class FakeColdRows final : public ColdRows {
     const std::lock_guard lock(mutex_);
     drops_make_room_ = true;
   }
+  // From now on the page cache has the row of this name.
+  void Cache(std::string name) {
+    const std::lock_guard lock(mutex_);
+    cached_.insert(std::move(name));
+  }
   void Congest(bool congested) {
     const std::lock_guard lock(mutex_);
     congested_ = congested;
@@ -161,6 +166,15 @@ class FakeColdRows final : public ColdRows {
     }
     return values;
   }
+  Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) override {
+    const std::lock_guard lock(mutex_);
+    if (!cached_.contains(std::string(key.name))) return ColdRows::ReadCached(key);
+    const auto row = rows_.find(KeyOf(key));
+    if (row == rows_.end()) return std::nullopt;
+    return snapshot::ColdValue{
+        .header = {.size = row->second.size(), .payload_bytes = row->second.size()},
+        .payload = row->second};
+  }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {
     std::unique_lock lock(mutex_);
@@ -217,6 +231,7 @@ class FakeColdRows final : public ColdRows {
   bool shut_[kDoors] = {};
   int at_[kDoors] = {};
   std::map<std::string, ErrorCode> broken_;
+  std::set<std::string> cached_;
   std::map<Key, std::string> rows_;
   std::map<Key, uint64_t> ids_;    // of long values
   std::map<Key, uint64_t> named_;  // by rows that landed without a value

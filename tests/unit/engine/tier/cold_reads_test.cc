@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <string>
@@ -14,6 +15,7 @@
 
 #include "engine/keyspace/load.h"
 #include "holdfast/random.h"
+#include "tests/unit/engine/engine_fixture.h"
 #include "tests/unit/engine/fake_cold_rows.h"
 
 namespace holdfast {
@@ -44,7 +46,8 @@ class ColdReadsTest : public testing::Test {
                              Note(load, std::move(found));
                            },
                        .references = &references_,
-                       .threads = threads});
+                       .threads = threads,
+                       .slow_inline_read = std::chrono::hours(1)});
     reads_->Start();
   }
   void Note(const std::shared_ptr<Load>& load, Result<std::optional<keyspace::ColdValue>> found) {
@@ -89,6 +92,76 @@ class ColdReadsTest : public testing::Test {
   std::map<std::string, Found> found_;
   std::unique_ptr<ColdReads> reads_;
 };
+
+// The pool has found that its reads do not wait for the disk.
+class CachedColdReadsTest : public ColdReadsTest {
+ protected:
+  void SetUp() override {
+    Make(1);
+    int tries = 0;
+    ASSERT_TRUE(engine_test::Eventually([&] {
+      const std::string name = fmt::format("absent:{}", tries++);
+      rows_.Cache(name);
+      reads_->StartReads({Of(name)});
+      return Await(name).by == std::this_thread::get_id();
+    }));
+    for (const char* name : {"cached", "also cached", "on disk"}) Put(name, "value");
+    rows_.Cache("cached");
+    rows_.Cache("also cached");
+  }
+};
+
+TEST_F(CachedColdReadsTest, ASingleCachedKeyIsReadByTheThreadThatAsks) {
+  const uint64_t before = reads_->Figures().inline_reads;
+  reads_->StartReads({Of("cached")});
+  EXPECT_EQ(reads_->Figures().inline_reads, before + 1);
+  EXPECT_EQ(Await("cached").text, "value");
+  EXPECT_EQ(Await("cached").by, std::this_thread::get_id());
+}
+
+TEST_F(CachedColdReadsTest, AKeyOnAStalledDiskDoesNotHoldUpTheThreadThatAsks) {
+  rows_.Shut(FakeColdRows::kReadDoor);
+  reads_->StartReads({Of("on disk")});
+  rows_.AwaitSomebodyAt(FakeColdRows::kReadDoor);
+  reads_->StartReads({Of("absent")});  // This one uses up the backoff.
+  reads_->StartReads({Of("cached")});
+  rows_.Open(FakeColdRows::kReadDoor);
+  EXPECT_NE(Await("cached").by, std::this_thread::get_id()) << "a reader was busy";
+  EXPECT_EQ(Await("on disk").text, "value");
+  EXPECT_NE(Await("on disk").by, std::this_thread::get_id());
+}
+
+TEST_F(CachedColdReadsTest, SeveralKeysGoToThePool) {
+  reads_->StartReads({Of("cached"), Of("also cached")});
+  EXPECT_NE(Await("cached").by, std::this_thread::get_id());
+  EXPECT_NE(Await("also cached").by, std::this_thread::get_id());
+}
+
+TEST_F(CachedColdReadsTest, ACachedKeyIsRefusedAfterStop) {
+  reads_->Stop();
+  reads_->StartReads({Of("cached")});
+  EXPECT_EQ(Await("cached").text, "error: the store is closing");
+}
+
+TEST(InlineReadBackoffTest, WastedTriesBecomeRareAndQuickOnesBringThemBack) {
+  InlineReadBackoff backoff;
+  const auto skipped = [&] {
+    int count = 0;
+    while (!backoff.TakeTurn()) ++count;
+    return count;
+  };
+  EXPECT_EQ(skipped(), 0);
+  for (const int expected : {1, 3, 7, 15, 31, 63, 127, 255, 255}) {
+    backoff.NoteWasted();
+    EXPECT_EQ(skipped(), expected);
+  }
+  for (int i = 0; i < 8; ++i) {
+    backoff.NoteQuick();
+    EXPECT_EQ(skipped(), 0);
+  }
+  backoff.NoteWasted();
+  EXPECT_EQ(skipped(), 1);
+}
 
 TEST_F(ColdReadsTest, WhatWaitsIsReadTogether) {
   Make(1);

@@ -1,0 +1,109 @@
+#include "snapshot/rocks/cached_reads.h"
+
+#include <fcntl.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <string>
+#include <system_error>
+#include <utility>
+
+namespace holdfast::snapshot {
+namespace {
+
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+bool MustNotWait(const IOOptions& options) { return options.timeout.count() != 0; }
+
+IOStatus SystemError(const std::string& doing, int error) {
+  const std::string reason = std::generic_category().message(error);
+  return error == ENOENT ? IOStatus::PathNotFound(doing, reason) : IOStatus::IOError(doing, reason);
+}
+
+// RocksDB's own class does not expose its file descriptor.
+class TableFile final : public rocksdb::FSRandomAccessFile {
+ public:
+  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  ~TableFile() override { ::close(fd_); }
+  TableFile(const TableFile&) = delete;
+  TableFile& operator=(const TableFile&) = delete;
+
+  IOStatus Read(uint64_t at, size_t count, const IOOptions& options, rocksdb::Slice* result,
+                char* scratch, IODebugContext*) const override {
+    *result = {scratch, 0};
+    if (MustNotWait(options)) return ReadCached(at, count, result, scratch);
+    size_t done = 0;
+    while (done < count) {
+      const ssize_t bytes =
+          ::pread(fd_, scratch + done, count - done, static_cast<off_t>(at + done));
+      const int error = errno;
+      if (bytes == 0) break;  // RocksDB reports a table that is too short.
+      if (bytes < 0 && error != EINTR) return SystemError("reading " + path_, error);
+      if (bytes > 0) done += static_cast<size_t>(bytes);
+    }
+    *result = {scratch, done};
+    return IOStatus::OK();
+  }
+
+  IOStatus Prefetch(uint64_t at, size_t count, const IOOptions& options, IODebugContext*) override {
+    // This is advice, so a file system that does not take it has not failed.
+    if (!MustNotWait(options)) ::readahead(fd_, static_cast<off_t>(at), count);
+    return IOStatus::OK();
+  }
+
+  void Hint(AccessPattern pattern) override {
+    ::posix_fadvise(fd_, 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+  }
+
+ private:
+  // Any failure counts as a miss, including that of a file system which lacks RWF_NOWAIT. The
+  // caller then repeats the read on a thread that may wait, and gets the real error there.
+  IOStatus ReadCached(uint64_t at, size_t count, rocksdb::Slice* result, char* scratch) const {
+    const iovec part{.iov_base = scratch, .iov_len = count};
+    if (::preadv2(fd_, &part, 1, static_cast<off_t>(at), RWF_NOWAIT) != static_cast<ssize_t>(count))
+      return IOStatus::TimedOut();
+    *result = {scratch, count};
+    return IOStatus::OK();
+  }
+
+  const int fd_;
+  const std::string path_;
+};
+
+class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  CachedReadsDisk() : FileSystemWrapper(FileSystem::Default()) {}
+  const char* Name() const override { return "holdfast::CachedReadsDisk"; }
+
+  IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                               std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                               IODebugContext*) override {
+    if (MustNotWait(options.io_options)) return IOStatus::TimedOut();
+    while (true) {
+      const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+      if (fd >= 0) {
+        *file = std::make_unique<TableFile>(fd, path);
+        return IOStatus::OK();
+      }
+      if (const int error = errno; error != EINTR) return SystemError("opening " + path, error);
+    }
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads() {
+  return std::make_shared<CachedReadsDisk>();
+}
+
+rocksdb::ReadOptions OnlyCached() {
+  rocksdb::ReadOptions options;
+  options.io_timeout = std::chrono::microseconds(1);
+  return options;
+}
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,22 @@
+// The machine's file system with one addition: a read can be limited to what the kernel's page
+// cache has. RocksDB 7.8 has no such option, but it passes a read's timeout on to the file system,
+// and Holdfast sets no other timeout. So a read with a timeout fails at once, with the status
+// TimedOut, if it would have to wait for the disk or to open a table. In recent kernels such a miss
+// also starts the read of the block.
+//
+// It is private to snapshot/. Any thread may use it.
+#pragma once
+
+#include <rocksdb/file_system.h>
+#include <rocksdb/options.h>
+
+#include <memory>
+
+namespace holdfast::snapshot {
+
+std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads();
+
+// The options for a read that must not wait for the disk.
+rocksdb::ReadOptions OnlyCached();
+
+}  // namespace holdfast::snapshot

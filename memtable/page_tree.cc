@@ -75,20 +75,18 @@ PageTree::Place PageTree::PathInMemory(uint64_t rank) const {
 
 // ---- finding
 
-// The last child that begins at the key or below it, else the first. The binary search has a fixed
-// number of steps and no branch, so no prediction can fail.
+// The last child that begins at the key or below it, else the first. Hashes are spread evenly: one
+// step from where it should be is nearly always enough.
 size_t PageTree::IndexOfKey(const Node& node, uint64_t key) {
-  constexpr int kSteps = 5;
-  static_assert(kMostChildren <= 1 << kSteps);
-  const Child* first = node.children();
-  size_t count = node.count;
-#pragma GCC unroll 5
-  for (int step = 0; step < kSteps; ++step) {
-    const size_t half = count / 2;
-    first += half & -size_t{first[half].key <= key};
-    count -= half;
-  }
-  return static_cast<size_t>(first - node.children());
+  const Child* children = node.children();
+  const size_t last = node.count - size_t{1};
+  if (last == 0 || key < children[0].key) return 0;
+  if (key >= children[last].key) return last;
+  const uint64_t width = (children[last].key - children[0].key) / last + 1;
+  size_t index = (key - children[0].key) / width;
+  while (children[index].key > key) --index;
+  while (children[index + 1].key <= key) ++index;
+  return index;
 }
 
 template <bool kForward>

@@ -195,7 +195,7 @@ class PageTree {
   template <typename Choose>
   Place Search(const Choose& choose) const {
     const Place place = Descend([&](const Node& node) {
-      if (node.level == 0) Fetch(&node, kNodeBytes);  // The few nodes above are usually cached.
+      Fetch(&node, kNodeBytes);
       return choose(node);
     });
     if (place) Fetch(LeafOf(place).below, kFetchedPageBytes);
@@ -204,7 +204,6 @@ class PageTree {
   // Brings lines of memory at once which would be waited for one after the other.
   static void Fetch(const void* from, size_t bytes) {
     constexpr size_t kLine = 64;
-#pragma GCC unroll 16
     for (size_t at = 0; at < bytes; at += kLine)
       __builtin_prefetch(static_cast<const char*>(from) + at);
   }

@@ -2,7 +2,7 @@
 """Holdfast and redis-server side by side: one Markdown table per part, ratios first.
 
 Both servers stand ready, one at a time is under load, rounds are interleaved and medians taken.
-CPU is the server's own (user and system time of all its threads), read from /proc.
+CPU is the server's own (user and system time of all its threads).
 
   compare.py                                 all parts, 3 rounds, some minutes
   compare.py --parts speed --policies off --pipelines 1 16 --rounds 5
@@ -14,11 +14,13 @@ CPU is the server's own (user and system time of all its threads), read from /pr
                                              the table of README.md and docs/performance.md
   compare.py --parts headline --baseline OLD also compares this build with another one
   compare.py --parts defaults --baseline OLD what the automatic snapshots cost under full load
+  compare.py --parts restarts                starts after kill -9, with default settings
 """
 
 import argparse
 import contextlib
 import csv
+import ctypes
 import io
 import os
 import re
@@ -32,6 +34,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
                                 "compat"))
 
+from paced import paced  # noqa: E402
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
                             dropping, is_redis, logged, memory_only, server_under_test)
 
@@ -75,11 +78,19 @@ def benchmark(server, test, requests, pipeline, clients=50, threads=1, keys=KEYS
     return float(rows[0]["rps"]), float(rows[0]["p50_latency_ms"]), float(rows[0]["p99_latency_ms"])
 
 
+def exact_cpu_seconds(server: ServerProcess) -> float:
+    """Reads the process's CPU clock. The figures in /proc are rounded to 10 ms."""
+    clock = ctypes.c_int()
+    if ctypes.CDLL(None).clock_getcpuclockid(server.pid, ctypes.byref(clock)) != 0:
+        raise ProcessLookupError("the server has ended")
+    return time.clock_gettime(clock.value)
+
+
 def measure(server, test, requests, pipeline, **more):
-    before, started = server.cpu_seconds(), time.monotonic()
+    before, started = exact_cpu_seconds(server), time.monotonic()
     rate, p50, p99 = benchmark(server, test, requests, pipeline, **more)
     wall = time.monotonic() - started
-    cpu = (server.cpu_seconds() - before) / requests * 1e6
+    cpu = (exact_cpu_seconds(server) - before) / requests * 1e6
     return {"rate": rate, "p50": p50, "p99": p99, "cpu": cpu, "wall": wall}
 
 
@@ -168,6 +179,30 @@ def defaults(arguments: argparse.Namespace) -> None:
           [[side, ratio(median_of(own, "cpu"), alone), "%.2f" % median_of(own, "cpu"),
             "%.0f" % median_of(own, "rate"), "%.0f" % median_of(own, "snapshots")]
            for side, own in samples.items()])
+
+
+def restarts(arguments: argparse.Namespace) -> None:
+    """Measures the start after kill -9, with default settings and a steady rate of SETs."""
+    rows = []
+    for rate in (10000, 50000):
+        with ServerProcess(arguments.subject, [], ready_timeout_s=600) as server:
+            benchmark(server, "set", KEYS // arguments.divide, 100)
+            cells = []
+            for number in range(arguments.rounds):
+                # The turns differ in length, so the kills come at different times after a snapshot.
+                seconds = max(1, (6 + 5 * number) // arguments.divide)
+                paced(server.port, seconds, "sets:set:%d:0:%d:32" % (rate, KEYS))
+                with server.connect() as client:
+                    found = re.search(rb"aof_estimated_replay_ms:(\d+)", client.must("INFO"))
+                server.kill()
+                started = time.monotonic()
+                server.start()
+                cells.append("%.0f (%s)" % ((time.monotonic() - started) * 1e3,
+                                            found[1].decode() if found else "-"))
+            server.kill()
+        rows.append([format(rate, ","), ", ".join(cells)])
+    table("Milliseconds from a start after kill -9 to the first PONG (and INFO's estimate)",
+          ["SET/s", "Each kill"], rows)
 
 
 def fill_in_order(server, count, arguments=b""):
@@ -427,7 +462,7 @@ def machine():
 
 
 PARTS = {"speed": speed, "memory": memory, "replay": replay, "rdb": rdb, "fsyncs": fsyncs,
-         "scaling": scaling, "headline": headline, "defaults": defaults}
+         "scaling": scaling, "headline": headline, "defaults": defaults, "restarts": restarts}
 
 
 def version(path):

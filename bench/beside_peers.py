@@ -1,0 +1,147 @@
+#!/usr/bin/env python3
+"""Compares Holdfast with an earlier build and with other servers on data that fits into memory.
+
+  bench/beside_peers.py --peers VALKEY REDIS8 --baseline OLD     the CPU time of each command
+  bench/beside_peers.py --peers VALKEY --only zadd               one command
+  bench/beside_peers.py --part always --peers REDIS              the rate with `appendfsync always`
+
+The load is redis-benchmark's: 50 clients, 1 million random keys or elements, and values of 32
+bytes. As in redis-benchmark's own tests, the commands for collections use one key each. The rows
+whose names end in "-small" use 100,000 hashes instead. Before a row, 1 million commands create its
+data. Every server has one I/O thread. The servers take turns in each round, and each row compares
+Holdfast with the peer that is best in that row. A ratio above 1 means that Holdfast is better.
+"""
+
+import argparse
+import contextlib
+import os
+import statistics
+from typing import NamedTuple
+
+from compare import KEYS, benchmark, flags_for, in_turn, machine, measure, product, table
+from server_process import ServerProcess, add_server_argument, server_under_test
+
+ANY = "__rand_int__"  # redis-benchmark replaces each of these with a random number.
+VALUE = "v" * 32
+OURS = "Holdfast"
+BASELINE = "Baseline"
+
+COMMANDS = {
+    "set": ["SET", "key:" + ANY, VALUE],
+    "get": ["GET", "key:" + ANY],
+    "hset": ["HSET", "hash", "element:" + ANY, VALUE],
+    "hget": ["HGET", "hash", "element:" + ANY],
+    "hset-small": ["HSET", "hash:" + ANY, "field:" + ANY, VALUE],
+    "hget-small": ["HGET", "hash:" + ANY, "field:" + ANY],
+    "sadd": ["SADD", "set", "element:" + ANY],
+    "zadd": ["ZADD", "zset", ANY, "element:" + ANY],
+    "lpush": ["LPUSH", "list", VALUE],
+    "eval": ["EVAL", "return redis.call('GET', KEYS[1])", "1", "key:" + ANY],
+}
+
+
+class Row(NamedTuple):
+    command: str
+    pipeline: int
+    requests: int
+    filled_by: str | None  # This command first creates the data that the row works on.
+    keys: int = KEYS
+
+
+class Part(NamedTuple):
+    title: str
+    policy: str
+    by_rate: bool  # The ratio compares commands per second. Otherwise it compares CPU time.
+    rows: list[Row]
+
+
+PARTS = {
+    "cpu": Part("CPU time per command in ns, without the AOF", "off", False, [
+        Row("set", 1, 40_000, "set"), Row("get", 1, 40_000, "set"),
+        Row("set", 16, 200_000, "set"), Row("get", 16, 200_000, "set"),
+        Row("set", 100, 400_000, "set"), Row("get", 100, 400_000, "set"),
+        Row("hset", 100, 200_000, "hset"), Row("hget", 100, 200_000, "hset"),
+        Row("sadd", 100, 200_000, "sadd"), Row("zadd", 100, 60_000, "zadd"),
+        Row("lpush", 100, 300_000, None), Row("eval", 100, 100_000, "set"),
+        Row("hset-small", 100, 100_000, "hset-small", KEYS // 10),
+        Row("hget-small", 100, 100_000, "hset-small", KEYS // 10)]),
+    "always": Part("Commands per second (CPU time per command in ns), with `appendfsync always`",
+                   "always", True, [Row("set", 1, 40_000, None), Row("set", 16, 250_000, None)]),
+}
+
+Samples = dict[str, list[dict[str, float]]]
+
+
+def cells(part: Part, samples: Samples) -> list[str]:
+    """Returns the ratios of our builds, and then the median of each server."""
+    cpu_ns = {name: statistics.median(one["cpu"] for one in own) * 1e3
+              for name, own in samples.items()}
+    rates = {name: statistics.median(one["rate"] for one in own) for name, own in samples.items()}
+    merit = rates if part.by_rate else {name: 1 / max(ns, 1) for name, ns in cpu_ns.items()}
+    builds = [name for name in samples if name in (OURS, BASELINE)]
+    best = max(value for name, value in merit.items() if name not in builds)
+    figures = [f"{rates[name]:,.0f} ({cpu_ns[name]:,.0f})" if part.by_rate
+               else f"{cpu_ns[name]:,.0f}" for name in samples]
+    return [f"{merit[name] / best:.2f}" for name in builds] + figures
+
+
+def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
+    part = PARTS[arguments.part]
+    lines = []
+    with contextlib.ExitStack() as stack:
+        servers = {name: stack.enter_context(ServerProcess(path, flags_for(path, part.policy, 1)))
+                   for name, path in binaries.items()}
+        filled = set()
+        for row in part.rows:
+            if arguments.only and row.command not in arguments.only:
+                continue
+            if row.filled_by and row.filled_by not in filled:
+                filled.add(row.filled_by)
+                for server in servers.values():
+                    benchmark(server, COMMANDS[row.filled_by], KEYS // arguments.divide, 100,
+                              keys=row.keys)
+            samples: Samples = {name: [] for name in servers}
+            for number in range(arguments.rounds):
+                for name in in_turn(servers, number):
+                    samples[name].append(measure(servers[name], COMMANDS[row.command],
+                                                 row.requests // arguments.divide, row.pipeline,
+                                                 keys=row.keys))
+            lines.append([row.command.upper(), str(row.pipeline), *cells(part, samples)])
+        for server in servers.values():
+            server.kill()
+    ratios = ["Ratio"] + (["Ratio of the baseline"] if BASELINE in binaries else [])
+    table(f"{part.title}, medians of {arguments.rounds} rounds",
+          ["Command", "Pipeline depth", *ratios, *binaries], lines)
+    print(f"\nThe machine has {machine()}.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_server_argument(parser)
+    parser.add_argument("--peers", nargs="+", required=True, type=os.path.abspath,
+                        metavar="SERVER", help="the servers to compare with")
+    parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
+                        help="another build of Holdfast to compare with")
+    parser.add_argument("--part", choices=list(PARTS), default="cpu", help="(default: cpu)")
+    parser.add_argument("--only", nargs="+", choices=list(COMMANDS), help="runs only these rows")
+    parser.add_argument("--rounds", type=int, default=5, help="turns of each server (default: 5)")
+    parser.add_argument("--divide", type=int, default=1, metavar="N",
+                        help="divides the numbers of requests by N, for a slow machine")
+    arguments = parser.parse_args()
+    if min(arguments.rounds, arguments.divide) < 1:
+        parser.error("--rounds and --divide must be positive")
+    if arguments.only and not any(row.command in arguments.only
+                                  for row in PARTS[arguments.part].rows):
+        parser.error("this part has none of the commands of --only")
+    binaries = {OURS: server_under_test(arguments)}
+    if arguments.baseline:
+        binaries[BASELINE] = arguments.baseline
+    for path in arguments.peers:
+        name = product(path)
+        binaries[path if name in binaries else name] = path
+    run(arguments, binaries)
+
+
+if __name__ == "__main__":
+    main()

@@ -118,6 +118,9 @@ class EnvWithOwnThreads final : public rocksdb::EnvWrapper {
  public:
   EnvWithOwnThreads(std::unique_ptr<rocksdb::Env> env, std::atomic<int64_t>* cpu_ns)
       : EnvWrapper(std::move(env)), cpu_ns_(cpu_ns) {
+    // By default a wrapper reaches files through RocksDB's old interface, which drops the options
+    // of a read. See cached_reads.h for why they matter.
+    file_system_ = target()->GetFileSystem();
     for (const Priority used : {HIGH, LOW}) Of(used).AllowAtLeast(1);
   }
 

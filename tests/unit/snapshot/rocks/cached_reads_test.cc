@@ -50,23 +50,23 @@ class CachedReadsTest : public testing::Test {
   }
   ColdKey Key(size_t i) const { return {0, i, names_[i]}; }
 
-  // Some file systems, such as tmpfs, cannot be asked not to wait.
-  bool CanReadWithoutWaiting() const {
-    std::ofstream(folder_ / "probe") << "x";
-    const int fd = ::open((folder_ / "probe").c_str(), O_RDONLY | O_CLOEXEC);
-    char byte = 0;
-    const iovec part{.iov_base = &byte, .iov_len = 1};
-    const bool can = ::preadv2(fd, &part, 1, 0, RWF_NOWAIT) == 1;
+  static void DropFromPageCache(const std::filesystem::path& path) {
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    ::fdatasync(fd);
+    ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    ::close(fd);
+  }
+  // File systems differ. Some cannot be asked not to wait, and some never drop a cached page.
+  bool CanReadWithoutWaiting(bool after_drop) const {
+    const std::filesystem::path path = folder_ / "probe";
+    std::string bytes(1 << 20, 'x');
+    std::ofstream(path) << bytes;
+    if (after_drop) DropFromPageCache(path);
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    const iovec part{.iov_base = bytes.data(), .iov_len = bytes.size()};
+    const bool can = ::preadv2(fd, &part, 1, 0, RWF_NOWAIT) == std::ssize(bytes);
     ::close(fd);
     return can;
-  }
-  void DropPageCache() const {
-    for (const auto& file : std::filesystem::directory_iterator(folder_ / "tier")) {
-      const int fd = ::open(file.path().c_str(), O_RDONLY | O_CLOEXEC);
-      ::fdatasync(fd);
-      ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-      ::close(fd);
-    }
   }
   // Checks every answer, and returns the number of rows that got none.
   size_t CountMisses() {
@@ -99,7 +99,7 @@ class CachedReadsTest : public testing::Test {
 
 TEST_F(CachedReadsTest, RowsInThePageCacheAreRead) {
   ExpectAllRowsWithWaiting();
-  EXPECT_EQ(CountMisses() < kRowCount, CanReadWithoutWaiting());
+  EXPECT_EQ(CountMisses() < kRowCount, CanReadWithoutWaiting(/*after_drop=*/false));
   const auto absent = tier_->ReadCached({1, 0, "absent"});
   ASSERT_TRUE(absent);
   EXPECT_FALSE(absent->has_value());
@@ -109,8 +109,9 @@ TEST_F(CachedReadsTest, AMissNeverShowsAnOlderValue) {
   values_[7].assign(500, 'n');
   const ColdWrite write{.key = Key(7), .header = {.size = 500}, .payload = values_[7]};
   ASSERT_TRUE(tier_->Land({&write, 1}));
-  DropPageCache();
-  CountMisses();
+  for (const auto& file : std::filesystem::directory_iterator(folder_ / "tier"))
+    DropFromPageCache(file.path());
+  EXPECT_TRUE(CountMisses() > 0 || CanReadWithoutWaiting(/*after_drop=*/true));
   ExpectAllRowsWithWaiting();
 }
 

@@ -119,9 +119,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)
-    parser.add_argument("--peers", nargs="+", required=True, type=os.path.abspath,
-                        metavar="SERVER", help="the servers to compare with")
-    parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
+    parser.add_argument("--peers", nargs="+", required=True, metavar="SERVER",
+                        help="the servers to compare with")
+    parser.add_argument("--baseline", metavar="SERVER",
                         help="another build of Holdfast to compare with")
     parser.add_argument("--part", choices=list(PARTS), default="cpu", help="(default: cpu)")
     parser.add_argument("--only", nargs="+", choices=list(COMMANDS), help="runs only these rows")
@@ -136,8 +136,8 @@ def main() -> None:
         parser.error("this part has none of the commands of --only")
     binaries = {OURS: server_under_test(arguments)}
     if arguments.baseline:
-        binaries[BASELINE] = arguments.baseline
-    for path in arguments.peers:
+        binaries[BASELINE] = os.path.abspath(arguments.baseline)
+    for path in map(os.path.abspath, arguments.peers):
         name = product(path)
         binaries[path if name in binaries else name] = path
     run(arguments, binaries)

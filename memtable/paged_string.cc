@@ -16,7 +16,9 @@ void ForEachStretch(const PageTree& pages, uint64_t first, uint64_t end, const T
   for (PageTree::Place place = pages.AtRank(skipped);; skipped = 0) {
     const std::string_view bytes =
         BytesOfStringPage(pages.page(place)).substr(skipped, end - first);
-    if (!take(first, bytes) || (first += bytes.size()) == end) return;
+    if (!take(first, bytes)) return;
+    first += bytes.size();
+    if (first == end) return;
     HF_CHECK(pages.Next(place));
   }
 }

@@ -10,6 +10,8 @@
 #include <system_error>
 #include <utility>
 
+#include "holdfast/check.h"
+
 namespace holdfast::snapshot {
 namespace {
 
@@ -27,13 +29,14 @@ IOStatus SystemError(const std::string& doing, int error) {
 // RocksDB's own class does not expose its file descriptor.
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) { HF_CHECK(fd_ >= 0); }
   ~TableFile() override { ::close(fd_); }
   TableFile(const TableFile&) = delete;
   TableFile& operator=(const TableFile&) = delete;
 
   IOStatus Read(uint64_t at, size_t count, const IOOptions& options, rocksdb::Slice* result,
                 char* scratch, IODebugContext*) const override {
+    HF_CHECK(scratch != nullptr || count == 0);
     *result = {scratch, 0};
     if (MustNotWait(options)) return ReadCached(at, count, result, scratch);
     size_t done = 0;
@@ -45,6 +48,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
       if (bytes < 0 && error != EINTR) return SystemError("reading " + path_, error);
       if (bytes > 0) done += static_cast<size_t>(bytes);
     }
+    HF_CHECK(done <= count);
     *result = {scratch, done};
     return IOStatus::OK();
   }
@@ -82,6 +86,7 @@ class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext*) override {
+    HF_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
     if (MustNotWait(options.io_options)) return IOStatus::TimedOut();
     while (true) {
       const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);

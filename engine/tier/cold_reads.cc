@@ -209,7 +209,7 @@ bool ColdReads::ReadIfCached(const Request& request) {
   const Load& load = *request.load;
   if (load.reference || load.pieces != nullptr) return false;
   // A busy reader may be opening a table, and RocksDB would make this thread wait for it.
-  if (!quick_.load(std::memory_order_relaxed) || busy_.load(std::memory_order_relaxed) > 0 ||
+  if (busy_.load(std::memory_order_acquire) > 0 || !quick_.load(std::memory_order_relaxed) ||
       !backoff_.TakeTurn())
     return false;
   auto row = parts_.rows->ReadCached(RowKeyOf(load.address()));
@@ -248,11 +248,11 @@ void ColdReads::ReadLoop() {
     const int64_t waits = ThreadWaits();
     busy_.fetch_add(1, std::memory_order_relaxed);
     std::vector<LongRequest> longs = ReadBatch(batch);
-    busy_.fetch_sub(1, std::memory_order_relaxed);
-    const bool quick = (ThreadWaits() - waits) * kReadsPerWait < std::ssize(batch);
+    quick_.store((ThreadWaits() - waits) * kReadsPerWait < std::ssize(batch),
+                 std::memory_order_relaxed);
+    busy_.fetch_sub(1, std::memory_order_release);
     batch.clear();
     lock.lock();
-    quick_.store(quick, std::memory_order_relaxed);
     // If Stop came, it refuses them.
     for (LongRequest& request : longs) waiting_long_.push_back(std::move(request));
     if (!longs.empty()) wake_long_.notify_all();

@@ -1,8 +1,8 @@
 """Random commands beside a valkey-server of version 9.1, whose words and rules are ours where
 redis-server 7.0, with which the other suites compare, lacks them or has others.
 
-Its path is --reference, $HOLDFAST_VALKEY_SERVER, or where tools/dev/install-valkey puts it. Without
-one, a suite reports the comparison as skipped and exits with 77.
+Its path is --reference, $HOLDFAST_VALKEY_SERVER, or where tools/dev/install-references puts it.
+Without one, a suite reports the comparison as skipped and exits with 77.
 """
 
 import os
@@ -33,9 +33,20 @@ def valkey_server():
         [os.path.join(REPOSITORY, "build", "valkey", "bin", "valkey-server")])
 
 
+def redis8_server():
+    """The path of a redis-server 8.8, or None if there is none."""
+    return os.environ.get("HOLDFAST_REDIS8_SERVER") or first_program(
+        [os.path.join(REPOSITORY, "build", "redis8", "bin", "redis-server")])
+
+
+def skip_redis8():
+    skips.skip("redis8", "no redis-server 8.8 was found; run tools/dev/install-references, or set "
+                         "$HOLDFAST_REDIS8_SERVER")
+
+
 def skip_valkey():
-    skips.skip("valkey", "no valkey-server was found; run tools/dev/install-valkey, or give "
-                         "--reference or $HOLDFAST_VALKEY_SERVER")
+    skips.skip("valkey", "no valkey-server was found; run tools/dev/install-references, or "
+                         "give --reference or $HOLDFAST_VALKEY_SERVER")
 
 
 def add_arguments(parser):

@@ -23,6 +23,7 @@ namespace aof {
 class LogFront;
 }
 
+class CheckpointOrder;
 class LogCatalog;
 class Core;
 class HotListing;
@@ -39,6 +40,7 @@ struct RewriteEnvironment {
   std::string began_with;     // the checkpoint that the store opened with, a path; empty: none
   bool turns_log_on = false;  // the log was off: from the cut on changes are logged
   bool at_stop = false;       // of the store
+  CheckpointOrder* order = nullptr;  // A snapshot tells it of the snapshot point.
 };
 
 // How a rewrite without an error ended.

@@ -34,7 +34,8 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
                                  .append_filename = core_.config().Text("appendfilename"),
                                  .began_with = recovery_point ? recovery_point->checkpoint : "",
                                  .turns_log_on = options.turns_log_on,
-                                 .at_stop = options.at_stop || core_.clients().HoldsWrites()};
+                                 .at_stop = options.at_stop || core_.clients().HoldsWrites(),
+                                 .order = &order_};
   if (directory_.has_tier())
     return std::make_unique<SnapshotRun>(std::move(environment), *directory_.tier());
   HF_CHECK(logs);
@@ -42,7 +43,13 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
 }
 
 Result<RewriteOutcome> SaveRunner::Run(BackgroundRewrite& save, const SaveOptions& options) {
-  if (!options.turns_log_on) return save.Run();
+  order_.NoteStart();
+  Result<RewriteOutcome> outcome = options.turns_log_on ? RunAndTurnLogOn(save) : save.Run();
+  order_.NoteEnd(outcome, *directory_.catalog());
+  return outcome;
+}
+
+Result<RewriteOutcome> SaveRunner::RunAndTurnLogOn(BackgroundRewrite& save) {
   aof::LogWriter* writer = directory_.writer();
   HF_CHECK(writer != nullptr && core_.log().active() == nullptr);
   HF_TRY_STATUS(writer->Wake([this] { return directory_.WithholdLog(); }));

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string_view>
 
+#include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/log_rewrite.h"
 #include "holdfast/result.h"
 
@@ -30,7 +31,8 @@ struct SaveOptions {
 
 class SaveRunner {
  public:
-  SaveRunner(Core& core, DataDirectory& directory) : core_(core), directory_(directory) {}
+  SaveRunner(Core& core, DataDirectory& directory, CheckpointOrder& order)
+      : core_(core), directory_(directory), order_(order) {}
 
   // `hot_listing` is null if the store has no cold tier.
   void Attach(LibraryKeeper& libraries, HotListing* hot_listing);
@@ -47,8 +49,11 @@ class SaveRunner {
   bool HotListOutdated() const;
 
  private:
+  Result<RewriteOutcome> RunAndTurnLogOn(BackgroundRewrite& save);
+
   Core& core_;
   DataDirectory& directory_;
+  CheckpointOrder& order_;
   LibraryKeeper* libraries_ = nullptr;
   HotListing* hot_listing_ = nullptr;
 };

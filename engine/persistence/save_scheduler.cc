@@ -102,7 +102,7 @@ void SaveScheduler::RunMaintenance() {
 }
 
 bool SaveScheduler::HasUrgentTask() const {
-  if (opening_log_) return false;
+  if (opening_log_ || suspended_) return false;
   const bool log_switched = log_enabled_ != (core_.log().active() != nullptr);
   return Stopping() || save_requested_ || (log_switched && policy_.consecutive_failures() == 0);
 }
@@ -115,7 +115,7 @@ SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_byte
     if (!changed_.WaitUntil(mutex_, deadline)) break;
   }
   polls_.fetch_add(1, std::memory_order_release);
-  if (opening_log_) return Task::kNone;
+  if (opening_log_ || suspended_) return Task::kNone;
   if (Stopping()) {
     const bool needs_save = LogNeedsBase() || policy_.NeedsSnapshotAtStop() ||
                             (policy_.MaySaveHotListAtStop() && runner_.HotListOutdated());
@@ -303,6 +303,23 @@ void SaveScheduler::EndBackup() {
   const MutexLock lock(mutex_);
   HF_CHECK(backing_up_);
   backing_up_ = false;
+}
+
+bool SaveScheduler::TrySuspendSaves() {
+  const MutexLock lock(mutex_);
+  return !std::exchange(suspended_, true);
+}
+
+bool SaveScheduler::SaveIsRunning() const {
+  const MutexLock lock(mutex_);
+  return busy_;
+}
+
+void SaveScheduler::ResumeSaves() {
+  const MutexLock lock(mutex_);
+  HF_CHECK(suspended_);
+  suspended_ = false;
+  changed_.NotifyAll();
 }
 
 // Whether the log is enabled but does not hold the whole data set yet.

@@ -56,6 +56,11 @@ class SaveScheduler {
   // A backup excludes other backups and the opening of a log. Returns false if one is in progress.
   bool TryBeginBackup() HF_EXCLUDES(mutex_);
   void EndBackup() HF_EXCLUDES(mutex_);
+  // Keeps saves from starting, for a caller that walks the keyspace itself. Returns false if
+  // another caller does so already. A save that has started goes on while SaveIsRunning is true.
+  bool TrySuspendSaves() HF_EXCLUDES(mutex_);
+  bool SaveIsRunning() const HF_EXCLUDES(mutex_);
+  void ResumeSaves() HF_EXCLUDES(mutex_);
 
   // Whether SHUTDOWN SAVE can be honored. It is accepted while the store is loading.
   bool CanSaveAtStop() const HF_EXCLUDES(mutex_);
@@ -126,6 +131,7 @@ class SaveScheduler {
   BackgroundRewrite* current_save_ HF_GUARDED_BY(mutex_) = nullptr;
   bool opening_log_ HF_GUARDED_BY(mutex_) = false;  // no save or backup may start meanwhile
   bool backing_up_ HF_GUARDED_BY(mutex_) = false;
+  bool suspended_ HF_GUARDED_BY(mutex_) = false;
 
   // These are written under the mutex and read without it.
   std::atomic<bool> closing_{false};

@@ -10,6 +10,7 @@
 #include "engine/core/core.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/shard_residency.h"
+#include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/log_catalog.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
@@ -121,6 +122,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
     TakeCounts();
     libraries_ = environment_.libraries->Codes();
     walk.Begin(gate);
+    environment_.order->NoteCut();
   }
   aof::RotationPoint point;
   if (writer != nullptr) point = HF_TRY(writer->FinishRotation());

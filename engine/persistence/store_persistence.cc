@@ -10,11 +10,12 @@ namespace holdfast {
 StorePersistence::StorePersistence(Core& core)
     : core_(core),
       directory_(core),
-      runner_(core, directory_),
+      runner_(core, directory_, checkpoint_order_),
       scheduler_(core, directory_, runner_, &disk_guard_),
       disk_guard_(core, directory_, scheduler_),
       recovery_(core, directory_, scheduler_),
       backup_(core, directory_, scheduler_),
+      rdb_image_writer_(core, directory_, scheduler_, checkpoint_order_),
       shutdown_(core, directory_, scheduler_) {}
 
 Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
@@ -29,12 +30,14 @@ void StorePersistence::Attach(Execution& execution, HotListing* hot_listing) {
   runner_.Attach(execution.libraries(), hot_listing);
   disk_guard_.limit().Join(execution);
   recovery_.Attach(execution);
+  rdb_image_writer_.Attach(execution.libraries());
   shutdown_.Attach(execution);
 }
 
 // The scheduler is not running if the start failed, if the store persists nothing, or if the store
 // is already closed.
 Status StorePersistence::Close() {
+  rdb_image_writer_.AwaitCallers();
   if (directory_.has_tier() && scheduler_.running()) directory_.tier()->CancelReclaiming();
   disk_guard_.limit().Stop();
   if (!scheduler_.running()) return {};

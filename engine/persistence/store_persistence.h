@@ -2,11 +2,13 @@
 // forwards the requests of commands to them. It has no state of its own.
 //
 //   DataDirectory   the directory lock, the manifest, the cold tier's files and the log writer
+//   CheckpointOrder lets an RDB image follow a snapshot and pin its checkpoint
 //   SaveRunner      carries out a snapshot or a log rewrite, and turns the log on and off
 //   SaveScheduler   the maintenance thread and the requests to it; its SavePolicy says what is due
 //   DiskGuard       refuses writes, or frees space, when snapshots fail or the disk is full
 //   Recovery        replay and import
 //   Backup          BACKUP TO
+//   RdbImageWriter  the contents of the running store as an RDB file
 //   Shutdown        SHUTDOWN and the stop signals
 //
 // The Store owns it. Any thread may call the methods, except where noted.
@@ -21,8 +23,11 @@
 
 #include "engine/commands/persistence.h"
 #include "engine/persistence/backup.h"
+#include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/disk_guard.h"
+#include "engine/persistence/rdb_image.h"
+#include "engine/persistence/rdb_image_writer.h"
 #include "engine/persistence/recovery.h"
 #include "engine/persistence/save_runner.h"
 #include "engine/persistence/save_scheduler.h"
@@ -59,7 +64,7 @@ class StorePersistence final : public commands::Persistence {
 
   // The next three methods close the store, in order. They may be repeated, and they may follow a
   // failed start.
-  // Makes the threads that wait for a save, or copy a backup, give up soon.
+  // Makes the threads that wait for a save, copy a backup or write an RDB image give up soon.
   void LetWaitersGo() { scheduler_.ReleaseWaiters(); }
   // Takes the final save, then syncs and closes the log. No thread may append to it any more.
   Status Close();
@@ -67,6 +72,11 @@ class StorePersistence final : public commands::Persistence {
 
   // The store holds changes that must not be saved, so Close takes no final snapshot.
   void SkipFinalSave() { scheduler_.SetSaveAtStop(SaveAtStop::kNo); }
+
+  // Blocks until the file is complete. The caller must hold no lock. See rdb_image_writer.h.
+  Result<RdbImage> WriteRdbImage(const RdbImageRequest& request) {
+    return rdb_image_writer_.Write(request);
+  }
 
   const DataDirectory& directory() const { return directory_; }
   const SaveScheduler& scheduler() const { return scheduler_; }
@@ -98,11 +108,13 @@ class StorePersistence final : public commands::Persistence {
   // Each part uses only the parts above it, except that the scheduler reports the outcome of each
   // save to the disk guard. Close joins the threads of both before either is destroyed.
   DataDirectory directory_;
+  CheckpointOrder checkpoint_order_;
   SaveRunner runner_;
   SaveScheduler scheduler_;
   DiskGuard disk_guard_;
   Recovery recovery_;
   Backup backup_;
+  RdbImageWriter rdb_image_writer_;
   Shutdown shutdown_;
 };
 

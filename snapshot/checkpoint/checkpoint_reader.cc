@@ -143,22 +143,71 @@ uint64_t CheckpointReader::keys() const {
   return keys;
 }
 
+Status CheckpointReader::OpenRows() {
+  if (rows_ != nullptr) return {};
+  auto opened = LiveTier::Database::OpenForReading(path_);
+  if (!opened) return Wrong(std::move(opened).error());
+  rows_ = std::make_unique<Rows>(*std::move(opened));
+  return {};
+}
+
 // Tables and rows are half of it each: RocksDB's tables are read twice.
 Status CheckpointReader::Read(aof::CheckpointVisitor& visitor, const Progress& progress) {
-  if (rows_ == nullptr) {
-    auto opened = LiveTier::Database::OpenForReading(path_);
-    if (!opened) return Wrong(std::move(opened).error());
-    rows_ = std::make_unique<Rows>(*std::move(opened));
-  }
+  HF_TRY_STATUS(OpenRows());
   rows_read_ = 0;
   HF_TRY_STATUS(VerifyTables(progress));
   for (const std::string& code : HF_TRY(ReadLibraries(files_, path_, metadata_))) {
     const std::string_view command[] = {"FUNCTION", "LOAD", code};
     HF_TRY_STATUS(visitor.Command(command));
   }
-  for (const CheckpointDatabase& database : metadata_.databases)
-    HF_TRY_STATUS(ReadDatabase(database, visitor, progress));
+  for (const CheckpointDatabase& database : metadata_.databases) {
+    const auto visit = [&](const ColdKey& key, const ColdRow& row) {
+      return ReadRow(database, key, row, visitor);
+    };
+    HF_TRY_STATUS(ReadDatabase(database, visit, progress));
+  }
   return progress(2 * table_bytes_, 2 * table_bytes_);
+}
+
+Status CheckpointReader::ReadStored(const CheckpointDatabase& database, const TakeStored& take) {
+  HF_TRY_STATUS(OpenRows());
+  const auto give = [&](const ColdKey& key, const ColdRow& row) -> Status {
+    HF_TRY_STATUS(CheckRow(key, row));
+    const ColdHeader& header = row.header;
+    if (header.paged || header.value_id != 0) {
+      const auto parts = [&](const auto& take_part) { return ReadParts(row, take_part); };
+      return take({.name = key.name, .header = header, .parts = parts});
+    }
+    if (header.type != ValueType::kString) HF_TRY_STATUS(CheckInlineRun(header, row.payload));
+    return take({.name = key.name, .header = header, .value = row.payload});
+  };
+  return ReadDatabase(database, give, [](uint64_t, uint64_t) { return Status(); });
+}
+
+Status CheckpointReader::CheckRow(const ColdKey& key, const ColdRow& row) const {
+  if (memtable::MakeKeyRef(SeedOf(metadata_.hash_key), key.name).order() != key.order)
+    return MakeError(ErrorCode::kCorruption, "a cold row is stored under the wrong key hash");
+  if (row.header.type != ValueType::kModule) return {};
+  return MakeError(ErrorCode::kUnsupported,
+                   fmt::format("values of type {} are not supported", NameOfType(row.header.type)));
+}
+
+// The value lies outside its row.
+Status CheckpointReader::ReadParts(const ColdRow& row,
+                                   const std::function<Status(std::string_view)>& take) {
+  const ColdHeader& header = row.header;
+  const bool is_string = header.type == ValueType::kString;
+  if (header.paged) {
+    const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
+    const auto value = HF_TRY(PieceStore::Open(header, holds));
+    return memtable::ForEachPage(value->pages, [&](std::string_view page) {
+      return take(is_string ? memtable::BytesOfStringPage(page) : page);
+    });
+  }
+  HF_CHECK(header.value_id != 0);
+  if (is_string) return rows_->database->ReadPieces(header, take);
+  return rows_->database->ReadPages(header,
+                                    [&](uint64_t, std::string_view page) { return take(page); });
 }
 
 Status CheckpointReader::VerifyTables(const Progress& progress) {
@@ -174,8 +223,8 @@ Status CheckpointReader::VerifyTables(const Progress& progress) {
   return {};
 }
 
-Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database,
-                                      aof::CheckpointVisitor& visitor, const Progress& progress) {
+Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, const TakeRow& take,
+                                      const Progress& progress) {
   const uint64_t all = std::max<uint64_t>(keys(), 1);
   const int slots_per_shard_bits = std::countr_zero(memtable::kSlotCount / metadata_.shards);
   std::vector<CheckpointCounts> found(metadata_.shards);
@@ -192,7 +241,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database,
       return Wrong({ErrorCode::kCorruption, "its rows are out of order"});
     last = bytes;
     const auto decoded = DecodeColdRow(ToView(row->value()));
-    Status status = decoded ? ReadRow(database, WholeKey(*key, *decoded), *decoded, visitor)
+    Status status = decoded ? take(WholeKey(*key, *decoded), *decoded)
                             : Status(std::unexpected(decoded.error()));
     if (!status && status.error().code != ErrorCode::kCorruption) return status;
     if (!status) {
@@ -219,8 +268,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database,
 
 Status CheckpointReader::ReadRow(const CheckpointDatabase& database, const ColdKey& key,
                                  const ColdRow& row, aof::CheckpointVisitor& visitor) {
-  if (memtable::MakeKeyRef(SeedOf(metadata_.hash_key), key.name).order() != key.order)
-    return MakeError(ErrorCode::kCorruption, "a cold row is stored under the wrong key hash");
+  HF_TRY_STATUS(CheckRow(key, row));
   const ColdHeader& header = row.header;
   aof::CheckpointRow out{.database = database.database,
                          .key = key.name,
@@ -232,25 +280,14 @@ Status CheckpointReader::ReadRow(const CheckpointDatabase& database, const ColdK
   if (header.type == ValueType::kString) out.payload_bytes = header.size;
   HF_TRY_STATUS(visitor.Row(out));
   if (header.type != ValueType::kString) return ReadCollection(key, row, visitor);
-  if (header.paged) {
-    const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
-    return memtable::ForEachPage(
-        HF_TRY(PieceStore::Open(header, holds))->pages,
-        [&](std::string_view run) { return visitor.Piece(memtable::BytesOfStringPage(run)); });
-  }
-  if (header.value_id != 0)
-    return rows_->database->ReadPieces(
-        header, [&](std::string_view piece) { return visitor.Piece(piece); });
+  if (header.paged || header.value_id != 0)
+    return ReadParts(row, [&](std::string_view piece) { return visitor.Piece(piece); });
   return row.payload.empty() ? Status() : visitor.Piece(row.payload);
 }
 
 Status CheckpointReader::ReadCollection(const ColdKey& key, const ColdRow& row,
                                         aof::CheckpointVisitor& visitor) {
   const ColdHeader& header = row.header;
-  if (header.type == ValueType::kModule) {
-    return MakeError(ErrorCode::kUnsupported,
-                     fmt::format("values of type {} are not supported", NameOfType(header.type)));
-  }
   const auto order = memtable::PageOrder::Of(header.type, SeedOf(metadata_.hash_key));
   const auto take = [&](const memtable::CollectionView& items) {
     return VisitCommands(header.type, key.name, items, order, visitor);

@@ -8,14 +8,27 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "aof/check/checkpoint_source.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/rocks/cold_row.h"
 
 namespace holdfast::snapshot {
+
+// A key with its value in the stored form. It is valid only during the call that receives it.
+struct StoredKey {
+  std::string_view name;
+  const ColdHeader& header;
+  // The bytes of a short string, or the one run of a small collection. Otherwise it is empty.
+  std::string_view value = {};
+  // It is null unless the value is large. Each call reads the value again, and passes the pieces of
+  // a string or the pages of a collection to its argument, in order, until that fails.
+  std::function<Status(const std::function<Status(std::string_view)>&)> parts = {};
+};
 
 class CheckpointReader final : public aof::CheckpointSource {
  public:
@@ -32,13 +45,22 @@ class CheckpointReader final : public aof::CheckpointSource {
   Result<std::optional<uint64_t>> HotKeys() const override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
+  const CheckpointMetadata& metadata() const { return metadata_; }
+  // Gives the keys of one of the metadata's databases. Unlike Read, it verifies only what it reads.
+  using TakeStored = std::function<Status(const StoredKey& key)>;
+  Status ReadStored(const CheckpointDatabase& database, const TakeStored& take);
+
  private:
   struct Rows;
+  using TakeRow = std::function<Status(const ColdKey& key, const ColdRow& row)>;
   CheckpointReader(FileSystem& files, std::string path, CheckpointMetadata metadata);
 
+  Status OpenRows();
   Status VerifyTables(const Progress& progress);
-  Status ReadDatabase(const CheckpointDatabase& database, aof::CheckpointVisitor& visitor,
+  Status ReadDatabase(const CheckpointDatabase& database, const TakeRow& take,
                       const Progress& progress);
+  Status CheckRow(const ColdKey& key, const ColdRow& row) const;
+  Status ReadParts(const ColdRow& row, const std::function<Status(std::string_view)>& take);
   Status ReadRow(const CheckpointDatabase& database, const ColdKey& key, const ColdRow& row,
                  aof::CheckpointVisitor& visitor);
   Status ReadCollection(const ColdKey& key, const ColdRow& row, aof::CheckpointVisitor& visitor);

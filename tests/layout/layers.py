@@ -355,7 +355,10 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
     ),
     "engine/persistence": (
         "engine/persistence/backup.*",
+        "engine/persistence/checkpoint_order.*",
         "engine/persistence/data_directory.*",
+        "engine/persistence/rdb_image_writer.*",
+        "engine/persistence/rdb_walk_sink.*",
         "engine/persistence/recovery.*",
         "engine/persistence/save_policy.*",
         "engine/persistence/save_runner.*",

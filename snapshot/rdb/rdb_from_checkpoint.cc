@@ -1,0 +1,43 @@
+#include "snapshot/rdb/rdb_from_checkpoint.h"
+
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/library_file.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+Status AddStoredKey(uint32_t database, const StoredKey& stored, RdbWriter& writer) {
+  const ColdHeader& header = stored.header;
+  const RdbKey key{.database = database,
+                   .name = stored.name,
+                   .type = header.type,
+                   .expiry_ms = header.expiry_ms};
+  if (!stored.parts) return writer.AddValue(key, stored.value);
+  HF_DCHECK(stored.value.empty());
+  if (header.type == memtable::ValueType::kString)
+    return writer.AddLongString(key, header.size, stored.parts);
+  return writer.AddPages(key, header.shape, header.size, stored.parts);
+}
+
+}  // namespace
+
+Status AddCheckpointToRdb(FileSystem& files, const std::string& path, RdbWriter& writer) {
+  const auto reader = HF_TRY(CheckpointReader::Open(files, path));
+  for (const std::string& code : HF_TRY(ReadLibraries(files, path, reader->metadata())))
+    HF_TRY_STATUS(writer.AddLibrary(code));
+  for (const CheckpointDatabase& database : reader->metadata().databases) {
+    CheckpointCounts total;
+    for (const CheckpointCounts& counts : database.shards) {
+      total.keys += counts.keys;
+      total.expiring += counts.expiring;
+    }
+    if (total.keys > 0) writer.AddSizeHint(database.database, total.keys, total.expiring);
+    HF_TRY_STATUS(reader->ReadStored(database, [&](const StoredKey& stored) {
+      return AddStoredKey(database.database, stored, writer);
+    }));
+  }
+  return {};
+}
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,18 @@
+// Copies the function libraries and the keys of a checkpoint to an RDB file, in bounded memory.
+// Keys and fields that have expired are included. The checkpoint is not changed.
+//
+// This is a plain function for the thread that owns the writer. Errors are those of the writer and
+// of CheckpointReader.
+#pragma once
+
+#include <string>
+
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+#include "snapshot/rdb/rdb_writer.h"
+
+namespace holdfast::snapshot {
+
+Status AddCheckpointToRdb(FileSystem& files, const std::string& path, RdbWriter& writer);
+
+}  // namespace holdfast::snapshot

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "aof/format/field_time_limit.h"
 #include "aof/format/manifest.h"
 #include "aof/format/request_parser.h"
 #include "holdfast/check.h"
@@ -43,7 +44,7 @@ Status LogExporter::Add(const LogBatch& batch) {
     if (transaction) Append(pending_, {"MULTI"});
     for (const LogCommand& command : batch.Commands(group)) {
       Select(command.database);
-      AppendRequest(pending_, batch.Args(command));
+      AppendRequestForRedis(pending_, batch.Args(command));
     }
     if (transaction) Append(pending_, {"EXEC"});
     if (pending_.size() >= kFlushBytes) HF_TRY_STATUS(Flush());
@@ -90,7 +91,7 @@ void LogExporter::Select(uint32_t database) {
 Status LogExporter::AddCommand(uint32_t database, std::span<const std::string_view> args) {
   HF_CHECK(!finished_ && string_bytes_left_ == 0);
   Select(database);
-  AppendRequest(pending_, args);
+  AppendRequestForRedis(pending_, args);
   return pending_.size() >= kFlushBytes ? Flush() : Status();
 }
 

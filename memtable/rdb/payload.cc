@@ -6,6 +6,7 @@
 #include "memtable/codec/rdb_encoding.h"
 #include "memtable/collection.h"
 #include "memtable/field_expiry.h"
+#include "memtable/rdb/field_time_limit.h"
 #include "memtable/rdb/stream_rdb.h"
 
 namespace holdfast::memtable {
@@ -124,7 +125,7 @@ std::string EncodePayload(const CollectionView& view, const PageOrder& order, Va
       .large = view.Has(kLargeEncoding) || (view.Has(kAllIntegers) && !integers),
       .integers = integers,
       .items = view.size() - FieldsDue(view, due_ms),
-      .first_expiry_ms = FirstLivingExpiry(view, due_ms)};
+      .first_expiry_ms = FieldTimeForRedis(FirstLivingExpiry(view, due_ms))};
   const auto each = [&](const TakeItem& take) {
     view.ForEachItem(order, [&](const char* item) {
       if (order.kind.expires && IsDue(item, due_ms)) return;
@@ -132,10 +133,11 @@ std::string EncodePayload(const CollectionView& view, const PageOrder& order, Va
       const ElementText name_text(ReadElement(name));
       const bool has_value = order.kind.elements == 2 && !order.kind.scored;
       const ElementText value_text(has_value ? ReadElement(name + ElementBytes(name)) : Element());
+      const UnixMs expiry_ms = order.kind.expires ? ExpiryOfField(item) : kNoExpiry;
       static_cast<void>(take({.name = name_text.view(),
                               .value = value_text.view(),
                               .score = order.kind.scored ? ReadScore(item) : 0,
-                              .expiry_ms = order.kind.expires ? ExpiryOfField(item) : kNoExpiry}));
+                              .expiry_ms = FieldTimeForRedis(expiry_ms)}));
     });
   };
   return EncodeCollectionPayload(form, each, compress);

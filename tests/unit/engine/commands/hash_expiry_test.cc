@@ -1,5 +1,8 @@
 // Fields of hashes that expire: replies and errors as Valkey 9.1 gives them, what readers and
 // writers make of fields that are due, and what is logged.
+#include <fmt/core.h>
+
+#include "memtable/rdb/payload.h"
 #include "tests/unit/engine/commands/command_fixture.h"
 
 namespace holdfast::commands {
@@ -41,17 +44,32 @@ TEST_F(HashExpiryTest, FieldsGetTimesAndLoseThem) {
 
 // Of a large hash the times stand in an order that doubles have, which do not tell these apart.
 TEST_F(HashExpiryTest, TheFirstOfVeryDistantTimesIsFound) {
-  std::string line = "HSET h";
-  for (int i = 0; i < 600; ++i) line += " f" + std::to_string(i) + " v";
-  Run(line);
-  Run("HPEXPIREAT h 9223372036854775807 FIELDS 1 f1");
-  Run("HPEXPIREAT h 9223372036854775806 FIELDS 1 f2");
-  Run("HPEXPIREAT h 9223372036854775805 FIELDS 1 f3");
-  const std::string payload = Run("DUMP h");
-  EXPECT_EQ(Run("RESTORE copy 0 " + payload), "OK");
+  // DUMP would cap these times, so the payload is encoded here.
+  const auto each = [](const memtable::TakeItem& take) {
+    for (int i = 0; i < 600; ++i) {
+      const UnixMs expiry_ms = i >= 1 && i <= 3 ? INT64_MAX - (i - 1) : memtable::kNoExpiry;
+      const std::string name = "f" + std::to_string(i);
+      static_cast<void>(take({.name = name, .value = "v", .expiry_ms = expiry_ms}));
+    }
+  };
+  const memtable::CollectionForm form{
+      .type = memtable::ValueType::kHash, .items = 600, .first_expiry_ms = INT64_MAX - 2};
+  std::string payload;
+  for (const char byte : memtable::EncodeCollectionPayload(form, each))
+    payload += fmt::format("\\x{:02x}", static_cast<uint8_t>(byte));
+  EXPECT_EQ(Run("RESTORE copy 0 \"" + payload + "\""), "OK");
   Expect({{"HLEN copy", "600"},
           {"HPEXPIRETIME copy FIELDS 4 f1 f2 f3 f4",
            "[9223372036854775807, 9223372036854775806, 9223372036854775805, -1]"}});
+}
+
+TEST_F(HashExpiryTest, DumpCapsTimesThatRedisWouldRefuse) {
+  Run("HSET h a 1 b 2 c 3");
+  Run("HPEXPIREAT h 70368744177664 FIELDS 1 a");
+  Run("HPEXPIREAT h 70368744177662 FIELDS 1 b");
+  EXPECT_EQ(Run("RESTORE copy 0 " + Run("DUMP h")), "OK");
+  Expect({{"HPEXPIRETIME copy FIELDS 3 a b c", "[70368744177663, 70368744177662, -1]"},
+          {"HPEXPIRETIME h FIELDS 1 a", "[70368744177664]"}});
 }
 
 TEST_F(HashExpiryTest, ConditionsCompareWithTheTimeThatIsThere) {

@@ -12,6 +12,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/command_trial.h"
 #include "engine/commands/spec/version.h"
+#include "engine/rdb_file_export.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
@@ -68,6 +69,7 @@ int main(int argc, char** argv) {
   holdfast::aof::PosixFileSystem fs;
   Terminal terminal;
   holdfast::CommandTrial trial(fs);
+  holdfast::RdbFileExport rdb_export(fs);
   return holdfast::aof::RunAofCheck(fs, args, terminal, holdfast::snapshot::RdbPreambles(),
-                                    holdfast::snapshot::Checkpoints(), trial.Screen());
+                                    holdfast::snapshot::Checkpoints(), trial.Screen(), &rdb_export);
 }

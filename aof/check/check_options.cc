@@ -27,6 +27,12 @@ SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you ne
                              seconds), after asking for confirmation. T can be any time since the
                              oldest checkpoint that was kept.
   --export FILE              Write the data to one plain RESP file that Redis can load.
+  --export-rdb FILE          Write the data to an RDB file (a dump.rdb) that Redis 7.0 or later and
+                             Valkey can load. A log is replayed in a temporary directory next to
+                             FILE, which needs room for the data.
+  --rdb-format FORMAT        The format of that file if hash fields have expiration times: redis
+                             (the default), which needs Redis 7.4 or later, or valkey, which needs
+                             Valkey 9 or later.
   --stats                    Print the contents of each file, the count of each command and the
                              biggest writes. For the checkpoint, base file or RDB file that the log
                              starts from, also print keys and bytes by type, and the biggest keys.
@@ -36,18 +42,42 @@ SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you ne
 exit code: 0 sound (or repaired), 1 damaged or not supported, 2 usage or I/O error)";
 }
 
+namespace {
+
+std::unexpected<Error> WrongUsage(std::string text) {
+  return MakeError(ErrorCode::kInvalidArgument, std::move(text));
+}
+
+// `value` is empty if the option is the last argument.
+Status ParseExportOption(std::string_view option, std::string_view value, CheckOptions& options) {
+  if (option == "--rdb-format") {
+    if (value != "redis" && value != "valkey")
+      return WrongUsage("--rdb-format needs 'redis' or 'valkey'");
+    options.valkey_format = value == "valkey";
+    return {};
+  }
+  if (value.empty()) return WrongUsage(fmt::format("{} needs a file name", option));
+  const bool rdb = option == "--export-rdb";
+  if (!options.export_path.empty() && rdb != options.export_rdb)
+    return WrongUsage("--export and --export-rdb cannot be used together");
+  options.export_path = value;
+  options.export_rdb = rdb;
+  return {};
+}
+
+}  // namespace
+
 Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args) {
   CheckOptions options;
-  const auto wrong = [](std::string text) {
-    return MakeError(ErrorCode::kInvalidArgument, std::move(text));
-  };
+  bool has_rdb_format = false;
   bool only_paths = false;
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string_view arg = args[i];
     if (only_paths || arg.empty() || arg[0] != '-' || arg == "-") {
-      if (arg.empty()) return wrong("the path is empty");
+      if (arg.empty()) return WrongUsage("the path is empty");
       if (!options.path.empty())
-        return wrong(fmt::format("only one path is allowed, but a second path was given: {}", arg));
+        return WrongUsage(
+            fmt::format("only one path is allowed, but a second path was given: {}", arg));
       options.path = arg;
     } else if (arg == "--") {
       only_paths = true;
@@ -62,27 +92,31 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
     } else if (arg == "--help" || arg == "-h") {
       options.help = true;
     } else if (arg == "--truncate-to-timestamp") {
-      if (++i == args.size()) return wrong("--truncate-to-timestamp needs a Unix time in seconds");
+      if (++i == args.size())
+        return WrongUsage("--truncate-to-timestamp needs a Unix time in seconds");
       const auto seconds = ParseInteger(args[i]);
       if (!seconds || *seconds <= 0 || *seconds > INT64_MAX / 1000 - 1) {
-        return wrong(fmt::format("not a unix time in seconds: {}", args[i]));
+        return WrongUsage(fmt::format("not a unix time in seconds: {}", args[i]));
       }
       options.truncate_to_timestamp = *seconds;
-    } else if (arg == "--export") {
-      if (++i == args.size() || args[i].empty()) return wrong("--export needs a file name");
-      options.export_path = args[i];
+    } else if (arg == "--export" || arg == "--export-rdb" || arg == "--rdb-format") {
+      HF_TRY_STATUS(ParseExportOption(arg, ++i < args.size() ? args[i] : "", options));
+      has_rdb_format |= arg == "--rdb-format";
     } else {
-      return wrong(fmt::format("unknown option: {}", arg));
+      return WrongUsage(fmt::format("unknown option: {}", arg));
     }
   }
   if (options.help) return options;
-  if (options.path.empty()) return wrong("no file or directory was given");
+  if (options.path.empty()) return WrongUsage("no file or directory was given");
   if (options.fix && options.truncate_to_timestamp) {
-    return wrong("--fix and --truncate-to-timestamp cannot be used together");
+    return WrongUsage("--fix and --truncate-to-timestamp cannot be used together");
   }
   if (!options.export_path.empty() && (options.fix || options.truncate_to_timestamp)) {
-    return wrong("--export cannot be used together with --fix or --truncate-to-timestamp");
+    return WrongUsage(
+        fmt::format("{} cannot be used together with --fix or --truncate-to-timestamp",
+                    options.export_rdb ? "--export-rdb" : "--export"));
   }
+  if (has_rdb_format && !options.export_rdb) return WrongUsage("--rdb-format needs --export-rdb");
   return options;
 }
 

@@ -26,6 +26,7 @@ struct CheckTools {
   const PreambleOpener& preambles;
   const CheckpointOpener& checkpoints;
   const CommandScreen& screen;
+  RdbExport* rdb_export;  // It is null unless an RDB file is to be written.
 };
 
 // Rows of the checkpoint that the log goes on from, counted and, if there is an exporter, exported.
@@ -91,7 +92,9 @@ class Checker {
     if (exporter_ == nullptr && !options_.truncate_to_timestamp) read.screen = tools_.screen;
     if (options_.truncate_to_timestamp) read.until_ms = UntilMs();
     reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
-    return ReadAll(*reader_);
+    HF_TRY_STATUS(ReadAll(*reader_));
+    if (tools_.rdb_export == nullptr || Damaged(*reader_)) return {};
+    return tools_.rdb_export->EndOfSource();
   }
 
   // What Read found wrong, in words; empty: nothing.
@@ -122,7 +125,7 @@ class Checker {
     // Nothing is lost by it, but it is damage.
     if (!std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
       outcome_.exit_code = kCheckDamaged;
-    if (exporter_ != nullptr) HF_TRY_STATUS(FinishExport(reader));
+    if (!options_.export_path.empty()) HF_TRY_STATUS(FinishExport(reader));
     if (options_.json) console_.Print(report_.Json(reader, options_.stats, outcome_));
     return outcome_.exit_code;
   }
@@ -161,6 +164,8 @@ class Checker {
   }
 
   Status BeginExport() {
+    if (tools_.rdb_export != nullptr)
+      return tools_.rdb_export->Begin(options_.export_path, options_.valkey_format);
     exporter_.reset();  // removes what it has written
     if (!options_.export_path.empty())
       exporter_ = HF_TRY(LogExporter::Create(fs_, options_.export_path));
@@ -180,6 +185,12 @@ class Checker {
       target_.first_frame = checkpoints_.first_frame();
     } else {
       return {};
+    }
+    if (tools_.rdb_export != nullptr) {
+      const LogLocation& location = target_.location;
+      tools_.rdb_export->StartFrom(location.checkpoint
+                                       ? JoinPath(location.directory, location.checkpoint->name)
+                                       : target_.checkpoint);
     }
     report_.AddCheckpoints(checkpoints_.checked(), std::move(rows).TakeStatistics());
     return {};
@@ -259,6 +270,10 @@ class Checker {
            reader.verdict().kind == LogVerdict::Kind::kReachedTime;
   }
 
+  static bool Damaged(const LogReader& reader) {
+    return reader.verdict().kind == LogVerdict::Kind::kDamage;
+  }
+
   void Print(const std::vector<std::string>& lines) {
     for (const std::string& line : lines) console_.Print(line);
   }
@@ -282,10 +297,10 @@ class Checker {
     LogBatch batch;
     while (HF_TRY(reader.Next(batch))) {
       report_.Count(batch, HoldsKeys(reader, batch.source));
-      if (exporter_ != nullptr) {
-        HF_TRY_STATUS(CheckExportable(batch));
-        HF_TRY_STATUS(exporter_->Add(batch));
-      }
+      if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
+      if (exporter_ != nullptr) HF_TRY_STATUS(exporter_->Add(batch));
+      if (tools_.rdb_export != nullptr)
+        HF_TRY_STATUS(tools_.rdb_export->Add(batch, reader.sources()[batch.source].path));
       console_.Progress(reader.bytes_read(), all_bytes);
     }
     report_.EndOfBatches();
@@ -309,14 +324,30 @@ class Checker {
   }
 
   Status FinishExport(const LogReader& reader) {
-    if (reader.verdict().kind == LogVerdict::Kind::kDamage) {
+    if (Damaged(reader)) {
       Say("nothing was exported");
       exporter_.reset();
       return {};
     }
-    HF_TRY_STATUS(exporter_->Finish());
+    if (exporter_ != nullptr) {
+      HF_TRY_STATUS(exporter_->Finish());
+    } else if (HF_TRY(tools_.rdb_export->Finish())) {
+      WarnOfFieldExpiry();
+    }
     Say(fmt::format("exported to {}", Printable(options_.export_path)));
     return {};
+  }
+
+  void WarnOfFieldExpiry() {
+    const std::string_view line =
+        options_.valkey_format
+            ? "hash fields have expiration times, so the file has Valkey's RDB version 80: Redis "
+              "and Valkey before version 9 will refuse it (see --rdb-format)"
+            : "hash fields have expiration times, so the file has Redis's RDB version 12: Redis "
+              "7.0 "
+              "and 7.2 and Valkey will refuse it (see --rdb-format)";
+    if (options_.json) return console_.PrintError(line);
+    console_.Print(line);
   }
 
   // Bytes that a cut removes, the later files included.
@@ -424,6 +455,7 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
   for (int readings = 0; readings < kMostReadings; ++readings) {
     Checker checker(fs, options, console, tools, layout);
     Status read = checker.Read();
+    if (!read && tools.rdb_export != nullptr && tools.rdb_export->NeedsRestart()) continue;
     std::string wrong = checker.Wrong(read);
     if (wrong == wrong_before || !HF_TRY(checker.LogMovedOn())) {
       HF_TRY_STATUS(std::move(read));
@@ -445,8 +477,10 @@ int CodeOf(const Error& error) {
 
 int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckConsole& console,
                 const PreambleOpener& preambles, const CheckpointOpener& checkpoints,
-                const CommandScreen& screen) {
+                const CommandScreen& screen, RdbExport* rdb_export) {
   auto options = ParseCheckArguments(args);
+  if (options && options->export_rdb && rdb_export == nullptr)
+    options = MakeError(ErrorCode::kUnsupported, "this program cannot write RDB files");
   if (!options) {
     console.PrintError(fmt::format("aof-check: {}", Printable(options.error().message)));
     console.PrintError(CheckUsage());
@@ -458,7 +492,9 @@ int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckCon
   }
   const bool json = options->json;
   const std::string path = options->path;
-  const auto code = ReadAndConclude(fs, *options, console, {preambles, checkpoints, screen});
+  const CheckTools tools{preambles, checkpoints, screen,
+                         options->export_rdb ? rdb_export : nullptr};
+  const auto code = ReadAndConclude(fs, *options, console, tools);
   if (code) return *code;
   const int exit_code = CodeOf(code.error());
   if (json) console.Print(CheckReport::JsonError(path, code.error().message, exit_code));

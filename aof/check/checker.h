@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "aof/check/checkpoint_source.h"
+#include "aof/check/rdb_export.h"
 #include "aof/read/log_reader.h"
 #include "aof/read/preamble.h"
 #include "holdfast/file_system.h"
@@ -23,6 +24,8 @@ struct CheckOptions {
   bool yes = false;
   std::optional<int64_t> truncate_to_timestamp;  // unix seconds, as redis-check-aof
   std::string export_path;
+  bool export_rdb = false;     // The export is an RDB file instead of commands.
+  bool valkey_format = false;  // of that file, if hash fields expire
   bool stats = false;
   bool json = false;
   std::string path;
@@ -48,9 +51,10 @@ inline constexpr int kCheckDamaged = 1;  // torn or damaged, and not fixed
 inline constexpr int kCheckFailed = 2;   // usage or I/O error, a format that is not known
 
 // The whole program: parses, checks, prints. Without `preambles` RDB files are refused, without
-// `checkpoints` those. Without `screen` every command counts as supported.
+// `checkpoints` those. Without `screen` every command counts as supported. Without `rdb_export`
+// the option --export-rdb is refused.
 int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckConsole& console,
                 const PreambleOpener& preambles = {}, const CheckpointOpener& checkpoints = {},
-                const CommandScreen& screen = {});
+                const CommandScreen& screen = {}, RdbExport* rdb_export = nullptr);
 
 }  // namespace holdfast::aof

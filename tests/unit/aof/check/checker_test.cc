@@ -99,6 +99,8 @@ TEST(CheckerTest, ArgumentsAreChecked) {
            {""},
            {"--export"},
            {"--export", ""},
+           {"x", "--export-rdb"},
+           {"x", "--rdb-format", "valkey"},
            {"x", "--truncate-to-timestamp"},
            {"x", "--truncate-to-timestamp", "soon"},
            {"x", "--truncate-to-timestamp", "-1"},
@@ -377,6 +379,36 @@ TEST(CheckerTest, AClosedLog) {
   disk.SetContents(newest, closed);
   EXPECT_EQ(Check(disk, {"--truncate-to-timestamp", "1700000005", "/db"}, true).code, kCheckSound);
   EXPECT_TRUE(Check(disk, {"/db"}).Says("sound: 3 files, 3 groups, 4 commands, next frame 13"));
+}
+
+TEST(CheckerTest, ParsesTheOptionsOfAnRdbExport) {
+  const auto parse = [](std::initializer_list<std::string_view> args) {
+    return ParseCheckArguments({args.begin(), args.size()});
+  };
+  const auto options = parse({"--rdb-format", "valkey", "--export-rdb", "y", "x"});
+  ASSERT_TRUE(options);
+  EXPECT_TRUE(options->export_rdb && options->valkey_format);
+  EXPECT_EQ(options->export_path, "y");
+  EXPECT_FALSE(parse({"--export-rdb", "y", "x"}).value().valkey_format);
+  EXPECT_FALSE(parse({"--export-rdb", "y", "--rdb-format", "other", "x"}));
+  EXPECT_FALSE(parse({"--export-rdb", "y", "--export", "z", "x"}));
+  EXPECT_FALSE(parse({"--export-rdb", "y", "--fix", "x"}));
+}
+
+TEST(CheckerTest, AnExportCapsTheTimesOfFieldsForRedis) {
+  const auto log = [](std::string_view ms, std::string_view seconds) {
+    return Resp({"hpexpireat", "h", ms, "FIELDS", "1", "a"}) +
+           Resp({"HEXPIREAT", "h", seconds, "FIELDS", "1", "a"}) +
+           Resp({"HSETEX", "h", "FNX", "PXAT", ms, "FIELDS", "1", "a", "1"}) +
+           Resp({"HGETEX", "h", "EXAT", seconds, "FIELDS", "1", "a"}) +
+           Resp({"HSETEX", "h", "FIELDS", "1", "PXAT", "70368744177664"}) +
+           Resp({"HPEXPIREAT", "h", "5", "FIELDS", "1", "a"}) +
+           Resp({"PEXPIREAT", "h", "70368744177664"});
+  };
+  SimulatedFileSystem disk;
+  disk.SetContents("/in.aof", log("70368744177664", "70368744178"));
+  EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/in.aof"}).code, kCheckSound);
+  EXPECT_EQ(disk.Contents("/out.aof"), log("70368744177663", "70368744177"));
 }
 
 TEST(CheckerTest, ExportsOnePlainFile) {

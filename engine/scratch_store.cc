@@ -1,0 +1,101 @@
+#include "engine/scratch_store.h"
+
+#include <fmt/core.h>
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "engine/execution/replayer.h"
+#include "engine/persistence/replay.h"
+#include "engine/persistence/replay_failures.h"
+#include "engine/persistence/store_persistence.h"
+#include "engine/store.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+ScratchStore::ScratchStore() = default;
+
+ScratchStore::~ScratchStore() {
+  replayer_.reset();
+  if (store_ != nullptr) store_->log().SkipFinalSave();
+  store_.reset();
+  std::error_code ignored;
+  if (!directory_.empty()) std::filesystem::remove_all(directory_, ignored);
+}
+
+Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
+                                                         const Options& options) {
+  std::unique_ptr<ScratchStore> scratch(new ScratchStore());
+  scratch->directory_ =
+      fmt::format("{}{:016x}", options.directory_prefix, scratch->random_.NextRandom());
+  HF_TRY_STATUS(files.CreateDirectory(scratch->directory_));
+  HF_TRY_STATUS(scratch->Configure(options));
+  scratch->store_ = HF_TRY(Store::Create({.config = &scratch->config_,
+                                          .clock = &scratch->clock_,
+                                          .random = &scratch->random_,
+                                          .file_system = &files}));
+  Store& store = *scratch->store_;
+  // A key whose time has passed must stay, because the log may extend its life.
+  store.services().active_expire->store(false);
+  HF_TRY_STATUS(store.Recover());
+  // As during an import, a full disk then ends the replay instead of filling the memory.
+  store.core().set_loading(true);
+  store.core().set_importing(true);
+  scratch->failures_ = std::make_unique<ReplayFailures>(store.core());
+  scratch->replayer_ = std::make_unique<Replayer>(store.execution());
+  return scratch;
+}
+
+Status ScratchStore::Configure(const Options& options) {
+  const std::pair<std::string_view, std::string> settings[] = {
+      {"dir", directory_},
+      {"import", options.checkpoint},
+      {"databases", std::to_string(options.databases)},
+      {"appendonly", "no"},
+      {"save", ""},
+      {"eviction-action", "spill"},
+      {"maxmemory", "64mb"},
+      {"warmup", "no"}};
+  for (const auto& [name, value] : settings) {
+    if (const auto set = config_.SetAtStart(name, {&value, 1}); !set)
+      return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", name, set.error()));
+  }
+  return {};
+}
+
+Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file) {
+  HF_CHECK(replayer_ != nullptr);
+  for (const aof::LogGroup& group : batch.groups) {
+    for (const aof::LogCommand& logged : batch.Commands(group))
+      HF_TRY_STATUS(ReplayCommand(batch, group, logged, file));
+  }
+  return {};
+}
+
+Status ScratchStore::ReplayCommand(const aof::LogBatch& batch, const aof::LogGroup& group,
+                                   const aof::LogCommand& logged, const std::string& file) {
+  const int64_t databases = store_->keyspace().databases();
+  if (logged.database >= databases) needed_databases_ = int64_t{logged.database} + 1;
+  PreparedCommand command{.args = batch.Args(logged), .entry = nullptr, .key = {}};
+  const auto database = static_cast<int>(logged.database);
+  HF_TRY_STATUS(ResolveLogged(store_->core(), command, database, file, group.offset));
+  if (ChangesNoData(command)) return {};
+  const Status applied = replayer_->Replay(database, command, batch.TimeOf(group));
+  if (applied) return {};
+  if (ClassifyReplayFailure(applied.error()) == ReplayFailure::kNeedsDatabase)
+    needed_databases_ = databases + 1;
+  return failures_->Judge(applied.error(), command.args, file, group.offset);
+}
+
+Result<RdbImage> ScratchStore::WriteImage(bool valkey_format) {
+  replayer_.reset();
+  store_->core().set_importing(false);
+  store_->core().set_loading(false);
+  RdbImageRequest request;
+  request.valkey_format = valkey_format;
+  return store_->log().WriteRdbImage(request);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,60 @@
+// A temporary store with a cold tier, which computes the data set of a checkpoint and the log after
+// it in bounded memory. Its directory is removed when it is destroyed.
+//
+// One thread owns and uses it. After an error it can only be destroyed.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "aof/read/log_batch.h"
+#include "engine/config/config.h"
+#include "engine/persistence/rdb_image.h"
+#include "engine/system_clock.h"
+#include "holdfast/file_system.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Replayer;
+class ReplayFailures;
+class Store;
+
+class ScratchStore {
+ public:
+  struct Options {
+    std::string directory_prefix;  // A random suffix completes the path.
+    std::string checkpoint;        // If it is empty, the store starts without keys.
+    int64_t databases = 0;
+  };
+  static Result<std::unique_ptr<ScratchStore>> Open(FileSystem& files, const Options& options);
+  ~ScratchStore();
+  ScratchStore(const ScratchStore&) = delete;
+  ScratchStore& operator=(const ScratchStore&) = delete;
+
+  // Applies the commands as a start would. `file` is only for messages.
+  Status Replay(const aof::LogBatch& batch, const std::string& file);
+  // After Replay has failed for lack of databases, this is a lower bound of the number needed.
+  std::optional<int64_t> needed_databases() const { return needed_databases_; }
+  // Ends the replay. The image stays valid after the store has been destroyed.
+  Result<RdbImage> WriteImage(bool valkey_format);
+
+ private:
+  ScratchStore();
+  Status Configure(const Options& options);
+  Status ReplayCommand(const aof::LogBatch& batch, const aof::LogGroup& group,
+                       const aof::LogCommand& logged, const std::string& file);
+
+  std::string directory_;
+  config::Config config_;
+  SystemClock clock_;
+  SystemRandom random_;
+  std::unique_ptr<Store> store_;
+  std::unique_ptr<ReplayFailures> failures_;
+  std::unique_ptr<Replayer> replayer_;
+  std::optional<int64_t> needed_databases_;
+};
+
+}  // namespace holdfast

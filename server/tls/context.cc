@@ -152,8 +152,14 @@ Status Context::SetRules(const Settings& settings) {
 Status Context::SetAuthorities(const Settings& settings) {
   size_t valid = 0;
   for (const std::string& path : settings.authorities) {
-    valid += HF_TRY(Trust(SSL_CTX_get_cert_store(context_), path, without_effect_));
     std::error_code failed;
+    if (std::ranges::count(settings.optional_authorities, path) != 0 &&
+        !std::filesystem::exists(path, failed) && !failed) {
+      without_effect_.push_back(
+          fmt::format("{} in tls-ca-cert-dir is ignored: it does not exist", path));
+      continue;
+    }
+    valid += HF_TRY(Trust(SSL_CTX_get_cert_store(context_), path, without_effect_));
     // Where c_rehash has run, authorities that come later are found as well.
     if (std::filesystem::is_directory(path, failed))
       SSL_CTX_load_verify_dir(context_, path.c_str());

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <ranges>
 #include <utility>
 
 #include "server/tls/pem.h"
@@ -17,6 +18,21 @@ std::string StampOf(const std::string& path) {
                      found.st_ctim.tv_nsec);
 }
 
+// OpenSSL reads tls-ca-cert-dir as a list with colons. A path that exists is not split.
+std::vector<std::string> AuthorityFolders(const config::Config& config) {
+  const std::string whole = config.Path("tls-ca-cert-dir");
+  if (struct stat found{}; ::stat(whole.c_str(), &found) == 0) return {whole};
+  const std::string list = config.Text("tls-ca-cert-dir");
+  std::vector<std::string> folders;
+  for (const auto part : std::views::split(list, ':')) {
+    const std::string name(part.begin(), part.end());
+    if (name.empty()) continue;
+    folders.push_back(name.starts_with('/') ? name
+                                            : fmt::format("{}/{}", config.Text("dir"), name));
+  }
+  return folders;
+}
+
 }  // namespace
 
 Settings Settings::From(const config::Config& config) {
@@ -27,9 +43,10 @@ Settings Settings::From(const config::Config& config) {
     now.certificates.push_back({more[i], more[i + 1]});
   now.key_password = config.Text("tls-key-file-pass");
   now.authorities = config.Paths("tls-extra-ca-certs");
-  for (std::string path : {config.Path("tls-ca-cert-file"), config.Path("tls-ca-cert-dir")}) {
-    if (!path.empty()) now.authorities.push_back(std::move(path));
-  }
+  if (std::string file = config.Path("tls-ca-cert-file"); !file.empty())
+    now.authorities.push_back(std::move(file));
+  now.optional_authorities = AuthorityFolders(config);
+  for (const std::string& folder : now.optional_authorities) now.authorities.push_back(folder);
   now.client_certificates = config.Enum<ClientCertificates>("tls-auth-clients");
   now.user_from = config.Enum<UserFrom>("tls-auth-clients-user");
   now.protocols = config.Text("tls-protocols");

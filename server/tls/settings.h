@@ -23,6 +23,8 @@ struct Settings {
   std::string key_password;
   std::vector<std::string>
       authorities;  // files and folders, of those who sign clients' certificates
+  // The entries of `authorities` that may be missing, as OpenSSL allows for tls-ca-cert-dir.
+  std::vector<std::string> optional_authorities;
   ClientCertificates client_certificates = ClientCertificates::kNeeded;
   UserFrom user_from = UserFrom::kNowhere;
   std::string protocols;

@@ -142,6 +142,24 @@ def case_hashed_folder(setup, _):
         expect("the link leads nowhere", all(setup.is_refused(files) for files in clients))
 
 
+def case_list_of_folders(setup, _):
+    """tls-ca-cert-dir is a list with colons, unless a directory has that name."""
+    clients = []
+    for number, name in enumerate(("one", "two", "with:colon")):
+        authority = Authority(setup.folder, "listed-%d" % number)
+        os.mkdir(os.path.join(setup.folder, name))
+        shutil.copy(authority.certificate, os.path.join(setup.folder, name))
+        clients.append(authority.sign("of-listed-%d" % number))
+    listed = ":".join(os.path.join(setup.folder, name) for name in ("one", "missing", "two"))
+    with setup.server("--tls-ca-cert-dir", listed) as server, server.connect() as admin:
+        refused = [setup.is_refused(files) for files in clients]
+        expect("refused with the list: %s" % refused, refused == [False, False, True])
+        expect("a warning", "missing in tls-ca-cert-dir is ignored" in server.output())
+        admin.must("CONFIG", "SET", "tls-ca-cert-dir", os.path.join(setup.folder, "with:colon"))
+        refused = [setup.is_refused(files) for files in clients]
+        expect("refused with one name: %s" % refused, refused == [True, True, False])
+
+
 def case_without_effect(setup, _):
     """The log names protective settings that other settings switch off."""
     with setup.server("--tls-auth-clients", "no", "--tls-auth-clients-user", "CN") as server, \
@@ -400,7 +418,7 @@ def case_ports(setup, _):
 
 CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, case_refusals,
          case_saved_files, case_cut_records, case_half_open, case_silent_end,
-         case_waiting, case_ports, case_hashed_folder, case_without_effect]
+         case_waiting, case_ports, case_hashed_folder, case_list_of_folders, case_without_effect]
 
 
 def main():

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "engine/acl/password.h"
@@ -125,7 +126,7 @@ Users::Outcome Users::Build(const UserEntry& entry, LoadMode mode, std::vector<U
   return {};
 }
 
-// The default user stays who it was, so that its connections do.
+// A user that exists before and after keeps its id, so that its connections stay open.
 Users::Outcome Users::Load(std::span<const UserEntry> entries, LoadMode mode) {
   const std::lock_guard lock(mutex_);
   std::vector<User> built;
@@ -133,7 +134,9 @@ Users::Outcome Users::Load(std::span<const UserEntry> entries, LoadMode mode) {
     if (auto done = Build(entry, mode, built); !done) return done;
   }
   if (mode == LoadMode::kAll) {
-    std::erase_if(users_, [](const auto& known) { return known.first != kDefaultUser; });
+    std::set<std::string_view> kept = {kDefaultUser};
+    for (const UserEntry& entry : entries) kept.insert(entry.name);
+    std::erase_if(users_, [&kept](const auto& known) { return !kept.contains(known.first); });
     User fresh = User::Default(table_);
     static_cast<void>(fresh.Apply(default_password_rule_));
     Put(std::move(fresh));

@@ -56,6 +56,31 @@ def expect_linear_load(binary, folder, name, texts):
             expect_linear("%s, %s" % (name, what), seconds_for)
 
 
+def case_load_keeps_connections(binary, folder):
+    """ACL LOAD closes only the connections whose login or subscription it revokes."""
+    rules = "on >old &news +@all"
+    changes = {"same": rules, "limited": rules + " -get", "second": rules + " >new",
+               "deleted": None, "disabled": rules + " off", "rotated": "on >new &news +@all",
+               "unsubscribed": "on >old +@all"}
+    path = write(folder, "users.acl", "".join("user %s %s\n" % (name, rules) for name in changes))
+    with ServerProcess(binary, memory_only(binary, ["--aclfile", path])) as server, \
+            server.connect() as admin:
+        clients = {name: server.connect() for name in changes}
+        for name, client in clients.items():
+            client.must("AUTH", name, "old")
+        clients["unsubscribed"].must("SUBSCRIBE", "news")
+        write(folder, "users.acl", "".join("user %s %s\n" % line for line in changes.items()
+                                           if line[1]))
+        admin.must("ACL", "LOAD")
+        for name, client in clients.items():
+            if name in ("same", "limited", "second"):
+                expect(name + " is still logged in", client.must("ACL", "WHOAMI") == name.encode())
+            else:
+                expect(name + " is closed", client.read_until_closed() == b"")
+        expect("the new rules apply", str(clients["limited"].command("GET", "k")).startswith(
+            "NOPERM User limited has no permissions to run"))
+
+
 def user_lines(numbers):
     return "".join("user tenant-%06d on nopass +get\n" % number for number in numbers)
 
@@ -153,7 +178,8 @@ def case_commands_of_modules(binary, folder):
 
 
 CASES = [case_many_in_lines, case_many_in_records, case_many_in_the_conf_file,
-         case_too_many_generated_rules, case_too_large_to_read, case_commands_of_modules]
+         case_too_many_generated_rules, case_too_large_to_read, case_commands_of_modules,
+         case_load_keeps_connections]
 
 
 def main():

@@ -79,10 +79,21 @@ void ReplyDenial(ReplySink& reply, const acl::Denial& denial, UnixMs now_ms) {
   number("timestamp-last-updated", denial.last_ms);
 }
 
+// Returns true if a client that could log in as `before` may be unable to log in as `now`.
+bool RevokesLogin(const acl::User& before, const acl::User& now) {
+  if (!now.enabled()) return true;
+  if (!now.needs_password()) return false;
+  if (!before.needs_password()) return true;
+  const std::vector<std::string> kept = now.password_hashes();
+  return std::ranges::any_of(before.password_hashes(), [&kept](const std::string& hash) {
+    return std::ranges::find(kept, hash) == kept.end();
+  });
+}
+
 }  // namespace
 
-// As in Redis, whoever is not the default user has to come again after a plain LOAD: its user is a
-// new one.
+// Connections are closed if their user is gone or has lost one of their channels. Unlike in Redis
+// 8, a plain LOAD also closes those whose login was revoked, which operators rely on.
 void AclLoad(CommandContext& ctx) {
   if (!HasFile(ctx)) return ctx.reply.Error(kNoFile);
   acl::LoadMode mode = acl::LoadMode::kAll;
@@ -101,11 +112,13 @@ void AclLoad(CommandContext& ctx) {
                                      *ctx.services.file_system, mode, ctx.services.logger);
   if (!loaded) return ctx.reply.Error("ERR " + loaded.error());
   CloseSessions(ctx, [&](const Session& session, const std::string& user) {
-    if (mode == acl::LoadMode::kAll && user != acl::kDefaultUser) return true;
     const acl::Users::UserRef now = ctx.services.users->Find(user);
     const auto old = std::ranges::lower_bound(before, user, {}, &acl::User::name);
     const bool was_there = old != before.end() && (*old)->name() == user;
-    return now == nullptr || (was_there && HearsForbidden(session, **old, *now));
+    if (now == nullptr) return true;
+    if (!was_there) return false;
+    const bool checks_login = mode == acl::LoadMode::kAll && user != acl::kDefaultUser;
+    return (checks_login && RevokesLogin(**old, *now)) || HearsForbidden(session, **old, *now);
   });
   ctx.reply.Ok();
 }

@@ -8,8 +8,8 @@
 namespace holdfast::memtable {
 namespace {
 
-// Cursors are numbers that JavaScript holds exactly.
-constexpr int kCursorShift = 11;
+// A cursor has 46 bits, so it has at most the 14 digits with which Lua prints a number.
+constexpr int kCursorShift = 18;
 
 // Where a name stands, or belongs.
 struct Found {

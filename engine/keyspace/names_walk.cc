@@ -15,7 +15,7 @@ using memtable::kOrderEnd;
 
 namespace {
 
-bool BetweenCursors(KeyOrder order) { return (order & 1) == 0; }
+bool BetweenCursors(KeyOrder order) { return PositionOf(CursorOf(order)) == order; }
 
 }  // namespace
 
@@ -23,7 +23,6 @@ bool BetweenCursors(KeyOrder order) { return (order & 1) == 0; }
 KeyOrder MemoryStretch::Begin(Keyspace& keyspace, KeyOrder from) {
   HF_CHECK(from < kOrderEnd && BetweenCursors(from));
   places_.clear();
-  took_end_ = false;
   return (keyspace.ShardAt(from).index + KeyOrder{1}) * (kOrderEnd / keyspace.shards().size());
 }
 
@@ -53,10 +52,9 @@ bool MemoryStretch::Masks(const ColdAddress& key) const {
   return at != places_.end() && at->order == key.order && at->name == key.name;
 }
 
-// Between two cursors: in front of the entry that lies at the end, or behind it if it was taken.
+// The stretch ends before the cursor of the first entry that was not taken.
 void MemoryStretch::Finish(KeyOrder from, KeyOrder shard_end) {
-  if (!BetweenCursors(end_)) end_ = took_end_ ? end_ + 1 : end_ - 1;
-  end_ = std::min(end_, shard_end);
+  end_ = std::min(PositionOf(CursorOf(end_)), shard_end);
   HF_CHECK(end_ > from && BetweenCursors(end_));
 }
 
@@ -94,8 +92,9 @@ Result<KeyOrder> NamesWalk::AddCold(const MemoryStretch& stretch, size_t keys,
   const KeyOrder reached = HF_TRY(tier.List(stretch.space(), next_, stretch.end(), keys, take));
   HF_CHECK(reached > next_ && reached <= stretch.end());
   if (BetweenCursors(reached)) return reached;
-  HF_TRY(tier.List(stretch.space(), reached, reached + 1, SIZE_MAX, take));
-  return reached + 1;
+  const KeyOrder cursor_end = PositionOf(CursorOf(reached) + 1);
+  HF_TRY(tier.List(stretch.space(), reached, cursor_end, SIZE_MAX, take));
+  return cursor_end;
 }
 
 void NamesWalk::ShowMerged(std::vector<Found>& found, KeyOrder end, size_t keys,

@@ -29,10 +29,11 @@
 
 namespace holdfast::keyspace {
 
-// Two neighbouring positions of the order share a cursor, which has one bit less, so that clients
-// which keep numbers as doubles hold it exactly. Walks rest between cursors only.
-constexpr uint64_t CursorOf(memtable::KeyOrder order) { return order >> 1; }
-constexpr memtable::KeyOrder PositionOf(uint64_t cursor) { return cursor << 1; }
+// 256 neighbouring positions of the order share a cursor. A cursor then has 46 bits, and at most
+// the 14 digits with which Lua prints a number. Walks rest between cursors only.
+inline constexpr int kBitsBelowCursor = 8;
+constexpr uint64_t CursorOf(memtable::KeyOrder order) { return order >> kBitsBelowCursor; }
+constexpr memtable::KeyOrder PositionOf(uint64_t cursor) { return cursor << kBitsBelowCursor; }
 
 // What memory has of a stretch of the order.
 class MemoryStretch {
@@ -57,8 +58,7 @@ class MemoryStretch {
         visit(entry);
       };
       end_ = table->Scan(from, entries, take);
-      took_end_ = HasMoreOfCursor(newest);
-      if (took_end_) table->Scan(end_, 1, take);
+      while (HasMoreOfCursor(newest)) end_ = table->Scan(end_, 1, take);
       if (last != nullptr) last_ = last->order();
     });
     Finish(from, shard_end);
@@ -83,7 +83,6 @@ class MemoryStretch {
 
   memtable::KeyOrder end_ = 0;
   memtable::KeyOrder last_ = 0;
-  bool took_end_ = false;
   bool cold_ = false;
   SpaceId space_ = 0;
   struct Place {

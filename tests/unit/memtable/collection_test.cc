@@ -242,7 +242,7 @@ TEST(HashedItems, RanksAndScansAreTheSameInBothForms) {
       ++shown;
     });
     EXPECT_TRUE(shown == 10 || cursor == 0);
-    EXPECT_LT(cursor, uint64_t{1} << 53);
+    EXPECT_LT(cursor, uint64_t{100'000'000'000'000});
     ++steps;
   } while (cursor != 0);
   EXPECT_EQ(steps, 40);

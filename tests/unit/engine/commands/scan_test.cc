@@ -62,13 +62,13 @@ TEST_F(ScanTest, CountBoundsAPage) {
   EXPECT_LE(page.names.size(), 51u);
 }
 
-TEST_F(ScanTest, CursorsFitADouble) {
+TEST_F(ScanTest, CursorsHaveAtMostTheDigitsThatLuaPrints) {
   Fill(500);
   uint64_t cursor = 0;
   uint64_t before = 0;
   do {
     const Page page = Scan(cursor, "COUNT 3");
-    EXPECT_LT(page.cursor, uint64_t{1} << 53);
+    EXPECT_LT(page.cursor, uint64_t{100'000'000'000'000});
     EXPECT_TRUE(page.cursor == 0 || page.cursor > before);
     before = cursor = page.cursor;
   } while (cursor != 0);

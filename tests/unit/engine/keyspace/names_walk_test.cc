@@ -258,7 +258,7 @@ TEST(NamesWalk, AThreadThatMayNotWaitIsToldSoAndAsksNothing) {
   EXPECT_EQ(walk_all(true), NamesWalk::Outcome::kDone);
 }
 
-// Names of one slot whose positions differ in the lowest bit alone, or not at all.
+// Names of one slot whose positions differ only below the cursor, or not at all.
 TEST(NamesWalk, NamesOfOneCursorStayTogetherAcrossTheTiers) {
   constexpr uint32_t kNames = 3'000'000;
   const auto name = [](uint64_t i) { return "{tag}" + std::to_string(i); };
@@ -273,6 +273,7 @@ TEST(NamesWalk, NamesOfOneCursorStayTogetherAcrossTheTiers) {
     if (CursorOf(places[i - 1].first) != CursorOf(places[i].first)) continue;
     twins.emplace_back(name(places[i - 1].second), name(places[i].second));
     same += places[i - 1].first == places[i].first ? 1 : 0;
+    ++i;  // No name belongs to two pairs.
   }
   ASSERT_GT(same, 0U);
   ASSERT_GT(twins.size(), same);

@@ -44,7 +44,8 @@ class Scripts {
   virtual void Run(const ScriptCall& call, ReplySink& reply) = 0;
   // Replies its name.
   virtual void Load(std::string_view text, ReplySink& reply) = 0;
-  virtual bool Has(std::string_view name) const = 0;
+  // Returns the text of a cached script. It is valid until the cache changes.
+  virtual std::optional<std::string_view> Find(std::string_view name) const = 0;
   virtual bool HasFunction(std::string_view name) const = 0;
   virtual void Flush() = 0;
   // For what takes long, or must not be begun twice. True: this thread has others to serve, and the

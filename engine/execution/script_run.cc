@@ -84,6 +84,12 @@ std::string_view ScriptRun::RefusalForMemory(const CommandEntry& entry,
   return may_run ? std::string_view() : admission_.memory_full;
 }
 
+std::optional<std::string_view> ScriptRun::Find(std::string_view name) const {
+  const script::Script* script = turns_.machine().Find(name);
+  if (script == nullptr) return std::nullopt;
+  return script->body;
+}
+
 bool ScriptRun::HasFunction(std::string_view name) const {
   return turns_.machine().libraries().FindFunction(name) != nullptr;
 }

@@ -47,7 +47,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
 
   void Run(const commands::ScriptCall& call, ReplySink& reply) override;
   void Load(std::string_view text, ReplySink& reply) override;
-  bool Has(std::string_view name) const override { return turns_.machine().Find(name) != nullptr; }
+  std::optional<std::string_view> Find(std::string_view name) const override;
   bool HasFunction(std::string_view name) const override;
   void Flush() override { turns_.machine().FlushScripts(); }
   bool LeaveToOthers() override { return must_move_ = thread_.script.abortable(); }

@@ -133,6 +133,7 @@ constexpr luaL_Reg kFunctions[] = {
     {"pcall", ProtectedCall},
     {"xpcall", ProtectedCallWithHandler},
     {"__redis__err__handler", NotePlace},
+    {"__server__err__handler", NotePlace},
 };
 
 }  // namespace

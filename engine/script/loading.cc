@@ -5,6 +5,7 @@
 
 #include "engine/script/interpreter.h"
 #include "engine/script/libraries/guards.h"
+#include "engine/script/source_text.h"
 
 namespace holdfast::script {
 namespace {
@@ -14,19 +15,24 @@ constexpr std::string_view kBytecode = LUA_SIGNATURE;
 // Hands a script's text to lua_load. Lua's parser calls no hook and takes quadratic time for some
 // texts, so it gets small pieces with a tick between them.
 struct Source {
-  std::string_view rest;  // what the parser has not got yet
+  SourceText rest;  // what the parser has not got yet
   bool started = false;
   bool ended = false;
+  bool is_bytecode = false;
+
+  void Continue(std::string_view text) {
+    is_bytecode = !started && text.starts_with(kBytecode.front());
+    rest = SourceText(text, !started);
+  }
 
   const char* Next(lua_State* lua, size_t* size) {
     constexpr size_t kPieceBytes = 1024;
     if (started && !rest.empty()) Interpreter::Of(lua).Tick(lua);
-    if (!std::exchange(started, true) && rest.starts_with(kBytecode.front())) {
+    if (!std::exchange(started, true) && is_bytecode) {
       *size = 1;
       return " ";  // a blank before bytecode makes it a text, and a syntax error
     }
-    const std::string_view piece = rest.substr(0, kPieceBytes);
-    rest.remove_prefix(piece.size());
+    const std::string_view piece = rest.Next(kPieceBytes);
     *size = piece.size();
     return piece.data();
   }
@@ -67,7 +73,7 @@ const char* ReadFromFunction(lua_State* lua, void* data, size_t* size) {
   lua_replace(lua, 3);
   const char* text = lua_tolstring(lua, 3, size);
   source.ended = *size == 0;
-  source.rest = {text, *size};
+  source.Continue({text, *size});
   return source.Next(lua, size);
 }
 
@@ -87,7 +93,8 @@ const char* ReadText(lua_State* lua, void* data, size_t* size) {
 }  // namespace
 
 int CompileText(lua_State* lua, std::string_view text, const char* name) {
-  Source source{.rest = text};
+  Source source;
+  source.Continue(text);
   return lua_load(lua, ReadText, &source, name);
 }
 

@@ -285,10 +285,17 @@ void PushRedisOfLoading(lua_State* lua) {
   lua_setfield(lua, -2, "log");
   Put(lua, kLogLevels);
   const std::string_view version = Interpreter::Of(lua).options().redis_version;
-  lua_pushlstring(lua, version.data(), version.size());
-  lua_setfield(lua, -2, "REDIS_VERSION");
-  lua_pushinteger(lua, VersionNumber(version));
-  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
+  for (const char* const name : {"REDIS_VERSION", "VALKEY_VERSION"}) {
+    lua_pushlstring(lua, version.data(), version.size());
+    lua_setfield(lua, -2, name);
+  }
+  for (const char* const name : {"REDIS_VERSION_NUM", "VALKEY_VERSION_NUM"}) {
+    lua_pushinteger(lua, VersionNumber(version));
+    lua_setfield(lua, -2, name);
+  }
+  // Only scripts that were written for Valkey read this field.
+  lua_pushliteral(lua, "valkey");
+  lua_setfield(lua, -2, "SERVER_NAME");
 }
 
 void PushRedis(lua_State* lua) {

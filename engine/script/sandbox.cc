@@ -24,14 +24,39 @@ constexpr void (*kLibraries[])(lua_State*) = {OpenBit, OpenJson, OpenMsgpack, Op
 
 // All that scripts see of Lua and its libraries. Tables among them become read-only.
 constexpr const char* kGlobals[] = {
-    "assert",         "bit",          "cjson",    "cmsgpack",
-    "collectgarbage", "coroutine",    "error",    "gcinfo",
-    "getmetatable",   "ipairs",       "load",     "loadstring",
-    "math",           "next",         "os",       "pairs",
-    "pcall",          "rawequal",     "rawget",   "rawset",
-    "select",         "setmetatable", "string",   "struct",
-    "table",          "tonumber",     "tostring", "type",
-    "unpack",         "xpcall",       "_VERSION", "__redis__err__handler",
+    "assert",
+    "bit",
+    "cjson",
+    "cmsgpack",
+    "collectgarbage",
+    "coroutine",
+    "error",
+    "gcinfo",
+    "getmetatable",
+    "ipairs",
+    "load",
+    "loadstring",
+    "math",
+    "next",
+    "os",
+    "pairs",
+    "pcall",
+    "rawequal",
+    "rawget",
+    "rawset",
+    "select",
+    "setmetatable",
+    "string",
+    "struct",
+    "table",
+    "tonumber",
+    "tostring",
+    "type",
+    "unpack",
+    "xpcall",
+    "_VERSION",
+    "__redis__err__handler",
+    "__server__err__handler",
 };
 
 // In the registry: views, which become a thread's globals, and the tables behind them. Under
@@ -142,13 +167,20 @@ void FreezeLibraries(lua_State* lua, int index) {
   FreezeMetatableOfStrings(lua);
 }
 
+// Pops a table and stores it in the table below it, under Redis's name and under Valkey's.
+void SetApiTable(lua_State* lua) {
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, -3, "redis");
+  lua_setfield(lua, -2, "server");
+}
+
 // An environment with what is allowed of the globals at `index` and with the table on the top of
 // the stack, which is taken, as `redis`. It is kept in the registry under these numbers.
 void KeepEnvironment(lua_State* lua, int index, int table_place, int view_place) {
   lua_newtable(lua);
   lua_insert(lua, -2);
   Freeze(lua);
-  lua_setfield(lua, -2, "redis");
+  SetApiTable(lua);
   for (const char* const name : kGlobals) {
     lua_getfield(lua, index, name);
     lua_setfield(lua, -2, name);
@@ -175,7 +207,7 @@ void KeepLibraryTable(lua_State* lua) {
   lua_setfield(lua, -2, for_module ? "register_command" : "register_function");
   MakeStrict(lua);
   Freeze(lua);
-  lua_setfield(lua, -2, "redis");
+  SetApiTable(lua);
   MakeStrict(lua);
   lua_rawseti(lua, LUA_REGISTRYINDEX, kLibraryTable);
 }

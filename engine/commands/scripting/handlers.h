@@ -26,5 +26,6 @@ void ScriptFlush(CommandContext& ctx);
 void ScriptHelp(CommandContext& ctx);
 void ScriptKill(CommandContext& ctx);
 void ScriptLoad(CommandContext& ctx);
+void ScriptShow(CommandContext& ctx);
 
 }  // namespace holdfast::commands

@@ -15,7 +15,13 @@ void ScriptExists(CommandContext& ctx) {
   HF_CHECK(ctx.scripts != nullptr);
   const std::span names = ctx.args.subspan(2);
   ctx.reply.Array(names.size());
-  for (const std::string_view name : names) ctx.reply.Integer(ctx.scripts->Has(name) ? 1 : 0);
+  for (const std::string_view name : names) ctx.reply.Integer(ctx.scripts->Find(name) ? 1 : 0);
+}
+
+void ScriptShow(CommandContext& ctx) {
+  HF_CHECK(ctx.scripts != nullptr);
+  const auto text = ctx.scripts->Find(ctx.args[2]);
+  text ? ctx.reply.BulkString(*text) : ctx.reply.Error("NOSCRIPT No matching script.");
 }
 
 void ScriptFlush(CommandContext& ctx) {
@@ -49,7 +55,9 @@ void ScriptHelp(CommandContext& ctx) {
       "KILL",
       "    Stop the running script, unless it has already written data.",
       "LOAD <script>",
-      "    Add a script to the cache for EVALSHA and return its SHA1 digest."};
+      "    Add a script to the cache for EVALSHA and return its SHA1 digest.",
+      "SHOW <sha1>",
+      "    Return the source code of a script in the script cache."};
   ReplyHelp(ctx, kLines);
 }
 

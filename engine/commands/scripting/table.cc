@@ -25,6 +25,7 @@ constexpr ArgumentSpec kShaArguments[] = {
 
 constexpr ArgumentSpec kShaList[] = {
     {.name = "sha1", .type = ArgumentType::kString, .flags = kMultiple}};
+constexpr ArgumentSpec kOneSha[] = {{.name = "sha1", .type = ArgumentType::kString}};
 constexpr ArgumentSpec kText[] = {{.name = "script", .type = ArgumentType::kString}};
 
 constexpr ArgumentSpec kFlushModes[] = {
@@ -189,6 +190,17 @@ constexpr CommandSpec kScriptSubcommands[] = {
      .complexity = "O(N), where N is the length of the script.",
      .arguments = kText,
      .tips = kToAllNodes},
+    {.name = "script|show",
+     .arity = 3,
+     .flags = kNoScript | kStale,
+     .acl = kAclScripting,
+     .group = Group::kScripting,
+     .locking = Locking::kScript,
+     .handler = ScriptShow,
+     .summary = "Returns the source code of a script in the script cache.",
+     .since = "8.0.0",
+     .complexity = "O(N), where N is the length of the script.",
+     .arguments = kOneSha},
 };
 
 constexpr CommandSpec kFunctionSubcommands[] = {

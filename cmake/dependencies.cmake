@@ -10,6 +10,12 @@ holdfast_find_libraries(missing)
 set(LUA_LIBRARY holdfast::lib_lua)
 set(ROCKSDB_LIBRARY holdfast::lib_rocksdb)
 
+# Only the header of xxHash is used, so nothing has to be linked or installed for it.
+find_path(HOLDFAST_XXHASH_INCLUDE_DIR xxhash.h)
+if(NOT HOLDFAST_XXHASH_INCLUDE_DIR)
+  list(APPEND missing libxxhash-dev)
+endif()
+
 if(HOLDFAST_PROGRAMS OR HOLDFAST_BENCH)
   find_library(HOLDFAST_JEMALLOC_LIBRARY libjemalloc_pic.a)
   set(JEMALLOC_LIBRARY ${HOLDFAST_JEMALLOC_LIBRARY})

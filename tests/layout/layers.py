@@ -267,6 +267,7 @@ THIRD_PARTY = (
     ThirdParty("RocksDB", r"rocksdb/.*", ("snapshot",)),
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),
     ThirdParty("LZF", r"liblzf/lzf\.h", ("memtable",), True),
+    ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*",), True),
     ThirdParty("the allocator", r"malloc\.h", ("memtable",), True),
     ThirdParty("fmt", r"fmt/.*", (ANY,), True),
     # result.h includes this missing file to stop a compiler that runs with an older standard.

@@ -24,6 +24,7 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, me
 # Commands of Redis 7.2 and later, which the oracle (7.0) lacks.
 NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
 NEWER |= {name.lower() for name in family_grammars.NEWER}
+NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}
 
 # Holdfast's own.
 OWN = {"backup", "cluster|consistency", "cluster|status", "cluster|transfer"}
@@ -89,6 +90,7 @@ ON_PURPOSE |= {("cluster|" + name, "orders of complexity that redis has not") fo
 NEVER_DRAWN = OWN | NEWER | {
     "acl", "bgsave", "module", "psubscribe", "publish", "pubsub", "punsubscribe", "save", "spublish",
     "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe"}
+NEVER_DRAWN |= {"lolwut"}  # The picture is our own.
 # A standalone server only refuses these. compare_refusals compares the errors.
 NEVER_DRAWN |= {"asking", "cluster", "failover", "readonly", "readwrite"}
 
@@ -159,12 +161,22 @@ def compare_info(found, name, ours, redis):
 # ---- COMMAND DOCS ---------------------------------------------------------------------------------
 
 
+def is_newer(version):
+    """Whether the oracle is too old to know what was added in that version."""
+    return tuple(map(int, version.split("."))) >= (7, 2)
+
+
+def argument_trees(arguments):
+    trees = (argument_tree(flat) for flat in arguments)
+    return [tree for tree in trees if not is_newer(tree.get("since", "1"))]
+
+
 def argument_tree(flat):
     fields = {key: text(value) for key, value in as_map(flat).items()
               if key not in ("arguments", "summary", "display_text")}
     fields["flags"] = sorted(fields.get("flags", []))
     children = as_map(flat).get("arguments", [])
-    fields["arguments"] = [argument_tree(child) for child in children]
+    fields["arguments"] = argument_trees(children)
     return fields
 
 
@@ -187,10 +199,10 @@ def compare_docs(found, name, ours, redis):
     found.check(name, "orders of complexity that redis has not", sorted(mine - theirs), [])
     versions = {text(note[0]) for note in redis.get("history", [])}
     mine = {text(note[0]) for note in ours.get("history", [])}
-    invented = {version for version in mine - versions if not version.startswith("7.2")}
+    invented = {version for version in mine - versions if not is_newer(version)}
     found.check(name, "versions of the history that redis has not", sorted(invented), [])
-    found.check(name, "arguments", [argument_tree(tree) for tree in ours.get("arguments", [])],
-                [argument_tree(tree) for tree in redis.get("arguments", [])])
+    found.check(name, "arguments", argument_trees(ours.get("arguments", [])),
+                argument_trees(redis.get("arguments", [])))
     mine, theirs = as_map(ours.get("subcommands", [])), as_map(redis.get("subcommands", []))
     for sub in sorted((set(mine) & set(theirs)) - NEWER):
         compare_docs(found, sub, mine[sub], theirs[sub])

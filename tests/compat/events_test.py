@@ -18,7 +18,7 @@ import newer_server
 import skips
 from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time,
                              without_near_expiry)
-from families.hash import lacks_fields_keyword
+from families.hash import has_options_after_fields, lacks_fields_keyword
 from resp import Client, parse
 from seeds import default_seed
 from server_grammar import unsafe
@@ -78,7 +78,7 @@ def draw(v, table):
 
 def unlike_valkey(args):
     """Invalid cursors follow redis-server 7.0, and a missing keyword FIELDS is always an error."""
-    if lacks_fields_keyword(args):
+    if lacks_fields_keyword(args) or has_options_after_fields(args):
         return True
     return args[0].upper() == b"HSCAN" and not (len(args) > 2 and args[2].isdigit())
 

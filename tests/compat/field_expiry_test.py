@@ -19,7 +19,7 @@ import argument_abuse
 import family_grammars
 import newer_server
 from command_grammar import mutate
-from families.hash import lacks_fields_keyword
+from families.hash import has_options_after_fields, lacks_fields_keyword
 from reply_rules import acceptable
 from resp import parse
 
@@ -68,7 +68,7 @@ def compared(args):
     """Commands are not compared if they stall a server, have an invalid cursor (redis-server 7.0
     decides), lack the keyword FIELDS, or name a key "fields" (Valkey takes it for the keyword)."""
     name = args[0].upper()
-    if lacks_fields_keyword(args):
+    if lacks_fields_keyword(args) or has_options_after_fields(args):
         return False
     if family_grammars.unsafe(args) or (len(args) > 1 and args[1].lower() == b"fields"):
         return False

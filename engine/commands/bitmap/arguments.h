@@ -103,6 +103,10 @@ inline constexpr ArgumentSpec kBitopOperationArguments[] = {
     {.name = "or", .type = ArgumentType::kPureToken, .token = "OR"},
     {.name = "xor", .type = ArgumentType::kPureToken, .token = "XOR"},
     {.name = "not", .type = ArgumentType::kPureToken, .token = "NOT"},
+    {.name = "diff", .type = ArgumentType::kPureToken, .token = "DIFF", .since = "8.2.0"},
+    {.name = "diff1", .type = ArgumentType::kPureToken, .token = "DIFF1", .since = "8.2.0"},
+    {.name = "andor", .type = ArgumentType::kPureToken, .token = "ANDOR", .since = "8.2.0"},
+    {.name = "one", .type = ArgumentType::kPureToken, .token = "ONE", .since = "8.2.0"},
 };
 
 inline constexpr ArgumentSpec kBitopArguments[] = {

@@ -16,17 +16,33 @@ using memtable::Entry;
 
 namespace {
 
-std::optional<BitOperation> OperationNamed(std::string_view name) {
-  constexpr std::pair<std::string_view, BitOperation> kOperations[] = {
-      {"and", BitOperation::kAnd},
-      {"or", BitOperation::kOr},
-      {"xor", BitOperation::kXor},
-      {"not", BitOperation::kNot},
-  };
-  for (const auto& [known, operation] : kOperations) {
-    if (IsToken(name, known)) return operation;
+struct NamedOperation {
+  std::string_view name;
+  BitOperation operation;
+  // Redis 7 could not load the command, so its result is logged instead.
+  bool logs_result = false;
+  std::string_view error_for_one_source = {};
+};
+
+constexpr NamedOperation kBitOperations[] = {
+    {"and", BitOperation::kAnd},
+    {"or", BitOperation::kOr},
+    {"xor", BitOperation::kXor},
+    {"not", BitOperation::kNot},
+    {"diff", BitOperation::kDiff, true,
+     "ERR BITOP DIFF must be called with at least two source keys."},
+    {"diff1", BitOperation::kDiff1, true,
+     "ERR BITOP DIFF1 must be called with at least two source keys."},
+    {"andor", BitOperation::kAndOr, true,
+     "ERR BITOP ANDOR must be called with at least two source keys."},
+    {"one", BitOperation::kOne, true},
+};
+
+const NamedOperation* OperationNamed(std::string_view name) {
+  for (const NamedOperation& known : kBitOperations) {
+    if (IsToken(name, known.name)) return &known;
   }
-  return std::nullopt;
+  return nullptr;
 }
 
 // An absent one is empty. An integer's digits stand in `scratch`, which has a place for each. False
@@ -54,11 +70,13 @@ bool ReadSources(CommandContext& ctx, std::span<const KeyHandle> keys,
 }  // namespace
 
 void BitOp(CommandContext& ctx) {
-  const auto operation = OperationNamed(ctx.args[1]);
-  if (!operation) return ctx.reply.Error(errors::kSyntax);
+  const NamedOperation* named = OperationNamed(ctx.args[1]);
+  if (named == nullptr) return ctx.reply.Error(errors::kSyntax);
   const std::span<const KeyHandle> keys = ctx.keys.subspan(1);
-  if (*operation == BitOperation::kNot && keys.size() != 1)
+  if (named->operation == BitOperation::kNot && keys.size() != 1)
     return ctx.reply.Error("ERR BITOP NOT must be called with a single source key.");
+  if (keys.size() == 1 && !named->error_for_one_source.empty())
+    return ctx.reply.Error(named->error_for_one_source);
   std::vector<Entry::Scratch> scratch(keys.size());
   std::vector<std::string_view> sources(keys.size());
   if (!ReadSources(ctx, keys, scratch, sources)) return;
@@ -68,14 +86,17 @@ void BitOp(CommandContext& ctx) {
   if (length > 0) {
     result = BlockRef::Adopt(CountedBlock::Create(length));
     result->size = length;
-    CombineBits(*operation, sources, {result->data(), length});
+    CombineBits(named->operation, sources, {result->data(), length});
   }
   const KeyHandle& target = ctx.keys[0];
   Entry* entry = ctx.access.ForWrite(target);
+  if (named->logs_result) ctx.effects_only = true;
   if (length > 0) {
+    if (named->logs_result) LogSet(ctx, target.name(), result->view(), memtable::kNoExpiry);
     ctx.access.SetBlock(target, entry, std::move(result), memtable::kNoExpiry, true);
     ctx.Notify(EventClass::kString, "set", target);
   } else if (entry != nullptr) {
+    if (named->logs_result) ctx.LogEffect({"DEL", target.name()});
     ctx.access.Erase(target, entry);
     ctx.Notify(EventClass::kGeneric, "del", target);
   }

@@ -1,8 +1,10 @@
 #include "engine/commands/bitmap/bits.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstring>
+#include <functional>
 
 #include "holdfast/check.h"
 
@@ -89,21 +91,79 @@ void Fold(std::string_view from, char* into, Apply apply) {
   for (; at < from.size(); at += kWordBytes) step(at, std::min(kWordBytes, from.size() - at));
 }
 
-// `from` is no longer than `into`.
-void FoldSource(BitOperation operation, std::string_view from, std::span<char> into) {
-  switch (operation) {
-    case BitOperation::kAnd:
-      Fold(from, into.data(), [](uint64_t a, uint64_t b) { return a & b; });
-      std::ranges::fill(into.subspan(from.size()), '\0');
-      return;
-    case BitOperation::kOr:
-      return Fold(from, into.data(), [](uint64_t a, uint64_t b) { return a | b; });
-    case BitOperation::kXor:
-      return Fold(from, into.data(), [](uint64_t a, uint64_t b) { return a ^ b; });
-    case BitOperation::kNot:
-      return Fold(from, into.data(), [](uint64_t, uint64_t b) { return ~b; });
+constexpr size_t kStretchBytes = 8192;
+
+// The bytes of the sources that belong to one stretch of the result.
+class SourceStretch {
+ public:
+  SourceStretch(size_t begin, std::span<char> result) : begin_(begin), result_(result) {}
+
+  void Combine(BitOperation operation, std::span<const std::string_view> sources) const {
+    const auto others = sources.subspan(1);
+    switch (operation) {
+      case BitOperation::kAnd:
+        return FoldAll(sources, std::bit_and<>());
+      case BitOperation::kOr:
+        return FoldAll(sources, std::bit_or<>());
+      case BitOperation::kXor:
+        return FoldAll(sources, std::bit_xor<>());
+      case BitOperation::kNot:
+        return FoldOne(sources[0], [](uint64_t, uint64_t source) { return ~source; });
+      case BitOperation::kDiff:
+        return FoldAll(sources, [](uint64_t result, uint64_t source) { return result & ~source; });
+      case BitOperation::kDiff1:
+        FoldAll(others, std::bit_or<>());
+        return FoldOne(sources[0], [](uint64_t any, uint64_t first) { return any & ~first; });
+      case BitOperation::kAndOr:
+        FoldAll(others, std::bit_or<>());
+        return FoldOne(sources[0], std::bit_and<>());
+      case BitOperation::kOne:
+        return KeepSingleBits(sources);
+    }
   }
-}
+
+ private:
+  std::string_view PartOf(std::string_view source) const {
+    return source.substr(std::min(begin_, source.size()), result_.size());
+  }
+
+  // A source continues with zeros after its end. They clear the result or leave it unchanged.
+  template <typename Apply>
+  void FoldOne(std::string_view source, Apply apply) const {
+    const std::string_view part = PartOf(source);
+    Fold(part, result_.data(), apply);
+    if (apply(~uint64_t{0}, uint64_t{0}) == 0)
+      std::ranges::fill(result_.subspan(part.size()), '\0');
+  }
+
+  template <typename Apply>
+  void FoldAll(std::span<const std::string_view> sources, Apply apply) const {
+    const size_t copied = PartOf(sources[0]).copy(result_.data(), result_.size());
+    std::ranges::fill(result_.subspan(copied), '\0');
+    for (const std::string_view source : sources.subspan(1)) FoldOne(source, apply);
+  }
+
+  void KeepSingleBits(std::span<const std::string_view> sources) const {
+    // The result has the bits that were seen once so far, and `repeated` those seen more often.
+    std::array<char, kStretchBytes> repeated{};
+    std::ranges::fill(result_, '\0');
+    for (const std::string_view source : sources) {
+      const std::string_view part = PartOf(source);
+      for (size_t at = 0; at < part.size(); at += kWordBytes) {
+        const size_t size = std::min(kWordBytes, part.size() - at);
+        const uint64_t bits = LoadWord(part.data() + at, size);
+        const uint64_t before = LoadWord(result_.data() + at, size);
+        const uint64_t often = LoadWord(repeated.data() + at, size) | (before & bits);
+        const uint64_t once = (before | bits) & ~often;
+        std::memcpy(repeated.data() + at, &often, size);
+        std::memcpy(result_.data() + at, &once, size);
+      }
+    }
+  }
+
+  size_t begin_;
+  std::span<char> result_;
+};
 
 }  // namespace
 
@@ -172,21 +232,9 @@ std::optional<uint64_t> FindBit(std::string_view bytes, BitRange range, bool one
 void CombineBits(BitOperation operation, std::span<const std::string_view> sources,
                  std::span<char> result) {
   HF_CHECK(!sources.empty() && (operation != BitOperation::kNot || sources.size() == 1));
-  constexpr size_t kStretchBytes = 8192;
   for (size_t begin = 0; begin < result.size(); begin += kStretchBytes) {
-    const std::span<char> stretch =
-        result.subspan(begin, std::min(kStretchBytes, result.size() - begin));
-    const auto part_of = [&](std::string_view source) {
-      return source.substr(std::min(begin, source.size()), stretch.size());
-    };
-    if (operation == BitOperation::kNot) {
-      FoldSource(operation, part_of(sources[0]), stretch);
-      continue;
-    }
-    const size_t copied = part_of(sources[0]).copy(stretch.data(), stretch.size());
-    std::ranges::fill(stretch.subspan(copied), '\0');
-    for (const std::string_view source : sources.subspan(1))
-      FoldSource(operation, part_of(source), stretch);
+    const size_t size = std::min(kStretchBytes, result.size() - begin);
+    SourceStretch(begin, result.subspan(begin, size)).Combine(operation, sources);
   }
 }
 

@@ -26,8 +26,18 @@ uint64_t CountOnes(std::string_view bytes, BitRange range);
 // The first one, or the first zero.
 std::optional<uint64_t> FindBit(std::string_view bytes, BitRange range, bool one);
 
-enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot };
+enum class BitOperation : uint8_t {
+  kAnd,
+  kOr,
+  kXor,
+  kNot,
+  kDiff,   // Set in the first source and in none of the others.
+  kDiff1,  // Set in one of the others, but not in the first.
+  kAndOr,  // Set in the first and in one of the others.
+  kOne,    // Set in exactly one source.
+};
 // Fills `result`, which is as long as the longest source and overlaps none. kNot takes one source.
+// kDiff, kDiff1 and kAndOr take at least two.
 void CombineBits(BitOperation operation, std::span<const std::string_view> sources,
                  std::span<char> result);
 

@@ -24,10 +24,11 @@ struct ClientFilter {
   std::optional<ClientType> type;
   std::optional<std::string_view> address;
   std::optional<std::string_view> local_address;
-  std::string_view user;  // empty: any
+  std::string_view user;        // empty: any
+  int64_t min_age_seconds = 0;  // MAXAGE selects the clients that have reached this age.
   bool skip_me = true;
 
-  bool Matches(Session& session) const;
+  bool Matches(Session& session, int64_t monotonic_ms) const;
 };
 
 }  // namespace holdfast::commands

@@ -14,6 +14,14 @@
 namespace holdfast::commands {
 namespace {
 
+bool ParseMaxAge(CommandContext& ctx, size_t index, ClientFilter& filter) {
+  const auto seconds = IntegerArgument(ctx, index, "ERR maxage is not an integer or out of range");
+  if (!seconds) return false;
+  if (*seconds <= 0) ctx.reply.Error("ERR maxage should be greater than 0");
+  filter.min_age_seconds = *seconds;
+  return *seconds > 0;
+}
+
 // One "filter value" pair of CLIENT KILL.
 bool ParseFilter(CommandContext& ctx, size_t index, ClientFilter& filter) {
   const std::string_view name = ctx.args[index];
@@ -28,6 +36,7 @@ bool ParseFilter(CommandContext& ctx, size_t index, ClientFilter& filter) {
     filter.type = ClientTypeArgument(ctx, index + 1);
     return filter.type.has_value();
   }
+  if (IsToken(name, "maxage")) return ParseMaxAge(ctx, index + 1, filter);
   if (IsToken(name, "addr")) {
     filter.address = value;
   } else if (IsToken(name, "laddr")) {
@@ -65,9 +74,10 @@ bool ParseFilters(CommandContext& ctx, ClientFilter& filter) {
 
 int64_t Kill(CommandContext& ctx, const ClientFilter& filter) {
   int64_t killed = 0;
+  const int64_t monotonic_ms = ctx.services.clock->MonotonicMs();
   ctx.services.clients->ForEach([&](Session& session) {
     const bool me = &session == &ctx.session;
-    if ((me && filter.skip_me) || !filter.Matches(session)) return;
+    if ((me && filter.skip_me) || !filter.Matches(session, monotonic_ms)) return;
     if (session.shared.Leaves()) return;  // as good as gone
     ++killed;
     if (me) {
@@ -91,7 +101,9 @@ std::optional<ClientType> ClientTypeArgument(CommandContext& ctx, size_t index) 
   return std::nullopt;
 }
 
-bool ClientFilter::Matches(Session& session) const {
+bool ClientFilter::Matches(Session& session, int64_t monotonic_ms) const {
+  if (min_age_seconds != 0 && (monotonic_ms - session.created_ms) / 1000 < min_age_seconds)
+    return false;
   if (id != 0 && session.id != id) return false;
   if (type && *type != TypeOf(session)) return false;
   if (address && PeerAddress(session) != *address) return false;

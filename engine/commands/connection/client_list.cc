@@ -163,6 +163,7 @@ void ClientHelp(CommandContext& ctx) {
       "KILL <filter> <value> [<filter> <value> ...]",
       "    Close the connections that match all filters: ID <id>, ADDR <ip:port>,",
       "    LADDR <ip:port>, TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER <name>,",
+      "    MAXAGE <seconds>: the connection is at least that old,",
       "    SKIPME (YES|NO): spare this connection (default: yes).",
       "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB) | ID <id> [<id> ...]]",
       "    One line for each connection.",

@@ -40,7 +40,12 @@ constexpr ArgumentSpec kClientKillFilterNewFormatArguments[] = {
      .flags = kOptional,
      .token = "LADDR",
      .since = "6.2.0"},
-    {.name = "yes/no", .type = ArgumentType::kString, .flags = kOptional, .token = "SKIPME"}};
+    {.name = "yes/no", .type = ArgumentType::kString, .flags = kOptional, .token = "SKIPME"},
+    {.name = "maxage",
+     .type = ArgumentType::kInteger,
+     .flags = kOptional,
+     .token = "MAXAGE",
+     .since = "7.4.0"}};
 
 constexpr ArgumentSpec kClientKillFilterArguments[] = {
     {.name = "ip:port", .type = ArgumentType::kString, .deprecated_since = "2.8.12"},
@@ -53,11 +58,9 @@ constexpr ArgumentSpec kClientKillArguments[] = {
     {.name = "filter", .type = ArgumentType::kOneOf, .arguments = kClientKillFilterArguments}};
 
 constexpr HistoryNote kClientKillHistory[] = {
-    {"2.8.12", "Takes filters."},
-    {"2.8.12", "Filter ID."},
-    {"3.2.0", "Type MASTER."},
-    {"5.0.0", "Type REPLICA, with SLAVE as its old name."},
-    {"6.2.0", "Filter LADDR."}};
+    {"2.8.12", "Takes filters."}, {"2.8.12", "Filter ID."},
+    {"3.2.0", "Type MASTER."},    {"5.0.0", "Type REPLICA, with SLAVE as its old name."},
+    {"6.2.0", "Filter LADDR."},   {"7.4.0", "Filter MAXAGE."}};
 
 constexpr ArgumentSpec kClientListNormalMasterReplicaPubsubArguments[] = {
     {.name = "normal", .type = ArgumentType::kPureToken, .token = "NORMAL"},

@@ -1,7 +1,7 @@
 // KEYS, SCAN and RANDOMKEY: walks in the one order of the keyspace, shard by shard, each shard
 // locked for a slice at a time. They never show an expired key.
 //
-// A cursor is the position in that order without its lowest bit, 53 bits. It needs no state: all
+// A cursor is the position in that order without its lowest 8 bits, 46 bits. It needs no state: all
 // keys of one cursor value go in one reply, and a key that lives through the whole iteration has
 // one place in the order, be it in memory or in the tier.
 #include <algorithm>
@@ -76,7 +76,7 @@ void Keys(CommandContext& ctx) {
 void Scan(CommandContext& ctx) {
   const auto cursor = CursorArgument(ctx, 1);
   if (!cursor) return;
-  const auto options = ParseScanOptions(ctx, 2, true);
+  const auto options = ParseScanOptions(ctx, 2, ScanOf::kKeys);
   if (!options) return;
   std::vector<std::string> names;
   const auto collect = [&](std::string_view name, ValueType type) {

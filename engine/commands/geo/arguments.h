@@ -198,14 +198,29 @@ inline constexpr ArgumentSpec kGeosearchByBoxArguments[] = {
     {.name = "unit", .type = ArgumentType::kOneOf, .arguments = kGeodistUnitArguments},
 };
 
+inline constexpr ArgumentSpec kGeosearchByPolygonArguments[] = {
+    {.name = "num-vertices", .type = ArgumentType::kInteger, .token = "BYPOLYGON"},
+    {.name = "vertices",
+     .type = ArgumentType::kBlock,
+     .flags = kMultiple,
+     .arguments = kGeosearchFromFromlonlatArguments},
+};
+
 inline constexpr ArgumentSpec kGeosearchByArguments[] = {
     {.name = "circle", .type = ArgumentType::kBlock, .arguments = kGeosearchByCircleArguments},
     {.name = "box", .type = ArgumentType::kBlock, .arguments = kGeosearchByBoxArguments},
+    {.name = "polygon",
+     .type = ArgumentType::kBlock,
+     .since = "9.0.0",
+     .arguments = kGeosearchByPolygonArguments},
 };
 
 inline constexpr ArgumentSpec kGeosearchArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "from", .type = ArgumentType::kOneOf, .arguments = kGeosearchFromArguments},
+    {.name = "from",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kGeosearchFromArguments},
     {.name = "by", .type = ArgumentType::kOneOf, .arguments = kGeosearchByArguments},
     {.name = "order",
      .type = ArgumentType::kOneOf,
@@ -226,7 +241,10 @@ inline constexpr ArgumentSpec kGeosearchArguments[] = {
 inline constexpr ArgumentSpec kGeosearchstoreArguments[] = {
     {.name = "destination", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "source", .type = ArgumentType::kKey, .key_spec_index = 1},
-    {.name = "from", .type = ArgumentType::kOneOf, .arguments = kGeosearchFromArguments},
+    {.name = "from",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kGeosearchFromArguments},
     {.name = "by", .type = ArgumentType::kOneOf, .arguments = kGeosearchByArguments},
     {.name = "order",
      .type = ArgumentType::kOneOf,

@@ -8,9 +8,25 @@
 namespace holdfast::commands::geo {
 namespace {
 
+Area BoundsOfPolygon(const std::vector<Position>& vertices) {
+  const auto [west, east] = std::ranges::minmax(vertices, {}, &Position::longitude);
+  const auto [south, north] = std::ranges::minmax(vertices, {}, &Position::latitude);
+  return {{west.longitude, east.longitude}, {south.latitude, north.latitude}};
+}
+
+double DistanceToFarthestCorner(const Position& centre, const Area& bounds) {
+  double farthest = 0;
+  for (const double longitude : {bounds.longitude.min, bounds.longitude.max}) {
+    for (const double latitude : {bounds.latitude.min, bounds.latitude.max})
+      farthest = std::max(farthest, Distance(centre, {longitude, latitude}));
+  }
+  return farthest;
+}
+
 // The smallest area between meridians and parallels that holds the shape: its wider end counts,
 // which is the one towards the pole.
 Area BoundsOf(const Shape& shape) {
+  if (!shape.vertices.empty()) return BoundsOfPolygon(shape.vertices);
   const Position& centre = shape.centre;
   const double height = shape.metres_per_unit * (shape.is_box ? shape.height / 2 : shape.radius);
   const double width = shape.metres_per_unit * (shape.is_box ? shape.width / 2 : shape.radius);
@@ -21,7 +37,8 @@ Area BoundsOf(const Shape& shape) {
           {centre.latitude - rows, centre.latitude + rows}};
 }
 
-double OuterRadius(const Shape& shape) {
+double OuterRadius(const Shape& shape, const Area& bounds) {
+  if (!shape.vertices.empty()) return DistanceToFarthestCorner(shape.centre, bounds);
   if (!shape.is_box) return shape.radius * shape.metres_per_unit;
   const double half_width = shape.width / 2;
   const double half_height = shape.height / 2;
@@ -67,9 +84,12 @@ bool EndsBefore(const Direction& direction, const Area& cell, const Area& bounds
 
 std::vector<Range> ScoresAround(const Shape& shape) {
   const Area bounds = BoundsOf(shape);
-  int step = StepFor(OuterRadius(shape), shape.centre.latitude);
-  if (step > 1 && !Reaches(CellAt(shape.centre, step), bounds)) --step;
-  const Cell middle = CellAt(shape.centre, step);
+  // The centre of a polygon can be nearer to a pole than all of its vertices, and off the grid.
+  const Position centre{std::clamp(shape.centre.longitude, -kMostLongitude, kMostLongitude),
+                        std::clamp(shape.centre.latitude, -kMostLatitude, kMostLatitude)};
+  int step = StepFor(OuterRadius(shape, bounds), centre.latitude);
+  if (step > 1 && !Reaches(CellAt(centre, step), bounds)) --step;
+  const Cell middle = CellAt(centre, step);
   const Area area = AreaOf(middle);
   std::vector<Range> scores;
   Cell last = middle;

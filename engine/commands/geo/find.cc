@@ -1,4 +1,4 @@
-// GEOSEARCH, GEORADIUS and their like: what lies within a circle or a box is answered, or stored as
+// GEOSEARCH, GEORADIUS and their like: what lies within a shape is answered, or stored as
 // a sorted set. The log gets the stored set itself: what the search finds hangs on the last bits of
 // sines, which are not the same on every machine.
 #include <algorithm>

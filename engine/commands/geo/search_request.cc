@@ -2,6 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <climits>
+#include <utility>
+#include <vector>
+
 #include "engine/commands/arguments.h"
 #include "engine/commands/geo/place_arguments.h"
 
@@ -45,6 +49,8 @@ class SearchReader {
   bool ReadPosition(size_t index);
   bool ReadCircle(size_t index);
   bool ReadBox(size_t index);
+  bool ReadPolygon();
+  bool IsPolygon() const { return !request_.shape.vertices.empty(); }
   bool Check();
 
   const ArgumentReader& in_;
@@ -118,6 +124,10 @@ bool SearchReader::ReadTarget() {
 
 bool SearchReader::ReadSearchOption() {
   if (Is("storedist") && form_ == SearchForm::kSearchStore) return request_.store_distances = true;
+  // A polygon has its own centre, so it excludes all the other options here.
+  const bool has_centre_or_size = from_member_ || from_position_ || is_circle_ || is_box_;
+  if (Is("bypolygon") && Has(2) && !has_centre_or_size) return ReadPolygon();
+  if (IsPolygon()) return Refuse(errors::kSyntax);
   const size_t index = at_ + 1;
   if (Is("frommember") && Has(1) && !from_position_) {
     at_ += 1;
@@ -181,6 +191,21 @@ bool SearchReader::ReadBox(size_t index) {
   return true;
 }
 
+bool SearchReader::ReadPolygon() {
+  const auto count = in_.IntegerIn(++at_, INT_MIN, INT_MAX, "ERR invalid number of vertices");
+  if (!count) return false;
+  if (*count < 3 || !Has(2 * static_cast<size_t>(*count)))
+    return Refuse("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+  std::vector<Position> vertices;
+  for (int64_t i = 0; i < *count; ++i, at_ += 2) {
+    const auto vertex = PositionArgument(in_, at_ + 1);
+    if (!vertex) return false;
+    vertices.push_back(*vertex);
+  }
+  request_.shape = Shape::Polygon(std::move(vertices));
+  return true;
+}
+
 // What only all options together tell.
 bool SearchReader::Check() {
   if (request_.target &&
@@ -189,11 +214,11 @@ bool SearchReader::Check() {
         "ERR {} is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
         form_ == SearchForm::kSearchStore ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS"));
   }
-  if (IsSearch() && !from_member_ && !from_position_) {
+  if (IsSearch() && !IsPolygon() && !from_member_ && !from_position_) {
     return Refuse(fmt::format("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {}",
                               UntilNul(in_.args()[0])));
   }
-  if (IsSearch() && !is_circle_ && !is_box_) {
+  if (IsSearch() && !IsPolygon() && !is_circle_ && !is_box_) {
     return Refuse(fmt::format("ERR exactly one of BYRADIUS and BYBOX can be specified for {}",
                               UntilNul(in_.args()[0])));
   }

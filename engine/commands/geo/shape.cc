@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
+#include <utility>
 
 #include "engine/commands/geo/sphere.h"
 
@@ -12,6 +14,22 @@ namespace {
 
 double DistanceNorthwards(double from_latitude, double to_latitude) {
   return kEarthRadius * std::abs(Radians(to_latitude) - Radians(from_latitude));
+}
+
+// A position is inside if a ray from it to the east crosses an odd number of edges.
+bool Encloses(std::span<const Position> vertices, const Position& position) {
+  bool inside = false;
+  Position previous = vertices.back();
+  for (const Position& vertex : vertices) {
+    const Position other = std::exchange(previous, vertex);
+    if ((vertex.latitude > position.latitude) == (other.latitude > position.latitude)) continue;
+    const double crossing = (other.longitude - vertex.longitude) *
+                                (position.latitude - vertex.latitude) /
+                                (other.latitude - vertex.latitude) +
+                            vertex.longitude;
+    if (position.longitude < crossing) inside = !inside;
+  }
+  return inside;
 }
 
 }  // namespace
@@ -34,7 +52,23 @@ std::string DistanceText(double distance) {
   return fmt::format("{}.{:04}", parts / kParts, parts % kParts);
 }
 
+Shape Shape::Polygon(std::vector<Position> corners) {
+  double x = 0;
+  double y = 0;
+  double z = 0;
+  for (const Position& corner : corners) {
+    const double from_axis = std::cos(Radians(corner.latitude));
+    x += from_axis * std::cos(Radians(corner.longitude));
+    y += from_axis * std::sin(Radians(corner.longitude));
+    z += std::sin(Radians(corner.latitude));
+  }
+  return {.centre = {Degrees(std::atan2(y, x)), Degrees(std::atan2(z, std::sqrt(x * x + y * y)))},
+          .vertices = std::move(corners)};
+}
+
 std::optional<double> Shape::DistanceTo(const Position& position) const {
+  if (!vertices.empty())
+    return Encloses(vertices, position) ? std::optional(Distance(centre, position)) : std::nullopt;
   if (is_box) {
     // Along the meridian first: that is the cheaper one.
     if (DistanceNorthwards(position.latitude, centre.latitude) > height * metres_per_unit / 2)

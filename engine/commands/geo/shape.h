@@ -1,10 +1,12 @@
-// Distances on the earth, and what a search asks for: all within a circle or a box.
+// Distances on the earth, and what a search asks for: all within a circle, a box or a polygon.
 //
-// Plain values and functions; any thread. The arithmetic is Redis's, operation by operation.
+// Plain values and functions; any thread. The arithmetic is that of Redis and Valkey, operation by
+// operation.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/commands/geo/grid.h"
 
@@ -22,6 +24,12 @@ struct Shape {
   double radius = 0;  // of a circle; this and what follows are in units
   double width = 0;   // of a box
   double height = 0;
+  // The corners of a polygon, whose edges are straight in longitude and latitude. It is empty for
+  // the other shapes.
+  std::vector<Position> vertices = {};
+
+  // The centre of a polygon is the mean direction of its vertices, seen from the earth's centre.
+  static Shape Polygon(std::vector<Position> corners);
 
   // In metres from the centre; null: it is outside.
   std::optional<double> DistanceTo(const Position& position) const;

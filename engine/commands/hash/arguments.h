@@ -166,4 +166,16 @@ inline constexpr ArgumentSpec kHsetexArguments[] = {
     {.name = "fields", .type = ArgumentType::kBlock, .token = "FIELDS", .arguments = kFieldValues},
 };
 
+inline constexpr ArgumentSpec kHscanArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "cursor", .type = ArgumentType::kInteger},
+    {.name = "pattern", .type = ArgumentType::kPattern, .flags = kOptional, .token = "MATCH"},
+    {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
+    {.name = "novalues",
+     .type = ArgumentType::kPureToken,
+     .flags = kOptional,
+     .token = "NOVALUES",
+     .since = "7.4.0"},
+};
+
 }  // namespace holdfast::commands::hash_arguments

@@ -7,6 +7,7 @@
 
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/hash/options_first.h"
 #include "engine/commands/shared/collections.h"
 
 namespace holdfast::commands {
@@ -22,6 +23,7 @@ constexpr int64_t kNeverExpires = -1;
 enum Outcome : int64_t { kNotMet = 0, kSet = 1, kDeleted = 2 };
 
 void ExpireFields(CommandContext& ctx, TimeUnit unit, bool relative) {
+  const OptionsFirst reordered(ctx.args, 3);
   const auto word = FindFieldsWord(ctx, 3);
   if (!word) return;
   const auto conditions = ParseExpiryConditions(ctx, 3, *word);

@@ -7,6 +7,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/handlers.h"
+#include "engine/commands/hash/options_first.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/expire_time.h"
 
@@ -117,6 +118,7 @@ void SetFields(CommandContext& ctx, CollectionChange& hash, Names pairs, UnixMs 
 }  // namespace
 
 void HGetEx(CommandContext& ctx) {
+  const OptionsFirst reordered(ctx.args, 2);
   const auto word = FindFieldsWord(ctx, 2);
   if (!word) return;
   ExpirationOption expiration;
@@ -134,6 +136,7 @@ void HGetEx(CommandContext& ctx) {
 }
 
 void HSetEx(CommandContext& ctx) {
+  const OptionsFirst reordered(ctx.args, 2, 2);
   const auto word = FindFieldsWord(ctx, 2);
   if (!word) return;
   SetOptions options;

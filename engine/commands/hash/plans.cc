@@ -5,6 +5,7 @@
 
 #include "engine/commands/hash/access.h"
 #include "engine/commands/hash/living_fields.h"
+#include "engine/commands/hash/options_first.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/expire_time.h"
 #include "engine/commands/shared/sampling.h"
@@ -49,6 +50,7 @@ void WantExpiry(PlanContext& ctx, NameChange change, std::string_view argument, 
 }
 
 void WantExpireCommand(PlanContext& ctx, TimeUnit unit, bool relative) {
+  const OptionsFirst reordered(ctx.args, 3);
   WantExpiry(ctx, {.names = NamedFields(ctx)}, ctx.args[2], unit, relative);
 }
 
@@ -116,6 +118,7 @@ void PlanHDel(PlanContext& ctx) { WantChange(ctx, {.names = ctx.args.subspan(2),
 void PlanHGetDel(PlanContext& ctx) { WantChange(ctx, {.names = NamedFields(ctx), .erases = true}); }
 
 void PlanHGetEx(PlanContext& ctx) {
+  const OptionsFirst reordered(ctx.args, 2);
   const ExpirationOption option = ExpirationIn(ctx, Expiration::kPersist);
   if (option.kind == Expiration::kNone) return PlanHTtl(ctx);
   if (option.kind == Expiration::kPersist) return PlanHPersist(ctx);
@@ -124,6 +127,7 @@ void PlanHGetEx(PlanContext& ctx) {
 }
 
 void PlanHSetEx(PlanContext& ctx) {
+  const OptionsFirst reordered(ctx.args, 2, 2);
   const ExpirationOption option = ExpirationIn(ctx, Expiration::kKeep);
   NameChange change{.names = NamedFields(ctx), .step = 2};
   if (option.number != 0)

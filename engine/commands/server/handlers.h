@@ -51,6 +51,7 @@ void FlushAll(CommandContext& ctx);
 void FlushDb(CommandContext& ctx);
 void Info(CommandContext& ctx);
 void LastSave(CommandContext& ctx);
+void Lolwut(CommandContext& ctx);
 void Monitor(CommandContext& ctx);
 void Save(CommandContext& ctx);
 void Backup(CommandContext& ctx);

@@ -9,6 +9,9 @@ namespace {
 constexpr ArgumentSpec kCommandDocsArguments[] = {
     {.name = "command-name", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 
+constexpr ArgumentSpec kLolwutArguments[] = {
+    {.name = "version", .type = ArgumentType::kInteger, .flags = kOptional, .token = "VERSION"}};
+
 constexpr std::string_view kUnorderedTips[] = {"nondeterministic_output_order"};
 
 constexpr HistoryNote kCommandInfoHistory[] = {
@@ -555,6 +558,15 @@ constexpr CommandSpec kRows[] = {
      .since = "2.8.13",
      .complexity = "Depends on the subcommand.",
      .subcommands = kLatencySubcommands},
+    {.name = "lolwut",
+     .arity = -1,
+     .flags = kReadonly | kFast,
+     .group = Group::kServer,
+     .handler = Lolwut,
+     .summary = "Returns a small picture and the version of the server.",
+     .since = "5.0.0",
+     .complexity = "Constant.",
+     .arguments = kLolwutArguments},
     {.name = "memory",
      .arity = -2,
      .group = Group::kServer,

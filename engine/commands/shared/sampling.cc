@@ -123,6 +123,14 @@ void WantPicks(PlanContext& ctx, int64_t count, uint64_t size,
   }
 }
 
+namespace {
+
+ScanOf ScanOfHashed(const memtable::PageOrder& order) {
+  return order.kind.elements == 1 ? ScanOf::kSet : ScanOf::kHash;
+}
+
+}  // namespace
+
 void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items,
                       const memtable::PageOrder& order, uint64_t cursor) {
   // As in Redis, whose answer for an absent key comes before the options are looked at.
@@ -131,7 +139,7 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
     ctx.reply.BulkString("0");
     return ctx.reply.Array(0);
   }
-  const auto options = ParseScanOptions(ctx, 3, false);
+  const auto options = ParseScanOptions(ctx, 3, ScanOfHashed(order));
   if (!options) return;
   std::vector<const char*> shown;
   const uint64_t next = memtable::ScanHashed(
@@ -142,9 +150,10 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
       });
   ctx.reply.Array(2);
   ctx.reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
-  ctx.reply.Array(shown.size() * order.kind.elements);
+  const int elements = options->names_only ? 1 : order.kind.elements;
+  ctx.reply.Array(shown.size() * elements);
   for (const char* item : shown) {
-    for (int i = 0; i < order.kind.elements; ++i, item += memtable::ElementBytes(item))
+    for (int i = 0; i < elements; ++i, item += memtable::ElementBytes(item))
       ReplyElement(ctx, memtable::ReadElement(item));
   }
 }
@@ -153,7 +162,9 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
 void WantScanStep(PlanContext& ctx, memtable::WhichTree which) {
   const auto cursor = ParseCursor(ctx.args[2]);
   const auto hash = cursor ? memtable::HashAtCursor(*cursor) : std::nullopt;
-  const auto options = ReadScanOptions(ctx.args.subspan(3), false);
+  const ScanOf subject =
+      which == memtable::WhichTree::kSecond ? ScanOf::kSortedSet : ScanOfHashed(ctx.order);
+  const auto options = ReadScanOptions(ctx.args.subspan(3), subject);
   if (!hash || !options || !ctx.wants.Key(which, *hash)) return;
   const memtable::Collection& items = *ctx.view.object();
   const memtable::PageTree& tree =

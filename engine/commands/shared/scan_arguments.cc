@@ -31,19 +31,27 @@ std::optional<uint64_t> CursorArgument(CommandContext& ctx, size_t index) {
 }
 
 std::expected<ScanOptions, std::string_view> ReadScanOptions(std::span<const std::string_view> args,
-                                                             bool knows_type) {
+                                                             ScanOf subject) {
   ScanOptions options;
-  for (size_t i = 0; i < args.size(); i += 2) {
-    if (i + 1 == args.size()) return std::unexpected(errors::kSyntax);
-    if (IsToken(args[i], "count")) {
-      const auto count = ParseInteger(args[i + 1]);
+  for (size_t i = 0; i < args.size(); ++i) {
+    const bool has_value = i + 1 < args.size();
+    if (has_value && IsToken(args[i], "count")) {
+      const auto count = ParseInteger(args[++i]);
       if (!count) return std::unexpected(errors::kNotInteger);
       if (*count < 1) return std::unexpected(errors::kSyntax);
       options.count = *count;
-    } else if (IsToken(args[i], "match")) {
-      options.pattern = args[i + 1];
-    } else if (knows_type && IsToken(args[i], "type")) {
-      options.type = args[i + 1];
+    } else if (has_value && IsToken(args[i], "match")) {
+      options.pattern = args[++i];
+    } else if (has_value && subject == ScanOf::kKeys && IsToken(args[i], "type")) {
+      options.type = args[++i];
+    } else if (IsToken(args[i], "novalues")) {
+      if (subject != ScanOf::kHash)
+        return std::unexpected("ERR NOVALUES option can only be used in HSCAN");
+      options.names_only = true;
+    } else if (IsToken(args[i], "noscores")) {
+      if (subject != ScanOf::kSortedSet)
+        return std::unexpected("ERR NOSCORES option can only be used in ZSCAN");
+      options.names_only = true;
     } else {
       return std::unexpected(errors::kSyntax);
     }
@@ -51,8 +59,8 @@ std::expected<ScanOptions, std::string_view> ReadScanOptions(std::span<const std
   return options;
 }
 
-std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, bool knows_type) {
-  const auto options = ReadScanOptions(ctx.args.subspan(first), knows_type);
+std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, ScanOf subject) {
+  const auto options = ReadScanOptions(ctx.args.subspan(first), subject);
   if (options) return *options;
   ctx.reply.Error(options.error());
   return std::nullopt;

@@ -12,10 +12,14 @@
 
 namespace holdfast::commands {
 
+// What is iterated decides which options there are.
+enum class ScanOf : uint8_t { kKeys, kHash, kSet, kSortedSet };
+
 struct ScanOptions {
   int64_t count = 10;
   std::string_view pattern = "*";
   std::optional<std::string_view> type;  // SCAN alone
+  bool names_only = false;               // NOVALUES of HSCAN, or NOSCORES of ZSCAN
 
   bool Matches(std::string_view name) const;
 };
@@ -23,10 +27,10 @@ struct ScanOptions {
 std::optional<uint64_t> ParseCursor(std::string_view argument);
 // Returns the options, or the text of the error.
 std::expected<ScanOptions, std::string_view> ReadScanOptions(std::span<const std::string_view> args,
-                                                             bool knows_type);
+                                                             ScanOf subject);
 
 std::optional<uint64_t> CursorArgument(CommandContext& ctx, size_t index);
 // The options from args[first] on.
-std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, bool knows_type);
+std::optional<ScanOptions> ParseScanOptions(CommandContext& ctx, size_t first, ScanOf subject);
 
 }  // namespace holdfast::commands

@@ -79,6 +79,7 @@ inline constexpr ArgumentSpec kZinterAggregateArguments[] = {
     {.name = "sum", .type = ArgumentType::kPureToken, .token = "SUM"},
     {.name = "min", .type = ArgumentType::kPureToken, .token = "MIN"},
     {.name = "max", .type = ArgumentType::kPureToken, .token = "MAX"},
+    {.name = "count", .type = ArgumentType::kPureToken, .token = "COUNT", .since = "8.8.0"},
 };
 
 inline constexpr ArgumentSpec kZinterArguments[] = {
@@ -306,6 +307,18 @@ inline constexpr ArgumentSpec kZrevrangebyscoreArguments[] = {
 inline constexpr ArgumentSpec kZscoreArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "member", .type = ArgumentType::kString},
+};
+
+inline constexpr ArgumentSpec kZscanArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "cursor", .type = ArgumentType::kInteger},
+    {.name = "pattern", .type = ArgumentType::kPattern, .flags = kOptional, .token = "MATCH"},
+    {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
+    {.name = "noscores",
+     .type = ArgumentType::kPureToken,
+     .flags = kOptional,
+     .token = "NOSCORES",
+     .since = "8.0.0"},
 };
 
 }  // namespace holdfast::commands::sorted_set_arguments

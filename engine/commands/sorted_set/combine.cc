@@ -26,7 +26,7 @@ using memtable::ValueType;
 namespace {
 
 enum class Operation { kUnion, kInter, kDiff };
-enum class Aggregate { kSum, kMin, kMax };
+enum class Aggregate { kSum, kMin, kMax, kCount };
 
 class Source {
  public:
@@ -81,9 +81,15 @@ double Join(Aggregate aggregate, double first, double second) {
     case Aggregate::kMax:
       return second > first ? second : first;
     case Aggregate::kSum:
+    case Aggregate::kCount:
       break;
   }
   return Known(first + second);
+}
+
+// COUNT ignores the scores and adds up the weights of the sources that have the member.
+double Weighted(Aggregate aggregate, const Source& source, double score) {
+  return aggregate == Aggregate::kCount ? source.weight() : source.weight() * score;
 }
 
 // ---- arguments, in Redis's order: the number of keys, their types, options
@@ -118,6 +124,8 @@ bool ParseAggregate(CommandContext& ctx, Combination& combination, size_t& at) {
     combination.aggregate = Aggregate::kMin;
   } else if (IsToken(name, "max")) {
     combination.aggregate = Aggregate::kMax;
+  } else if (IsToken(name, "count")) {
+    combination.aggregate = Aggregate::kCount;
   } else {
     ctx.reply.Error(errors::kSyntax);
     return false;
@@ -181,7 +189,7 @@ std::vector<ScoredName> Union(const Combination& combination, std::span<const So
   scores.reserve(sources.back().size());
   for (const Source& source : sources) {
     source.ForEach([&](const ScoredName& member) {
-      const double score = Known(source.weight() * member.score);
+      const double score = Known(Weighted(combination.aggregate, source, member.score));
       const auto [known, is_new] = scores.try_emplace(member.code(), score);
       if (!is_new) known->second = Join(combination.aggregate, known->second, score);
       return true;
@@ -199,11 +207,11 @@ std::vector<ScoredName> Inter(const Combination& combination, std::span<const So
   const Source& smallest = sources.front();
   smallest.ForEach([&](const ScoredName& member) {
     const memtable::ElementText name(member.member());
-    double score = Known(smallest.weight() * member.score);
+    double score = Known(Weighted(combination.aggregate, smallest, member.score));
     for (const Source& other : sources.subspan(1)) {
       const auto found = other.ScoreOf(seed, name.view());
       if (!found) return true;
-      score = Join(combination.aggregate, score, *found * other.weight());
+      score = Join(combination.aggregate, score, Weighted(combination.aggregate, other, *found));
     }
     members.push_back({score, member.name});
     return members.size() != combination.limit;
@@ -259,6 +267,20 @@ std::string_view StoreEvent(Operation operation) {
   return operation == Operation::kInter ? "zinterstore" : "zdiffstore";
 }
 
+void StoreCombination(CommandContext& ctx, const Combination& combination, NewValue made) {
+  const keyspace::KeyHandle& target = ctx.keys[0];
+  EndExpired(ctx);
+  const uint64_t changes = ctx.access.changes();
+  StoreValue(ctx, target, ValueType::kSortedSet, std::move(made),
+             StoreEvent(combination.operation));
+  if (combination.aggregate != Aggregate::kCount) return;
+  // Redis 7 could not load the command, so its result is logged instead.
+  ctx.effects_only = true;
+  if (ctx.access.changes() == changes) return;
+  ctx.LogEffect({"DEL", target.name()});
+  LogWhole(ctx, target);
+}
+
 void Combine(CommandContext& ctx, Combination combination) {
   auto sources = Parse(ctx, combination);
   if (!sources) return;
@@ -275,9 +297,7 @@ void Combine(CommandContext& ctx, Combination combination) {
       return NewSortedSet(ctx, result_of(views));
     });
     if (!made) return;
-    EndExpired(ctx);
-    return StoreValue(ctx, ctx.keys[0], ValueType::kSortedSet, *std::move(made),
-                      StoreEvent(combination.operation));
+    return StoreCombination(ctx, combination, *std::move(made));
   }
   if (!sources->ReadyToAnswer(items)) return;
   const std::vector<ScoredName> members = result_of(sources->views());

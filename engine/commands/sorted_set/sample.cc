@@ -72,7 +72,8 @@ void ZScan(CommandContext& ctx) {
   const auto set = ReadCollection(ctx, ctx.keys[0], ValueType::kSortedSet);
   if (!set) return;
   // As in Redis, whose answer for an absent key comes before the options are looked at.
-  const auto options = set->size() == 0 ? ScanOptions() : ParseScanOptions(ctx, 3, false);
+  const auto options =
+      set->size() == 0 ? ScanOptions() : ParseScanOptions(ctx, 3, ScanOf::kSortedSet);
   if (!options) return;
   std::vector<ScoredName> shown;
   const uint64_t next = Scan(ctx, *set, *cursor, static_cast<uint64_t>(options->count),
@@ -82,10 +83,10 @@ void ZScan(CommandContext& ctx) {
                              });
   ctx.reply.Array(2);
   ctx.reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
-  ctx.reply.Array(2 * shown.size());
+  ctx.reply.Array((options->names_only ? 1 : 2) * shown.size());
   for (const ScoredName& member : shown) {
     ReplyElement(ctx, member.member());
-    ctx.reply.BulkString(ScannedScore(*set, member.score));
+    if (!options->names_only) ctx.reply.BulkString(ScannedScore(*set, member.score));
   }
 }
 

@@ -6,6 +6,7 @@
 #include "engine/commands/shared/long_value.h"
 #include "engine/config/config.h"
 #include "holdfast/bytes.h"
+#include "holdfast/number.h"
 #include "memtable/collection.h"
 #include "memtable/paged_string.h"
 
@@ -21,6 +22,12 @@ bool ReplyPages(CommandContext& ctx, const memtable::Entry& entry, size_t first,
     ctx.reply.BulkBlock(copy, copy->view());
   }
   return true;
+}
+
+void LogSet(const CommandContext& ctx, std::string_view key, std::string_view value,
+            UnixMs expiry_ms) {
+  if (expiry_ms == memtable::kNoExpiry) return ctx.LogEffect({"SET", key, value});
+  ctx.LogEffect({"SET", key, value, "PXAT", IntegerText(expiry_ms).view()});
 }
 
 void StoreArgument(CommandContext& ctx, const keyspace::KeyHandle& key, memtable::Entry* existing,

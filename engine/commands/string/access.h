@@ -38,6 +38,16 @@ inline bool ReplyString(CommandContext& ctx, const memtable::Entry& entry, size_
   return true;
 }
 
+// A string in pages is too long to be a number, so it is not copied.
+inline std::string_view NumberText(const memtable::Entry& entry,
+                                   memtable::Entry::Scratch& scratch) {
+  return entry.object() != nullptr ? std::string_view() : entry.StringBytes(scratch);
+}
+
+// Logs a SET that every version of Redis since 6.2 can load. `expiry_ms` may be kNoExpiry.
+void LogSet(const CommandContext& ctx, std::string_view key, std::string_view value,
+            UnixMs expiry_ms);
+
 // Sets a key to args[index], without a copy under the lock if it came as a block. SetToArgument
 // also tells of it, as SET and its kin do.
 void SetToArgument(CommandContext& ctx, const keyspace::KeyHandle& key, memtable::Entry* existing,

@@ -19,6 +19,21 @@ inline constexpr ArgumentSpec kDecrbyArguments[] = {
     {.name = "decrement", .type = ArgumentType::kInteger},
 };
 
+inline constexpr ArgumentSpec kDelexConditionArguments[] = {
+    {.name = "ifeq-value", .type = ArgumentType::kString, .token = "IFEQ"},
+    {.name = "ifne-value", .type = ArgumentType::kString, .token = "IFNE"},
+    {.name = "ifdeq-digest", .type = ArgumentType::kString, .token = "IFDEQ"},
+    {.name = "ifdne-digest", .type = ArgumentType::kString, .token = "IFDNE"},
+};
+
+inline constexpr ArgumentSpec kDelexArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "condition",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kDelexConditionArguments},
+};
+
 inline constexpr ArgumentSpec kGetexExpirationArguments[] = {
     {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
     {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
@@ -51,6 +66,27 @@ inline constexpr ArgumentSpec kIncrbyfloatArguments[] = {
     {.name = "increment", .type = ArgumentType::kDouble},
 };
 
+inline constexpr ArgumentSpec kIncrexIncrementArguments[] = {
+    {.name = "float", .type = ArgumentType::kDouble, .token = "BYFLOAT"},
+    {.name = "integer", .type = ArgumentType::kInteger, .token = "BYINT"},
+};
+
+inline constexpr ArgumentSpec kIncrexArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "increment",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kIncrexIncrementArguments},
+    {.name = "saturate", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "SATURATE"},
+    {.name = "lowerbound", .type = ArgumentType::kString, .flags = kOptional, .token = "LBOUND"},
+    {.name = "upperbound", .type = ArgumentType::kString, .flags = kOptional, .token = "UBOUND"},
+    {.name = "expiration",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kGetexExpirationArguments},
+    {.name = "enx", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "ENX"},
+};
+
 inline constexpr ArgumentSpec kLcsArguments[] = {
     {.name = "key1", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "key2", .type = ArgumentType::kKey, .key_spec_index = 0},
@@ -74,6 +110,35 @@ inline constexpr ArgumentSpec kKeysAndValuesArguments[] = {
      .arguments = kKeyAndValueArguments},
 };
 
+inline constexpr ArgumentSpec kMsetexConditionArguments[] = {
+    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
+    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
+};
+
+inline constexpr ArgumentSpec kMsetexExpirationArguments[] = {
+    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
+    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
+    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
+    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
+    {.name = "keepttl", .type = ArgumentType::kPureToken, .token = "KEEPTTL"},
+};
+
+inline constexpr ArgumentSpec kMsetexArguments[] = {
+    {.name = "numkeys", .type = ArgumentType::kInteger},
+    {.name = "data",
+     .type = ArgumentType::kBlock,
+     .flags = kMultiple,
+     .arguments = kKeyAndValueArguments},
+    {.name = "condition",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kMsetexConditionArguments},
+    {.name = "expiration",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kMsetexExpirationArguments},
+};
+
 inline constexpr ArgumentSpec kPsetexArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "milliseconds", .type = ArgumentType::kInteger},
@@ -83,6 +148,10 @@ inline constexpr ArgumentSpec kPsetexArguments[] = {
 inline constexpr ArgumentSpec kSetConditionArguments[] = {
     {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
     {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
+    {.name = "ifeq-value", .type = ArgumentType::kString, .token = "IFEQ", .since = "8.4.0"},
+    {.name = "ifne-value", .type = ArgumentType::kString, .token = "IFNE", .since = "8.4.0"},
+    {.name = "ifdeq-digest", .type = ArgumentType::kString, .token = "IFDEQ", .since = "8.4.0"},
+    {.name = "ifdne-digest", .type = ArgumentType::kString, .token = "IFDNE", .since = "8.4.0"},
 };
 
 inline constexpr ArgumentSpec kSetExpirationArguments[] = {

@@ -14,11 +14,6 @@ using memtable::Entry;
 
 namespace {
 
-// A string in pages is too long to be a number, so it is not copied.
-std::string_view NumberText(const Entry& entry, Entry::Scratch& scratch) {
-  return entry.object() != nullptr ? std::string_view() : entry.StringBytes(scratch);
-}
-
 UnixMs ExpiryOf(const Entry* entry) {
   return entry == nullptr ? memtable::kNoExpiry : entry->expiry_ms();
 }

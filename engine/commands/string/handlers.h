@@ -26,12 +26,14 @@ void PlanSetRange(PlanContext& plan);
 
 // set.cc
 void GetEx(CommandContext& ctx);
+void MSetEx(CommandContext& ctx);
 void PSetEx(CommandContext& ctx);
 void Set(CommandContext& ctx);
 void SetEx(CommandContext& ctx);
 void SetNx(CommandContext& ctx);
+Need NeedOfMSetEx(std::span<const std::string_view> args);
 Need NeedOfSet(std::span<const std::string_view> args);
-// KeySpecFlag bits: GET reads the old value, without it the key is overwritten.
+// KeySpecFlag bits: GET and the comparisons read the old value. Otherwise the key is overwritten.
 uint16_t KeyUseOfSet(std::span<const std::string_view> args);
 
 // counter.cc
@@ -40,6 +42,16 @@ void DecrBy(CommandContext& ctx);
 void Incr(CommandContext& ctx);
 void IncrBy(CommandContext& ctx);
 void IncrByFloat(CommandContext& ctx);
+
+// bounded_counter.cc
+void IncrEx(CommandContext& ctx);
+
+// compare_and_delete.cc
+void DelEx(CommandContext& ctx);
+void DelIfEq(CommandContext& ctx);
+void GetDigest(CommandContext& ctx);
+Need NeedOfDelEx(std::span<const std::string_view> args);
+uint16_t KeyUseOfDelEx(std::span<const std::string_view> args);
 
 // lcs.cc
 void Lcs(CommandContext& ctx);

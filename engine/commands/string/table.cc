@@ -16,6 +16,17 @@ constexpr KeySpec kDecrKeys[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyUpdate, .need = Need::kValue},
 };
 
+constexpr KeySpec kDelexKeys[] = {
+    {.flags = kKeyRW | kKeyDelete | kKeyVariableFlags,
+     .need = Need::kValue,
+     .refine = NeedOfDelEx,
+     .refine_flags = KeyUseOfDelEx},
+};
+
+constexpr KeySpec kDelifeqKeys[] = {
+    {.flags = kKeyRM | kKeyDelete, .need = Need::kValue},
+};
+
 constexpr KeySpec kGetKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue},
 };
@@ -40,6 +51,16 @@ constexpr KeySpec kMgetKeys[] = {
 
 constexpr KeySpec kMsetKeys[] = {
     {.flags = kKeyOW | kKeyUpdate, .need = Need::kNothing, .last = -1, .step = 2},
+};
+
+constexpr KeySpec kMsetexKeys[] = {
+    {.flags = kKeyOW | kKeyUpdate,
+     .need = Need::kNothing,
+     .find = KeySpec::Find::kKeyNum,
+     .step = 2,
+     .keynum_index = 0,
+     .first_key = 1,
+     .refine = NeedOfMSetEx},
 };
 
 constexpr KeySpec kMsetnxKeys[] = {
@@ -83,6 +104,7 @@ constexpr HistoryNote kSetHistory[] = {
     {"6.0.0", "Added the option `KEEPTTL`."},
     {"6.2.0", "Added the options `GET`, `EXAT` and `PXAT`."},
     {"7.0.0", "`NX` and `GET` may be used together."},
+    {"8.4.0", "Added the options `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE`."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -126,6 +148,45 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(1)",
      .keys = kDecrKeys,
      .arguments = arguments::kDecrbyArguments},
+    {.name = "delex",
+     .arity = -2,
+     .flags = kWrite | kFast | kFrees,
+     .acl = kAclString,
+     .group = Group::kString,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = DelEx,
+     .summary = "Deletes a key, optionally only if its string or the digest of its string meets a "
+                "condition.",
+     .since = "8.4.0",
+     .complexity = "O(1) without a condition; otherwise O(N), where N is the length of the string.",
+     .keys = kDelexKeys,
+     .arguments = arguments::kDelexArguments},
+    {.name = "delifeq",
+     .arity = 3,
+     .flags = kWrite | kFast | kFrees,
+     .acl = kAclString,
+     .group = Group::kString,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = DelIfEq,
+     .summary = "Deletes a key if its string is equal to a value.",
+     .since = "9.0.0",
+     .complexity = "O(N), where N is the length of the string.",
+     .keys = kDelifeqKeys,
+     .arguments = arguments::kKeyAndValueArguments},
+    {.name = "digest",
+     .arity = 2,
+     .flags = kReadonly | kFast,
+     .acl = kAclString,
+     .group = Group::kString,
+     .locking = Locking::kKeys,
+     .handler = GetDigest,
+     .summary = "Returns the XXH3 hash of the string at a key as 16 hexadecimal digits.",
+     .since = "8.4.0",
+     .complexity = "O(N), where N is the length of the string.",
+     .keys = kGetKeys,
+     .arguments = arguments::kOneKeyArguments},
     {.name = "get",
      .arity = 2,
      .flags = kReadonly | kFast,
@@ -232,6 +293,20 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(1)",
      .keys = kDecrKeys,
      .arguments = arguments::kIncrbyfloatArguments},
+    {.name = "increx",
+     .arity = -2,
+     .flags = kWrite | kDenyOom | kFast,
+     .acl = kAclString,
+     .group = Group::kString,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = IncrEx,
+     .summary = "Increments the number at a key within bounds and sets its expiration. Returns the "
+                "new value and the increment that was applied.",
+     .since = "8.8.0",
+     .complexity = "O(1)",
+     .keys = kDecrKeys,
+     .arguments = arguments::kIncrexArguments},
     {.name = "lcs",
      .arity = -3,
      .flags = kReadonly,
@@ -270,6 +345,21 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N), where N is the number of keys.",
      .keys = kMsetKeys,
      .arguments = arguments::kKeysAndValuesArguments,
+     .tips = kMsetTips},
+    {.name = "msetex",
+     .arity = -4,
+     .flags = kWrite | kDenyOom,
+     .acl = kAclString,
+     .group = Group::kString,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = MSetEx,
+     .summary = "Sets several keys to strings atomically. Options add a condition and a shared "
+                "expiration.",
+     .since = "8.4.0",
+     .complexity = "O(N), where N is the number of keys.",
+     .keys = kMsetexKeys,
+     .arguments = arguments::kMsetexArguments,
      .tips = kMsetTips},
     {.name = "msetnx",
      .arity = -3,

@@ -80,6 +80,17 @@ def lacks_fields_keyword(args):
     return args[0].upper() in unchecked and len(args) > 4 and args[2].upper() != b"FIELDS"
 
 
+def has_options_after_fields(args):
+    """Whether an option follows the fields. Like Redis 8 we accept that, but Valkey does not."""
+    options = b"NX XX GT LT FNX FXX EX PX EXAT PXAT KEEPTTL PERSIST".split()
+    words = [word.upper() for word in args]
+    at = words.index(b"FIELDS", 2) if b"FIELDS" in words[2:-1] else None
+    if at is None or not words[at + 1].isdigit():
+        return False
+    end = at + 2 + int(words[at + 1]) * (2 if words[0] == b"HSETEX" else 1)
+    return end < len(words) and words[end] in options
+
+
 WEIGHT = 24
 COMMANDS = {
     "HDEL": (6, lambda v: [v.key()] + _some(v, v.element)),

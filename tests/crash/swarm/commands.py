@@ -97,6 +97,45 @@ def setnx(target):
                      lambda state: (0, state) if state else (1, (value, NEVER)), grows=True)
 
 
+@command("string", "string")
+def set_if(target):
+    value, other = target.value(), target.value()
+    option = target.rng.choice((b"IFEQ", b"IFNE"))
+
+    def effect(state):
+        equal = bool(state) and state[0] == other
+        return (OK, (value, NEVER)) if equal == (option == b"IFEQ") else (None, state)
+    return Operation((b"SET", target.name, value, option, other), (target.key,), effect, grows=True)
+
+
+@command("string", "string")
+def msetex(target):
+    values = target.value(), target.value()
+
+    def effect(*states):
+        return 1, *((value, state[1] if state else NEVER) for value, state in zip(values, states))
+    return Operation((b"MSETEX", b"2", target.name, values[0], target.other, values[1], b"KEEPTTL"),
+                     (target.key, target.other_key), effect, grows=True)
+
+
+@command("string", "string")
+def increx(target):
+    """The counter is a scratch key, because the strings of the model are not numbers."""
+    return unchecked(target, b"INCREX", SCRATCH + b"counter", b"BYINT",
+                     b"%d" % target.rng.randint(-9, 9), b"UBOUND", b"20", b"SATURATE", grows=True)
+
+
+@command("bitmap", "string")
+def bitop_diff(target):
+    def effect(source, destination):
+        first, second = (state[0] if state else b"" for state in (source, destination))
+        length = max(len(first), len(second))
+        bits = int.from_bytes(first, "little") & ~int.from_bytes(second, "little")
+        return length, source, (bits.to_bytes(length, "little"), NEVER) if length else None
+    return Operation((b"BITOP", b"DIFF", target.other, target.name, target.other),
+                     (target.key, target.other_key), effect, grows=True)
+
+
 @command("bitmap", "string")
 def setbit(target):
     byte = target.rng.randrange(target.shape.item_bytes)
@@ -231,6 +270,17 @@ def zincrby(target):
 
 
 @command("zset", "zset")
+def zunionstore_count(target):
+    def effect(source, destination):
+        sets = [state[0] for state in (source, destination) if state]
+        counts = {member: b"%d" % sum(member in each for each in sets)
+                  for members in sets for member in members}
+        return len(counts), source, (counts, NEVER) if counts else None
+    return Operation((b"ZUNIONSTORE", target.other, b"2", target.name, target.other, b"AGGREGATE",
+                      b"COUNT"), (target.key, target.other_key), effect, grows=True)
+
+
+@command("zset", "zset")
 def zpopmin(target):
     def update(old):
         if not old:
@@ -306,6 +356,15 @@ def delete_key(target):
 def getdel(target):
     return Operation((b"GETDEL", target.name), (target.key,),
                      lambda state: (state and state[0], None), clears=True)
+
+
+@command("deletion", "string")
+def delete_if(target):
+    value = target.value()
+    equal = target.rng.random() < 0.5
+    args = (b"DELIFEQ", target.name, value) if equal else (b"DELEX", target.name, b"IFNE", value)
+    return Operation(args, (target.key,), lambda state: (1, None)
+                     if state and (state[0] == value) == equal else (0, state))
 
 
 @command("keys")

@@ -18,7 +18,7 @@ GROUP_BYTES = 2 * MB  # A transaction or script ends when its keys reach this si
 # These commands need all of a collection. The others need a few elements, which may be the ten of a
 # scan and their neighbours, and the pages that the server reads ahead.
 NEED_EVERY_PAGE = {datatype.read_command[0] for datatype in TYPES.values()} | {
-    b"DUMP", b"SORT_RO", b"SUNIONSTORE"}
+    b"DUMP", b"SORT_RO", b"SUNIONSTORE", b"ZUNIONSTORE"}
 ELEMENTS_NEEDED, READ_AHEAD_BYTES = 16, 256 << 10
 
 # A sweep prefers these, whatever the families of the seed are, because they change a key of any

@@ -154,7 +154,7 @@ def parse_type(kind: str, name: str, block: Line) -> Type:
     declared = Type(kind, name, take(block, "|"))
     if kind == "enum":
         declared.fields = [
-            Variable(name, *groups(r"(k\w+)(?: ([A-Z]+))?(?: // (.+))?", line.text, line.place))
+            Variable(name, *groups(r"(k\w+)(?: ([A-Z\d]+))?(?: // (.+))?", line.text, line.place))
             for line in block.children]
     elif kind == "clause":
         declared.functions = [parse_function(line) for line in block.children]

@@ -92,6 +92,24 @@ TEST_P(TypedFunctionsTest, OptionsOfSetAndGetEx) {
   Expect(Set("k", "6", {.ttl = 0s}), "ERR invalid expire time in 'set' command");
 }
 
+TEST_P(TypedFunctionsTest, ConditionsOnValues) {
+  Expect(MSetEx({{"a", "1"}, {"b", "2"}}, {.ttl = 5s}), "MSETEX 2 a 1 b 2 PX 5000", "true");
+  Expect(Digest("a"), "65cd25028f98f158");
+  Expect(SetIf("a", "3", ValueCondition::DigestNotEqual("65cd25028f98f158")), "false");
+  Expect(SetIf("a", "3", ValueCondition::DigestEqual("65cd25028f98f158")), "true");
+  Expect(DelEx("a", ValueCondition::NotEqual("3")), "false");
+  Expect(DelEx("a", ValueCondition::Equal("3")), "true");
+  Expect(DelIfEq("b", "2"), "true");
+}
+
+TEST_P(TypedFunctionsTest, BoundedCounters) {
+  Expect(IncrEx("n", 9, {.lower_bound = 0, .upper_bound = 5, .saturate = true}), "5=5");
+  Expect(IncrEx("n", 1, {.ttl = 2s, .only_without_expiry = true}), "6=1");
+  Expect(PTtl("n"), "2000");
+  Expect(IncrExByFloat("n", 2, {.upper_bound = 6.5, .saturate = true, .persist = true}), "6.5=0.5");
+  Expect(PTtl("n"), "-1");
+}
+
 TEST_P(TypedFunctionsTest, BitmapsAndHyperLogLog) {
   Expect(SetBit("b", 9, true), "false");
   Expect(SetBit("b", 17, true), "false");
@@ -106,6 +124,10 @@ TEST_P(TypedFunctionsTest, BitmapsAndHyperLogLog) {
   Expect(BitOp(BitOperation::kAnd, "d", {"b", "c"}), "BITOP AND d b c", "3");
   Expect(BitOp(BitOperation::kOr, "d", {"b", "c"}), "BITOP OR d b c", "3");
   Expect(BitOp(BitOperation::kXor, "d", {"b", "c"}), "BITOP XOR d b c", "3");
+  Expect(BitOp(BitOperation::kDiff, "d", {"b", "c"}), "BITOP DIFF d b c", "3");
+  Expect(BitOp(BitOperation::kDiff1, "d", {"b", "c"}), "BITOP DIFF1 d b c", "3");
+  Expect(BitOp(BitOperation::kAndOr, "d", {"b", "c"}), "BITOP ANDOR d b c", "3");
+  Expect(BitOp(BitOperation::kOne, "d", {"b", "c"}), "BITOP ONE d b c", "3");
   Expect(BitField("f", {BitFieldStep::Set("u8", 8, 250),
                         BitFieldStep::IncrBy("u8", 8, 10, Overflow::kFail),
                         BitFieldStep::IncrBy("u8", 8, 10, Overflow::kSaturate),
@@ -198,6 +220,7 @@ TEST_P(TypedFunctionsTest, Hashes) {
   Expect(HStrLen("h", "b"), "3");
   Expect(HExists("h", "b"), "true");
   Expect(HScan("h", 0, {.match = "b", .count = 5}), "HSCAN h 0 MATCH b COUNT 5", "0:[b=xyz]");
+  Expect(HScanNoValues("h", 0, {.match = "b"}), "0:[b]");
   Expect(HIncrBy("h", "a", 5), "7");
   Expect(HIncrByFloat("h", "a", 0.5), "7.5");
   Expect(HGetDel("h", {"a", "c"}), "[7.5 nil]");
@@ -298,6 +321,7 @@ TEST_P(TypedFunctionsTest, SortedSets) {
   Expect(ZRevRankWithScore("z", "a"), "(2 1)");
   Expect(ZRankWithScore("z", "x"), "nil");
   Expect(ZScan("z", 0), "0:[(a 1) (b 2.5) (c inf)]");
+  Expect(ZScanNoScores("z", 0), "0:[a b c]");
   Expect(ZRem("z", {"c", "x"}), "1");
   Do("ZADD z 3 c 4 d 5 e 6 f 7 g 8 h");
   Expect(ZPopMin("z"), "[(a 1)]");
@@ -339,6 +363,8 @@ TEST_P(TypedFunctionsTest, CombinationsOfSortedSets) {
   Expect(ZInter({"x", "y"}), "[b]");
   Expect(ZInterWithScores({"x", "y"}, {.aggregate = Aggregate::kMin}), "[(b 2)]");
   Expect(ZInterWithScores({"x", "y"}, {.aggregate = Aggregate::kMax}), "[(b 5)]");
+  Expect(ZInterWithScores({"x", "y"}, {.aggregate = Aggregate::kCount}),
+         "ZINTER 2 x y AGGREGATE COUNT WITHSCORES", "[(b 2)]");
   Expect(ZInterCard({"x", "x"}, 1), "1");
   Expect(ZInterStore("to", {"x", "y"}), "1");
   Expect(ZUnion({"x", "y"}), "[a b c]");
@@ -430,6 +456,7 @@ TEST_P(TypedFunctionsTest, Scripts) {
   Expect(ScriptLoad("return 1"), sha);
   Expect(EvalSha<bool>(sha, "k"), "EVALSHA " + sha + " 1 k", "true");
   Expect(EvalShaRo<int64_t>(sha), "EVALSHA_RO " + sha + " 0", "1");
+  Expect(ScriptShow(sha), "return 1");
   Expect(ScriptExists({sha, "0"}), "[true false]");
   Expect(ScriptFlush(FlushMode::kSync), "SCRIPT FLUSH SYNC", "done");
   Expect(ScriptKill(), "SCRIPT KILL", Do("SCRIPT KILL"));

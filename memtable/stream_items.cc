@@ -65,6 +65,19 @@ void WriteHeader(CollectionEditor& stream, RecordPlace& place, const BlockHeader
   header.PutTo(WritableRecord(stream, place));
 }
 
+// A trim can leave an empty block at the end. If XSETID has lowered the last ID since, the key of
+// that block may be the ID of the new entry or a higher one.
+void ReplaceEmptyBlocks(CollectionEditor& stream, const StreamId& id,
+                        std::span<const std::string_view> fields) {
+  while (true) {
+    const RecordPlace place = LastPlace(stream.view());
+    const std::string_view last = RecordAt(stream.view(), place);
+    if (TagOf(last) != RecordTag::kEntries || BlockHeader::Of(last).entries > 0) break;
+    EraseRecord(stream, place);
+  }
+  InsertRecord(stream, BlockOf(id, fields));
+}
+
 // The block that would have that entry.
 std::optional<RecordPlace> BlockFor(const CollectionView& stream, const StreamId& id) {
   if (stream.size() == 0) return std::nullopt;
@@ -151,6 +164,7 @@ void AppendEntry(CollectionEditor& stream, StreamHead& head, const StreamId& id,
   const std::string_view block = RecordAt(view, place);
   if (TagOf(block) == RecordTag::kEntries) {
     BlockHeader header = BlockHeader::Of(block);
+    if (header.entries == 0 && id <= header.last) return ReplaceEmptyBlocks(stream, id, fields);
     // What was deleted at its end may have a larger id, if a log of Redis 7.0 has lowered the last.
     if (id > header.last && !IsFull(header, fields, limits)) {
       const size_t at = block.size();

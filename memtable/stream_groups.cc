@@ -289,6 +289,12 @@ std::optional<StreamConsumer> FindConsumer(const CollectionView& stream, uint32_
   return ConsumerAt(stream, group, NumberAt(RecordAt(stream, *place), kInGroupAt));
 }
 
+uint32_t ReleasedOwner(const CollectionView& stream, uint32_t group) {
+  const auto place = FindRecord(stream, RecordKey::ConsumerName(group, kReleasedName));
+  if (!place) return kNoNumber;
+  return NumberAt(RecordAt(stream, *place), kInGroupAt);
+}
+
 std::vector<StreamConsumer> ConsumersOf(const CollectionView& stream, uint32_t group) {
   std::vector<StreamConsumer> consumers;
   RecordWalk walk(stream, CutAt(stream, RecordKey::Consumer(group, 0), false));

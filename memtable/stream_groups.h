@@ -10,6 +10,7 @@
 // a copy, but for names: those end with the next change. Who has changed a copy puts it back.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -25,6 +26,13 @@ namespace holdfast::memtable {
 
 inline constexpr int64_t kUnknownReads = -1;
 inline constexpr int64_t kNeverActive = -1;
+inline constexpr uint32_t kNoNumber = UINT32_MAX;  // No group or consumer has this number.
+
+// Stored on disk: never rename. XNACK releases a pending entry from its consumer, but the stored
+// formats and older versions of Redis need an owner for each. So a consumer with this name holds
+// the released entries, and replies do not show it. It numbers them in the order of their release:
+// the delivery time of an entry is its number, and `seen_ms` of the consumer is the highest one.
+inline constexpr std::string_view kReleasedName = "holdfast:released";
 
 struct StreamGroup {
   uint32_t number = 0;
@@ -46,6 +54,9 @@ struct StreamConsumer {
   std::string_view name;
 
   static StreamConsumer Of(std::string_view record);
+  bool HoldsReleased() const { return name == kReleasedName; }
+  // Returns the number for the next entry that is released to this consumer.
+  int64_t NextReleaseNumber() const { return std::clamp<int64_t>(seen_ms, 0, INT64_MAX - 1) + 1; }
 };
 
 struct PendingEntry {
@@ -55,6 +66,8 @@ struct PendingEntry {
   uint32_t consumer = 0;
 
   static PendingEntry Of(std::string_view record);
+  // The count stays at the highest signed number, with which XNACK FATAL marks an entry.
+  uint64_t NextDeliveries() const { return std::min<uint64_t>(deliveries, INT64_MAX - 1) + 1; }
 };
 
 // ---- groups
@@ -81,6 +94,8 @@ std::optional<StreamConsumer> FindConsumer(const CollectionView& stream, uint32_
                                            std::string_view name);
 std::optional<StreamConsumer> ConsumerAt(const CollectionView& stream, uint32_t group,
                                          uint32_t number);
+// Returns the number of the consumer that holds the released entries, or else kNoNumber.
+uint32_t ReleasedOwner(const CollectionView& stream, uint32_t group);
 // The number that AddConsumer would assign.
 uint32_t NextConsumerNumber(const CollectionView& stream, uint32_t group);
 // There is none of that name. Counted in `group`, which the caller puts back.

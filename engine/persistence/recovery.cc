@@ -200,6 +200,11 @@ Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
 
 // Returns ok if the log is intact, or if it has a torn tail that may be dropped.
 Status Recovery::CheckVerdict(const aof::LogReader& reader, std::string_view torn_tail_note) {
+  for (size_t i = 0; i < reader.states().size(); ++i) {
+    const std::string& preamble = reader.states()[i].preamble;
+    if (preamble.contains("warning: "))
+      core_.Report(LogLevel::kWarning, fmt::format("{}: {}", reader.sources()[i].path, preamble));
+  }
   const aof::LogVerdict& verdict = reader.verdict();
   if (verdict.kind == aof::LogVerdict::Kind::kDamage) {
     return std::unexpected(

@@ -52,8 +52,11 @@ constexpr std::string_view kTypeNames[] = {"string",
                                            "hash (field TTLs, pre-release form)",
                                            "hash (listpack, field TTLs, pre-release form)",
                                            "hash (field TTLs)",
-                                           "hash (listpack, field TTLs)"};
-static_assert(std::size(kTypeNames) == static_cast<size_t>(RdbType::kHashListpackFieldTtls) + 1);
+                                           "hash (listpack, field TTLs)",
+                                           "stream (fourth form)",
+                                           "stream (fifth form)",
+                                           "sparse array"};
+static_assert(std::size(kTypeNames) == static_cast<size_t>(RdbType::kArray) + 1);
 
 template <typename T>
 bool Fits(int64_t value) {

@@ -44,6 +44,9 @@ enum class RdbType : uint8_t {
   kHashListpackFieldTtlsPreGa = 23,
   kHashFieldTtls = 24,
   kHashListpackFieldTtls = 25,
+  kStreamListpacks4 = 26,
+  kStreamListpacks5 = 27,
+  kArray = 28,
 };
 
 // Stored on disk: never renumber. What stands where a type may stand, before the code of a library

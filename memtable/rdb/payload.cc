@@ -7,6 +7,7 @@
 #include "memtable/collection.h"
 #include "memtable/field_expiry.h"
 #include "memtable/rdb/field_time_limit.h"
+#include "memtable/rdb/module_data.h"
 #include "memtable/rdb/stream_rdb.h"
 
 namespace holdfast::memtable {
@@ -34,11 +35,31 @@ std::unexpected<Error> BadFormat(std::string why) {
 }
 
 // Why the payload's first byte, which is no type that can be read, is refused.
-std::unexpected<Error> RefuseType(uint8_t type) {
-  const std::string_view name = RdbTypeName(type);
+std::unexpected<Error> RefuseType(uint8_t type, RdbDecoder& value) {
+  std::string name(RdbTypeName(type));
   if (name.empty()) return BadFormat("unknown value type " + std::to_string(type));
-  return MakeError(ErrorCode::kUnsupported,
-                   "values of type " + std::string(name) + " are not supported");
+  if (type == static_cast<uint8_t>(RdbType::kModule2)) {
+    if (const auto module = ReadModuleName(value)) name += " (" + *module + ")";
+  }
+  return MakeError(ErrorCode::kUnsupported, "values of type " + name + " are not supported");
+}
+
+// Reads up to the value, past any metadata of the key.
+Result<uint8_t> ReadPayloadType(RdbDecoder& decoder, uint16_t version) {
+  auto type = decoder.GetByte();
+  if (type == kRdbKeyMetadata && version >= kFirstVersionWithKeyMetadata &&
+      version < kValkeyPayloadVersion) {
+    if (Status skipped = SkipKeyMetadata(decoder); !skipped) {
+      if (skipped.error().code == ErrorCode::kUnsupported)
+        return std::unexpected(std::move(skipped).error());
+      return BadFormat(std::move(skipped).error().message);
+    }
+    type = decoder.GetByte();
+  }
+  if (!type) return BadFormat("payload without a value");
+  if (version >= kValkeyPayloadVersion && *type >= static_cast<uint8_t>(RdbType::kStreamListpacks4))
+    return BadFormat("unknown value type " + std::to_string(*type));
+  return *type;
 }
 
 // Returns the version.
@@ -147,20 +168,19 @@ Result<DecodedValue> DecodePayload(std::string_view payload) {
   const uint16_t version = HF_TRY(CheckFooter(payload));
   // As in Redis, a value whose length says so reaches into the footer.
   RdbDecoder decoder(payload);
-  const auto type = decoder.GetByte();
-  if (!type) return BadFormat("payload without a value");
+  const uint8_t type = HF_TRY(ReadPayloadType(decoder, version));
   DecodedValue value;
   value.of_valkey = version >= kValkeyPayloadVersion;
   value.version = version;
-  const auto collection = IsStreamRdbType(*type) ? std::optional(ValueType::kStream)
-                                                 : CollectionOfRdbType(*type, value.of_valkey);
+  const auto collection = IsStreamRdbType(type) ? std::optional(ValueType::kStream)
+                                                : CollectionOfRdbType(type, value.of_valkey);
   if (collection) {
     value.type = *collection;
-    value.rdb_type = *type;
+    value.rdb_type = type;
     value.value = decoder.rest();
     return value;
   }
-  if (*type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(*type);
+  if (type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(type, decoder);
   auto bytes = decoder.GetString();
   if (!bytes) return BadFormat(std::move(bytes).error().message);
   value.bytes = *std::move(bytes);

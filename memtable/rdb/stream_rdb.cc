@@ -157,8 +157,9 @@ class NodeReader {
     return NodeReader(first, node.size(), HF_TRY(PackedReader::Open(PackedForm::kListpack, node)));
   }
 
-  // `highest`: of all ids so far.
-  Result<std::string> ReadBlock(StreamId& highest) {
+  // `highest` is the ID of the last entry before this node. Deleted entries may have any ID,
+  // because Redis 7.0 lets XSETID set the last ID back below them.
+  Result<std::string> ReadBlock(const StreamId& highest) {
     const auto entries = static_cast<uint64_t>(HF_TRY(Number()));
     const auto deleted = static_cast<uint64_t>(HF_TRY(Number()));
     const int64_t count = HF_TRY(Number());
@@ -168,13 +169,10 @@ class NodeReader {
     if (HF_TRY(Number()) != 0) return Broken("the field list of a stream node is not terminated");
     std::string block = EmptyBlock(first_, Views(names_));
     BlockHeader header = BlockHeader::Of(block);
-    while (HF_TRY(More())) {
-      HF_TRY_STATUS(ReadEntry(block, header));
-      if (header.last <= highest) return Broken("stream entries are out of order");
-      highest = header.last;
-    }
-    if (header.entries != entries || header.deleted != deleted)
-      return Broken("the number of entries in a stream node does not match its header");
+    while (HF_TRY(More())) HF_TRY_STATUS(ReadEntry(block, header, highest));
+    header.deleted = deleted_;
+    header.last = std::max(header.last, last_);
+    recounted_ = header.entries != entries || header.deleted != deleted;
     const uint64_t counts =
         ListpackBytesOfInteger(header.entries) + ListpackBytesOfInteger(header.deleted);
     if (bytes_ < counts || bytes_ > UINT32_MAX)
@@ -183,6 +181,7 @@ class NodeReader {
     header.PutTo(block.data());
     return block;
   }
+  bool recounted() const { return recounted_; }
 
  private:
   NodeReader(const StreamId& first, size_t bytes, PackedReader reader)
@@ -215,16 +214,14 @@ class NodeReader {
   }
 
   // Behind its flags, which are in next_.
-  Status ReadEntry(std::string& block, BlockHeader& header) {
+  Status ReadEntry(std::string& block, BlockHeader& header, const StreamId& highest) {
     const int64_t flags = HF_TRY(NextAsNumber());
     if (flags < 0 || flags > (kDeletedEntry | kSameFields))
       return Broken("a stream entry has unknown flags");
     StreamId id = first_;
     id.ms += static_cast<uint64_t>(HF_TRY(Number()));
     id.seq += static_cast<uint64_t>(HF_TRY(Number()));
-    const bool is_first = header.entries == 0 && header.deleted == 0;
-    if (id < first_ || (!is_first && id <= header.last))
-      return Broken("stream entries are out of order");
+    last_ = id;
     const bool same = (flags & kSameFields) != 0;
     const auto fields = same ? static_cast<int64_t>(names_.size()) : HF_TRY(Number());
     if (fields <= 0 || std::cmp_greater(fields, bytes_))
@@ -233,10 +230,13 @@ class NodeReader {
     if (HF_TRY(Number()) != kFixedElements + (same ? fields : 2 * fields + 1))
       return Broken("a stream entry has the wrong length");
     if ((flags & kDeletedEntry) != 0) {
-      header.last = id;
-      ++header.deleted;
+      ++deleted_;
       return {};
     }
+    if (id <= (header.entries == 0 ? highest : header.last))
+      return Broken("stream entries are out of order");
+    // The key of a block must lie behind the previous block's entries, and not behind its own.
+    if (header.entries == 0 && (first_ > id || first_ <= highest)) header.first = id;
     std::vector<std::string_view> pairs = Views(elements_);
     if (same) pairs = WithNames(pairs);
     block += NextEntry(block, header, id, pairs).view();
@@ -258,6 +258,9 @@ class NodeReader {
   PackedElement next_;
   std::vector<PackedElement> names_;
   std::vector<PackedElement> elements_;
+  StreamId last_;  // This is the ID that was read last, even if its entry is deleted.
+  uint32_t deleted_ = 0;
+  bool recounted_ = false;
 };
 
 class StreamDecoder {
@@ -273,7 +276,7 @@ class StreamDecoder {
     }
     SetHead(stream_, HF_TRY(parts_.ReadHead()));
     for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) HF_TRY_STATUS(ReadGroup());
-    return {};
+    return parts_.SkipProducers();
   }
 
  private:
@@ -286,6 +289,7 @@ class StreamDecoder {
     uint64_t owned = 0;
     for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left)
       HF_TRY_STATUS(ReadConsumer(group, owned));
+    HF_TRY_STATUS(ReadReleased(group, owned));
     if (owned != group.pending) return Refuse(StreamDamage::kNoOwner);
     PutGroup(stream_, group);
     return {};
@@ -293,7 +297,7 @@ class StreamDecoder {
 
   Status ReadPending(const StreamGroup& group) {
     PendingEntry entry = HF_TRY(parts_.ReadPending());
-    entry.consumer = kNobody;
+    entry.consumer = kNoNumber;
     if (FindPending(stream_.view(), group.number, entry.id))
       return Refuse(StreamDamage::kDuplicatePending);
     PutPending(stream_, group.number, entry);
@@ -309,7 +313,7 @@ class StreamDecoder {
     consumer.pending = HF_TRY(in_.GetLength());
     for (uint64_t left = consumer.pending; left > 0; --left, ++owned) {
       auto entry = FindPending(stream_.view(), group.number, HF_TRY(parts_.ReadRawId()));
-      if (!entry || entry->consumer != kNobody) return Refuse(StreamDamage::kNotPending);
+      if (!entry || entry->consumer != kNoNumber) return Refuse(StreamDamage::kNotPending);
       entry->consumer = consumer.number;
       PutPending(stream_, group.number, *entry);
     }
@@ -317,7 +321,23 @@ class StreamDecoder {
     return {};
   }
 
-  static constexpr uint32_t kNobody = UINT32_MAX;  // no consumer's number
+  Status ReadReleased(StreamGroup& group, uint64_t& owned) {
+    const std::vector<StreamId> ids = HF_TRY(parts_.ReadReleased());
+    if (ids.empty()) return {};
+    auto holder = FindConsumer(stream_.view(), group.number, kReleasedName);
+    if (!holder) holder = AddConsumer(stream_, group, kReleasedName, 0);
+    for (const StreamId& id : ids) {
+      auto entry = FindPending(stream_.view(), group.number, id);
+      if (!entry || entry->consumer != kNoNumber) return Refuse(StreamDamage::kNotPending);
+      entry->consumer = holder->number;
+      entry->delivered_ms = holder->seen_ms = holder->NextReleaseNumber();
+      PutPending(stream_, group.number, *entry);
+    }
+    holder->pending += ids.size();
+    owned += ids.size();
+    PutConsumer(stream_, *holder);
+    return {};
+  }
 
   RdbDecoder& in_;
   StreamPartReader parts_;
@@ -369,7 +389,9 @@ Result<std::string> StreamPartReader::ReadNode() {
   if (key.size() != sizeof(StreamId)) return Broken("the key of a stream node is not a valid ID");
   const std::string node = HF_TRY(in_.GetString());
   NodeReader reader = HF_TRY(NodeReader::Open(IdAt(key, 0), node));
-  std::string block = HF_TRY(reader.ReadBlock(highest_));
+  std::string block = HF_TRY(reader.ReadBlock(last_entry_));
+  has_nodes_ = true;
+  recounted_ |= reader.recounted();
   BlockReader entries(block);
   for (StreamEntry entry; entries.Next(entry); ++entries_) {
     if (entries_ == 0) first_entry_ = entry.id;
@@ -379,15 +401,19 @@ Result<std::string> StreamPartReader::ReadNode() {
 }
 
 Result<StreamHead> StreamPartReader::ReadHead() {
-  head_.length = HF_TRY(in_.GetLength());
-  if (head_.length != entries_)
-    return Broken("the number of entries in a stream does not match its recorded length");
+  // Early versions of Redis wrote wrong lengths. Like Redis 7.2, this refuses only the loss of all
+  // nodes.
+  const uint64_t recorded = HF_TRY(in_.GetLength());
+  if (recorded != 0 && !has_nodes_) return Broken("a stream has a length but no entries");
+  recounted_ |= recorded != entries_;
+  head_.length = entries_;
   head_.last_id = HF_TRY(ReadId());
   head_.entries_added = head_.length;
   if (form_ != RdbType::kStreamListpacks) {
     HF_TRY(ReadId());  // the first entry's
     head_.max_deleted_id = HF_TRY(ReadId());
     head_.entries_added = HF_TRY(in_.GetLength());
+    if (recorded != entries_) head_.entries_added = std::max(head_.entries_added, entries_);
   }
   if (last_entry_ > head_.last_id) return Broken("a stream has entries after its last ID");
   return head_;
@@ -414,8 +440,33 @@ Result<RdbStreamConsumer> StreamPartReader::ReadConsumer() {
   RdbStreamConsumer consumer;
   HF_TRY_STATUS(in_.GetString(consumer.name));
   consumer.seen_ms = HF_TRY(ReadTime());
-  consumer.active_ms = form_ == RdbType::kStreamListpacks3 ? HF_TRY(ReadTime()) : consumer.seen_ms;
+  consumer.active_ms = form_ >= RdbType::kStreamListpacks3 ? HF_TRY(ReadTime()) : consumer.seen_ms;
   return consumer;
+}
+
+Result<std::vector<StreamId>> StreamPartReader::ReadReleased() {
+  std::vector<StreamId> ids;
+  if (form_ < RdbType::kStreamListpacks5) return ids;
+  for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left)
+    ids.push_back(HF_TRY(ReadRawId()));
+  return ids;
+}
+
+Status StreamPartReader::SkipProducers() {
+  if (form_ < RdbType::kStreamListpacks4) return {};
+  HF_TRY(in_.GetLength());  // IDMP-DURATION
+  HF_TRY(in_.GetLength());  // IDMP-MAXSIZE
+  std::string name;
+  for (uint64_t producers = HF_TRY(in_.GetLength()); producers > 0; --producers) {
+    HF_TRY_STATUS(in_.GetString(name));
+    for (uint64_t messages = HF_TRY(in_.GetLength()); messages > 0; --messages) {
+      HF_TRY_STATUS(in_.GetString(name));
+      HF_TRY(ReadId());
+    }
+  }
+  HF_TRY(in_.GetLength());  // iids-added
+  HF_TRY(in_.GetLength());  // iids-duplicates
+  return {};
 }
 
 Status DecodeStream(uint8_t rdb_type, RdbDecoder& in, CollectionEditor& stream) {

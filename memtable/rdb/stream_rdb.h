@@ -1,5 +1,5 @@
 // Streams in Redis's serial form, as they stand behind a type byte in DUMP payloads and RDB files:
-// the three forms that Redis has written are read, that of redis-server 7.0 is written, and the one
+// the five forms that Redis has written are read, that of redis-server 7.0 is written, and the one
 // of 7.2, which also knows when a consumer last got something. docs/formats.md has the layouts.
 //
 // Plain functions; any thread that may use the stream. Errors:
@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "holdfast/result.h"
 #include "memtable/codec/rdb_encoding.h"
@@ -20,7 +21,9 @@ namespace holdfast::memtable {
 constexpr bool IsStreamRdbType(uint8_t type) {
   return type == static_cast<uint8_t>(RdbType::kStreamListpacks) ||
          type == static_cast<uint8_t>(RdbType::kStreamListpacks2) ||
-         type == static_cast<uint8_t>(RdbType::kStreamListpacks3);
+         type == static_cast<uint8_t>(RdbType::kStreamListpacks3) ||
+         type == static_cast<uint8_t>(RdbType::kStreamListpacks4) ||
+         type == static_cast<uint8_t>(RdbType::kStreamListpacks5);
 }
 
 // `form`: kStreamListpacks2 or kStreamListpacks3. Appends type byte and value.
@@ -68,6 +71,14 @@ class StreamPartReader {
   Result<PendingEntry> ReadPending();
   Result<RdbStreamConsumer> ReadConsumer();
   Result<StreamId> ReadRawId();
+  // Returns the IDs that XNACK has released, in the order of their release. They follow the
+  // consumers of each group, with their own number. The older forms have none.
+  Result<std::vector<StreamId>> ReadReleased();
+  // The state of idempotent producers follows the groups. It is not kept.
+  Status SkipProducers();
+
+  // Whether a recorded number of entries was wrong, and the entries that were found count instead.
+  bool recounted() const { return recounted_; }
 
  private:
   Result<StreamId> ReadId();
@@ -79,7 +90,8 @@ class StreamPartReader {
   uint64_t entries_ = 0;
   StreamId first_entry_;
   StreamId last_entry_;
-  StreamId highest_;  // This includes deleted entries.
+  bool has_nodes_ = false;
+  bool recounted_ = false;
 };
 
 }  // namespace holdfast::memtable

@@ -60,8 +60,15 @@ class RdbPreamble final : public aof::Preamble {
     const std::string_view checksum = !ended_                   ? ""
                                       : reader_->has_checksum() ? ", checksum right"
                                                                 : ", without checksum";
-    return fmt::format("{}RDB version {}{}", reader_->of_valkey() ? "Valkey's " : "",
-                       reader_->version(), checksum);
+    std::string text = fmt::format("{}RDB version {}{}", reader_->of_valkey() ? "Valkey's " : "",
+                                   reader_->version(), checksum);
+    if (const uint64_t streams = reader_->recounted_streams(); streams > 0) {
+      text += fmt::format(
+          "; warning: the recorded length of {} stream{} is wrong, so the entries that were found "
+          "count instead",
+          streams, streams == 1 ? "" : "s");
+    }
+    return text;
   }
 
  private:

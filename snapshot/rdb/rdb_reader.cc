@@ -9,6 +9,7 @@
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
+#include "memtable/rdb/module_data.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/stream_rdb.h"
 #include "memtable/stream_items.h"
@@ -20,7 +21,7 @@ using memtable::RdbType;
 
 // Stored on disk: never renumber. What stands where a value's type may stand.
 enum RdbOpcode : uint8_t {
-  kSlotImport = 243,  // Valkey's
+  kKeyMetadata = memtable::kRdbKeyMetadata,  // In Valkey's files it marks a slot import.
   kSlotInfo = 244,
   kLibrary = memtable::kRdbLibrary,
   kLibraryPreGa = memtable::kRdbLibraryPreGa,
@@ -51,15 +52,6 @@ std::unexpected<Error> Unsupported(std::string what) {
 std::string Shown(std::string_view name) {
   const bool whole = name.size() <= kShownBytes;
   return fmt::format("'{}'{}", aof::Printable(name.substr(0, kShownBytes)), whole ? "" : "...");
-}
-
-// Nine characters of six bits each, then ten bits of version.
-std::string ModuleName(uint64_t id) {
-  constexpr std::string_view kCharacters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name += kCharacters[id >> shift & 63];
-  return name;
 }
 
 }  // namespace
@@ -104,8 +96,9 @@ std::unexpected<Error> RdbReader::RefuseByte(uint8_t byte) const {
       of_valkey_ ? "Valkey's " : "", version_, newest));
 }
 
-// Valkey gave one number another meaning.
+// Valkey gave one number another meaning, and does not have the types of Redis 8.
 std::string_view RdbReader::TypeName(uint8_t type) const {
+  if (of_valkey_ && type >= static_cast<uint8_t>(RdbType::kStreamListpacks4)) return {};
   const bool differs = of_valkey_ && type == static_cast<uint8_t>(RdbType::kHashFieldTtlsPreGa);
   return memtable::RdbTypeName(differs ? static_cast<uint8_t>(RdbType::kHashFieldTtls) : type);
 }
@@ -168,10 +161,12 @@ Result<bool> RdbReader::ReadItem(uint8_t opcode, RdbEntry& entry) {
     case kEnd:
       HF_TRY_STATUS(ReadEnd());
       return false;
-    case kSlotImport:
+    case kKeyMetadata:
       if (of_valkey_)
         return Unsupported("it was written by a cluster node that was importing slots");
-      [[fallthrough]];
+      if (version_ < memtable::kFirstVersionWithKeyMetadata) return RefuseByte(opcode);
+      HF_TRY_STATUS(memtable::SkipKeyMetadata(in_));
+      return false;
     default:
       return ReadKey(opcode, entry);
   }
@@ -179,15 +174,12 @@ Result<bool> RdbReader::ReadItem(uint8_t opcode, RdbEntry& entry) {
 
 // False: an empty collection, which is left out.
 Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
-  const std::string_view type_name = TypeName(type);
-  if (type_name.empty()) return RefuseByte(type);
+  if (TypeName(type).empty()) return RefuseByte(type);
   HF_TRY_STATUS(in_.GetString(entry.key));
   const auto collection = memtable::CollectionOfRdbType(type, of_valkey_);
   const bool is_stream = memtable::IsStreamRdbType(type);
-  if (type != static_cast<uint8_t>(RdbType::kString) && !is_stream && !collection) {
-    return Unsupported(fmt::format("the key {} of database {} is a {}, which is not supported yet",
-                                   Shown(entry.key), database_, type_name));
-  }
+  if (type != static_cast<uint8_t>(RdbType::kString) && !is_stream && !collection)
+    return RefuseValue(type, entry.key);
   entry.is_library = false;
   entry.database = database_;
   entry.type = collection.value_or(memtable::ValueType::kString);
@@ -207,6 +199,7 @@ Status RdbReader::ReadStream(uint8_t type, RdbEntry& entry) {
   entry.type = memtable::ValueType::kStream;
   const uint64_t begin = position();
   RdbStreamIndex index = HF_TRY(RdbStreamIndex::Read(type, in_, source_));
+  recounted_streams_ += index.recounted ? 1 : 0;
   if (index.bytes > kSmallStreamBytes) {
     HF_TRY_STATUS(index.CheckGroups(file_));
     entry.value.clear();
@@ -295,9 +288,18 @@ std::unexpected<Error> RdbReader::RefuseOldLibrary() {
 }
 
 Status RdbReader::RefuseModule() {
-  const uint64_t id = HF_TRY(in_.GetLength());
-  return Unsupported(fmt::format(
-      "it contains data of the module type {}; modules are not supported", ModuleName(id)));
+  const std::string name = HF_TRY(memtable::ReadModuleName(in_));
+  return Unsupported(
+      fmt::format("it contains data of the module type {}; modules are not supported", name));
+}
+
+std::unexpected<Error> RdbReader::RefuseValue(uint8_t type, std::string_view key) {
+  std::string what = fmt::format("the key {} of database {} is a {}, which is not supported yet",
+                                 Shown(key), database_, TypeName(type));
+  if (type == static_cast<uint8_t>(RdbType::kModule2)) {
+    if (const auto name = memtable::ReadModuleName(in_)) what += " (module type " + *name + ")";
+  }
+  return Unsupported(std::move(what));
 }
 
 Status RdbReader::ReadEnd() {

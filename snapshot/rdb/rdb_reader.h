@@ -1,4 +1,4 @@
-// Reads an RDB file (dump.rdb, a base of a log) of Redis's, versions 1 to 12, or of Valkey's,
+// Reads an RDB file (dump.rdb, a base of a log) of Redis's, versions 1 to 14, or of Valkey's,
 // version 80, key by key, with the libraries of functions between them:
 //
 //   auto reader = HF_TRY(RdbReader::Open(*file, size));
@@ -35,8 +35,8 @@
 
 namespace holdfast::snapshot {
 
-// The newest of which everything is known: Redis 7.4's and 8.0's.
-inline constexpr int kRdbVersionMax = 12;
+// The newest of which everything is known: Redis 8.8's.
+inline constexpr int kRdbVersionMax = 14;
 // Valkey 9; before that it wrote Redis's versions. Those between are neither's.
 inline constexpr int kValkeyRdbVersion = 80;
 
@@ -79,6 +79,8 @@ class RdbReader {
   bool has_checksum() const { return has_checksum_; }
   UnixMs written_ms() const { return written_ms_; }  // 0: the file does not say
   bool log_base() const { return log_base_; }  // says that it is the base of an append-only file
+  // So many of the streams that have been read had a wrong number of entries recorded.
+  uint64_t recounted_streams() const { return recounted_streams_; }
 
  private:
   RdbReader(File& file, uint64_t size, uint64_t piece_bytes)
@@ -98,6 +100,7 @@ class RdbReader {
   Status ReadEnd();
   std::unexpected<Error> RefuseOldLibrary();
   Status RefuseModule();
+  std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key);
   std::string_view TypeName(uint8_t type) const;
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
 
@@ -110,6 +113,7 @@ class RdbReader {
   bool has_checksum_ = false;
   UnixMs written_ms_ = 0;
   bool log_base_ = false;
+  uint64_t recounted_streams_ = 0;
   // Of the key that follows.
   UnixMs expiry_ms_ = memtable::kNoExpiry;
   uint32_t database_ = 0;

@@ -45,6 +45,8 @@ class IndexReader {
     for (uint64_t left = HF_TRY(in_.GetLength()); left > 0; --left) HF_TRY_STATUS(ReadGroup());
     if (HasDuplicateName(index_.groups)) return Refuse(StreamDamage::kDuplicateGroup);
     index_.bytes += Position() - index_.nodes.end;
+    index_.recounted = parts_.recounted();
+    HF_TRY_STATUS(parts_.SkipProducers());
     return std::move(index_);
   }
 
@@ -77,6 +79,27 @@ class IndexReader {
       consumer.ids = HF_TRY(ReadList([this] { return parts_.ReadRawId(); }));
     }
     if (HasDuplicateName(group.consumers)) return Refuse(StreamDamage::kDuplicateConsumer);
+    return ReadReleased(group);
+  }
+
+  Status ReadReleased(RdbStreamIndex::Group& group) {
+    const std::vector<memtable::StreamId> ids = HF_TRY(parts_.ReadReleased());
+    if (ids.empty()) return {};
+    const auto found =
+        std::ranges::find(group.consumers, memtable::kReleasedName,
+                          [](const auto& one) -> std::string_view { return one.facts.name; });
+    group.holder = static_cast<size_t>(found - group.consumers.begin());
+    if (found == group.consumers.end()) {
+      group.consumers.push_back({.facts = {.name = std::string(memtable::kReleasedName)},
+                                 .ids = {.begin = Position(), .end = Position()}});
+    }
+    memtable::StreamConsumer holder;
+    holder.seen_ms = group.consumers[group.holder].facts.seen_ms;
+    for (const memtable::StreamId& id : ids) {
+      holder.seen_ms = holder.NextReleaseNumber();
+      group.released.push_back({id, holder.seen_ms});
+    }
+    std::ranges::sort(group.released, {}, &RdbStreamIndex::Released::id);
     return {};
   }
 
@@ -118,7 +141,8 @@ StreamPartReader& RdbListReader::Next() {
 
 RdbPendingReader::RdbPendingReader(File& file, const RdbStreamIndex& stream,
                                    const RdbStreamIndex::Group& group)
-    : pending_(file, stream.rdb_type, group.pending, BufferBytes(stream, group.pending)) {
+    : group_(group),
+      pending_(file, stream.rdb_type, group.pending, BufferBytes(stream, group.pending)) {
   for (const RdbStreamIndex::Consumer& consumer : group.consumers)
     owned_.emplace_back(file, stream.rdb_type, consumer.ids, BufferBytes(stream, consumer.ids));
 }
@@ -136,13 +160,19 @@ Result<bool> RdbPendingReader::Next() {
       HF_TRY_STATUS(Advance(consumer));
   }
   if (pending_.ended()) {
-    if (!next_owned_.empty()) return Refuse(StreamDamage::kNotPending);
+    if (!next_owned_.empty() || released_ < group_.released.size())
+      return Refuse(StreamDamage::kNotPending);
     return false;
   }
   const memtable::StreamId before = entry_.id;
   entry_ = HF_TRY(pending_.Next().ReadPending());
   if (entry_.id == before && !before.IsZero()) return Refuse(StreamDamage::kDuplicatePending);
   if (entry_.id <= before) return Refuse(StreamDamage::kPendingOutOfOrder);
+  if (released_ < group_.released.size() && group_.released[released_].id == entry_.id) {
+    entry_.consumer = static_cast<uint32_t>(group_.holder);
+    entry_.delivered_ms = group_.released[released_++].number;
+    return true;
+  }
   if (next_owned_.empty() || next_owned_.top().first > entry_.id)
     return Refuse(StreamDamage::kNoOwner);
   const auto [id, consumer] = next_owned_.top();

@@ -2,9 +2,10 @@
 // file's. The file has all entries first. Each group then has its pending entries, followed by its
 // consumers, each with the IDs that it owns.
 //
-// Memory is needed for one node and for each group and consumer, but not for each entry or pending
-// entry. The objects belong to one RdbReader and are used by its thread. The file outlives them.
-// Errors are kCorruption and kIoError; an object is not used again after an error.
+// Memory is needed for one node and for each group and consumer, and for each pending entry that
+// XNACK has released, but not for other entries. The objects belong to one RdbReader and are used
+// by its thread. The file outlives them. Errors are kCorruption and kIoError; an object is not used
+// again after an error.
 #pragma once
 
 #include <cstdint>
@@ -32,10 +33,16 @@ struct RdbStreamIndex {
     memtable::RdbStreamConsumer facts;
     RdbList ids;
   };
+  struct Released {
+    memtable::StreamId id;
+    int64_t number = 0;  // See memtable::kReleasedName.
+  };
   struct Group {
     memtable::RdbStreamGroup facts;
     RdbList pending;
     std::vector<Consumer> consumers;
+    std::vector<Released> released;  // They are in the order of their IDs.
+    size_t holder = 0;               // The index of the consumer that gets the released entries.
   };
 
   // Reads and checks a stream behind its type byte. `in` reads from `source`. The pending lists are
@@ -50,7 +57,8 @@ struct RdbStreamIndex {
   RdbList nodes;
   memtable::StreamHead head;
   std::vector<Group> groups;
-  uint64_t bytes = 0;  // The approximate size of the stream without compression.
+  uint64_t bytes = 0;      // The approximate size of the stream without compression.
+  bool recounted = false;  // The file has a wrong number of entries for it.
 };
 
 // Reads one list of the file by itself, with a buffer of at most about `buffer_bytes`.
@@ -91,6 +99,8 @@ class RdbPendingReader {
  private:
   Status Advance(size_t consumer);
 
+  const RdbStreamIndex::Group& group_;
+  size_t released_ = 0;  // So many of the group's released entries have been given.
   RdbListReader pending_;
   std::deque<RdbListReader> owned_;
   IdHeap next_owned_;

@@ -3,6 +3,7 @@
 // it is written, and so must the input's first bytes as a length. Files under test:
 // memtable/rdb/payload.cc memtable/codec/rdb_encoding.cc memtable/rdb/rdb_collection.cc
 // memtable/codec/listpack.cc memtable/rdb/quicklist_writer.cc memtable/rdb/stream_rdb.cc
+// memtable/rdb/module_data.cc
 #include <algorithm>
 #include <cstdint>
 #include <memory>

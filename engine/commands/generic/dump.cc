@@ -242,6 +242,8 @@ void Restore(CommandContext& ctx) {
   const std::shared_ptr<RestoredValue> value = ReadPayload(ctx);
   if (value == nullptr) return;
   if (!value->status()) {
+    if (value->status().error().code == ErrorCode::kUnsupported)
+      return ctx.reply.Error("ERR " + value->status().error().message);
     const bool checksum = value->status().error().code == ErrorCode::kCorruption;
     return ctx.reply.Error(checksum ? "ERR DUMP payload version or checksum are wrong"
                                     : "ERR Bad data format");

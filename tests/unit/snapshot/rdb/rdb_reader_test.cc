@@ -284,9 +284,9 @@ TEST(RdbReaderTest, ReadsEveryVersion) {
     EXPECT_EQ(read.has_checksum, checksummed) << version;
   }
   EXPECT_EQ(Read(RdbText("0015").String("k", "v").End()).entries, Entries{"0:k=v"});
-  const ReadOutcome newer = Read(RdbText("0015").Byte(243).End());
+  const ReadOutcome newer = Read(RdbText("0015").Byte(242).End());
   EXPECT_EQ(newer.error->code, ErrorCode::kUnsupported);
-  EXPECT_TRUE(newer.Says("byte 243 at offset 9 is an unknown type or opcode of RDB version 15"));
+  EXPECT_TRUE(newer.Says("byte 242 at offset 9 is an unknown type or opcode of RDB version 15"));
   for (const char* bad : {"0000", "00x1", "-001", "    "}) {
     EXPECT_EQ(Read(RdbText(bad).End()).error->code, ErrorCode::kCorruption) << bad;
   }
@@ -296,6 +296,23 @@ TEST(RdbReaderTest, SkipsSlotsOfLaterVersions) {
   RdbText text("0012");
   text.Select(0).Byte(244).Length(5).Length(1).Length(0).String("k", "v");
   EXPECT_EQ(Read(text.End()).entries, Entries{"0:k=v"});
+}
+
+TEST(RdbReaderTest, SkipsOnlyOptionalKeyMetadata) {
+  // The class is "ABCD", with six bits for each character. Its lowest flag makes it optional.
+  const auto file = [](std::string_view version, uint32_t flags) {
+    RdbText text(version);
+    text.ExpireMs(5000).Byte(243).Length(1).Bytes(
+        LittleEndian((1 << 12 | 2 << 6 | 3) << 8 | flags, 4));
+    text.Length(2).Length(70'000).Length(4).Bytes("12345678").Length(5).Text("text").Length(0);
+    return text.String("k", "v").End();
+  };
+  EXPECT_EQ(Read(file("0013", 1)).entries, Entries{"0:k=v@5000"});
+  const ReadOutcome required = Read(file("0014", 0));
+  ASSERT_TRUE(required.error);
+  EXPECT_EQ(required.error->code, ErrorCode::kUnsupported);
+  EXPECT_TRUE(required.Says("module metadata of the class ABCD")) << required.ErrorText();
+  EXPECT_TRUE(Read(file("0012", 1)).Says("is not a valid type or opcode"));
 }
 
 TEST(RdbReaderTest, AChecksumOfZeroIsNone) {
@@ -318,7 +335,7 @@ TEST(RdbReaderTest, StopsAtTheEnd) {
 }
 
 TEST(RdbReaderTest, NamesTypesThatAreNotThere) {
-  for (int type = 1; type <= 25; ++type) {
+  for (int type = 1; type <= 28; ++type) {
     const auto name = memtable::RdbTypeName(static_cast<uint8_t>(type));
     RdbText text;
     text.Select(4).String("a", "1");

@@ -1,0 +1,31 @@
+// Reads as much of the data that Redis's modules put into RDB files and DUMP payloads as is needed
+// to name it or to skip it.
+//
+// These are plain functions that any thread may call. Their errors are:
+//   kUnsupported  The data must not be dropped. The message names it.
+//   kCorruption   The bytes are invalid.
+// Errors of the decoder's source are passed on.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "holdfast/result.h"
+#include "memtable/codec/rdb_encoding.h"
+
+namespace holdfast::memtable {
+
+// Stored on disk: never renumber. From this version of Redis's format on, the opcode may precede
+// the type of a value. Valkey uses the same number for something else.
+inline constexpr uint8_t kRdbKeyMetadata = 243;
+inline constexpr int kFirstVersionWithKeyMetadata = 13;
+
+// Reads the ID with which a module's value or auxiliary data begins, and returns the name of its
+// type, such as "vectorset".
+Result<std::string> ReadModuleName(RdbDecoder& in);
+
+// Skips what follows kRdbKeyMetadata. Like a Redis that lacks the module, it refuses metadata
+// unless the module has marked it as optional.
+Status SkipKeyMetadata(RdbDecoder& in);
+
+}  // namespace holdfast::memtable

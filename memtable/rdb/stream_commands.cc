@@ -116,6 +116,7 @@ class StreamWriter {
         if (*id != entry.id) AddMissing(*id);
       }
       has_entries_ = true;
+      ++added_;
       Begin("XADD").AddEntry(entry).Use(use_);
     }
   }
@@ -161,6 +162,7 @@ class StreamWriter {
   // An id that is pending but has no entry gets one until it has been claimed.
   void AddMissing(const StreamId& id) {
     has_missing_ = true;
+    ++added_;
     if (has_entries_) to_delete_.Push(id);
     Begin("XADD").AddPlaceholder(id).Use(use_);
   }
@@ -194,6 +196,12 @@ class StreamWriter {
     Begin("XSETID").AddId(head_.last_id).Add("ENTRIESADDED");
     command_.AddNumber(static_cast<int64_t>(head_.entries_added));
     command_.Add("MAXDELETEDID").AddId(head_.max_deleted_id).Use(use_);
+    // Redis 8.8 has lowered each group's counter to the number of entries that had been added.
+    for (const StreamGroup& group : GroupsOf(stream_)) {
+      if (std::cmp_less_equal(group.entries_read, added_)) continue;
+      command_.Add("XGROUP").Add("SETID").Add(key_).Add(group.name).AddId(group.last_id);
+      command_.Add("ENTRIESREAD").AddNumber(group.entries_read).Use(use_);
+    }
   }
 
   const std::string_view key_;
@@ -202,6 +210,7 @@ class StreamWriter {
   StreamHead head_;
   PendingIds pending_;  // The entries have not reached these yet.
   IdQueue to_delete_;   // These are missing, and lie behind the first entry.
+  uint64_t added_ = 0;  // This counts the entries and the missing ones.
   bool has_entries_ = false;
   bool has_missing_ = false;
   StreamGroup claiming_;

@@ -148,7 +148,8 @@ TEST(StreamCommandsTest, MissingEntriesComeAndGo) {
       "XCLAIM s g c 0 5-0 TIME 7 RETRYCOUNT 2 JUSTID FORCE ",
       "XDEL s 4-0 ",
       "XTRIM s MAXLEN 2 ",
-      "XSETID s 5-0 ENTRIESADDED 5 MAXDELETEDID 4-0 "};
+      "XSETID s 5-0 ENTRIESADDED 5 MAXDELETEDID 4-0 ",
+      "XGROUP SETID s g 5-0 ENTRIESREAD 5 "};
   EXPECT_EQ(lines, wanted);
 }
 

@@ -23,6 +23,7 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, me
 
 # Commands of Redis 7.2 and later, which the oracle (7.0) lacks.
 NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
+NEWER |= {"xackdel", "xcfgset", "xdelex", "xidmprecord", "xnack"}
 NEWER |= {name.lower() for name in family_grammars.NEWER}
 NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}
 
@@ -57,6 +58,9 @@ ON_PURPOSE |= {(command, "arguments") for command in (
 ON_PURPOSE |= {(command, "arguments") for command in (
     "xack", "xadd", "xclaim", "xdel", "xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer",
     "xgroup|destroy", "xgroup|setid", "xinfo|consumers", "xinfo|stream", "xread", "xreadgroup", "xsetid")}
+# They have the options of Redis 8.2.
+ON_PURPOSE |= {("xtrim", "arguments")}
+ON_PURPOSE |= {(command, "versions of the history that redis has not") for command in ("xadd", "xtrim")}
 # Ours says what grows with what is answered, and looks for what one consumer has among all.
 ON_PURPOSE |= {(command, "orders of complexity that redis has not") for command in (
     "xgroup|delconsumer", "xinfo|consumers", "xinfo|groups", "xinfo|stream")}

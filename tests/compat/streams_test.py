@@ -6,7 +6,7 @@
 redis-server 7.0, with which differential_test.py compares, creates consumers later, and counts
 otherwise how far a group is once entries were deleted. Valkey 9.1 does as we do: newer_server.py
 has where it comes from. Each reply is the same byte for byte, but for times and for the nodes of
-Redis's tree.
+Redis's tree. The lag of a group follows Redis 8, with which newer_streams_test.py compares it.
 """
 
 import argparse
@@ -30,6 +30,7 @@ def facts(value):
         return [facts(item) for item in value]
     pairs = dict(value if is_map else zip(value[::2], value[1::2]))
     pairs.pop(b"radix-tree-nodes", None)
+    pairs.pop(b"lag", None)
     for name in TIMES:
         if name in pairs:
             pairs[name] = pairs[name] >= 0

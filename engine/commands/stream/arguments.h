@@ -11,6 +11,30 @@ inline constexpr ArgumentSpec kXackArguments[] = {
     {.name = "ID", .type = ArgumentType::kString, .flags = kMultiple},
 };
 
+inline constexpr ArgumentSpec kReferencesArguments[] = {
+    {.name = "keepref", .type = ArgumentType::kPureToken, .token = "KEEPREF"},
+    {.name = "delref", .type = ArgumentType::kPureToken, .token = "DELREF"},
+    {.name = "acked", .type = ArgumentType::kPureToken, .token = "ACKED"},
+};
+inline constexpr ArgumentSpec kCondition = {.name = "condition",
+                                            .type = ArgumentType::kOneOf,
+                                            .flags = kOptional,
+                                            .arguments = kReferencesArguments};
+
+inline constexpr ArgumentSpec kCountedIdsArguments[] = {
+    {.name = "numids", .type = ArgumentType::kInteger},
+    {.name = "id", .type = ArgumentType::kString, .flags = kMultiple},
+};
+inline constexpr ArgumentSpec kCountedIds = {
+    .name = "ids", .type = ArgumentType::kBlock, .token = "IDS", .arguments = kCountedIdsArguments};
+
+inline constexpr ArgumentSpec kXackdelArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "group", .type = ArgumentType::kString},
+    kCondition,
+    kCountedIds,
+};
+
 inline constexpr ArgumentSpec kXaddTrimStrategyArguments[] = {
     {.name = "maxlen", .type = ArgumentType::kPureToken, .token = "MAXLEN"},
     {.name = "minid", .type = ArgumentType::kPureToken, .token = "MINID", .since = "6.2.0"},
@@ -52,6 +76,7 @@ inline constexpr ArgumentSpec kXaddArguments[] = {
      .flags = kOptional,
      .token = "NOMKSTREAM",
      .since = "6.2.0"},
+    kCondition,
     {.name = "trim",
      .type = ArgumentType::kBlock,
      .flags = kOptional,
@@ -71,6 +96,18 @@ inline constexpr ArgumentSpec kXautoclaimArguments[] = {
     {.name = "start", .type = ArgumentType::kString},
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
     {.name = "justid", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "JUSTID"},
+};
+
+inline constexpr ArgumentSpec kXcfgsetArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "idmp-duration",
+     .type = ArgumentType::kInteger,
+     .flags = kOptional,
+     .token = "IDMP-DURATION"},
+    {.name = "idmp-maxsize",
+     .type = ArgumentType::kInteger,
+     .flags = kOptional,
+     .token = "IDMP-MAXSIZE"},
 };
 
 inline constexpr ArgumentSpec kXclaimArguments[] = {
@@ -93,6 +130,12 @@ inline constexpr ArgumentSpec kXclaimArguments[] = {
 inline constexpr ArgumentSpec kXdelArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "ID", .type = ArgumentType::kString, .flags = kMultiple},
+};
+
+inline constexpr ArgumentSpec kXdelexArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    kCondition,
+    kCountedIds,
 };
 
 inline constexpr ArgumentSpec kXgroupCreateIdSelectorArguments[] = {
@@ -136,6 +179,13 @@ inline constexpr ArgumentSpec kXgroupSetidArguments[] = {
      .token = "ENTRIESREAD"},
 };
 
+inline constexpr ArgumentSpec kXidmprecordArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "pid", .type = ArgumentType::kString},
+    {.name = "iid", .type = ArgumentType::kString},
+    {.name = "stream-id", .type = ArgumentType::kString},
+};
+
 inline constexpr ArgumentSpec kXinfoStreamFullBlockArguments[] = {
     {.name = "full", .type = ArgumentType::kPureToken, .token = "FULL"},
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
@@ -147,6 +197,21 @@ inline constexpr ArgumentSpec kXinfoStreamArguments[] = {
      .type = ArgumentType::kBlock,
      .flags = kOptional,
      .arguments = kXinfoStreamFullBlockArguments},
+};
+
+inline constexpr ArgumentSpec kXnackModeArguments[] = {
+    {.name = "silent", .type = ArgumentType::kPureToken, .token = "SILENT"},
+    {.name = "fail", .type = ArgumentType::kPureToken, .token = "FAIL"},
+    {.name = "fatal", .type = ArgumentType::kPureToken, .token = "FATAL"},
+};
+
+inline constexpr ArgumentSpec kXnackArguments[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "group", .type = ArgumentType::kString},
+    {.name = "mode", .type = ArgumentType::kOneOf, .arguments = kXnackModeArguments},
+    kCountedIds,
+    {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "RETRYCOUNT"},
+    {.name = "force", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "FORCE"},
 };
 
 inline constexpr ArgumentSpec kXpendingFiltersArguments[] = {
@@ -203,6 +268,7 @@ inline constexpr ArgumentSpec kXreadgroupArguments[] = {
      .arguments = kXreadgroupGroupBlockArguments},
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
     {.name = "milliseconds", .type = ArgumentType::kInteger, .flags = kOptional, .token = "BLOCK"},
+    {.name = "min-idle-time", .type = ArgumentType::kInteger, .flags = kOptional, .token = "CLAIM"},
     {.name = "noack", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "NOACK"},
     {.name = "streams",
      .type = ArgumentType::kBlock,
@@ -235,6 +301,7 @@ inline constexpr ArgumentSpec kXsetidArguments[] = {
 inline constexpr ArgumentSpec kXtrimArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "trim", .type = ArgumentType::kBlock, .arguments = kXaddTrimArguments},
+    kCondition,
 };
 
 }  // namespace holdfast::commands::stream_arguments

@@ -1,5 +1,5 @@
-// Pending entries that go to another consumer. Entries that have gone from the stream are pending
-// no longer: they are forgotten when somebody would claim them.
+// Pending entries that go to another consumer or are released. Entries that have gone from the
+// stream are pending no longer: they are forgotten when somebody would claim them.
 #include <vector>
 
 #include "engine/commands/shared/collections.h"
@@ -39,6 +39,14 @@ void LogClaimed(const CommandContext& ctx, const StreamId& id, int64_t delivered
              deliveries);
 }
 
+// An XCLAIM of a deleted entry makes the replay forget it, unless it releases the entry.
+void ForgetDeleted(const CommandContext& ctx, GroupChange& changed, const PendingEntry& entry) {
+  changed.Forget(entry);
+  if (changed.consumer().HoldsReleased())
+    return LogWithIds(ctx, {"XACK", ctx.args[1], ctx.args[kGroup]}, {&entry.id, 1});
+  LogClaimed(ctx, entry.id, entry.delivered_ms, entry.deliveries);
+}
+
 void ReplyClaimed(CommandContext& ctx, const CollectionView& stream,
                   const std::vector<StreamId>& claimed, bool only_ids) {
   ctx.reply.Array(claimed.size());
@@ -59,21 +67,24 @@ void ReplyClaimed(CommandContext& ctx, const CollectionView& stream,
 bool Claim(CommandContext& ctx, const ClaimOptions& options, int64_t delivered_ms,
            const CollectionChange& change, GroupChange& changed, const StreamId& id) {
   const auto waits = memtable::FindPending(change.view(), changed.group().number, id);
-  if (!memtable::HasEntry(change.view(), id)) {
-    if (!waits) return false;
-    changed.Forget(*waits);
-    LogClaimed(ctx, id, waits->delivered_ms, waits->deliveries);
+  // XNACK is logged as an XCLAIM, and it releases a pending entry even if that has been deleted.
+  const bool replays_release =
+      waits && changed.consumer().HoldsReleased() && ctx.access.replaying();
+  if (!replays_release && !memtable::HasEntry(change.view(), id)) {
+    if (waits) ForgetDeleted(ctx, changed, *waits);
     return false;
   }
   if (!waits && !options.force) return false;
-  const bool too_early = options.least_idle_ms != 0 && waits &&
-                         ctx.now_ms - waits->delivered_ms < options.least_idle_ms;
+  const bool too_early =
+      options.least_idle_ms != 0 && waits &&
+      ctx.now_ms - waits->delivered_ms < options.least_idle_ms &&
+      waits->consumer != memtable::ReleasedOwner(change.view(), changed.group().number);
   if (too_early) return false;
   uint64_t deliveries = waits ? waits->deliveries : 1;
   if (options.deliveries >= 0) {
     deliveries = static_cast<uint64_t>(options.deliveries);
   } else if (!options.only_ids) {
-    ++deliveries;
+    deliveries = waits ? waits->NextDeliveries() : 2;
   }
   changed.Take(id, delivered_ms, deliveries);
   changed.SetActive();
@@ -90,7 +101,9 @@ void XClaim(CommandContext& ctx) {
   const auto options = ParseClaim(ctx);
   if (!options) return;
   const int64_t given_ms = options->delivered_ms.value_or(ctx.now_ms);
-  const int64_t delivered_ms = given_ms < 0 || given_ms > ctx.now_ms ? ctx.now_ms : given_ms;
+  // The time of a replay may lie before the delivery, because Redis logs it in whole seconds.
+  const bool is_future = given_ms > ctx.now_ms && !ctx.access.replaying();
+  const int64_t delivered_ms = given_ms < 0 || is_future ? ctx.now_ms : given_ms;
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
   std::vector<StreamId> claimed;
@@ -108,7 +121,37 @@ void XClaim(CommandContext& ctx) {
       if (Claim(ctx, *options, delivered_ms, change, changed, id)) claimed.push_back(id);
     }
   }
-  ReplyClaimed(ctx, change.view(), claimed, options->only_ids);
+  // A replay discards the reply, and what it has released may have no entry.
+  ReplyClaimed(ctx, change.view(), claimed, options->only_ids || ctx.access.replaying());
+}
+
+// ---- XNACK
+
+// Each entry is logged as claimed by the consumer that holds the released ones.
+void XNack(CommandContext& ctx) {
+  Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
+  const auto group = ClaimedGroup(ctx, entry);
+  if (!group) return;
+  const auto options = ParseNack(ctx);
+  if (!options) return;
+  // A client that waits in XREADGROUP with CLAIM can have the entries at once.
+  CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
+                          keyspace::Change::kForWaiters);
+  std::optional<GroupChange> changed;
+  int64_t released = 0;
+  for (const StreamId& id : options->ids) {
+    const auto waits = memtable::FindPending(change.view(), group->number, id);
+    if (!waits && !(options->force && memtable::HasEntry(change.view(), id))) continue;
+    if (!changed)
+      changed.emplace(ctx, change.Edit(), *group, ctx.args[kGroup], memtable::kReleasedName);
+    const int64_t number = changed->consumer().NextReleaseNumber();
+    const uint64_t deliveries = options->DeliveriesAfter(waits ? waits->deliveries : 0);
+    changed->Take(id, number, deliveries);
+    LogPending(ctx, ctx.args[1], ctx.args[kGroup], memtable::kReleasedName, {&id, 1}, number,
+               deliveries);
+    ++released;
+  }
+  ctx.reply.Integer(released);
 }
 
 // ---- XAUTOCLAIM
@@ -126,6 +169,8 @@ Candidates FindCandidates(const CommandContext& ctx, const CollectionView& strea
                           const AutoClaimOptions& options) {
   Candidates found;
   memtable::PendingWalk pending(stream, group, options.first);
+  const uint32_t released =
+      options.least_idle_ms != 0 ? memtable::ReleasedOwner(stream, group) : memtable::kNoNumber;
   uint64_t looks = options.MostLooks();
   PendingEntry entry;
   for (uint64_t left = options.count; pending.Next(entry); --looks) {
@@ -136,7 +181,7 @@ Candidates FindCandidates(const CommandContext& ctx, const CollectionView& strea
     if (!memtable::HasEntry(stream, entry.id)) {
       found.gone.push_back(entry);
       --left;
-    } else if (options.IsIdle(entry, ctx.now_ms)) {
+    } else if (entry.consumer == released || options.IsIdle(entry, ctx.now_ms)) {
       found.claimed.push_back(entry);
       --left;
     }
@@ -162,12 +207,9 @@ void XAutoClaim(CommandContext& ctx) {
       LogConsumer(ctx, ctx.args[1], ctx.args[kGroup], ctx.args[kConsumer]);
       ctx.Notify(EventClass::kStream, "xgroup-createconsumer", ctx.keys[0]);
     }
-    for (const PendingEntry& gone : found.gone) {
-      changed.Forget(gone);
-      LogClaimed(ctx, gone.id, gone.delivered_ms, gone.deliveries);
-    }
+    for (const PendingEntry& gone : found.gone) ForgetDeleted(ctx, changed, gone);
     for (const PendingEntry& waits : found.claimed) {
-      const uint64_t deliveries = waits.deliveries + (options->only_ids ? 0 : 1);
+      const uint64_t deliveries = options->only_ids ? waits.deliveries : waits.NextDeliveries();
       changed.Take(waits.id, ctx.now_ms, deliveries);
       changed.SetActive();
       LogClaimed(ctx, waits.id, ctx.now_ms, deliveries);

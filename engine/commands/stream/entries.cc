@@ -8,6 +8,7 @@
 #include "engine/commands/shared/long_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
+#include "engine/commands/stream/removal.h"
 #include "engine/commands/stream/trim_arguments.h"
 #include "engine/config/config.h"
 
@@ -68,6 +69,42 @@ std::optional<StreamId> IdToAdd(CommandContext& ctx, const TrimArguments& parsed
   return id;
 }
 
+void TrimAfterAdd(CommandContext& ctx, const TrimArguments& parsed, CollectionEditor& stream,
+                  StreamHead& head, std::string_view id) {
+  const uint64_t length = head.length;
+  if (parsed.RegardsGroups()) {
+    const memtable::StreamRemoval removal = FindRemovalOfTrim(stream.view(), head, parsed);
+    memtable::ApplyRemoval(stream, head, removal);
+    LogPlainAdd(ctx, parsed, id);
+    LogRemovalOfTrim(ctx, removal, head);
+  } else {
+    const auto plan = memtable::PlanTrim(stream.view(), head, parsed.trim);
+    memtable::TrimEntries(stream, head, parsed.trim, plan);
+    LogWithResult(ctx, parsed, head, stream.view(), id);
+  }
+  if (head.length < length) ctx.Notify(EventClass::kStream, "xtrim", ctx.keys[0]);
+}
+
+constexpr uint64_t kBlocksPerMicrosecond = 10;
+
+void TrimWithReferences(CommandContext& ctx, const TrimArguments& parsed,
+                        CollectionChange& change) {
+  const memtable::StreamRemoval removal =
+      FindRemovalOfTrim(change.view(), memtable::HeadOf(change.view()), parsed);
+  if (removal.IsEmpty()) return ctx.reply.Integer(0);
+  const auto trimmed =
+      ChangeItems(ctx, change, removal.plan.blocks / kBlocksPerMicrosecond, [&](auto& trims) {
+        StreamHead head = memtable::HeadOf(trims.view());
+        memtable::ApplyRemoval(trims.Edit(), head, removal);
+        memtable::SetHead(trims.Edit(), head);
+        return static_cast<int64_t>(removal.Entries());
+      });
+  if (!trimmed) return;
+  ctx.Notify(EventClass::kStream, "xtrim", ctx.keys[0]);
+  ctx.reply.Integer(*trimmed);
+  LogRemovalOfTrim(ctx, removal, memtable::HeadOf(change.view()));
+}
+
 }  // namespace
 
 void XAdd(CommandContext& ctx) {
@@ -75,6 +112,8 @@ void XAdd(CommandContext& ctx) {
   if (!parsed) return;
   const auto fields = ctx.args.subspan(std::min(parsed->id + 1, ctx.args.size()));
   if (fields.empty() || fields.size() % 2 != 0) return ReplyWrongArity(ctx);
+  // Redis logs the ID of each entry that it has added. With "*", it has dropped a duplicate.
+  if (parsed->idempotent && !parsed->given_id) return ctx.reply.Null();
   if (parsed->given_id && parsed->given_id->has_seq && parsed->given_id->id.IsZero())
     return ctx.reply.Error("ERR The ID specified in XADD must be greater than 0-0");
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
@@ -87,15 +126,20 @@ void XAdd(CommandContext& ctx) {
   CollectionEditor& stream = change.Edit();
   memtable::AppendEntry(stream, head, *id, fields, LimitsIn(ctx));
   ctx.Notify(EventClass::kStream, "xadd", ctx.keys[0]);
+  const memtable::StreamIdText text(*id);
   if (parsed->trims) {
-    const auto plan = memtable::PlanTrim(stream.view(), head, parsed->trim);
-    if (memtable::TrimEntries(stream, head, parsed->trim, plan) > 0)
-      ctx.Notify(EventClass::kStream, "xtrim", ctx.keys[0]);
+    TrimAfterAdd(ctx, *parsed, stream, head, text.view());
+  } else {
+    LogWithResult(ctx, *parsed, head, stream.view(), text.view());
   }
   memtable::SetHead(stream, head);
-  const memtable::StreamIdText text(*id);
   ctx.reply.BulkString(text.view());
-  LogWithResult(ctx, *parsed, head, stream.view(), text.view());
+}
+
+// These commands change only the state of idempotent producers, which a replay drops.
+void XIdempotence(CommandContext& ctx) {
+  if (!ctx.access.replaying()) return ctx.reply.Error(kNoIdempotence);
+  ctx.reply.Ok();
 }
 
 void XTrim(CommandContext& ctx) {
@@ -104,10 +148,10 @@ void XTrim(CommandContext& ctx) {
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kStream)) return;
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream);
+  if (parsed->RegardsGroups()) return TrimWithReferences(ctx, *parsed, change);
   const StreamHead before = memtable::HeadOf(change.view());
   const auto plan = memtable::PlanTrim(change.view(), before, parsed->trim);
   if (plan.IsEmpty()) return ctx.reply.Integer(0);
-  constexpr uint64_t kBlocksPerMicrosecond = 10;
   const auto trimmed =
       ChangeItems(ctx, change, plan.blocks / kBlocksPerMicrosecond, [&](auto& trims) {
         StreamHead head = memtable::HeadOf(trims.view());
@@ -152,6 +196,10 @@ struct HeadArguments {
   StreamId last_id;
   std::optional<int64_t> entries_added;
   StreamId max_deleted_id;
+  int zeros = 0;  // MAXDELETEDID 0-0 was given so many times.
+
+  // Redis ignores 0-0. Our log repeats the option where it has to take effect (LogRemovalOfTrim).
+  bool ClearsMaxDeleted() const { return zeros > 1 && max_deleted_id.IsZero(); }
 };
 
 // A log is taken as it was written: by Redis 7.0, which lets a deleted entry be newer than the last
@@ -182,6 +230,7 @@ std::optional<HeadArguments> ParseHeadArguments(CommandContext& ctx) {
             "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
       }
       parsed.max_deleted_id = *id;
+      parsed.zeros += id->IsZero() ? 1 : 0;
     } else {
       return refuse(errors::kSyntax);
     }
@@ -220,6 +269,13 @@ void XSetId(CommandContext& ctx) {
   head.last_id = parsed->last_id;
   if (parsed->entries_added) head.entries_added = static_cast<uint64_t>(*parsed->entries_added);
   if (!parsed->max_deleted_id.IsZero()) head.max_deleted_id = parsed->max_deleted_id;
+  if (parsed->ClearsMaxDeleted() && ctx.access.replaying()) {
+    head.max_deleted_id = {};
+  } else if (parsed->ClearsMaxDeleted()) {
+    ctx.effects_only = true;
+    ctx.LogEffect({"XSETID", ctx.args[1], ctx.args[2], "ENTRIESADDED",
+                   IntegerText(static_cast<int64_t>(head.entries_added)).view()});
+  }
   memtable::SetHead(change.Edit(), head);
   ctx.Notify(EventClass::kStream, "xsetid", ctx.keys[0]);
   ctx.reply.Ok();

@@ -1,5 +1,6 @@
 #include "engine/commands/stream/group_change.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,11 @@ GroupChange::GroupChange(const CommandContext& ctx, memtable::CollectionEditor& 
   created_ = !found;
   consumer_ = found ? *found : memtable::AddConsumer(stream, group_, consumer, now_ms_);
   consumer_.name = consumer;
-  consumer_.seen_ms = now_ms_;
+  if (!consumer_.HoldsReleased()) {
+    consumer_.seen_ms = now_ms_;
+  } else if (consumer_.pending == 0) {
+    consumer_.seen_ms = 0;  // Low numbers look like old deliveries to Redis 7.0.
+  }
 }
 
 GroupChange::~GroupChange() {
@@ -50,6 +55,7 @@ void GroupChange::Take(const StreamId& id, int64_t delivered_ms, uint64_t delive
     ++group_.pending;
   }
   ++consumer_.pending;
+  if (consumer_.HoldsReleased()) consumer_.seen_ms = std::max(consumer_.seen_ms, delivered_ms);
 }
 
 void GroupChange::TakeAll(std::span<const StreamId> ids) {
@@ -84,6 +90,19 @@ void LogPending(const CommandContext& ctx, std::string_view key, std::string_vie
         std::string_view("FORCE"), std::string_view("JUSTID")})
     command.push_back(option);
   ctx.LogEffect(command);
+}
+
+void LogWithIds(const CommandContext& ctx, std::initializer_list<std::string_view> words,
+                std::span<const StreamId> ids) {
+  constexpr size_t kMostIds = 1000;
+  while (ctx.access.log() != nullptr && !ids.empty()) {
+    const auto part = ids.first(std::min(ids.size(), kMostIds));
+    const std::vector<memtable::StreamIdText> texts(part.begin(), part.end());
+    std::vector<std::string_view> command(words);
+    for (const memtable::StreamIdText& text : texts) command.push_back(text.view());
+    ctx.LogEffect(command);
+    ids = ids.subspan(part.size());
+  }
 }
 
 void LogGroup(const CommandContext& ctx, std::string_view key, const StreamGroup& group) {

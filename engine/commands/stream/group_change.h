@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -19,7 +20,8 @@ namespace holdfast::commands {
 
 class GroupChange {
  public:
-  // The names are the caller's. The consumer is created if he is new; he was seen now.
+  // The caller keeps the names alive. The consumer is created if it is new, and counts as seen now
+  // unless it holds the released entries (memtable::kReleasedName).
   GroupChange(const CommandContext& ctx, memtable::CollectionEditor& stream,
               const memtable::StreamGroup& group, std::string_view group_name,
               std::string_view consumer);
@@ -28,6 +30,7 @@ class GroupChange {
   GroupChange& operator=(const GroupChange&) = delete;
 
   memtable::StreamGroup& group() { return group_; }
+  const memtable::StreamConsumer& consumer() const { return consumer_; }
   bool created() const { return created_; }
   // The consumer has been given something.
   void SetActive() { consumer_.active_ms = now_ms_; }
@@ -55,6 +58,9 @@ class GroupChange {
 void LogPending(const CommandContext& ctx, std::string_view key, std::string_view group,
                 std::string_view consumer, std::span<const memtable::StreamId> ids,
                 int64_t delivered_ms, uint64_t deliveries);
+// Logs a command that begins with `words` and ends with the IDs. Many IDs take several commands.
+void LogWithIds(const CommandContext& ctx, std::initializer_list<std::string_view> words,
+                std::span<const memtable::StreamId> ids);
 // Logs how far a group has read.
 void LogGroup(const CommandContext& ctx, std::string_view key, const memtable::StreamGroup& group);
 void LogConsumer(const CommandContext& ctx, std::string_view key, std::string_view group,

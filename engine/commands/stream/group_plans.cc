@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/commands/stream/claimable.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/commands/stream/plans.h"
@@ -122,6 +123,25 @@ void WantHistory(StreamWants& wants, const StreamGroup& group, const StreamConsu
   });
 }
 
+void WantClaimable(StreamWants& wants, const StreamGroup& group,
+                   const std::optional<StreamConsumer>& taker, const ClaimRule& rule,
+                   uint64_t count) {
+  if (group.pending == 0) return;
+  const bool has_name =
+      wants.Record(RecordKey::ConsumerName(group.number, memtable::kReleasedName));
+  const bool has_pending = wants.Records(
+      {RecordKey::Pending(group.number, {}), RecordKey::Pending(group.number + 1, {})});
+  if (!has_name || !has_pending) return;
+  IdleEntries idle(wants.view(), group, rule);
+  uint64_t left = count == 0 ? UINT64_MAX : count;
+  for (IdleEntry next; left > 0 && idle.Next(next);) {
+    const StreamId& id = next.pending.id;
+    if (wants.Record(RecordKey::Entries(id)) && !memtable::HasEntry(wants.view(), id)) continue;
+    if (taker) wants.Transfer(next.pending, *taker);
+    --left;
+  }
+}
+
 }  // namespace
 
 void PlanXReadGroup(PlanContext& plan) {
@@ -144,21 +164,19 @@ void PlanXReadGroup(PlanContext& plan) {
   const auto times = static_cast<uint64_t>(std::ranges::count(
       plan.args.subspan(parsed->first_key, parsed->streams), plan.args[plan.key_argument]));
   const uint64_t count = parsed->count > UINT64_MAX / times ? 0 : parsed->count * times;
+  if (parsed->claim_idle_ms)
+    WantClaimable(wants, *group, consumer, {*parsed->claim_idle_ms, plan.now_ms}, count);
   WantNewEntries(wants, *group, consumer, count, parsed->acknowledged);
 }
 
-// ---- XACK, XPENDING, XCLAIM and XAUTOCLAIM, which begin with key and group
+// ---- XACK, XPENDING, XCLAIM, XNACK and XAUTOCLAIM, which begin with key and group
 
 void PlanXAck(PlanContext& plan) {
   StreamWants wants(plan);
   const auto group = wants.Group(plan.args[2]);
   const auto ids = group ? IdArguments(plan, 3) : std::nullopt;
   if (!ids) return;
-  for (const StreamId& id : *ids) {
-    if (!wants.Record(RecordKey::Pending(group->number, id))) continue;
-    if (const auto entry = memtable::FindPending(plan.view, group->number, id))
-      wants.Removal(group->number, *entry);
-  }
+  for (const StreamId& id : *ids) wants.Acknowledgement(group->number, id);
 }
 
 namespace {
@@ -177,12 +195,14 @@ void WantPendingRange(StreamWants& wants, const StreamGroup& group, const Pendin
     consumer = wants.Consumer(group.number, *range.consumer);
     if (!consumer) return;
   }
+  const uint32_t released =
+      range.least_idle_ms != 0 ? wants.ReleasedOwner(group.number) : memtable::kNoNumber;
   uint64_t unseen = consumer ? consumer->pending : group.pending;
   uint64_t left = std::min(range.count, unseen);
   const PendingSearch search{.first = range.first, .last = range.last, .expected = left};
   const auto visit = [&](const PendingEntry& entry) {
     if (left == 0) return false;
-    if (range.IsIdle(entry, now_ms)) {
+    if (entry.consumer == released || range.IsIdle(entry, now_ms)) {
       wants.Owner(group.number, entry);
       --left;
     }
@@ -214,6 +234,7 @@ void PlanXClaim(PlanContext& plan) {
   const auto options = group ? ParseClaim(plan) : std::nullopt;
   if (!options) return;
   const auto taker = wants.ConsumerOrRoom(group->number, plan.args[3]);
+  if (options->least_idle_ms != 0) wants.ReleasedOwner(group->number);
   for (const StreamId& id : options->ids) {
     const bool has_block = wants.Record(RecordKey::Entries(id));
     if (taker) wants.Indexed(group->number, taker->number, id);
@@ -229,6 +250,21 @@ void PlanXClaim(PlanContext& plan) {
   }
 }
 
+void PlanXNack(PlanContext& plan) {
+  StreamWants wants(plan);
+  const auto group = wants.Group(plan.args[2]);
+  const auto options = group ? ParseNack(plan) : std::nullopt;
+  if (!options) return;
+  const auto holder = wants.ConsumerOrRoom(group->number, memtable::kReleasedName);
+  for (const StreamId& id : options->ids) {
+    if (options->force) wants.Record(RecordKey::Entries(id));
+    if (holder) wants.Indexed(group->number, holder->number, id);
+    if (!wants.Record(RecordKey::Pending(group->number, id)) || !holder) continue;
+    if (const auto entry = memtable::FindPending(plan.view, group->number, id))
+      wants.Transfer(*entry, *holder);
+  }
+}
+
 void PlanXAutoClaim(PlanContext& plan) {
   const auto options = ParseAutoClaim(plan);
   if (!options) return;
@@ -236,6 +272,8 @@ void PlanXAutoClaim(PlanContext& plan) {
   const auto group = wants.Group(plan.args[2]);
   if (!group) return;
   const auto taker = wants.ConsumerOrRoom(group->number, plan.args[3]);
+  const uint32_t released =
+      options->least_idle_ms != 0 ? wants.ReleasedOwner(group->number) : memtable::kNoNumber;
   uint64_t left = options->count;
   uint64_t looks = options->MostLooks();
   // The command also reads the entry behind the last one that it looks at, which is its cursor.
@@ -248,7 +286,7 @@ void PlanXAutoClaim(PlanContext& plan) {
     if (gone) {
       wants.Removal(group->number, entry);
       --left;
-    } else if (options->IsIdle(entry, plan.now_ms)) {
+    } else if (entry.consumer == released || options->IsIdle(entry, plan.now_ms)) {
       if (taker) wants.Transfer(entry, *taker);
       --left;
     }

@@ -9,9 +9,14 @@ namespace holdfast::commands {
 // entries.cc
 void XAdd(CommandContext& ctx);
 void XDel(CommandContext& ctx);
+void XIdempotence(CommandContext& ctx);  // XCFGSET and XIDMPRECORD
 void XLen(CommandContext& ctx);
 void XSetId(CommandContext& ctx);
 void XTrim(CommandContext& ctx);
+
+// removal.cc
+void XAckDel(CommandContext& ctx);
+void XDelEx(CommandContext& ctx);
 
 // ranges.cc
 void XRange(CommandContext& ctx);
@@ -36,6 +41,7 @@ void XPending(CommandContext& ctx);
 // claim.cc
 void XAutoClaim(CommandContext& ctx);
 void XClaim(CommandContext& ctx);
+void XNack(CommandContext& ctx);
 
 // info.cc
 void XInfoConsumers(CommandContext& ctx);

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <string>
@@ -75,10 +76,12 @@ std::optional<StreamId> IdArgument(const ArgumentReader& reader, size_t index, I
   return std::nullopt;
 }
 
-std::optional<std::vector<StreamId>> IdArguments(const ArgumentReader& reader, size_t first) {
+std::optional<std::vector<StreamId>> IdArguments(const ArgumentReader& reader, size_t first,
+                                                 size_t count) {
+  count = std::min(count, reader.args().size() - first);
   std::vector<StreamId> ids;
-  ids.reserve(reader.args().size() - first);
-  for (size_t i = first; i < reader.args().size(); ++i) {
+  ids.reserve(count);
+  for (size_t i = first; i < first + count; ++i) {
     const auto id = IdArgument(reader, i);
     if (!id) return std::nullopt;
     ids.push_back(*id);
@@ -97,17 +100,21 @@ void ReplyId(ReplySink& reply, const StreamId& id) {
   reply.BulkString(memtable::StreamIdText(id).view());
 }
 
-void ReplyEntry(ReplySink& reply, const StreamEntry& entry) {
+void ReplyFields(ReplySink& reply, const StreamEntry& entry) {
   const auto element = [&reply](const char* code) {
     reply.BulkString(memtable::ElementText(memtable::ReadElement(code)).view());
   };
-  reply.Array(2);
-  ReplyId(reply, entry.id);
   reply.Array(2 * entry.fields);
   memtable::ForEachField(entry, [&](const char* name, const char* value) {
     element(name);
     element(value);
   });
+}
+
+void ReplyEntry(ReplySink& reply, const StreamEntry& entry) {
+  reply.Array(2);
+  ReplyId(reply, entry.id);
+  ReplyFields(reply, entry);
 }
 
 std::vector<StreamEntry> EntriesOf(memtable::EntryWalk walk, uint64_t count) {

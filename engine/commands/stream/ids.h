@@ -30,8 +30,9 @@ struct ParsedId {
 std::optional<ParsedId> ParseId(std::string_view argument, IdForm form, uint64_t missing_seq = 0);
 std::optional<memtable::StreamId> IdArgument(const ArgumentReader& reader, size_t index,
                                              IdForm form = IdForm::kPlain);
+// Parses `count` arguments, or all up to the last.
 std::optional<std::vector<memtable::StreamId>> IdArguments(const ArgumentReader& reader,
-                                                           size_t first);
+                                                           size_t first, size_t count = SIZE_MAX);
 void ReplyInvalidId(const ArgumentReader& reader);
 
 // The ends of a range, which it includes; "(" excludes one.
@@ -39,6 +40,8 @@ std::optional<memtable::StreamId> FirstOfRange(const ArgumentReader& reader, siz
 std::optional<memtable::StreamId> LastOfRange(const ArgumentReader& reader, size_t index);
 
 void ReplyId(ReplySink& reply, const memtable::StreamId& id);
+// Sends the names and values of an entry as one array.
+void ReplyFields(ReplySink& reply, const memtable::StreamEntry& entry);
 void ReplyEntry(ReplySink& reply, const memtable::StreamEntry& entry);
 // As they are collected first: a reply begins with their number. `count` 0: all.
 std::vector<memtable::StreamEntry> EntriesOf(memtable::EntryWalk walk, uint64_t count);

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -73,6 +74,9 @@ class InfoReply {
     reply_.BulkString("entries-read");
     NumberOrNull(group.entries_read);
     reply_.BulkString("lag");
+    // If only trims have removed entries ahead of the group, it has yet to read all that are left.
+    if (head_.length == 0 || (group.last_id < first_ && head_.max_deleted_id < first_))
+      return reply_.Integer(head_.entries_added == 0 ? 0 : static_cast<int64_t>(head_.length));
     const auto added = static_cast<int64_t>(head_.entries_added);
     const bool counts = group.entries_read != memtable::kUnknownReads &&
                         !memtable::HasGapBehind(head_, group.last_id);
@@ -153,18 +157,21 @@ void ReplyPending(ReplySink& reply, const std::vector<PendingEntry>& entries,
   for (const PendingEntry& entry : entries) {
     reply.Array(names != nullptr ? 4 : 3);
     ReplyId(reply, entry.id);
-    if (names != nullptr) reply.BulkString(names->at(entry.consumer));
-    reply.Integer(entry.delivered_ms);
+    const bool is_released =
+        names != nullptr && names->at(entry.consumer) == memtable::kReleasedName;
+    if (names != nullptr) reply.BulkString(is_released ? "" : names->at(entry.consumer));
+    reply.Integer(is_released ? 0 : entry.delivered_ms);
     reply.Integer(static_cast<int64_t>(entry.deliveries));
   }
 }
 
 void ReplyFullGroup(ReplySink& reply, InfoReply& info, const CollectionView& stream,
                     const StreamGroup& group, uint64_t most) {
-  const std::vector<StreamConsumer> consumers = memtable::ConsumersOf(stream, group.number);
+  std::vector<StreamConsumer> consumers = memtable::ConsumersOf(stream, group.number);
   PendingLists lists = ListPending(stream, group, consumers, most);
   std::unordered_map<uint32_t, std::string_view> names;
   for (const StreamConsumer& consumer : consumers) names[consumer.number] = consumer.name;
+  std::erase_if(consumers, std::mem_fn(&StreamConsumer::HoldsReleased));
   reply.Map(7);
   info.Text("name", group.name);
   info.Id("last-delivered-id", group.last_id);
@@ -226,7 +233,8 @@ void XInfoGroups(CommandContext& ctx) {
   for (const StreamGroup& group : groups) {
     ctx.reply.Map(6);
     info.Text("name", group.name);
-    info.Number("consumers", group.consumers);
+    const bool has_holder = memtable::ReleasedOwner(stream, group.number) != memtable::kNoNumber;
+    info.Number("consumers", group.consumers - (has_holder ? 1 : 0));
     info.Number("pending", group.pending);
     info.Id("last-delivered-id", group.last_id);
     info.GroupProgress(group);
@@ -243,7 +251,8 @@ void XInfoConsumers(CommandContext& ctx) {
                                        UntilNul(ctx.args[3]), UntilNul(ctx.args[2])));
   }
   InfoReply info(ctx.reply, stream);
-  const std::vector<StreamConsumer> consumers = memtable::ConsumersOf(stream, group->number);
+  std::vector<StreamConsumer> consumers = memtable::ConsumersOf(stream, group->number);
+  std::erase_if(consumers, std::mem_fn(&StreamConsumer::HoldsReleased));
   ctx.reply.Array(consumers.size());
   for (const StreamConsumer& consumer : consumers) {
     const bool active = consumer.active_ms != memtable::kNeverActive;

@@ -160,6 +160,94 @@ std::optional<AutoClaimOptions> ParseAutoClaim(const ArgumentReader& reader) {
   return options;
 }
 
+namespace {
+
+std::optional<NackOptions::Mode> NackMode(const ArgumentReader& reader) {
+  const std::string_view word = reader.args()[3];
+  if (IsToken(word, "silent")) return NackOptions::Mode::kSilent;
+  if (IsToken(word, "fail")) return NackOptions::Mode::kFail;
+  if (IsToken(word, "fatal")) return NackOptions::Mode::kFatal;
+  return reader.Refuse("ERR mode must be SILENT, FAIL, or FATAL");
+}
+
+}  // namespace
+
+uint64_t NackOptions::DeliveriesAfter(uint64_t before) const {
+  if (deliveries) return static_cast<uint64_t>(*deliveries);
+  if (mode == Mode::kFatal) return INT64_MAX;
+  return mode == Mode::kSilent && before > 0 ? before - 1 : before;
+}
+
+// XNACK key group mode IDS count id [id ...] [RETRYCOUNT count] [FORCE]
+std::optional<NackOptions> ParseNack(const ArgumentReader& reader) {
+  const auto args = reader.args();
+  const auto mode = NackMode(reader);
+  if (!mode) return std::nullopt;
+  NackOptions options;
+  options.mode = *mode;
+  size_t first_id = 0;
+  size_t ids = 0;
+  for (size_t at = 4; at < args.size(); ++at) {
+    const bool has_value = at + 1 < args.size();
+    if (has_value && IsToken(args[at], "ids")) {
+      const auto count =
+          reader.IntegerIn(++at, 1, INT32_MAX, "ERR numids must be a positive integer");
+      if (!count) return std::nullopt;
+      first_id = at + 1;
+      ids = static_cast<size_t>(*count);
+      if (ids > args.size() - first_id)
+        return reader.Refuse("ERR number of IDs doesn't match numids");
+      at += ids;
+    } else if (has_value && IsToken(args[at], "retrycount")) {
+      options.deliveries = reader.Integer(++at);
+      if (!options.deliveries) return std::nullopt;
+      if (*options.deliveries < 0)
+        return reader.Refuse("ERR Invalid RETRYCOUNT value, must be >= 0");
+    } else if (IsToken(args[at], "force")) {
+      options.force = true;
+    } else {
+      return reader.Refuse(fmt::format("ERR Unrecognized XNACK option '{}'", UntilNul(args[at])));
+    }
+  }
+  if (ids == 0) return reader.Refuse("ERR syntax error, expected IDS keyword");
+  auto parsed = IdArguments(reader, first_id, ids);
+  if (!parsed) return std::nullopt;
+  options.ids = *std::move(parsed);
+  return options;
+}
+
+std::optional<memtable::References> ReferencesOption(std::string_view word) {
+  if (IsToken(word, "keepref")) return memtable::References::kKeep;
+  if (IsToken(word, "delref")) return memtable::References::kDelete;
+  if (IsToken(word, "acked")) return memtable::References::kAcknowledged;
+  return std::nullopt;
+}
+
+// [KEEPREF | DELREF | ACKED] IDS count id [id ...]
+std::optional<DeleteOptions> ParseDelete(const ArgumentReader& reader, size_t first_option) {
+  const auto args = reader.args();
+  DeleteOptions options;
+  bool has_references = false;
+  for (size_t at = first_option; at < args.size(); ++at) {
+    if (const auto references = ReferencesOption(args[at]); references && !has_references) {
+      options.references = *references;
+      has_references = true;
+      continue;
+    }
+    if (!IsToken(args[at], "ids") || at + 1 == args.size()) return reader.Refuse(errors::kSyntax);
+    const auto count =
+        reader.IntegerIn(++at, 1, INT64_MAX, "ERR Number of IDs must be a positive integer");
+    if (!count) return std::nullopt;
+    options.first_id = at + 1;
+    options.ids = static_cast<size_t>(*count);
+    if (options.ids > args.size() - options.first_id)
+      return reader.Refuse("ERR The `numids` parameter must match the number of arguments");
+    at += options.ids;
+  }
+  if (options.ids == 0) return reader.Refuse("ERR IDS option is required");
+  return options;
+}
+
 std::optional<uint64_t> ParseFull(const ArgumentReader& reader) {
   constexpr int64_t kUsualCount = 10;
   constexpr size_t kFull = 3;

@@ -1,6 +1,6 @@
-// The arguments of XRANGE, XPENDING, XCLAIM, XAUTOCLAIM and XINFO STREAM, for their handlers and
-// their plans. Any thread may call the parsers. They report an error to the reader and return
-// nullopt.
+// The arguments of XRANGE, XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XDELEX, XACKDEL and XINFO STREAM,
+// for their handlers and their plans. Any thread may call the parsers. They report an error to the
+// reader and return nullopt.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include "engine/commands/shared/argument_reader.h"
 #include "memtable/stream_groups.h"
 #include "memtable/stream_parts.h"
+#include "memtable/stream_removal.h"
 
 namespace holdfast::commands {
 
@@ -57,6 +58,30 @@ struct AutoClaimOptions {
   }
 };
 std::optional<AutoClaimOptions> ParseAutoClaim(const ArgumentReader& reader);
+
+struct NackOptions {
+  enum class Mode : uint8_t { kSilent, kFail, kFatal };
+  Mode mode = Mode::kFail;
+  std::vector<memtable::StreamId> ids;
+  std::optional<int64_t> deliveries;  // RETRYCOUNT overrides the mode.
+  bool force = false;
+
+  // Returns the delivery count that an entry has once it is released.
+  uint64_t DeliveriesAfter(uint64_t before) const;
+};
+std::optional<NackOptions> ParseNack(const ArgumentReader& reader);
+
+// Recognizes KEEPREF, DELREF and ACKED.
+std::optional<memtable::References> ReferencesOption(std::string_view word);
+
+// The IDs of XDELEX and XACKDEL are parsed later, because they may be invalid if the key is
+// missing.
+struct DeleteOptions {
+  memtable::References references = memtable::References::kKeep;
+  size_t first_id = 0;  // This is a position among the arguments.
+  size_t ids = 0;
+};
+std::optional<DeleteOptions> ParseDelete(const ArgumentReader& reader, size_t first_option);
 
 // Returns the count of XINFO STREAM key FULL [COUNT count], where 0 means all.
 std::optional<uint64_t> ParseFull(const ArgumentReader& reader);

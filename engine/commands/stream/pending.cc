@@ -74,7 +74,9 @@ void ReplySummary(ReplySink& reply, const CollectionView& stream, const StreamGr
   ReplyId(reply, first.id);
   ReplyId(reply, memtable::LastPending(stream, group.number)->id);
   std::vector<StreamConsumer> consumers = memtable::ConsumersOf(stream, group.number);
-  std::erase_if(consumers, [](const StreamConsumer& each) { return each.pending == 0; });
+  std::erase_if(consumers, [](const StreamConsumer& each) {
+    return each.pending == 0 || each.HoldsReleased();
+  });
   reply.Array(consumers.size());
   for (const StreamConsumer& consumer : consumers) {
     reply.Array(2);
@@ -86,11 +88,11 @@ void ReplySummary(ReplySink& reply, const CollectionView& stream, const StreamGr
 // `left` is the most entries that the walk can yield.
 template <typename Walk>
 std::vector<PendingEntry> FindInRange(Walk walk, uint64_t left, const PendingRange& range,
-                                      UnixMs now_ms) {
+                                      UnixMs now_ms, uint32_t released) {
   std::vector<PendingEntry> found;
   for (PendingEntry entry; found.size() < range.count && left > 0 && walk.Next(entry); --left) {
     if (entry.id > range.last) break;
-    if (range.IsIdle(entry, now_ms)) found.push_back(entry);
+    if (entry.consumer == released || range.IsIdle(entry, now_ms)) found.push_back(entry);
   }
   return found;
 }
@@ -98,19 +100,23 @@ std::vector<PendingEntry> FindInRange(Walk walk, uint64_t left, const PendingRan
 void ReplyRange(CommandContext& ctx, const CollectionView& stream, const StreamGroup& group,
                 const PendingRange& range) {
   std::vector<PendingEntry> found;
+  const uint32_t released = range.least_idle_ms != 0 ? memtable::ReleasedOwner(stream, group.number)
+                                                     : memtable::kNoNumber;
   if (!range.consumer) {
     found = FindInRange(memtable::PendingWalk(stream, group.number, range.first), group.pending,
-                        range, ctx.now_ms);
+                        range, ctx.now_ms, released);
   } else if (const auto consumer = memtable::FindConsumer(stream, group.number, *range.consumer)) {
     found = FindInRange(memtable::ConsumerPendingWalk(stream, *consumer, range.first, range.last),
-                        consumer->pending, range, ctx.now_ms);
+                        consumer->pending, range, ctx.now_ms, released);
   }
   ctx.reply.Array(found.size());
   for (const PendingEntry& entry : found) {
     ctx.reply.Array(4);
     ReplyId(ctx.reply, entry.id);
-    ctx.reply.BulkString(memtable::ConsumerAt(stream, group.number, entry.consumer)->name);
-    ctx.reply.Integer(std::max<int64_t>(ctx.now_ms - entry.delivered_ms, 0));
+    const StreamConsumer owner = *memtable::ConsumerAt(stream, group.number, entry.consumer);
+    const bool is_released = owner.HoldsReleased();
+    ctx.reply.BulkString(is_released ? "" : owner.name);
+    ctx.reply.Integer(is_released ? -1 : std::max<int64_t>(ctx.now_ms - entry.delivered_ms, 0));
     ctx.reply.Integer(static_cast<int64_t>(entry.deliveries));
   }
 }

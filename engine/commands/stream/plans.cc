@@ -38,10 +38,37 @@ void WantFirstEntryAfter(StreamWants& wants, const memtable::TrimPlan& trim) {
   });
 }
 
+void WantPendingOfTrimmed(StreamWants& wants, const memtable::StreamRemoval& removal) {
+  for (const StreamGroup& group : memtable::GroupsOf(wants.view())) {
+    if (group.pending == 0) continue;
+    wants.WalkPending(
+        group, {.first = removal.first, .last = removal.last, .expected = removal.trimmed + 1},
+        [&](const PendingEntry& entry) {
+          wants.Record(RecordKey::Entries(entry.id));
+          wants.Removal(group.number, entry);
+          return true;
+        });
+  }
+}
+
+void WantTrimWithReferences(StreamWants& wants, const TrimArguments& parsed,
+                            const StreamHead& head) {
+  const bool has_groups = wants.AllGroups();
+  if (!wants.FirstEntry() || !has_groups) return;
+  memtable::StreamRemoval removal;
+  const auto find = [&] {
+    removal = memtable::FindTrimmed(wants.view(), head, parsed.trim, parsed.references);
+  };
+  if (!wants.Probe(find, ReadAhead::kForward)) return;
+  if (parsed.references == memtable::References::kDelete && removal.trimmed > 0)
+    WantPendingOfTrimmed(wants, removal);
+}
+
 // `head` has the length that the stream is going to have when it is trimmed.
 void WantTrim(StreamWants& wants, const TrimArguments& parsed, const StreamHead& head,
               ReadAhead ahead) {
   if (head.length <= parsed.trim.max_length.value_or(0)) return;
+  if (parsed.RegardsGroups()) return WantTrimWithReferences(wants, parsed, head);
   if (!wants.Cut(RecordKey::Entries({}), false)) return;
   memtable::TrimPlan trim;
   if (!wants.Probe([&] { trim = memtable::PlanTrim(wants.view(), head, parsed.trim); }, ahead))
@@ -89,6 +116,43 @@ void PlanXDel(PlanContext& plan) {
   }
 }
 
+namespace {
+
+void WantDeletion(StreamWants& wants, const PlanContext& plan, size_t first_option,
+                  const std::optional<StreamGroup>& acknowledging) {
+  const auto options = ParseDelete(plan, first_option);
+  const auto ids = options ? IdArguments(plan, options->first_id, options->ids) : std::nullopt;
+  if (!ids) return;
+  wants.HeadPage();
+  for (const StreamId& id : *ids) {
+    wants.Record(RecordKey::Entries(id));
+    if (acknowledging) wants.Acknowledgement(acknowledging->number, id);
+  }
+  if (options->references == memtable::References::kKeep || !wants.AllGroups()) return;
+  for (const StreamGroup& group : memtable::GroupsOf(wants.view())) {
+    if (group.pending == 0) continue;
+    for (const StreamId& id : *ids) {
+      if (options->references == memtable::References::kDelete) {
+        wants.Acknowledgement(group.number, id);
+      } else {
+        wants.Record(RecordKey::Pending(group.number, id));
+      }
+    }
+  }
+}
+
+}  // namespace
+
+void PlanXDelEx(PlanContext& plan) {
+  StreamWants wants(plan);
+  WantDeletion(wants, plan, 2, std::nullopt);
+}
+
+void PlanXAckDel(PlanContext& plan) {
+  StreamWants wants(plan);
+  if (const auto group = wants.Group(plan.args[2])) WantDeletion(wants, plan, 3, group);
+}
+
 void PlanXSetId(PlanContext& plan) {
   StreamWants wants(plan);
   wants.HeadPage();
@@ -114,8 +178,14 @@ void PlanXRead(PlanContext& plan) {
   const auto parsed = ParseReadArguments(plan, false);
   if (!parsed) return;
   StreamWants wants(plan);
-  wants.LastEntry();
-  const auto id = ParseId(plan.args[plan.key_argument + parsed->streams], IdForm::kPlain);
+  const bool has_last = wants.LastEntry();
+  const std::string_view argument = plan.args[plan.key_argument + parsed->streams];
+  if (AsksForLastEntry(argument)) {
+    const auto last = has_last ? memtable::LastEntryId(plan.view) : std::nullopt;
+    if (last) wants.Entries({.first = *last, .count = parsed->count});
+    return;
+  }
+  const auto id = ParseId(argument, IdForm::kPlain);
   if (!id || id->id >= memtable::HeadOf(plan.view).last_id) return;
   wants.Entries({.first = *id->id.Next(), .count = parsed->count}, ReadAhead::kForward);
 }
@@ -177,7 +247,8 @@ void PlanXInfoStream(PlanContext& plan) {
 void PlanXInfoGroups(PlanContext& plan) {
   StreamWants wants(plan);
   wants.FirstEntry();
-  wants.AllGroups();
+  if (!wants.AllGroups()) return;
+  for (const StreamGroup& group : memtable::GroupsOf(plan.view)) wants.ReleasedOwner(group.number);
 }
 
 void PlanXInfoConsumers(PlanContext& plan) {

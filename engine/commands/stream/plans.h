@@ -8,8 +8,10 @@
 namespace holdfast::commands {
 
 // plans.cc
+void PlanXAckDel(PlanContext& plan);
 void PlanXAdd(PlanContext& plan);
 void PlanXDel(PlanContext& plan);
+void PlanXDelEx(PlanContext& plan);
 void PlanXInfoConsumers(PlanContext& plan);
 void PlanXInfoGroups(PlanContext& plan);
 void PlanXInfoStream(PlanContext& plan);
@@ -28,6 +30,7 @@ void PlanXGroupCreateConsumer(PlanContext& plan);
 void PlanXGroupDelConsumer(PlanContext& plan);
 void PlanXGroupDestroy(PlanContext& plan);
 void PlanXGroupSetId(PlanContext& plan);
+void PlanXNack(PlanContext& plan);
 void PlanXPending(PlanContext& plan);
 void PlanXReadGroup(PlanContext& plan);
 

@@ -101,6 +101,11 @@ std::optional<std::vector<StreamId>> IdsToRead(CommandContext& ctx, const ReadAr
       ids.push_back(memtable::HeadOf(CollectionView(entries[i])).last_id);
       continue;
     }
+    if (AsksForLastEntry(argument)) {
+      const StreamId last = memtable::LastEntryId(CollectionView(entries[i])).value_or(StreamId());
+      ids.push_back(last.Previous().value_or(StreamId()));
+      continue;
+    }
     if (argument == ">") {
       ctx.reply.Error(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
@@ -114,12 +119,14 @@ std::optional<std::vector<StreamId>> IdsToRead(CommandContext& ctx, const ReadAr
   return ids;
 }
 
-// "$" is what it was when the client began to wait.
+// "$" is what it was when the client began to wait, but "+" is the last entry when it is served.
 std::vector<std::string> ArgumentsWith(const CommandContext& ctx, const ReadArguments& parsed,
                                        const std::vector<StreamId>& ids) {
   std::vector<std::string> args(ctx.args.begin(), ctx.args.end());
-  for (size_t i = 0; i < ids.size(); ++i)
-    args[parsed.IdOf(i)] = memtable::StreamIdText(ids[i]).view();
+  for (size_t i = 0; i < ids.size(); ++i) {
+    std::string& id = args[parsed.IdOf(i)];
+    if (!AsksForLastEntry(id)) id = memtable::StreamIdText(ids[i]).view();
+  }
   return args;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/stream/claimable.h"
 #include "engine/commands/stream/ids.h"
 #include "memtable/stream_groups.h"
 
@@ -13,13 +14,30 @@ namespace {
 
 bool IsOption(std::string_view word) {
   return IsToken(word, "group") || IsToken(word, "block") || IsToken(word, "count") ||
-         IsToken(word, "noack");
+         IsToken(word, "noack") || IsToken(word, "claim");
 }
 
 // That follow an option.
 size_t ValuesOf(std::string_view option) {
   if (IsToken(option, "group")) return 2;
-  return IsToken(option, "block") || IsToken(option, "count") ? 1 : 0;
+  return IsToken(option, "block") || IsToken(option, "count") || IsToken(option, "claim") ? 1 : 0;
+}
+
+// Returns the first value of an option in a valid command. The last occurrence counts.
+std::optional<std::string_view> ValueOfReadOption(std::span<const std::string_view> args,
+                                                  std::string_view name) {
+  std::optional<std::string_view> value;
+  for (size_t at = 1; IsOption(args[at]); at += 1 + ValuesOf(args[at])) {
+    if (IsToken(args[at], name)) value = args[at + 1];
+  }
+  return value;
+}
+
+std::optional<ClaimRule> ClaimRuleOf(std::span<const std::string_view> args,
+                                     const keyspace::KeyAccess& access) {
+  const auto idle = ValueOfReadOption(args, "claim");
+  if (!idle) return std::nullopt;
+  return ClaimRule{.least_idle_ms = ParseInteger(*idle).value_or(0), .now_ms = access.due_ms()};
 }
 
 class ReadParser {
@@ -79,7 +97,16 @@ class ReadParser {
     if (!of_group_) {
       Refuse(fmt::format(
           "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.",
-          IsToken(option, "group") ? "GROUP" : "NOACK"));
+          IsToken(option, "group")   ? "GROUP"
+          : IsToken(option, "claim") ? "CLAIM"
+                                     : "NOACK"));
+      return false;
+    }
+    if (IsToken(option, "claim")) {
+      parsed_.claim_idle_ms =
+          reader_.Integer(at + 1, "ERR min-idle-time is not an integer or out of range");
+      if (parsed_.claim_idle_ms >= 0) return true;
+      if (parsed_.claim_idle_ms) Refuse("ERR min-idle-time must be a positive integer");
       return false;
     }
     if (IsToken(option, "noack")) {
@@ -102,6 +129,8 @@ std::optional<ReadArguments> ParseReadArguments(const ArgumentReader& reader, bo
   return ReadParser(reader, of_group).Parse();
 }
 
+bool AsksForLastEntry(std::string_view id) { return UntilNul(id) == "+"; }
+
 bool HasForReader(std::span<const std::string_view> args, keyspace::KeyAccess& access,
                   const keyspace::KeyHandle& key) {
   const memtable::Entry* entry = access.Peek(key);
@@ -110,8 +139,9 @@ bool HasForReader(std::span<const std::string_view> args, keyspace::KeyAccess& a
   const size_t first = FirstStream(args);
   const size_t streams = (args.size() - first) / 2;
   for (size_t i = first; last && i < first + streams; ++i) {
+    if (args[i] != key.name()) continue;
     const auto id = ParseId(args[i + streams], IdForm::kPlain);
-    if (args[i] == key.name() && id && id->id < *last) return true;
+    if (id ? id->id < *last : AsksForLastEntry(args[i + streams])) return true;
   }
   return false;
 }
@@ -120,13 +150,26 @@ bool HasForGroup(std::span<const std::string_view> args, keyspace::KeyAccess& ac
                  const keyspace::KeyHandle& key) {
   const memtable::Entry* entry = access.Peek(key);
   if (entry == nullptr || entry->type() != memtable::ValueType::kStream) return true;
-  size_t at = 1;
-  while (!IsToken(args[at], "group")) at += 1 + ValuesOf(args[at]);
   const memtable::CollectionView stream(entry);
-  const auto group = memtable::FindGroup(stream, args[at + 1]);
+  const auto group = memtable::FindGroup(stream, *ValueOfReadOption(args, "group"));
   if (!group) return true;
   const auto last = memtable::LastEntryId(stream);
-  return last && *last > group->last_id;
+  if (last && *last > group->last_id) return true;
+  const auto rule = ClaimRuleOf(args, access);
+  return rule && !FindClaimable(stream, *group, *rule, 1).empty();
+}
+
+std::optional<int64_t> MsUntilClaimable(const CommandSpec& spec,
+                                        std::span<const std::string_view> args,
+                                        keyspace::KeyAccess& access,
+                                        const keyspace::KeyHandle& key) {
+  const auto rule = spec.ready == HasForGroup ? ClaimRuleOf(args, access) : std::nullopt;
+  const memtable::Entry* entry = rule ? access.Peek(key) : nullptr;
+  if (entry == nullptr || entry->type() != memtable::ValueType::kStream) return std::nullopt;
+  const memtable::CollectionView stream(entry);
+  const auto group = memtable::FindGroup(stream, *ValueOfReadOption(args, "group"));
+  if (!group) return std::nullopt;
+  return IdleEntries(stream, *group, *rule).ms_until_more();
 }
 
 size_t FirstStream(std::span<const std::string_view> args) {

@@ -1,5 +1,6 @@
 // XREADGROUP: new entries for a consumer of a group, or those that he has pending. All is found
-// before anything changes, so that what was found can be answered as it lies there.
+// before anything changes, so that what was found can be answered as it lies there. With CLAIM the
+// streams are changed first, because a stream that is named twice can claim what it has just read.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/stream/claimable.h"
 #include "engine/commands/stream/group_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
@@ -32,6 +34,8 @@ namespace {
 struct Delivery {
   size_t stream = 0;
   bool is_new = false;  // else of what he has pending
+  bool claims = false;  // The reply has the idle time and the delivery count of each entry.
+  std::vector<IdleEntry> claimed;
   std::vector<StreamEntry> entries;
   // Of these entries that have gone keep their id, and nothing else.
   static bool IsThere(const StreamEntry& entry) { return entry.values != nullptr; }
@@ -42,9 +46,8 @@ class GroupRead {
   GroupRead(CommandContext& ctx, const ReadArguments& parsed) : ctx_(ctx), parsed_(parsed) {}
 
   void Run() {
-    if (!FindAll()) return;
-    const bool answered = Answer();
-    for (const Delivery& delivery : deliveries_) Deliver(delivery);
+    if (!CheckAll()) return;
+    const bool answered = parsed_.claim_idle_ms ? DeliverAndAnswer() : AnswerAndDeliver();
     if (!answered && !Waits()) ctx_.reply.NullArray();
   }
 
@@ -60,22 +63,60 @@ class GroupRead {
   std::string_view KeyOf(size_t stream) const { return ctx_.args[parsed_.first_key + stream]; }
 
   // False: an error was answered.
-  bool FindAll() {
-    std::vector<const Entry*> entries(parsed_.streams);
-    std::vector<StreamId> ids(parsed_.streams);
+  bool CheckAll() {
+    entries_.resize(parsed_.streams);
+    ids_.resize(parsed_.streams);
     for (size_t i = 0; i < parsed_.streams; ++i) {
-      if (IsAtHand(i)) entries[i] = ctx_.access.ReadForWrite(ctx_.keys[i]);
+      if (IsAtHand(i)) entries_[i] = ctx_.access.ReadForWrite(ctx_.keys[i]);
     }
     for (size_t i = 0; i < parsed_.streams; ++i) {
       if (!IsAtHand(i)) continue;
-      const auto id = CheckStream(i, entries[i]);
+      const auto id = CheckStream(i, entries_[i]);
       if (!id) return false;
-      ids[i] = *id;
-    }
-    for (size_t i = 0; i < parsed_.streams; ++i) {
-      if (IsAtHand(i)) Find(i, CollectionView(entries[i]), ids[i]);
+      ids_[i] = *id;
     }
     return true;
+  }
+
+  // These two return false if there is nothing to answer.
+  bool AnswerAndDeliver() {
+    for (size_t i = 0; i < parsed_.streams; ++i) {
+      if (IsAtHand(i)) Find(i, CollectionView(entries_[i]), ids_[i], /*claims=*/false);
+    }
+    const bool answered = Answer();
+    for (const Delivery& delivery : deliveries_) Deliver(delivery);
+    return answered;
+  }
+  bool DeliverAndAnswer() {
+    bool claims = true;
+    for (size_t i = 0; i < parsed_.streams; ++i) {
+      if (!IsAtHand(i)) continue;
+      // Redis ignores CLAIM from the first stream on whose history is read.
+      claims &= ids_[i] == memtable::kLastStreamId;
+      Find(i, ViewOf(i), ids_[i], claims);
+      Deliver(deliveries_.back());
+      read_up_to_.clear();
+    }
+    for (Delivery& delivery : deliveries_) FindAgain(delivery);
+    return Answer();
+  }
+
+  CollectionView ViewOf(size_t stream) const {
+    return CollectionView(ctx_.access.Peek(ctx_.keys[stream]));
+  }
+
+  // The changes may have moved the entries in memory.
+  void FindAgain(Delivery& delivery) const {
+    if (delivery.entries.empty()) return;
+    const CollectionView view = ViewOf(delivery.stream);
+    if (delivery.is_new) {
+      const memtable::EntryWalk walk(view, delivery.entries.front().id, memtable::kLastStreamId);
+      delivery.entries = EntriesOf(walk, delivery.entries.size());
+      return;
+    }
+    for (StreamEntry& entry : delivery.entries) {
+      if (Delivery::IsThere(entry)) memtable::EntryWalk(view, entry.id, entry.id).Next(entry);
+    }
   }
 
   // From where on it is read; the last id there is: from the group's on.
@@ -89,23 +130,35 @@ class GroupRead {
     }
     const std::string_view argument = UntilNul(ctx_.args[parsed_.IdOf(stream)]);
     if (argument == ">") return memtable::kLastStreamId;
-    if (argument != "$") return IdArgument(ctx_, parsed_.IdOf(stream));
-    ctx_.reply.Error(
-        "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
-        "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID "
-        "would just return an empty result set.");
+    if (argument != "$" && argument != "+") return IdArgument(ctx_, parsed_.IdOf(stream));
+    ctx_.reply.Error(fmt::format(
+        "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history "
+        "of "
+        "this consumer by specifying a proper ID, or use the > ID to get new messages. The {0} ID "
+        "would just return an empty result set.",
+        argument));
     return std::nullopt;
   }
 
-  void Find(size_t stream, const CollectionView& view, const StreamId& id) {
+  void Find(size_t stream, const CollectionView& view, const StreamId& id, bool claims) {
     const StreamGroup group = *memtable::FindGroup(view, parsed_.group);
-    Delivery delivery{.stream = stream, .is_new = id == memtable::kLastStreamId, .entries = {}};
+    Delivery delivery{.stream = stream,
+                      .is_new = id == memtable::kLastStreamId,
+                      .claims = claims,
+                      .claimed = {},
+                      .entries = {}};
+    if (claims)
+      delivery.claimed =
+          FindClaimable(view, group, {*parsed_.claim_idle_ms, ctx_.now_ms}, parsed_.count);
     if (delivery.is_new) {
       // A stream may be named twice.
       StreamId& last = read_up_to_.try_emplace(KeyOf(stream), group.last_id).first->second;
-      if (const auto next = last.Next(); next && last < memtable::HeadOf(view).last_id) {
+      const bool has_room = parsed_.count == 0 || delivery.claimed.size() < parsed_.count;
+      if (const auto next = last.Next();
+          has_room && next && last < memtable::HeadOf(view).last_id) {
         delivery.entries =
-            EntriesOf(memtable::EntryWalk(view, *next, memtable::kLastStreamId), parsed_.count);
+            EntriesOf(memtable::EntryWalk(view, *next, memtable::kLastStreamId),
+                      parsed_.count == 0 ? 0 : parsed_.count - delivery.claimed.size());
       }
       if (!delivery.entries.empty()) last = delivery.entries.back().id;
     } else {
@@ -151,7 +204,7 @@ class GroupRead {
   // False: there is nothing to answer.
   bool Answer() const {
     const auto is_shown = [](const Delivery& each) {
-      return !each.is_new || !each.entries.empty();
+      return !each.is_new || !each.entries.empty() || !each.claimed.empty();
     };
     const auto shown = static_cast<size_t>(std::ranges::count_if(deliveries_, is_shown));
     if (shown == 0) return false;
@@ -161,10 +214,30 @@ class GroupRead {
       if (!is_shown(delivery)) continue;
       if (pairs) ctx_.reply.Array(2);
       ctx_.reply.BulkString(KeyOf(delivery.stream));
-      ctx_.reply.Array(delivery.entries.size());
+      ctx_.reply.Array(delivery.claimed.size() + delivery.entries.size());
+      if (delivery.claims) {
+        AnswerWithClaims(delivery);
+        continue;
+      }
       for (const StreamEntry& entry : delivery.entries) AnswerEntry(entry);
     }
     return true;
+  }
+  void AnswerWithClaims(const Delivery& delivery) const {
+    const auto answer = [this](const StreamEntry& entry, int64_t idle_ms, uint64_t deliveries) {
+      ctx_.reply.Array(4);
+      ReplyId(ctx_.reply, entry.id);
+      ReplyFields(ctx_.reply, entry);
+      ctx_.reply.Integer(idle_ms);
+      ctx_.reply.Integer(static_cast<int64_t>(deliveries));
+    };
+    const CollectionView view = ViewOf(delivery.stream);
+    for (const IdleEntry& claimed : delivery.claimed) {
+      StreamEntry entry;
+      memtable::EntryWalk(view, claimed.pending.id, claimed.pending.id).Next(entry);
+      answer(entry, claimed.idle_ms, claimed.pending.deliveries);
+    }
+    for (const StreamEntry& entry : delivery.entries) answer(entry, 0, 0);
   }
   void AnswerEntry(const StreamEntry& entry) const {
     if (Delivery::IsThere(entry)) return ReplyEntry(ctx_.reply, entry);
@@ -183,6 +256,10 @@ class GroupRead {
     if (changed.created()) ctx_.Notify(EventClass::kStream, "xgroup-createconsumer", key);
     if (changed.created() && (delivery.entries.empty() || parsed_.acknowledged))
       LogConsumer(ctx_, key.name(), parsed_.group, parsed_.consumer);
+    for (const IdleEntry& claimed : delivery.claimed) {
+      Redeliver(delivery, claimed.pending, changed);
+      changed.SetActive();
+    }
     if (delivery.entries.empty()) return;
     if (delivery.is_new) {
       DeliverNew(delivery, change.view(), changed);
@@ -219,15 +296,20 @@ class GroupRead {
     for (const StreamEntry& entry : delivery.entries) {
       if (!Delivery::IsThere(entry)) continue;
       const auto waits = memtable::FindPending(change.view(), changed.group().number, entry.id);
-      if (!waits) continue;
-      changed.Take(entry.id, ctx_.now_ms, waits->deliveries + 1);
-      LogPending(ctx_, KeyOf(delivery.stream), parsed_.group, parsed_.consumer, {&entry.id, 1},
-                 ctx_.now_ms, waits->deliveries + 1);
+      if (waits) Redeliver(delivery, *waits, changed);
     }
+  }
+
+  void Redeliver(const Delivery& delivery, const PendingEntry& entry, GroupChange& changed) {
+    changed.Take(entry.id, ctx_.now_ms, entry.NextDeliveries());
+    LogPending(ctx_, KeyOf(delivery.stream), parsed_.group, parsed_.consumer, {&entry.id, 1},
+               ctx_.now_ms, entry.NextDeliveries());
   }
 
   CommandContext& ctx_;
   const ReadArguments& parsed_;
+  std::vector<const Entry*> entries_;  // They are void after the first change.
+  std::vector<StreamId> ids_;
   std::vector<Delivery> deliveries_;
   std::unordered_map<std::string_view, StreamId> read_up_to_;
 };

@@ -105,6 +105,11 @@ bool StreamWants::AllConsumers(uint32_t group) {
   return Records({RecordKey::Consumer(group, 0), RecordKey::Consumer(group + 1, 0)});
 }
 
+uint32_t StreamWants::ReleasedOwner(uint32_t group) {
+  if (!Record(RecordKey::ConsumerName(group, memtable::kReleasedName))) return memtable::kNoNumber;
+  return memtable::ReleasedOwner(view_, group);
+}
+
 // ---- pending entries
 
 bool StreamWants::IndexEnds(const StreamConsumer& consumer) {
@@ -127,6 +132,11 @@ void StreamWants::Transfer(const PendingEntry& entry, const StreamConsumer& take
 void StreamWants::Removal(uint32_t group, const PendingEntry& entry) {
   PageBefore(RecordKey::Pending(group, entry.id));
   Release(group, entry);
+}
+
+void StreamWants::Acknowledgement(uint32_t group, const memtable::StreamId& id) {
+  if (!Record(RecordKey::Pending(group, id))) return;
+  if (const auto entry = memtable::FindPending(view_, group, id)) Removal(group, *entry);
 }
 
 bool StreamWants::WalkPending(const StreamGroup& group, const PendingSearch& search,

@@ -72,6 +72,7 @@ class StreamWants {
   // returns the consumer that would be added.
   std::optional<memtable::StreamConsumer> ConsumerOrRoom(uint32_t group, std::string_view name);
   bool AllConsumers(uint32_t group);
+  uint32_t ReleasedOwner(uint32_t group);
   // Wants the consumer that has this pending entry.
   bool Owner(uint32_t group, const memtable::PendingEntry& entry) {
     return Record(memtable::RecordKey::Consumer(group, entry.consumer));
@@ -86,6 +87,8 @@ class StreamWants {
   // record in the group's list must be in memory.
   void Transfer(const memtable::PendingEntry& entry, const memtable::StreamConsumer& taker);
   void Removal(uint32_t group, const memtable::PendingEntry& entry);
+  // Wants what it takes to erase the pending entry with this ID, if there is one.
+  void Acknowledgement(uint32_t group, const memtable::StreamId& id);
   // Calls `visit` for each pending entry of the search until it returns false, or until a page is
   // missing. `visit` may ask for other pages.
   bool WalkPending(const memtable::StreamGroup& group, const PendingSearch& search,

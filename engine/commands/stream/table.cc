@@ -11,6 +11,14 @@ namespace {
 
 namespace arguments = stream_arguments;
 
+constexpr KeySpec kXackdelKeys[] = {
+    {.flags = kKeyRW | kKeyUpdate | kKeyDelete, .need = Need::kValue},
+};
+
+constexpr KeySpec kIdempotenceKeys[] = {
+    {.flags = kKeyRW | kKeyUpdate, .need = Need::kExistence},
+};
+
 constexpr KeySpec kXaddKeys[] = {
     {.flags = kKeyRW | kKeyUpdate, .need = Need::kValue, .notes = "Trimming removes entries"},
 };
@@ -22,6 +30,7 @@ constexpr std::string_view kXaddTips[] = {
 constexpr HistoryNote kXaddHistory[] = {
     {"6.2.0", "Added the options `NOMKSTREAM`, `MINID` and `LIMIT`."},
     {"7.0.0", "Accepts IDs of the form `<ms>-*`."},
+    {"8.2.0", "Added the options `KEEPREF`, `DELREF` and `ACKED`."},
 };
 
 constexpr HistoryNote kXautoclaimHistory[] = {
@@ -241,6 +250,7 @@ constexpr HistoryNote kXsetidHistory[] = {
 
 constexpr HistoryNote kXtrimHistory[] = {
     {"6.2.0", "Added the options `MINID` and `LIMIT`."},
+    {"8.2.0", "Added the options `KEEPREF`, `DELREF` and `ACKED`."},
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -258,6 +268,21 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(1) for each entry given.",
      .keys = row_parts::kUpdates,
      .arguments = arguments::kXackArguments},
+    {.name = "xackdel",
+     .arity = -6,
+     .flags = kWrite | kFast | kFrees,
+     .acl = kAclStream,
+     .group = Group::kStream,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = XAckDel,
+     .plan = PlanXAckDel,
+     .summary = "Acknowledges pending entries of a group and removes them from the stream.",
+     .since = "8.2.0",
+     .complexity = "O(1) for each entry given. With DELREF or ACKED it is O(G), where G is the "
+                   "number of groups.",
+     .keys = kXackdelKeys,
+     .arguments = arguments::kXackdelArguments},
     {.name = "xadd",
      .arity = -5,
      .flags = kWrite | kDenyOom | kFast,
@@ -290,6 +315,20 @@ constexpr CommandSpec kCommands[] = {
      .arguments = arguments::kXautoclaimArguments,
      .tips = kXaddTips,
      .history = kXautoclaimHistory},
+    {.name = "xcfgset",
+     .arity = -2,
+     .flags = kWrite | kFast,
+     .acl = kAclStream,
+     .group = Group::kStream,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = XIdempotence,
+     .summary = "Configures the idempotent producers of a stream. They are not supported, so the "
+                "command is refused, and is ignored in a log.",
+     .since = "8.6.0",
+     .complexity = "O(1)",
+     .keys = kIdempotenceKeys,
+     .arguments = arguments::kXcfgsetArguments},
     {.name = "xclaim",
      .arity = -6,
      .flags = kWrite | kFast,
@@ -320,6 +359,22 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(1) for each entry given.",
      .keys = row_parts::kDeletesFrom,
      .arguments = arguments::kXdelArguments},
+    {.name = "xdelex",
+     .arity = -5,
+     .flags = kWrite | kFast | kFrees,
+     .acl = kAclStream,
+     .group = Group::kStream,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = XDelEx,
+     .plan = PlanXDelEx,
+     .summary = "Removes entries from a stream, with a choice of how to treat the groups that "
+                "refer to them.",
+     .since = "8.2.0",
+     .complexity = "O(1) for each entry given. With DELREF or ACKED it is O(G), where G is the "
+                   "number of groups.",
+     .keys = row_parts::kDeletesFrom,
+     .arguments = arguments::kXdelexArguments},
     {.name = "xgroup",
      .arity = -2,
      .group = Group::kStream,
@@ -327,6 +382,20 @@ constexpr CommandSpec kCommands[] = {
      .since = "5.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kXgroupSubcommands},
+    {.name = "xidmprecord",
+     .arity = 5,
+     .flags = kWrite | kDenyOom | kFast,
+     .acl = kAclStream,
+     .group = Group::kStream,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = XIdempotence,
+     .summary = "Records the message of an idempotent producer. Such producers are not supported, "
+                "so the command is refused, and is ignored in a log.",
+     .since = "8.6.2",
+     .complexity = "O(1)",
+     .keys = kIdempotenceKeys,
+     .arguments = arguments::kXidmprecordArguments},
     {.name = "xinfo",
      .arity = -2,
      .group = Group::kStream,
@@ -346,6 +415,21 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(1)",
      .keys = row_parts::kMeasures,
      .arguments = row_parts::kKeyArgument},
+    {.name = "xnack",
+     .arity = -7,
+     .flags = kWrite | kFast,
+     .acl = kAclStream,
+     .group = Group::kStream,
+     .locking = Locking::kKeys,
+     .log_rule = LogRule::kEffects,
+     .handler = XNack,
+     .plan = PlanXNack,
+     .summary =
+         "Releases pending entries from their consumers, so that others can claim them at once.",
+     .since = "8.8.0",
+     .complexity = "O(1) for each entry given.",
+     .keys = row_parts::kUpdates,
+     .arguments = arguments::kXnackArguments},
     {.name = "xpending",
      .arity = -3,
      .flags = kReadonly,
@@ -404,7 +488,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns new entries, or its own pending entries, to a consumer in a group. With "
                 "BLOCK, waits for new entries.",
      .since = "5.0.0",
-     .complexity = "O(M) for each stream, where M is the number of entries returned.",
+     .complexity = "O(M) for each stream, where M is the number of entries returned. CLAIM also "
+                   "examines each pending entry of the group.",
      .keys = kXreadgroupKeys,
      .ready = HasForGroup,
      .arguments = arguments::kXreadgroupArguments},

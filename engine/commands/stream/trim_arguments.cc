@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/stream/options.h"
 #include "engine/config/config.h"
+#include "holdfast/check.h"
 #include "holdfast/number.h"
 
 namespace holdfast::commands {
@@ -33,6 +35,14 @@ class TrimParser {
         if (!ParseLimit()) return std::nullopt;
       } else if (adds_ && IsToken(option, "nomkstream")) {
         parsed_.only_existing = true;
+      } else if (const auto references = ReferencesOption(option);
+                 references && !parsed_.has_references) {
+        parsed_.references = *references;
+        parsed_.has_references = true;
+      } else if (const size_t values = ValuesOfProducerOption(option); values > 0) {
+        if (!reader_.replaying()) return Refuse(kNoIdempotence);
+        parsed_.idempotent = true;
+        at_ += values;
       } else if (adds_) {
         parsed_.given_id = ParseId(option, IdForm::kOfEntry);
         if (parsed_.given_id) break;
@@ -50,6 +60,12 @@ class TrimParser {
   std::nullopt_t Refuse(std::string_view error) {
     reader_.Refuse(error);
     return std::nullopt;
+  }
+
+  // Returns 0 unless the option is IDMP or IDMPAUTO, and its values follow.
+  size_t ValuesOfProducerOption(std::string_view option) const {
+    const size_t values = IsToken(option, "idmp") ? 2 : IsToken(option, "idmpauto") ? 1 : 0;
+    return adds_ && at_ + values < reader_.args().size() ? values : 0;
   }
 
   bool ParseThreshold(bool by_length) {
@@ -144,10 +160,26 @@ std::optional<TrimArguments> ParseTrimArguments(const ArgumentReader& reader, bo
   return parsed;
 }
 
+void LogPlainAdd(const CommandContext& ctx, const TrimArguments& parsed, std::string_view id) {
+  if (ctx.access.log() == nullptr) return;
+  std::vector<std::string_view> command = {"XADD", ctx.args[1], id};
+  const auto fields = ctx.args.subspan(parsed.id + 1);
+  command.insert(command.end(), fields.begin(), fields.end());
+  ctx.LogEffect(command);
+}
+
 void LogWithResult(CommandContext& ctx, const TrimArguments& parsed,
                    const memtable::StreamHead& head, const memtable::CollectionView& stream,
                    std::string_view id) {
   if (ctx.access.log() == nullptr) return;
+  HF_DCHECK(!parsed.RegardsGroups());
+  if (parsed.HasNewOptions()) {
+    if (!id.empty()) LogPlainAdd(ctx, parsed, id);
+    if (parsed.trims)
+      ctx.LogEffect(
+          {"XTRIM", ctx.args[1], "MAXLEN", IntegerText(static_cast<int64_t>(head.length)).view()});
+    return;
+  }
   const bool roughly = parsed.trims && parsed.trim.whole_blocks;
   if (!roughly) return id.empty() ? ctx.LogEffect(ctx.args) : LogWithId(ctx, parsed.id, id);
   std::vector<std::string_view> command(ctx.args.begin(), ctx.args.end());

@@ -221,7 +221,7 @@ TEST_F(StreamTest, HowFarAGroupIs) {
   EXPECT_EQ(progress(), R"("entries-read": 6, "lag": 0}])");
   Run("XGROUP SETID s g 3 ENTRIESREAD 3");
   Run("XTRIM s MAXLEN 1");
-  EXPECT_EQ(progress(), R"("entries-read": 3, "lag": nil}])");
+  EXPECT_EQ(progress(), R"("entries-read": 3, "lag": 1}])");
   Run("XADD s 7 n 7");
   Run("XREADGROUP GROUP g a COUNT 1 STREAMS s >");  // what was trimmed ahead counts as read
   EXPECT_EQ(progress(), R"("entries-read": 6, "lag": 1}])");

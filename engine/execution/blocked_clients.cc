@@ -5,8 +5,10 @@
 #include <thread>
 #include <utility>
 
+#include "engine/commands/stream/read_arguments.h"
 #include "engine/execution/invoke.h"
 #include "engine/execution/reject.h"
+#include "engine/execution/timed_retry.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -27,6 +29,20 @@ bool IsReady(const DeferredCommand& waiter, std::span<const std::string_view> ar
   if (ready != nullptr) return ready(args, access, key);
   const memtable::Entry* found = access.Peek(key);
   return found != nullptr && found->type() == waiter.awaited_type();
+}
+
+// The caller holds the locks of all keys that the waiter waits for, and none has anything for it.
+void ScheduleTimedRetry(ThreadState& thread, DeferredCommand& waiter,
+                        std::span<const std::string_view> args, KeyAccess& access) {
+  if (waiter.entry().spec->ready == nullptr) return;
+  const int64_t now_ns = thread.core.clock().MonotonicNs();
+  int64_t retry_ns = commands::WaitState::kNoDeadline;
+  for (const KeyName& key : waiter.awaited()) {
+    const auto wait_ms = commands::MsUntilClaimable(*waiter.entry().spec, args, access,
+                                                    thread.keyspace.Handle(key.database, key.key));
+    if (wait_ms) retry_ns = std::min(retry_ns, commands::Blocking::EndOf(*wait_ms, now_ns));
+  }
+  RetryTimeNs(waiter) = retry_ns;
 }
 
 // BLPOP removes what it gets, so the order of its waiters matters. XREAD does not.
@@ -63,6 +79,7 @@ void BlockedClients::Block(const commands::CommandContext& context) {
                                .ticket = thread_.keyspace.NextTicket(),
                                .until_gone = request.until_gone};
   session.deferred->WaitFor(request, place, thread_.core.clock().MonotonicNs());
+  ScheduleTimedRetry(thread_, *session.deferred, context.args, context.access);
   for (const KeyHandle& key : request.keys) {
     HF_DCHECK(context.locks.Holds(*key.shard));
     key.shard->waiters.Add(key.database, key.name(), place, session.deferred);
@@ -82,6 +99,7 @@ bool BlockedClients::Resume(Session& session, KeyAccess& access, LockedShards& l
   const bool ready = std::ranges::any_of(waiter->awaited(), [&](const KeyName& key) {
     return IsReady(*waiter, args, access, thread_.keyspace.Handle(key.database, key.key));
   });
+  if (!ready) ScheduleTimedRetry(thread_, *waiter, args, access);
   if (!ready || !waiter->Claim()) return false;
   session.deferred.reset();
   Remove(session, *waiter, locks);

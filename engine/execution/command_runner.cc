@@ -10,6 +10,7 @@
 #include "engine/execution/park.h"
 #include "engine/execution/script_turns.h"
 #include "engine/execution/serve_overdue.h"
+#include "engine/execution/timed_retry.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -47,7 +48,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   keyspace::KeyAccess access(thread.keyspace, AccessFor(thread, session));
   if (session.deferred != nullptr && !committer_.blocked().Resume(session, access, locks))
       [[unlikely]]
-    return Park(thread.core, session, WaitReason::kKeys, session.deferred->until_ns());
+    return Park(thread.core, session, WaitReason::kKeys, WakeTimeNs(*session.deferred));
   const bool is_step = thread.script.running();
   CommandContext context =
       MakeContext(thread, session, *command.entry, args, reply, keys, access, locks);
@@ -69,7 +70,7 @@ Outcome CommandRunner::LockAndRun(Session& session, const PreparedCommand& comma
   }
   if (context.wait) [[unlikely]] {
     committer_.blocked().Block(context);
-    return Park(thread.core, session, WaitReason::kKeys, session.deferred->until_ns());
+    return Park(thread.core, session, WaitReason::kKeys, WakeTimeNs(*session.deferred));
   }
   if (context.last_answer) [[unlikely]] {
     locks.Release();

@@ -1,9 +1,11 @@
 #include "engine/execution/deferred_command.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/transaction/handlers.h"
+#include "engine/execution/timed_retry.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
 
@@ -84,11 +86,19 @@ void DeferredCommand::TryAgain() {
 void DeferredCommand::Await(Clock& clock) {
   constexpr std::chrono::hours kLongest{1};  // then its caller looks around, and waits on
   std::unique_lock lock(mutex_);
-  const std::chrono::nanoseconds left(until_ns_ - clock.MonotonicNs());
+  const int64_t wake_ns = waits() ? WakeTimeNs(*this) : until_ns_;
+  const std::chrono::nanoseconds left(wake_ns - clock.MonotonicNs());
   const bool told = told_.wait_for(lock, std::min<std::chrono::nanoseconds>(left, kLongest),
                                    [this] { return Done() || MustTry(); });
-  // Whatever the store's clock says: it may stand still.
-  if (!told && left <= kLongest) until_ns_ = 0;
+  if (told || left > kLongest) return;
+  // The time has passed, even if the store's clock stands still.
+  if (wake_ns == until_ns_) {
+    until_ns_ = 0;
+    return;
+  }
+  RetryTimeNs(*this) = 0;
+  if (until_ns_ != commands::Blocking::kForever)
+    until_ns_ -= std::max<int64_t>(wake_ns - clock.MonotonicNs(), 0);
 }
 
 bool DeferredCommand::Unblock(std::string_view error) {

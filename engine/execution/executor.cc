@@ -15,6 +15,7 @@
 #include "engine/execution/park.h"
 #include "engine/execution/reject.h"
 #include "engine/execution/reply_sinks.h"
+#include "engine/execution/timed_retry.h"
 #include "engine/session/tracking.h"
 #include "holdfast/check.h"
 
@@ -188,6 +189,7 @@ Outcome Executor::ContinueDeferred(Session& session, const PreparedCommand& comm
   const std::shared_ptr<DeferredCommand> deferred = session.deferred;
   if (!NeedsScriptLock(*command.entry)) thread_.script.Release();
   WaitReason reason = deferred->waits() ? WaitReason::kKeys : WaitReason::kOtherThread;
+  if (deferred->waits()) NoteRetryTime(*deferred, thread_.core.clock().MonotonicNs());
   if (!deferred->Done() && deferred->MustTry()) {
     reason = admission_.AdmitResumed(session, command);
     if (reason == WaitReason::kNone) {
@@ -207,7 +209,7 @@ Outcome Executor::ContinueDeferred(Session& session, const PreparedCommand& comm
   }
   if (!deferred->waits()) return Park(thread_.core, session, reason);
   if (thread_.core.clock().MonotonicNs() < deferred->until_ns() || !deferred->Claim())
-    return Park(thread_.core, session, reason, deferred->until_ns());
+    return Park(thread_.core, session, reason, WakeTimeNs(*deferred));
   DropDeferred(session);
   reply.NullArray();
   return Outcome::kReplied;

@@ -141,7 +141,9 @@ STREAM = templates(
         XAUTOCLAIM key group consumer 0 pending COUNT few; XGROUP SETID key group id;
         XGROUP CREATECONSUMER key group consumer; XGROUP DELCONSUMER key group consumer;
         XGROUP CREATE key extra id; XGROUP DESTROY key extra; XSETID key new_id;
-        XREAD COUNT few STREAMS key other id id""",
+        XREAD COUNT few STREAMS key other id id; XREAD STREAMS key +;
+        XDELEX key DELREF IDS 2 id pending; XACKDEL key group ACKED IDS 2 pending pending;
+        XNACK key group FAIL IDS 2 pending id FORCE; XTRIM key DELREF MAXLEN most""",
     whole="""XRANGE key id + COUNT many; XREADGROUP GROUP extra c COUNT many STREAMS key >;
         XREADGROUP GROUP group consumer COUNT many NOACK STREAMS key >""")
 
@@ -149,7 +151,9 @@ STREAM = templates(
 TIMED_STREAM = [template._replace(stamped=True) for template in STREAM + templates(
     many="""XPENDING key group id + few; XPENDING key group IDLE soon - + few consumer;
         XINFO CONSUMERS key group; XINFO STREAM key FULL COUNT few;
-        XCLAIM key group consumer soon pending; XAUTOCLAIM key group consumer soon 0 COUNT few""")]
+        XCLAIM key group consumer soon pending; XAUTOCLAIM key group consumer soon 0 COUNT few""",
+    whole="""XREADGROUP GROUP group consumer CLAIM soon COUNT few STREAMS key >;
+        XTRIM key ACKED MINID early_id""")]
 
 STRING = templates(
     element="""SETBIT key bit_offset bit; GETBIT key bit_offset; STRLEN key; APPEND key text;

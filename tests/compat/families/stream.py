@@ -133,6 +133,9 @@ def unsafe(args):
     return name == b"XSETID" and len(args) > 2 and len(args[2]) < 4
 
 
+# newer_stream_grammar.py builds its commands from these.
+known_id, next_id, trim = _id, _next_id, _trim
+
 WEIGHT = 24
 COMMANDS = {
     "XACK": (6, lambda v: [_key(v), v.pick(GROUPS), _id(v), _id(v)]),

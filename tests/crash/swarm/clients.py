@@ -141,3 +141,28 @@ def tracking(round_):
         return any(marker in (message[2] or ()) for message in listener.replies[2:])
     if not wait_until(announced, server.bound_s):
         raise Finding("messages", "the change of a tracked key was not announced")
+
+
+RELEASE = b"""redis.call('DEL', KEYS[1])
+redis.call('XGROUP', 'CREATE', KEYS[1], 'g', '0', 'MKSTREAM')
+for id = 1, 3 do redis.call('XADD', KEYS[1], id, 'f', 'v') end
+redis.call('XREADGROUP', 'GROUP', 'g', 'a', 'STREAMS', KEYS[1], '>')
+return redis.call('XNACK', KEYS[1], 'g', 'FAIL', 'IDS', 2, 3, 1)"""
+CLAIM = b"""if redis.call('EXISTS', KEYS[1]) == 0 then return {} end
+local read = redis.call('XREADGROUP', 'GROUP', 'g', 'b', 'CLAIM', 9999999, 'STREAMS', KEYS[1], '>')
+local first, second = read[1][2][1][1], read[1][2][2][1]
+local deleted = redis.call('XACKDEL', KEYS[1], 'g', 'ACKED', 'IDS', 2, first, second)
+return {first, second, deleted, redis.call('XLEN', KEYS[1]), redis.call('DEL', KEYS[1])}"""
+
+
+@disturbance("released jobs")
+def released_jobs(round_):
+    """Jobs that were released before the round are claimed after it, in the order of their release.
+    A full server may refuse the scripts, and the key may be dropped meanwhile."""
+    queue = SCRATCH + b"released:%d" % next(round_.life.traffic.counter)
+    excuses = round_.refusals
+    released = accepted("XNACK", round_.server.command("EVAL", RELEASE, 1, queue), *excuses)
+    yield
+    reply = round_.server.command("EVAL", CLAIM, 1, queue) if released else []
+    if accepted("CLAIM", reply, *excuses) and reply not in ([], [b"3-0", b"1-0", [1, 1], 1, 1]):
+        raise Finding("reply", "released jobs were claimed as %s" % short(reply))

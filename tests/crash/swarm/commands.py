@@ -298,6 +298,36 @@ def xtrim(target):
 
 
 @command("stream", "stream")
+def xtrim_with_references(target):
+    """The streams of the model have no groups that could hold an entry back."""
+    keep = max(1, target.type.entries(target.shape) - 2)
+    references = target.rng.choice([b"KEEPREF", b"DELREF", b"ACKED"])
+    return target.change((b"XTRIM", target.name, references, b"MAXLEN", b"%d" % keep),
+                         lambda old: (max(0, len(old) - keep), old[-keep:]))
+
+
+@command("stream", "stream")
+def xdelex(target):
+    """The IDs are among those that were handed out last, so some of them may be in this stream."""
+    newest = next(target.counter)
+    ids = [b"%d-0" % number for number in range(max(0, newest - 40), newest + 1, 2)]
+    references = target.rng.choice([b"KEEPREF", b"DELREF", b"ACKED"])
+
+    def update(old):
+        present = {entry[0] for entry in old}
+        return ([1 if each in present else -1 for each in ids],
+                tuple(entry for entry in old if entry[0] not in ids))
+    args = (b"XDELEX", target.name, references, b"IDS", b"%d" % len(ids), *ids)
+    return target.change(args, update)
+
+
+@command("stream", "stream")
+def xread_last(target):
+    return target.read((b"XREAD", b"STREAMS", target.name, b"+"),
+                       lambda value: [[target.name, [value[-1]]]] if value else None)
+
+
+@command("stream", "stream")
 def xrevrange(target):
     return target.read((b"XREVRANGE", target.name, b"+", b"-", b"COUNT", b"2"),
                        lambda value: list(value[:-3:-1]))

@@ -32,6 +32,8 @@ HF_SHOW(StreamEntries, v.key, v.entries)
 HF_SHOW(ClaimedEntries, v.next_start, v.entries, v.deleted_ids)
 HF_SHOW(ClaimedIds, v.next_start, v.ids, v.deleted_ids)
 HF_SHOW(PendingSummary, v.count, v.lowest_id, v.highest_id, v.consumers)
+HF_SHOW(DeliveredEntry, v.id, v.fields, v.idle_ms, v.earlier_deliveries)
+HF_SHOW(DeliveredEntries, v.key, v.entries)
 HF_SHOW(PendingEntry, v.id, v.consumer, v.idle_ms, v.deliveries)
 HF_SHOW(StreamInfo, v.length, v.last_generated_id, v.max_deleted_entry_id, v.entries_added,
         v.recorded_first_entry_id, v.groups, v.first_entry, v.last_entry)
@@ -447,6 +449,28 @@ TEST_P(TypedFunctionsTest, ConsumerGroups) {
   Expect(XGroupDelConsumer("s", "g", "cy"), "2");
   Expect(XGroupSetId("s", "g", "1-0", 1), "XGROUP SETID s g 1-0 ENTRIESREAD 1", "done");
   Expect(XGroupDestroy("s", "g"), "true");
+}
+
+TEST_P(TypedFunctionsTest, ReleasesAndDeletionsInGroups) {
+  for (const char* id : {"1-0", "2-0", "3-0", "4-0"}) Do(std::string("XADD s ") + id + " f v");
+  Do("XGROUP CREATE s g 0");
+  Do("XREADGROUP GROUP g ann COUNT 3 STREAMS s >");
+  Expect(XNack("s", "g", NackMode::kFail, {"2-0", "9-0"}, {.retry_count = 5, .force = true}),
+         "XNACK s g FAIL IDS 2 2-0 9-0 RETRYCOUNT 5 FORCE", "1");
+  Expect(XReadGroupClaim("g", "bob", 1s, {{"s", ">"}}),
+         "XREADGROUP GROUP g bob CLAIM 1000 STREAMS s >",
+         "[(s [(2-0 [f=v] 1700000000000 5) (4-0 [f=v] 0 0)])]");
+  Expect(XDelEx("s", {"1-0", "2-0"}, References::kAcknowledged), "XDELEX s ACKED IDS 2 1-0 2-0",
+         "[2 2]");
+  Expect(XAckDel("s", "g", {"1-0", "9-0"}), "XACKDEL s g IDS 2 1-0 9-0", "[1 -1]");
+  Expect(XTrim("s", Trim::MaxLen(1), References::kDelete), "XTRIM s MAXLEN 1 DELREF", "2");
+  Expect(XPending("s", "g"), "(1 4-0 4-0 [bob=1])");
+  Expect(XNack("s", "g", NackMode::kSilent, {"4-0"}), "XNACK s g SILENT IDS 1 4-0", "1");
+  Expect(XNack("s", "g", NackMode::kFatal, {"4-0"}), "XNACK s g FATAL IDS 1 4-0", "1");
+  Expect(XAdd("s", {{"f", "v"}},
+              {.id = "5-0", .trim = Trim::MaxLen(0), .references = References::kAcknowledged}),
+         "XADD s ACKED MAXLEN 0 5-0 f v", "5-0");
+  Expect(XDelEx("s", {"4-0"}, References::kKeep), "XDELEX s IDS 1 4-0", "[1]");
 }
 
 TEST_P(TypedFunctionsTest, Scripts) {

@@ -6,6 +6,7 @@
 
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
+#include "engine/command_trial.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/core/cluster_role.h"
 #include "engine/execution/applier.h"
@@ -20,6 +21,7 @@
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/process_host.h"
+#include "engine/replication/store_replication.h"
 #include "engine/start_advice.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
@@ -181,6 +183,7 @@ Status Store::MakeExecution() {
   persistence_->Attach(*execution_, hot_listing_.get());
   modules_ = std::make_unique<LoadedModules>(*execution_);
   services_.modules = modules_.get();
+  MakeReplication();
   return {};
 }
 
@@ -205,7 +208,9 @@ Status Store::RecoverData() {
   execution_->Start([this] { SampleFigures(); });  // for INFO; nothing is deleted while loading
   FollowConfig();
   HF_TRY_STATUS(persistence_->Recover());
+  replication_->Prepare();
   core_.set_loading(false);
+  replication_->Start();
   persistence_->LogPolicyChanged();  // it may have changed after the log was opened
   if (keyspace().budget().AboveHigh(0)) execution_->eviction_cycle().Wake();
   if (const std::string list = persistence_->directory().HotListPath(); !list.empty())
@@ -221,11 +226,6 @@ void Store::FollowConfig() {
   subscriptions_.push_back(
       config().AfterChange({"stop-writes-on-bgsave-error", "save", "max-disk", "max-disk-policy"},
                            [this](const config::Config&) { persistence_->disk_guard().Follow(); }));
-  subscriptions_.push_back(
-      config().AfterChange({"min-replicas-to-write", "min-replicas-max-lag", "replicaof",
-                            "replica-read-only", "replica-serve-stale-data"},
-                           [this](const config::Config&) { FollowReplication(); }));
-  FollowReplication();
   subscriptions_.push_back(
       config().AfterChange({"compaction-rate-limit"}, [this](const config::Config& now) {
         if (cold_tier_ != nullptr)
@@ -260,31 +260,18 @@ void Store::FollowConfig() {
       [this](const config::Config&) { FollowMemoryConfig(true); }));
 }
 
-// There is no replication so far: no store has replicas, and one that is told to be a replica stays
-// one whose primary cannot be reached. Whoever relies on such a setting gets what redis-server does
-// then. By the opening thread, then inside CONFIG SET and REPLICAOF, which take turns.
-void Store::FollowReplication() {
-  const config::Config& now = config();
-  const std::string primary = now.Text("replicaof");
-  const bool is_replica = !primary.empty();
-  const bool wants_replicas =
-      now.Integer("min-replicas-to-write") > 0 && now.Integer("min-replicas-max-lag") > 0;
-  WriteVerdict& verdict = core_.write_verdict();
-  verdict.Set(WriteVerdict::kLacksReplicas,
-              wants_replicas && !is_replica && core_.role() == nullptr);
-  verdict.Set(WriteVerdict::kReadOnlyReplica, is_replica && now.Bool("replica-read-only"));
-  verdict.Set(WriteVerdict::kLacksPrimary, is_replica && !now.Bool("replica-serve-stale-data"));
-  if (primary == primary_) return;
-  primary_ = primary;
-  if (!is_replica)
-    return core_.Report(LogLevel::kNotice, "replicaof: this store is a primary again");
-  core_.Report(
-      LogLevel::kWarning,
-      fmt::format("replicaof {}: there is no replication yet. This store acts as a replica that "
-                  "cannot reach its primary: clients can read its data, but writes are refused "
-                  "(replica-read-only). Use REPLICAOF NO ONE to make it a primary",
-                  primary));
-  LetWaitersOfKeysGo();
+void Store::MakeReplication() {
+  const auto make_screen = [this]() -> aof::CommandScreen {
+    const auto trial = std::make_shared<CommandTrial>(core_.file_system());
+    return
+        [trial, screen = trial->Screen()](std::span<const std::string_view> args,
+                                          bool of_preamble) { return screen(args, of_preamble); };
+  };
+  replication_ = std::make_unique<StoreReplication>(
+      *execution_, *persistence_,
+      StoreReplication::Callbacks{.became_replica = [this] { LetWaitersOfKeysGo(); },
+                                  .make_screen = make_screen});
+  services_.replication = replication_.get();
 }
 
 // As redis-server does: nobody will fill the keys that they wait for.
@@ -310,6 +297,10 @@ void Store::EndScripts() {
 Status Store::Close() {
   subscriptions_.clear();
   if (persistence_ != nullptr) persistence_->LetWaitersGo();
+  if (replication_ != nullptr) {
+    EndScripts();  // A thread of the replication may be waiting for the script lock.
+    replication_->Stop();
+  }
   if (warm_up_ != nullptr) warm_up_->Stop();
   if (execution_ != nullptr) execution_->Stop();
   Status closed = persistence_ != nullptr ? persistence_->Close() : Status{};
@@ -387,6 +378,7 @@ void Store::SampleFigures() {
   SettleBudgetShares();
   statistics().NoteOverLimit(keyspace().budget().AboveLimit(0), now_ns);
   persistence_->disk_guard().Look();
+  replication_->Tick();
   LimitReaders(keyspace(), core_.clients(), config().Integer("tracking-table-max-keys"),
                static_cast<uint64_t>(now_ns));
   if (cold_tier_ != nullptr) cold_tier_->FollowSpills(now_ns);

@@ -23,6 +23,7 @@ class HotListing;
 class LoadedModules;
 class ProcessHost;
 class StorePersistence;
+class StoreReplication;
 class WarmUp;
 
 class Store {
@@ -72,7 +73,7 @@ class Store {
   void FollowMemoryConfig(bool has_entries);
   void SettleBudgetShares();
   void FollowEventClasses();
-  void FollowReplication();
+  void MakeReplication();
   void TellTimeForRanks();
   // Rates and the memory peak, for INFO; the background thread calls it every 100 ms or oftener.
   void SampleFigures();
@@ -86,9 +87,9 @@ class Store {
   commands::Services services_;
   std::unique_ptr<Execution> execution_;
   std::unique_ptr<LoadedModules> modules_;
+  std::unique_ptr<StoreReplication> replication_;
   std::optional<keyspace::Keyspace::Looking> looking_;  // while somebody wants to hear of new keys
   std::vector<config::Subscription> subscriptions_;
-  std::string primary_;  // "host port", if this is a replica; whoever is inside CONFIG SET
   std::atomic<bool> limit_changed_{false};  // since SettleBudgetShares last ran
   int64_t memory_sampled_ns_ = 0;           // the background thread's
 };

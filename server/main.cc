@@ -39,6 +39,7 @@
 #include "server/cluster/files/node_directory.h"
 #include "server/crash_report.h"
 #include "server/net/server.h"
+#include "server/net/tls_dialer.h"
 #include "server/node_service.h"
 #include "server/process/file_limit.h"
 #include "server/process/pid_file.h"
@@ -325,6 +326,8 @@ int main(int argc, char** argv) {
   Supervisor supervisor(config, log);
   if (config.Bool("daemonize") && !supervisor.present()) Daemonize();
   if (auto fit = Announce(config, files, log); !fit) return Fail(log, config, fit.error());
+  holdfast::server::TlsDialer dialer(config);
+  parts.dialer = &dialer;
   parts.logger = &log;
   parts.lock_patience = kLockPatience;
   parts.supervised = supervisor.name();

@@ -329,6 +329,7 @@ class Checker {
       exporter_.reset();
       return {};
     }
+    HF_CHECK((exporter_ != nullptr) != (tools_.rdb_export != nullptr));
     if (exporter_ != nullptr) {
       HF_TRY_STATUS(exporter_->Finish());
     } else if (HF_TRY(tools_.rdb_export->Finish())) {
@@ -344,8 +345,7 @@ class Checker {
             ? "hash fields have expiration times, so the file has Valkey's RDB version 80: Redis "
               "and Valkey before version 9 will refuse it (see --rdb-format)"
             : "hash fields have expiration times, so the file has Redis's RDB version 12: Redis "
-              "7.0 "
-              "and 7.2 and Valkey will refuse it (see --rdb-format)";
+              "7.0 and 7.2 and Valkey will refuse it (see --rdb-format)";
     if (options_.json) return console_.PrintError(line);
     console_.Print(line);
   }

@@ -34,6 +34,11 @@ std::optional<FieldTimeArgument> FindFieldTime(std::span<const std::string_view>
 
 }  // namespace
 
+bool HasDistantFieldTime(std::span<const std::string_view> args) {
+  const auto time = FindFieldTime(args);
+  return time && ParseInteger(args[time->index]).value_or(0) > time->latest;
+}
+
 void AppendRequestForRedis(std::string& out, std::span<const std::string_view> args) {
   const auto time = FindFieldTime(args);
   HF_DCHECK(!time || time->index < args.size());

@@ -54,6 +54,7 @@ class Functions;
 class Host;
 class Modules;
 class Persistence;
+class Replication;
 class ScriptControl;
 class Scripts;
 class Statistics;
@@ -93,6 +94,7 @@ struct Services {
   ScriptControl* script_control = nullptr;
   Functions* functions = nullptr;
   Modules* modules = nullptr;
+  Replication* replication = nullptr;
   ClusterNode* cluster = nullptr;  // null in a standalone store
   int64_t started_ms = 0;          // of the monotonic clock
   std::string run_id;              // 40 hex digits, new at each start

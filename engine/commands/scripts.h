@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "holdfast/result.h"
+
 namespace holdfast {
 class ReplySink;
 }
@@ -19,6 +21,7 @@ class ReplySink;
 namespace holdfast::commands {
 
 struct CommandContext;
+struct Session;
 
 inline constexpr std::string_view kNoScriptText = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -53,6 +56,16 @@ class Scripts {
   virtual bool LeaveToOthers() = 0;
   // A command that the program has added (added_command.h).
   virtual void CallAdded(CommandContext& ctx) = 0;
+
+  // The remaining functions serve a built-in command that runs in steps, such as MIGRATE. Its
+  // handler has called LeaveToOthers.
+  // Runs a command by its original name, without asking for permissions. Returns the text of a
+  // string or an integer, or nothing for a null. The message of an error is the reply.
+  virtual Result<std::optional<std::string>> Step(Session& session,
+                                                  std::span<const std::string_view> args) = 0;
+  // Waits until the log covers all that the steps have seen. Returns false after `timeout_ms`.
+  virtual bool AwaitLog(int64_t timeout_ms) = 0;
+  virtual bool StoreIsClosing() const = 0;
 };
 
 // What the newest script has left behind.

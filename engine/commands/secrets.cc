@@ -15,16 +15,6 @@ void Hide(size_t first, size_t end, std::vector<size_t>& hidden) {
   for (; first < end; ++first) hidden.push_back(first);
 }
 
-// MIGRATE host port key database timeout [COPY] [REPLACE] [AUTH password | AUTH2 user password]
-// [KEYS key ...]
-void SecretsOfMigrate(std::span<const std::string_view> args, std::vector<size_t>& hidden) {
-  for (size_t i = 6; i < args.size() && !IsToken(args[i], "keys"); ++i) {
-    const size_t secrets = IsToken(args[i], "auth") ? 1 : IsToken(args[i], "auth2") ? 2 : 0;
-    Hide(i + 1, std::min(i + 1 + secrets, args.size()), hidden);
-    i += secrets;
-  }
-}
-
 std::span<const std::string_view> WithoutHidden(std::span<const std::string_view> args,
                                                 std::span<const size_t> hidden,
                                                 std::vector<std::string_view>& shown) {
@@ -38,6 +28,16 @@ std::span<const std::string_view> WithoutHidden(std::span<const std::string_view
 // ACL SETUSER user rule ...: Redis hides the user's name too.
 void SecretsOfAclSetUser(std::span<const std::string_view> args, std::vector<size_t>& hidden) {
   Hide(2, args.size(), hidden);
+}
+
+// MIGRATE host port key database timeout [COPY] [REPLACE] [AUTH password | AUTH2 user password]
+// [KEYS key ...]
+void SecretsOfMigrate(std::span<const std::string_view> args, std::vector<size_t>& hidden) {
+  for (size_t i = 6; i < args.size() && !IsToken(args[i], "keys"); ++i) {
+    const size_t secrets = IsToken(args[i], "auth") ? 1 : IsToken(args[i], "auth2") ? 2 : 0;
+    Hide(i + 1, std::min(i + 1 + secrets, args.size()), hidden);
+    i += secrets;
+  }
 }
 
 void SecretsOfAuth(std::span<const std::string_view> args, std::vector<size_t>& hidden) {

@@ -26,7 +26,8 @@ inline constexpr ConfigSection kSections[] = {
     {"hash-max-listpack-entries", "Encodings"},
     {"slowlog-log-slower-than", "Monitoring"},
     {"busy-reply-threshold", "Scripts"},
-    {"replicaof", "Replication", "Replication is not implemented."},
+    {"replicaof", "Replication",
+     "A full synchronization starts at once, and always goes through a temporary file."},
     {"cluster-enabled", "Cluster",
      "It belongs to Redis Cluster's gossip protocol, which Holdfast's cluster does not use."},
     {"tls-port", "TLS"},
@@ -38,7 +39,6 @@ struct WithoutEffect {
   std::string_view why;
 };
 
-inline constexpr std::string_view kNoOutgoing = "The server makes no outgoing connections.";
 inline constexpr std::string_view kNoSyslog =
     "The server logs to `logfile` or standard output, not to syslog.";
 inline constexpr std::string_view kNoTitle = "The server does not change its process title.";
@@ -46,7 +46,8 @@ inline constexpr std::string_view kNoReport =
     "After a crash, the server logs a report and terminates with the original signal.";
 inline constexpr std::string_view kNoBinding = "Threads run on any CPU that the process may use.";
 inline constexpr std::string_view kRedisTests = "These exist only for Redis's own tests.";
-inline constexpr std::string_view kNoRdb = "The server does not write RDB files.";
+inline constexpr std::string_view kNoRdb =
+    "A snapshot is not an RDB file. Those that are sent or exported always have a checksum.";
 inline constexpr std::string_view kFreedLater = "Large values are always freed in the background.";
 inline constexpr std::string_view kNoDefragmentation = "The server does not defragment memory.";
 inline constexpr std::string_view kOwnPace = "Background tasks schedule themselves.";
@@ -54,14 +55,14 @@ inline constexpr std::string_view kOwnPace = "Background tasks schedule themselv
 inline constexpr WithoutEffect kWithoutEffect[] = {
     {"io-threads-do-reads", "I/O threads always handle reads."},
     {"socket-mark-id", "The server does not mark sockets."},
-    {"bind-source-addr", kNoOutgoing},
+    {"bind-source-addr", "The system chooses the address of outgoing connections."},
     {"syslog-enabled", kNoSyslog},
     {"syslog-ident", kNoSyslog},
     {"syslog-facility", kNoSyslog},
     {"always-show-logo", "The server has no logo."},
     {"set-proc-title", kNoTitle},
     {"proc-title-template", kNoTitle},
-    {"shutdown-timeout", "There are no replicas to wait for."},
+    {"shutdown-timeout", "A shutdown does not wait for replicas. Use WAIT before it."},
     {"crash-memcheck-enabled", kNoReport},
     {"use-exit-on-panic", kNoReport},
     {"watchdog-period", "There is no watchdog. Use SLOWLOG and LATENCY to find slow commands."},
@@ -101,12 +102,10 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"active-expire-effort", kOwnPace},
     {"list-compress-depth", "Lists are not compressed."},
     {"lua-enable-deprecated-api", "The deprecated Lua functions are not available."},
-    {"propagation-error-behavior", "Replication is not implemented."},
-    {"tls-client-cert-file", kNoOutgoing},
-    {"tls-client-key-file", kNoOutgoing},
-    {"tls-client-key-file-pass", kNoOutgoing},
-    {"tls-replication", "Replication is not implemented."},
-    {"tls-cluster", "Nodes always use TLS among themselves."},
+    {"propagation-error-behavior", "A command that fails on a replica always stops the link."},
+    {"replica-lazy-flush", "The old data is always freed in the background."},
+    {"replica-ignore-disk-write-errors", "A replica always waits until its log can be written."},
+    {"repl-disable-tcp-nodelay", "The stream is always sent within a millisecond."},
 };
 
 constexpr const ConfigSection& SectionOf(size_t row) {

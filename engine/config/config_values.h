@@ -132,6 +132,8 @@ inline constexpr EnumName kPropagationErrorNames[] = {
     {"ignore", 0}, {"panic", 1}, {"panic-on-replicas", 2}};
 inline constexpr EnumName kDisklessLoadNames[] = {
     {"disabled", 0}, {"on-empty-db", 1}, {"swapdb", 2}};
+enum class FieldExpiryFormat : uint8_t { kAuto, kRedis, kValkey };
+inline constexpr EnumName kFieldExpiryNames[] = {{"auto", 0}, {"redis", 1}, {"valkey", 2}};
 inline constexpr EnumName kSanitizeNames[] = {{"no", 0}, {"yes", 1}, {"clients", 2}};
 inline constexpr EnumName kTlsAuthClientsNames[] = {{"no", 0}, {"yes", 1}, {"optional", 2}};
 inline constexpr EnumName kTlsUserNames[] = {{"off", 0}, {"CN", 1}, {"URI", 2}};

@@ -154,7 +154,9 @@ ListText ParseReplicaOf(Words words) {
   }
   const auto port = ParseLoosely(words[1]);
   if (!port || *port < 0 || *port > kMaxPort) return Refuse("Invalid master port");
-  if (words[0].empty() || !IsAddress(words[0])) return Refuse("Invalid master host");
+  constexpr size_t kMostHostBytes = 255;
+  if (words[0].empty() || words[0].size() > kMostHostBytes || !IsAddress(words[0]))
+    return Refuse("Invalid master host");
   return fmt::format("{} {}", words[0], *port);
 }
 

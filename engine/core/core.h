@@ -26,7 +26,13 @@
 
 namespace holdfast {
 
+class ChangeFeed;
 class ClusterRole;
+class PositionKeeper;
+
+namespace commands {
+class Dialer;
+}
 
 // What a store is made of; all outlive it.
 struct StoreParts {
@@ -43,11 +49,14 @@ struct StoreParts {
   std::string_view supervised = "no";
   // It is null in a standalone store. In a cluster, the node keeps the log and replays it.
   ClusterRole* role = nullptr;
+  // If it is null, the store opens no connections, so REPLICAOF and MIGRATE reach no server.
+  commands::Dialer* dialer = nullptr;
 };
 
 class Core {
  public:
-  explicit Core(const StoreParts& parts) : parts_(parts) {}
+  explicit Core(const StoreParts& parts);
+  ~Core();
   Core(const Core&) = delete;
   Core& operator=(const Core&) = delete;
 
@@ -67,6 +76,8 @@ class Core {
   pubsub::Registry& pubsub() { return pubsub_; }
   LogDoor& log() { return log_; }
   const LogDoor& log() const { return log_; }
+  ChangeFeed& feed() { return *feed_; }
+  PositionKeeper& position() { return *position_; }
   SharedEvictionRules& eviction_rules() { return eviction_rules_; }
   WriteVerdict& write_verdict() { return write_verdict_; }
 
@@ -116,6 +127,8 @@ class Core {
   pubsub::Registry pubsub_;
   std::unique_ptr<keyspace::Keyspace> keyspace_;
   LogDoor log_;
+  std::unique_ptr<ChangeFeed> feed_;
+  std::unique_ptr<PositionKeeper> position_;
   SharedEvictionRules eviction_rules_;
   WriteVerdict write_verdict_;
   std::atomic<bool> loading_{false};

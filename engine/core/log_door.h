@@ -37,6 +37,9 @@ class LogDoor {
   // runs: who holds a shard's lock sees one answer until it lets go.
   aof::LogFront* active() const { return active_.load(std::memory_order_acquire); }
   void set_active(aof::LogFront* writer) { active_.store(writer, std::memory_order_release); }
+  // Whether changes also go to the ChangeFeed. It is turned on like the log, and off at any time.
+  bool feeds_replicas() const { return feeds_replicas_.load(std::memory_order_relaxed); }
+  void set_feeds_replicas(bool feeds) { feeds_replicas_.store(feeds, std::memory_order_relaxed); }
 
   // ---- before a write takes its locks
   // Nothing hinders any write.
@@ -93,6 +96,7 @@ class LogDoor {
 
   std::atomic<aof::LogFront*> writer_{nullptr};
   std::atomic<aof::LogFront*> active_{nullptr};
+  std::atomic<bool> feeds_replicas_{false};
   std::atomic<uint64_t> reserve_{0};
   std::atomic<bool> congested_{false};
   uint64_t configured_ring_bytes_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/core/change_feed.h"
 #include "engine/core/core.h"
 #include "holdfast/check.h"
 
@@ -30,9 +31,10 @@ WakeRule WakeRuleFor(Core& core, WaitReason reason) {
     case WaitReason::kColdKeys:
     case WaitReason::kKeys:
     case WaitReason::kOtherThread:
-    case WaitReason::kReplicas:
     case WaitReason::kForwarded:
       return {};
+    case WaitReason::kReplicas:
+      return {.signal = &core.feed().progress()};
     case WaitReason::kLogSync:
       return {.signal = &core.log().progress(), .probe_interval_ns = kSlow};
     case WaitReason::kLogBacklog:

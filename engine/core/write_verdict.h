@@ -19,20 +19,26 @@ class WriteVerdict {
     kLacksReplicas = 8,
     kReadOnlyReplica = 16,
     kLacksPrimary = 32,
+    kIncomplete = 64,
+    kHasPrimary = 128,  // This alone refuses nothing.
   };
   void Set(Reason reason, bool holds);
 
-  bool StopsWrites() const { return reasons_.load(std::memory_order_relaxed) != 0; }
+  bool StopsWrites() const {
+    return (reasons_.load(std::memory_order_relaxed) & ~kHasPrimary) != 0;
+  }
   // Writes are refused until a snapshot is made.
   bool AwaitsSnapshot() const {
     return (reasons_.load(std::memory_order_relaxed) & (kSnapshotsFail | kSnapshotsLackRoom)) != 0;
   }
-  // Only its primary changes it, by time as well: no key expires by itself.
-  bool IsReadOnlyReplica() const {
-    return (reasons_.load(std::memory_order_relaxed) & kReadOnlyReplica) != 0;
-  }
+  // No key of a replica expires by itself, because the primary may have given it a longer life.
+  bool HasPrimary() const { return (reasons_.load(std::memory_order_relaxed) & kHasPrimary) != 0; }
   // A replica that shows no data while it has no link to its primary.
   bool HidesData() const { return (reasons_.load(std::memory_order_relaxed) & kLacksPrimary) != 0; }
+  // A full synchronization has replaced only a part of the data, so commands get LOADING.
+  bool IsIncomplete() const {
+    return (reasons_.load(std::memory_order_relaxed) & kIncomplete) != 0;
+  }
   struct Effects {
     bool writes = false;
     bool grows = false;  // may let the data grow

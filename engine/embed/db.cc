@@ -188,7 +188,8 @@ Status EmbeddedParts::Prepare(const Options& options) {
             .random = options.random != nullptr ? options.random : &random_,
             .file_system = options.file_system != nullptr ? options.file_system : &file_system_,
             .logger = logger_ ? &*logger_ : nullptr,
-            .in_memory = directory.empty()};
+            .in_memory = directory.empty(),
+            .dialer = &dialer_};
   return {};
 }
 

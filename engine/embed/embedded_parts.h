@@ -11,6 +11,7 @@
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/core/escaping_logger.h"
+#include "engine/replication/tcp_dialer.h"
 #include "engine/system_clock.h"
 #include "holdfast/options.h"
 #include "holdfast/result.h"
@@ -39,6 +40,7 @@ class EmbeddedParts {
   SystemClock clock_;
   SystemRandom random_;
   aof::PosixFileSystem file_system_;
+  TcpDialer dialer_;
   config::Config config_;
   StoreParts parts_;
 };

@@ -38,6 +38,13 @@ bool ShowsData(const Session& session, const CommandEntry& entry) {
                  [](const CommandEntry& part) { return !part.Has(commands::kStale); });
 }
 
+// REPLICAOF is the way out if the primary does not come back to complete the data.
+bool NeedsWholeData(const Session& session, const CommandEntry& entry) {
+  return AnyPart(session, entry, [](const CommandEntry& part) {
+    return !part.Has(commands::kLoading) && !IsReplicaOf(part);
+  });
+}
+
 // Whether a script adds data is not known before it runs.
 bool MayAddData(const Session& session, const CommandEntry& entry) {
   return AnyPart(session, entry, [](const CommandEntry& part) {
@@ -168,6 +175,8 @@ inline bool Admission::RejectIfUnavailable(Session& session, const PreparedComma
   if (verdict.HidesData() && ShowsData(session, entry)) [[unlikely]]
     return reject(WriteVerdict::kHidesDataText);
   if (thread_.batch.loading() && !entry.Has(commands::kLoading)) [[unlikely]]
+    return reject(commands::kLoadingText);
+  if (verdict.IsIncomplete() && NeedsWholeData(session, entry)) [[unlikely]]
     return reject(commands::kLoadingText);
   return false;
 }

@@ -15,7 +15,7 @@ constexpr std::string_view kTrackingCommands[] = {"client|tracking", "client|cac
 Route RouteOfOne(const commands::CommandEntry& entry) {
   using commands::Group;
   const commands::CommandSpec& spec = *entry.spec;
-  if (entry.Has(commands::kWrite)) return Route::kLeader;
+  if (entry.Has(commands::kWrite) || IsReplicaOf(entry)) return Route::kLeader;
   if (entry.Has(commands::kReadonly)) return Route::kRead;
   if (spec.name.ends_with("|help")) return Route::kAnyNode;
   switch (spec.group) {

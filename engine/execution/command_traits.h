@@ -22,6 +22,10 @@ inline bool NeedsScriptLock(const commands::CommandEntry& entry) {
   return entry.spec->locking == commands::Locking::kScript;
 }
 
+inline bool IsReplicaOf(const commands::CommandEntry& entry) {
+  return entry.spec->name == "replicaof" || entry.spec->name == "slaveof";
+}
+
 // Applies `test` to the command, or for EXEC to each queued command until it holds for one.
 template <typename Test>
 bool AnyPart(const commands::Session& session, const commands::CommandEntry& entry, Test test) {

@@ -54,9 +54,11 @@ void ExpireCycle::Loop() {
     core_.keyspace().FreeDiscarded();
     if (!active_.load(std::memory_order_relaxed) || core_.loading()) continue;
     // What a replica has expires when its primary says so.
-    if (core_.write_verdict().IsReadOnlyReplica()) continue;
+    if (core_.write_verdict().HasPrimary()) continue;
     writer.thread.BeginTurn();
-    pause = Round(writer) > kKeysPerLook ? kBusyPause : kPause;
+    // CLIENT PAUSE promises that the data and the replication offset stand still.
+    const size_t deleted = writer.thread.batch.paused() ? 0 : Round(writer);
+    pause = deleted > kKeysPerLook ? kBusyPause : kPause;
     writer.thread.EndTurn();  // however the round ended: nobody else flushes what it appended
   }
 }
@@ -130,7 +132,7 @@ size_t ExpireCycle::Round(BackgroundWriter& writer) {
   for (keyspace::Shard& shard : core_.keyspace().shards()) {
     CollectDue(shard, writer.thread.batch.now_ms());
     for (Due& due : due_) {
-      if (!core_.log().AdmitsDeletes()) return deleted;
+      if (!core_.log().AdmitsDeletes() || writer.thread.batch.paused()) return deleted;
       const int64_t left_ns = started_ns + kRoundBudgetNs - core_.clock().MonotonicNs();
       deleted += Delete(writer, shard, due, left_ns);
     }

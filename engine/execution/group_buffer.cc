@@ -4,10 +4,14 @@
 
 #include "aof/format/request_parser.h"
 #include "aof/write/log_front.h"
+#include "engine/core/change_feed.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
 namespace holdfast {
+
+GroupBuffer::GroupBuffer() = default;
+GroupBuffer::~GroupBuffer() = default;
 
 void GroupBuffer::Select(std::string& out, int database) {
   const IntegerText number(database);
@@ -24,6 +28,7 @@ CountedBlock* GroupBuffer::BlockOf(std::string_view argument) const {
 }
 
 void GroupBuffer::Encode(std::span<const std::string_view> command) {
+  if (for_replicas_) features_ |= FeaturesOfCommand(command);
   if (blocks_.empty()) [[likely]]
     return aof::AppendRequest(body_, command);
   const auto header = [this](char kind, size_t value) {
@@ -68,12 +73,21 @@ void GroupBuffer::Record(int database, std::span<const std::string_view> command
 void GroupBuffer::RecordBefore(int database, std::span<const std::string_view> command) {
   if (transaction_) return Record(database, command);
   if (database != 0) Select(before_, database);
+  const size_t offset = before_.size();
   aof::AppendRequest(before_, command);
+  if (for_replicas_) earlier_.push_back({offset, before_.size() - offset, database});
   if (database != 0) Select(before_, 0);
+}
+
+void GroupBuffer::RecordForReplicas(std::span<const std::string_view> command) {
+  if (!for_replicas_) return;
+  aof::AppendRequest(messages_, command);
+  ++message_count_;
 }
 
 // Puts what surrounds the body into wrapped_ (before it) and body_ (behind it).
 void GroupBuffer::Wrap() {
+  const size_t body_bytes = body_.size();
   wrapped_ = before_;
   if (first_database_ != 0) Select(wrapped_, first_database_);
   const bool several = count_ > 1 || transaction_;
@@ -84,6 +98,7 @@ void GroupBuffer::Wrap() {
     aof::AppendRequest(body_, exec);
   }
   if (first_database_ != 0 || database_ != 0) Select(body_, 0);
+  wrapping_bytes_ = body_.size() - body_bytes;
 }
 
 aof::LogPosition GroupBuffer::AppendTo(aof::LogFront& log, aof::LogSlot& slot) {
@@ -110,7 +125,43 @@ aof::LogPosition GroupBuffer::AppendTo(aof::LogFront& log, aof::LogSlot& slot) {
   return log.Append(slot, parts);
 }
 
+void GroupBuffer::AppendTo(ChangeFeed& feed, aof::LogPosition position) {
+  HF_DCHECK(for_replicas_);
+  const uint64_t commands = earlier_.size() + count_ + message_count_;
+  if (commands == 0) return;
+  EncodePending();
+  feed_parts_.clear();
+  for (const EarlierCommand& command : earlier_) {
+    feed_parts_.push_back({.bytes = std::string_view(before_).substr(command.offset, command.size),
+                           .database = command.database});
+  }
+  if (count_ > 0) {
+    const std::string_view body(body_.data(), body_.size() - wrapping_bytes_);
+    feed_parts_.push_back({.bytes = {}, .database = first_database_});
+    size_t done = 0;
+    for (const Reference& reference : references_) {
+      feed_parts_.push_back({.bytes = body.substr(done, reference.offset - done)});
+      feed_parts_.push_back({.bytes = reference.block->view()});
+      done = reference.offset;
+    }
+    feed_parts_.push_back({.bytes = body.substr(done), .database_after = database_});
+  }
+  if (message_count_ > 0) feed_parts_.push_back({.bytes = messages_});
+  feed.Append({.parts = feed_parts_,
+               .commands = commands,
+               .features = features_,
+               .log_position = position});
+}
+
 void GroupBuffer::Clear() {
+  if (for_replicas_) [[unlikely]] {
+    for_replicas_ = false;
+    features_ = 0;
+    earlier_.clear();
+    messages_.clear();
+    message_count_ = 0;
+  }
+  wrapping_bytes_ = 0;
   request_ = {};
   blocks_ = {};
   count_ = 0;
@@ -124,7 +175,7 @@ void GroupBuffer::Clear() {
 void GroupBuffer::GiveBackLongBuffers() {
   constexpr size_t kKeptBytes = 256 << 10;
   HF_CHECK(Empty());
-  for (std::string* buffer : {&before_, &body_, &wrapped_}) {
+  for (std::string* buffer : {&before_, &body_, &wrapped_, &messages_}) {
     if (buffer->capacity() > kKeptBytes) std::string().swap(*buffer);
   }
 }

@@ -19,10 +19,17 @@ class LogFront;
 
 namespace holdfast {
 
+class ChangeFeed;
+struct FeedPart;
+
 class GroupBuffer final : public keyspace::ChangeLog {
  public:
+  GroupBuffer();
+  ~GroupBuffer() override;
+
   void Record(int database, std::span<const std::string_view> command) override;
   void RecordBefore(int database, std::span<const std::string_view> command) override;
+  void RecordForReplicas(std::span<const std::string_view> command) override;
 
   // The request itself is what is recorded. `args` stay as they are until AppendTo: alone in its
   // group, it is encoded into the log's ring without a stop here.
@@ -33,10 +40,17 @@ class GroupBuffer final : public keyspace::ChangeLog {
   // A transaction is logged as MULTI ... EXEC even if it made one change only.
   void set_transaction(bool transaction) { transaction_ = transaction; }
 
+  // It is set before anything is recorded, if the group is also going to be sent to replicas.
+  void set_for_replicas() { for_replicas_ = true; }
+  bool for_replicas() const { return for_replicas_; }
+
   bool Empty() const { return count_ == 0 && before_.empty(); }
   // Appends everything to the log, under the locks of all keys concerned; returns the position
   // behind it. Not to be called when Empty.
   aof::LogPosition AppendTo(aof::LogFront& log, aof::LogSlot& slot);
+  // Appends everything to the replication stream, in the form that Redis sends. It follows AppendTo
+  // if the log is on.
+  void AppendTo(ChangeFeed& feed, aof::LogPosition position);
   void Clear();
   // Between turns: what a long group took is not kept.
   void GiveBackLongBuffers();
@@ -45,6 +59,12 @@ class GroupBuffer final : public keyspace::ChangeLog {
   struct Reference {
     size_t offset;  // in body_
     CountedBlock* block;
+  };
+  // A command in `before_`, without the SELECTs around it.
+  struct EarlierCommand {
+    size_t offset;
+    size_t size;
+    int database;
   };
   void Encode(std::span<const std::string_view> command);
   void EncodePending();
@@ -59,9 +79,17 @@ class GroupBuffer final : public keyspace::ChangeLog {
   std::vector<Reference> references_;
   std::span<const BlockRef> blocks_;
   uint64_t count_ = 0;
+  size_t wrapping_bytes_ = 0;  // Wrap has added so many to the end of `body_`.
   int first_database_ = 0;
   int database_ = 0;
   bool transaction_ = false;
+  // The remaining members are used only while there are replicas.
+  bool for_replicas_ = false;
+  uint8_t features_ = 0;  // These are the bits of StreamFeature.
+  std::vector<EarlierCommand> earlier_;
+  std::string messages_;
+  uint64_t message_count_ = 0;
+  std::vector<FeedPart> feed_parts_;
 };
 
 }  // namespace holdfast

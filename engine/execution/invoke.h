@@ -16,16 +16,16 @@ namespace holdfast {
 
 // How the store's own work, such as expiry and eviction, accesses keys. The keys are locked.
 inline keyspace::AccessOptions OwnAccess(ThreadState& thread) {
-  return {
-      .now_ms = thread.batch.now_ms(),
-      .log = thread.log.ChangeLog(),
-      .rule = &thread.batch.access_rule(),
-      .random = &thread.batch.eviction_random(),
-      .observer = &thread.notifier,
-      .events = thread.notifier.BeginEvents(),
-      .all_cached = !thread.core.clients().prefixes().Empty(),
-      .keeps_expired = thread.core.write_verdict().IsReadOnlyReplica() || thread.role.only_reads(),
-      .due_keys = thread.role.due_keys()};
+  const bool has_primary = thread.core.write_verdict().HasPrimary();
+  return {.now_ms = thread.batch.now_ms(),
+          .log = thread.log.ChangeLog(),
+          .rule = &thread.batch.access_rule(),
+          .random = &thread.batch.eviction_random(),
+          .observer = &thread.notifier,
+          .events = thread.notifier.BeginEvents(),
+          .all_cached = !thread.core.clients().prefixes().Empty(),
+          .keeps_expired = has_primary || thread.role.only_reads(),
+          .due_keys = has_primary ? nullptr : thread.role.due_keys()};
 }
 
 // How the commands of a session access keys. The keys are locked.

@@ -299,7 +299,8 @@ ExpiryResult KeyRemover::Expire(KeyHandle key, std::optional<keyspace::SpaceId> 
   const Lookup lookup = LockWithHeader(key, space, /*only_cold=*/false, locks);
   ExpiryResult result =
       lookup == Lookup::kUnreadable ? ExpiryResult::kUnreadable : ExpiryResult::kNotDue;
-  if (lookup == Lookup::kLocked && !thread_.role.TryLead()) {
+  if (lookup == Lookup::kLocked &&
+      (thread_.core.write_verdict().HasPrimary() || !thread_.role.TryLead())) {
     if (IsDue(key)) result = ExpiryResult::kUnreadable;
   } else if (lookup == Lookup::kLocked) {
     KeyAccess access(thread_.keyspace, OwnAccess(thread_));

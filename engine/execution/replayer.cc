@@ -4,6 +4,7 @@
 
 #include "engine/execution/command_traits.h"
 #include "engine/execution/invoke.h"
+#include "engine/execution/lock_loaded.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/execution/script_turns.h"
 #include "holdfast/check.h"
@@ -59,17 +60,7 @@ Status Replayer::LockAndReplay(int database, const PreparedCommand& command, Uni
   if (NeedsScriptLock(*command.entry)) [[unlikely]]
     return ReplayLibraryCommand(database, command, logged_ms);
   LockedShards locks(thread.keyspace);
-  std::span<const KeyHandle> keys;
-  do {
-    keys = thread.locker.Lock(database, command, command.args, locks);
-    if (!KeyLoader::MayBeCold(keys) || Overwrites(thread.keyspace, command) ||
-        KeyLoader::AllHot(*command.entry, keys)) [[likely]]
-      break;
-    thread.loader.ClearWanted();
-    thread.loader.WantKeysOf(database, *command.entry, command.args);
-    HF_TRY_STATUS(thread.loader.FetchInPlace(locks));
-  } while (locks.HoldsNothing());
-  if (thread.script.running()) thread.script.Mark(locks);
+  const std::span<const KeyHandle> keys = HF_TRY(LockLoaded(thread, database, command, locks));
   Status replayed = ReplayLocked(database, command, logged_ms, keys, locks);
   locks.Release();
   thread.loader.Unpin();

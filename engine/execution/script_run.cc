@@ -1,12 +1,15 @@
 #include "engine/execution/script_run.h"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/reject.h"
+#include "engine/execution/reply_sinks.h"
 #include "engine/script/machine.h"
 #include "engine/session/client_state.h"
 #include "holdfast/check.h"
@@ -18,6 +21,21 @@ using commands::CommandEntry;
 namespace {
 
 constexpr int64_t kQuickNs = 200'000;
+
+// Keeps a reply that is a string, an integer, a null or an error.
+class ScalarSink final : public DiscardSink {
+ public:
+  void BulkString(std::string_view bytes) override { reply_ = std::string(bytes); }
+  void Integer(int64_t value) override { reply_ = std::to_string(value); }
+  Result<std::optional<std::string>> Take() { return std::move(reply_); }
+
+ private:
+  void WriteError(std::string_view text) override {
+    reply_ = MakeError(ErrorCode::kUnavailable, std::string(text));
+  }
+
+  Result<std::optional<std::string>> reply_;
+};
 
 // Of what scripts may not call: it neither waits nor looks at the store as a whole.
 bool IsHarmless(const CommandEntry& entry, std::span<const std::string_view> args) {
@@ -312,6 +330,30 @@ void ScriptRun::CallAdded(commands::CommandContext& ctx) {
   added.Run(ctx, *this);
   turns_.End();
   session_.log_position = std::max(session_.log_position, inside_->log_position);
+}
+
+Result<std::optional<std::string>> ScriptRun::Step(commands::Session& session,
+                                                   std::span<const std::string_view> args) {
+  const CommandEntry* entry = thread_.core.table().ResolveOriginal(args);
+  HF_CHECK(entry != nullptr && !thread_.script.abortable());
+  ScalarSink reply;
+  HF_CHECK(runner_.RunStep(session, *entry, args, reply) == Outcome::kReplied);
+  return reply.Take();
+}
+
+// It polls, because a leader that steps down needs the script lock before it ends other waits.
+bool ScriptRun::AwaitLog(int64_t timeout_ms) {
+  LogDoor& log = thread_.core.log();
+  if (log.active() == nullptr) return true;
+  const uint64_t position = log.active()->tail();
+  log.FlushTurn();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  while (log.Covered() < position) {
+    if (log.GivenUp() || turns_.Stopping() || std::chrono::steady_clock::now() >= deadline)
+      return false;
+    std::this_thread::sleep_for(std::chrono::microseconds(100));
+  }
+  return true;
 }
 
 // Of a script, or of another one: a part of what that does.

@@ -52,6 +52,10 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   void Flush() override { turns_.machine().FlushScripts(); }
   bool LeaveToOthers() override { return must_move_ = thread_.script.abortable(); }
   void CallAdded(commands::CommandContext& ctx) override;
+  Result<std::optional<std::string>> Step(commands::Session& session,
+                                          std::span<const std::string_view> args) override;
+  bool AwaitLog(int64_t timeout_ms) override;
+  bool StoreIsClosing() const override { return turns_.Stopping(); }
 
  private:
   // script::Host

@@ -15,6 +15,8 @@ class ChangeLog {
   virtual void Record(int database, std::span<const std::string_view> command) = 0;
   // A group of its own that comes before the execution's group: an expired key's DEL.
   virtual void RecordBefore(int database, std::span<const std::string_view> command) = 0;
+  // A command that changes no data but that replicas must run, such as PUBLISH.
+  virtual void RecordForReplicas(std::span<const std::string_view> /*command*/) {}
 };
 
 }  // namespace holdfast::keyspace

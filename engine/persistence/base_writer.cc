@@ -4,6 +4,7 @@
 
 #include "aof/format/crc32c.h"
 #include "aof/format/frame.h"
+#include "engine/core/primary_position.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "memtable/rdb/filling_command.h"
@@ -75,6 +76,16 @@ void BaseWriter::AddLibraries(std::span<const std::shared_ptr<const std::string>
     buffer_.Add(command, 0);
   }
   CountBuffered(buffer_.size() - before, 0);
+}
+
+Status BaseWriter::AddPosition(std::string_view note) {
+  if (note.empty()) return {};
+  HF_TRY_STATUS(Drain(true));
+  FrameBuffer buffer;
+  const std::string_view command[] = {kNoteCommand, note};
+  buffer.Add(command, 0);
+  buffer.End();
+  return WriteFrames(buffer);
 }
 
 Status BaseWriter::Drain(bool all) {

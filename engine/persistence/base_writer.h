@@ -37,6 +37,9 @@ class BaseWriter final : public keyspace::CutSink {
   void Image(const keyspace::CutImage& image) override;
   // Libraries of functions as of the cut, by their code. Before the first Drain.
   void AddLibraries(std::span<const std::shared_ptr<const std::string>> codes);
+  // Ends the data with the note of the store's position in its primary's stream, unless that is
+  // empty. It follows the walk, because any later command would make the position void.
+  Status AddPosition(std::string_view note);
   // The rewriting thread: writes what has gathered if it is much (or `all`).
   Status Drain(bool all);
   // Ends the file with the number and the term of the cut's frame, and syncs it.

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "aof/read/group_parser.h"
+#include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
 #include "engine/persistence/replay.h"
 #include "holdfast/check.h"
@@ -54,6 +55,8 @@ Status Follower::ApplyFrame(const FollowedFrame& frame) {
         batch_.Commands(group),
         std::span(commands_).subspan(group.first_command, group.command_count), frame.unix_ms);
     if (!followed) return fail(followed.error().message);
+    // A note is the last command of its group.
+    execution_.core().position().Observe(batch_.Args(batch_.Commands(group).back()));
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include "aof/format/manifest.h"
 #include "aof/write/log_writer.h"
 #include "engine/core/core.h"
+#include "engine/core/primary_position.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/persistence/log_catalog.h"
 #include "holdfast/check.h"
@@ -39,17 +40,20 @@ Result<RewriteOutcome> LogRewrite::Rewrite(const std::string& temporary) {
   HF_TRY_STATUS(base_.Create(temporary));
   HF_TRY_STATUS(environment_.writer->PrepareRotation());
   CutWalk walk(core.keyspace(), base_);
+  std::string position_note;
   {
     LockedShards gate(core.keyspace());
     const auto turn = core.keyspace().LockWhole(gate);
     HF_TRY_STATUS(environment_.writer->Rotate());
     if (environment_.turns_log_on) core.log().set_active(environment_.writer);
+    position_note = core.position().Note();
     base_.AddLibraries(environment_.libraries->Codes());
     walk.Begin(gate);
   }
   const aof::RotationPoint point = HF_TRY(environment_.writer->FinishRotation());
   if (const RewriteOutcome walked = HF_TRY(Walk(walk)); walked != RewriteOutcome::kDone)
     return walked;
+  HF_TRY_STATUS(base_.AddPosition(position_note));
   HF_TRY_STATUS(base_.Finish(point.last_frame, point.term));
   const std::string name = environment_.catalog->NextBaseName();
   HF_TRY_STATUS(files.Rename(temporary, PathOf(name)));

@@ -12,6 +12,7 @@
 #include "engine/commands/persistence.h"
 #include "engine/commands/spec/version.h"
 #include "engine/core/core.h"
+#include "engine/core/nameless_file.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/data_directory.h"
@@ -38,16 +39,6 @@ class AtScopeExit {
  private:
   Function function_;
 };
-
-Result<std::unique_ptr<File>> CreateUnlinkedFile(Core& core, const std::string& directory) {
-  const std::string path =
-      aof::JoinPath(directory, fmt::format("temp-{:016x}.rdb", core.random().NextRandom()));
-  // Naming the new file as its own model keeps other users from opening it.
-  auto file = HF_TRY(core.file_system().Open(
-      path, {.write = true, .create = true, .exclusive = true, .like = path}));
-  HF_TRY_STATUS(core.file_system().Unlink(path));
-  return file;
-}
 
 }  // namespace
 
@@ -196,12 +187,12 @@ Result<RdbImage> RdbImageWriter::Write(const RdbImageRequest& request) {
 // If the data disk is full, the temporary directory is no way out: it may well be in memory.
 Result<std::unique_ptr<File>> RdbImageWriter::CreateFile() const {
   if (!core_.in_memory()) {
-    auto file = CreateUnlinkedFile(core_, core_.config().Text("dir"));
+    auto file = CreateNamelessFile(core_, core_.config().Text("dir"));
     if (file || file.error().code == ErrorCode::kNoSpace) return file;
   }
   std::error_code failed;
   const std::filesystem::path directory = std::filesystem::temp_directory_path(failed);
-  if (!failed) return CreateUnlinkedFile(core_, directory);
+  if (!failed) return CreateNamelessFile(core_, directory);
   return MakeError(ErrorCode::kIoError,
                    "there is no temporary directory for the RDB file: " + failed.message());
 }

@@ -11,6 +11,7 @@
 #include "aof/write/log_writer.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
+#include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/cut_walk.h"
@@ -25,6 +26,7 @@
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/checkpoint/library_file.h"
+#include "snapshot/checkpoint/position_file.h"
 
 namespace holdfast {
 namespace {
@@ -137,7 +139,10 @@ Status Recovery::Run() {
   HF_CHECK(core_.loading() && execution_ != nullptr);
   aof::LogEnd end;
   const bool imported = import_.has_value();
-  if (directory_.recovery_point()) HF_TRY_STATUS(LoadLibraries());
+  if (directory_.recovery_point()) {
+    HF_TRY_STATUS(LoadLibraries());
+    HF_TRY_STATUS(LoadPosition());
+  }
   if (core_.role() != nullptr) return AttachToNode();
   if (imported) HF_TRY_STATUS(Import(end));
   if (directory_.catalog() == nullptr) return CheckForUnreadData(core_, nullptr, !imported);
@@ -168,6 +173,21 @@ Status Recovery::LoadLibraries() {
   const std::vector<std::string> codes =
       HF_TRY(snapshot::ReadLibraries(core_.file_system(), point.checkpoint, point.metadata));
   return execution_->libraries().TakeOver(codes);
+}
+
+Status Recovery::LoadPosition() {
+  const snapshot::RecoveryPoint& point = *directory_.recovery_point();
+  const std::string note =
+      HF_TRY(snapshot::ReadPosition(core_.file_system(), point.checkpoint, point.metadata));
+  if (note.empty()) return {};
+  if (!ParseNote(note)) {
+    return MakeError(ErrorCode::kUnsupported,
+                     fmt::format("checkpoint {}: its file {} has an unknown format",
+                                 point.checkpoint, snapshot::kPositionFile));
+  }
+  const std::string_view command[] = {kNoteCommand, note};
+  core_.position().Observe(command);
+  return {};
 }
 
 Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
@@ -258,6 +278,13 @@ Status Recovery::LoadImport() {
   const int64_t started_ns = core_.clock().MonotonicNs();
   if (directory_.recovery_point()) HF_TRY_STATUS(VerifyImportedCheckpoint());
   if (!import_->sources.empty()) HF_TRY_STATUS(ReplayImportedLog());
+  if (core_.position().Get().position.incomplete) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("import {}: it holds only a part of a full synchronization with a "
+                                 "primary",
+                                 import_->path));
+  }
+  core_.position().Set({});  // The new store follows no primary until it is told to.
   core_.Report(LogLevel::kNotice,
                fmt::format("Loaded {} keys from {} in {:.3f} seconds ({} more had expired)",
                            KeysInKeyspace(core_.keyspace()), import_->path,

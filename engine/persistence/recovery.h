@@ -54,6 +54,7 @@ class Recovery {
   Status UseImportedCheckpoint();
   uint64_t BytesToLoad() const;
   Status LoadLibraries();
+  Status LoadPosition();
   Status AttachToNode();
   Status ReplayAndTruncate(aof::LogEnd& end);
   Status CheckVerdict(const aof::LogReader& reader, std::string_view torn_tail_note);

@@ -9,6 +9,7 @@
 
 #include "engine/core/core.h"
 #include "engine/core/group_memory_limit.h"
+#include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/replayer.h"
 #include "engine/persistence/replay_failures.h"
@@ -95,6 +96,7 @@ class Dealer {
     const std::string& file = sources_[batch.source].path;
     HF_TRY_STATUS(
         ResolveLogged(execution_.core(), item.command, item.database, file, group.offset));
+    execution_.core().position().Observe(item.command.args);
     if (ChangesNoData(item.command)) return {};
     if (item.command.entry->one_key) {
       shares_[WorkerOf(*item.command.key.shard)].items.push_back(std::move(item));

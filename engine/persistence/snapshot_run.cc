@@ -8,6 +8,7 @@
 #include "aof/read/log_recovery.h"
 #include "aof/write/log_front.h"
 #include "engine/core/core.h"
+#include "engine/core/primary_position.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/persistence/checkpoint_order.h"
@@ -16,6 +17,7 @@
 #include "engine/tier/hot_listing.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/library_file.h"
+#include "snapshot/checkpoint/position_file.h"
 
 namespace holdfast {
 
@@ -119,6 +121,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
     if (writer != nullptr) HF_TRY_STATUS(writer->Rotate());
     if (environment_.turns_log_on) core.log().set_active(writer);
     hold.emplace(tier_, core.keyspace());
+    position_note_ = core.position().Note();
     TakeCounts();
     libraries_ = environment_.libraries->Codes();
     walk.Begin(gate);
@@ -164,6 +167,7 @@ Status SnapshotRun::Seal(const std::string& name) {
   const std::string previous = kept.empty() ? environment_.began_with : PathOf(kept.back().name);
   HF_TRY_STATUS(environment_.hot_listing->Put(PathOf(name), previous, environment_.at_stop));
   HF_TRY_STATUS(snapshot::PutLibraries(files, PathOf(name), libraries_));
+  HF_TRY_STATUS(snapshot::PutPosition(files, PathOf(name), position_note_));
   return snapshot::SealCheckpoint(files, PathOf(name), metadata_);
 }
 

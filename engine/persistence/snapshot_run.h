@@ -47,6 +47,7 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
   snapshot::CheckpointMetadata metadata_;
   // The code of the function libraries, as it was at the cut.
   std::vector<std::shared_ptr<const std::string>> libraries_;
+  std::string position_note_;  // This is the position in a primary's stream at the cut.
   std::atomic<bool> cancelled_{false};
 };
 

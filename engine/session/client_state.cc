@@ -16,6 +16,8 @@ std::string Flags(const Session& session) {
   const SharedSessionState& shared = session.shared;
   std::string flags;
   if (shared.monitor.load(std::memory_order_relaxed)) flags += 'O';
+  if (shared.IsReplica()) flags += 'S';
+  if (shared.peer_role.load(std::memory_order_relaxed) == PeerRole::kPrimary) flags += 'M';
   if (pubsub::Hears(session.subscriber)) flags += 'P';
   if (shared.transaction_length.load(std::memory_order_relaxed) != UINT32_MAX) flags += 'x';
   if (shared.blocked.load(std::memory_order_relaxed)) flags += 'b';

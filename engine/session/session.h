@@ -42,6 +42,8 @@ class Subscriber;
 
 namespace holdfast::commands {
 
+struct ReplicaOffer;
+
 // What a connection offers to commands; null for embedded sessions. Implemented by the server.
 // Any thread.
 class ClientConnection {
@@ -58,7 +60,8 @@ class ClientConnection {
   virtual uint64_t QueryBufferFreeBytes() const = 0;
   // Closes the connection: at once, or once the reply under way has been sent.
   virtual void Close(bool after_reply) = 0;
-  // Sends bytes that are no reply to a command (MONITOR's): they wait for the log like replies do.
+  // Sends bytes that are no reply to a command (MONITOR's, or a replica's stream): they wait for
+  // the log like replies do.
   virtual void Push(BlockRef bytes, uint64_t log_position) = 0;
 };
 
@@ -94,6 +97,9 @@ class BlockedCommand : public keyspace::Waiter {
 // Of a command that waits for a time (WAIT, WAITAOF): CLIENT UNBLOCK may end it before.
 enum class TimedWait : uint8_t { kNone, kWaits, kEnded, kEndedWithError };
 
+// What the other end of a connection is in replication.
+enum class PeerRole : uint8_t { kClient, kReplica, kPrimary };
+
 // What other threads may see of a session.
 struct SharedSessionState {
   std::atomic<int> database{0};
@@ -113,6 +119,7 @@ struct SharedSessionState {
   // In a cluster, the id of the session that stands for this one on the leader, or 0.
   std::atomic<uint64_t> twin_id{0};
   std::atomic<bool> monitor{false};
+  std::atomic<PeerRole> peer_role{PeerRole::kClient};
   std::atomic<bool> closing{false};  // see Leaves
   std::atomic<bool> blocked{false};  // A command of the session is parked.
   std::atomic<TimedWait> timed_wait{TimedWait::kNone};
@@ -128,6 +135,7 @@ struct SharedSessionState {
   // Another thread has disconnected it (CLIENT KILL): it executes nothing more, and its own thread
   // lets it go soon.
   bool Leaves() const { return closing.load(std::memory_order_relaxed); }
+  bool IsReplica() const { return peer_role.load(std::memory_order_relaxed) == PeerRole::kReplica; }
   std::string NameCopy() const {
     const std::lock_guard lock(mutex);
     return name;
@@ -143,6 +151,7 @@ struct Blocking {
   static constexpr int64_t kForever = INT64_MAX;
   int64_t until_ns = kForever;  // of the monotonic clock
   bool on_log = false;          // a sync of the log may end it before
+  uint64_t offset = 0;          // Replicas must reach this offset of the replication stream.
 
   // Of a wait that begins now; 0 ms: without end.
   static constexpr int64_t EndOf(int64_t timeout_ms, int64_t now_ns) {
@@ -198,6 +207,7 @@ struct Session {
   // Set by a handler that waits, having changed nothing and replied nothing: it runs again when the
   // time is over, or after a sync if it waits for the log. Its next run takes it out.
   std::optional<Blocking> blocking;
+  std::shared_ptr<ReplicaOffer> replica_offer;  // It is null until the client sends REPLCONF.
   WaitState wait;  // The reason is kNone unless a command of the session is parked.
   // The next four members are used only in a cluster.
   std::optional<config::ReadConsistency> consistency;  // It overrides `read-consistency`.

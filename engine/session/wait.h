@@ -12,7 +12,7 @@ enum class WaitReason : uint8_t {
   kColdKeys,     // Keys are being read from the cold tier.
   kKeys,         // BLPOP or a similar command waits for data.
   kOtherThread,  // Another thread runs the command.
-  kReplicas,     // WAIT or WAITAOF waits for replicas.
+  kReplicas,     // WAIT or WAITAOF waits for replicas, or REPLICAOF for the link.
   kForwarded,    // The leader of the cluster runs the command.
   // These waits end when a condition of the whole store changes.
   kLogSync,      // WAITAOF waits for a sync of the log.

@@ -91,6 +91,8 @@ class Connection final : public commands::ClientConnection,
     output_.CloseLongText();
     output_.text() += bytes;
   }
+  // Bytes for a replica. The block is held until it has been sent, which paces their sender.
+  void AppendStream(const BlockRef& block) { output_.AppendBlock(block, block->view()); }
   // To a client that caches: keys are others now.
   void TellStale(const mail::Letter& letter);
   // Behind a reply that another thread has made.

@@ -64,6 +64,7 @@ std::vector<Connection*> ConnectionSet::All() {
 }
 
 bool ConnectionSet::LargeOutputOverLimit(Connection& connection) const {
+  if (connection.session().shared.IsReplica()) return false;  // The ChangeFeed enforces its limit.
   // A subscriber does not ask for its messages, so those that wait for a slow log do not count.
   const bool subscribed = connection.HearsOthers();
   const uint64_t unsent = subscribed ? connection.BytesHeldByClient() : connection.UnsentBytes();
@@ -101,8 +102,8 @@ std::vector<Connection*> ConnectionSet::Sweep() {
     if (std::exchange(connection->has_moved, false))
       shared.last_interaction_ms.store(now_ms, std::memory_order_relaxed);
     const int64_t idle_ms = now_ms - shared.last_interaction_ms.load(std::memory_order_relaxed);
-    const bool listens =
-        connection->HearsOthers() || shared.monitor.load(std::memory_order_relaxed);
+    const bool listens = connection->HearsOthers() || shared.IsReplica() ||
+                         shared.monitor.load(std::memory_order_relaxed);
     // The timeout of a twin is that of its client, which the client's own node enforces.
     const bool exempt = connection->parked || listens || connection->has_origin();
     const bool idle = timeout_ms > 0 && idle_ms > timeout_ms && !exempt;

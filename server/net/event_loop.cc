@@ -264,9 +264,13 @@ void EventLoop::OnLetter(const mail::Letter& letter) {
     case Kind::kReady:
       return runner_.OnReady(*connection);
     case Kind::kPush:
-      // A line for MONITOR may have been sent before the client's RESET.
-      if (!session.shared.monitor.load(std::memory_order_relaxed)) return;
-      connection->AppendPush(letter.text->view());
+      if (session.shared.IsReplica()) {
+        connection->AppendStream(letter.text);
+      } else if (session.shared.monitor.load(std::memory_order_relaxed)) {
+        connection->AppendPush(letter.text->view());
+      } else {
+        return;  // This line for MONITOR was sent before the client's RESET.
+      }
       session.log_position = std::max(session.log_position, letter.log_position);
       break;
     case Kind::kClose:

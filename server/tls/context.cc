@@ -86,9 +86,12 @@ Context::Context(bool dials) : context_(SSL_CTX_new(dials ? TLS_method() : TLS_s
 Context::~Context() { SSL_CTX_free(context_); }
 
 Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
-  if (settings.certificates.front().certificate.empty())
-    return Refuse("No tls-cert-file configured!");
-  if (settings.certificates.front().key.empty()) return Refuse("No tls-key-file configured!");
+  HF_CHECK(settings.dials || !settings.certificates.empty());
+  if (!settings.certificates.empty()) {
+    const CertificateFiles& first = settings.certificates.front();
+    if (first.certificate.empty()) return Refuse("No tls-cert-file configured!");
+    if (first.key.empty()) return Refuse("No tls-key-file configured!");
+  }
   std::shared_ptr<Context> made(new Context(settings.dials));
   HF_TRY_STATUS(made->SetRules(settings));
   HF_TRY_STATUS(made->SetAuthorities(settings));

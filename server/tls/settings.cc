@@ -70,6 +70,22 @@ Settings Settings::ForPeers(CertificateFiles files, std::string authority) {
   return peers;
 }
 
+Settings Settings::ForDialling(const config::Config& config) {
+  Settings dialling = From(config);
+  dialling.certificates.resize(1);
+  if (std::string certificate = config.Path("tls-client-cert-file"); !certificate.empty()) {
+    dialling.certificates.front() = {std::move(certificate), config.Path("tls-client-key-file")};
+    dialling.key_password = config.Text("tls-client-key-file-pass");
+  }
+  if (dialling.certificates.front().certificate.empty()) dialling.certificates.clear();
+  dialling.client_certificates = ClientCertificates::kNeeded;  // This turns verification on.
+  dialling.user_from = UserFrom::kNowhere;
+  dialling.dh_file.clear();
+  dialling.caches_sessions = false;
+  dialling.dials = true;
+  return dialling;
+}
+
 std::string Settings::FileStamp() const {
   std::string stamp = StampOf(dh_file);
   for (const CertificateFiles& files : certificates)

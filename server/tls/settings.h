@@ -41,6 +41,9 @@ struct Settings {
   // For both ends of a connection between nodes. Each end verifies the other's chain, but no host
   // name. Sessions are not resumed.
   static Settings ForPeers(CertificateFiles files, std::string authority);
+  // For the connections that the server opens to a primary or for MIGRATE. As in Redis, the other
+  // server's chain is verified, but not its host name. A certificate is optional.
+  static Settings ForDialling(const config::Config& config);
   // Of every file that these name: differs once one of them has been replaced.
   std::string FileStamp() const;
 };

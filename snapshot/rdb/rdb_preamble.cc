@@ -51,6 +51,7 @@ class RdbPreamble final : public aof::Preamble {
     kept_bytes_ = 0;
     collection_key_.reset();
     while (!ended_ && HasRoom(batch)) HF_TRY_STATUS(AddNext(batch));
+    if (options_.counts != nullptr) options_.counts->stream_database = reader_->stream_database();
     // The last frame tells recovery how new the file is.
     if (batch.frames.size() > 1) batch.frames.push_back(batch.frames.front());
     return !batch.groups.empty();

@@ -18,7 +18,8 @@ namespace holdfast::snapshot {
 
 struct RdbCounts {
   std::atomic<uint64_t> loaded{0};
-  std::atomic<uint64_t> expired{0};  // left out
+  std::atomic<uint64_t> expired{0};          // left out
+  std::atomic<uint32_t> stream_database{0};  // See RdbReader::stream_database.
 };
 
 struct RdbReadOptions {

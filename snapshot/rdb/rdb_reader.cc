@@ -270,6 +270,9 @@ Status RdbReader::ReadAux() {
   const std::string name = HF_TRY(in_.GetString());
   const std::string value = HF_TRY(in_.GetString());
   if (name == "aof-base" || name == "aof-preamble") log_base_ = value == "1";
+  if (name == "repl-stream-db")
+    stream_database_ =
+        static_cast<uint32_t>(std::clamp<int64_t>(ParseInteger(value).value_or(0), 0, INT32_MAX));
   if (name == "ctime") {
     const auto ms = CheckedMul<int64_t>(ParseInteger(value).value_or(0), 1000);
     if (ms && *ms > 0) written_ms_ = *ms;

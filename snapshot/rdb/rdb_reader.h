@@ -81,6 +81,8 @@ class RdbReader {
   bool log_base() const { return log_base_; }  // says that it is the base of an append-only file
   // So many of the streams that have been read had a wrong number of entries recorded.
   uint64_t recounted_streams() const { return recounted_streams_; }
+  // The database that the replication stream after this file has selected.
+  uint32_t stream_database() const { return stream_database_; }
 
  private:
   RdbReader(File& file, uint64_t size, uint64_t piece_bytes)
@@ -114,6 +116,7 @@ class RdbReader {
   UnixMs written_ms_ = 0;
   bool log_base_ = false;
   uint64_t recounted_streams_ = 0;
+  uint32_t stream_database_ = 0;
   // Of the key that follows.
   UnixMs expiry_ms_ = memtable::kNoExpiry;
   uint32_t database_ = 0;

@@ -17,8 +17,6 @@ _KEYSPACE_LINE = re.compile(rb"db\d+:keys=")
 
 def on_any_node(role, words, reference, subject):
     """The name of the intended difference between two replies, or None."""
-    if words[0] in (b"REPLICAOF", b"SLAVEOF") and b"not allowed in cluster mode" in subject:
-        return "REPLICAOF is refused"
     if words[0] == b"ROLE" and subject.startswith(
             b"*3\r\n$6\r\nmaster" if role == "leader" else b"*5\r\n$5\r\nslave"):
         return "ROLE describes the cluster"

@@ -37,6 +37,7 @@ COMMANDS = [line.split() for line in (
 # Fields of INFO that tell of the server's past.
 HISTORY = {b"master_replid", b"master_replid2", b"second_repl_offset", b"slave_read_repl_offset",
            b"slave_repl_offset"}
+ONLY_OURS = {b"master_link_state", b"master_link_error"}
 
 
 class Replica:
@@ -60,7 +61,7 @@ class Replica:
 
     def info(self):
         lines = self.client.must("INFO", "replication").split(b"\r\n")
-        return [line for line in lines if line.split(b":")[0] not in HISTORY]
+        return [line for line in lines if line.split(b":")[0] not in HISTORY | ONLY_OURS]
 
 
 def same(what, ours, theirs):

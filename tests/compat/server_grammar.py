@@ -148,7 +148,7 @@ def _memory(v):
 
 def _replicaof(v):
     return v.pick([[v.case(b"NO"), v.case(b"ONE")], [b"NO", b"ONE"], [b"NO"],
-                   [b"example.org", v.pick(HOSTILE)]])
+                   [b"127.0.0.1", v.pick(HOSTILE)]])
 
 
 def _wait(v):

@@ -157,6 +157,22 @@ LAYERS = (
             "engine/execution",
         ),
     ),
+    # Replication in Redis's protocol: the link to a primary, and the replicas of the store.
+    Layer(
+        "engine/replication",
+        (
+            PUBLIC,
+            "aof",
+            "snapshot",
+            "engine/keyspace",
+            *BELOW_COMMANDS,
+            "engine/commands",
+            "engine/core",
+            "engine/tier",
+            "engine/execution",
+            "engine/persistence",
+        ),
+    ),
     # The encoding of replies, and the queue in which they wait to be sent.
     Layer("engine/resp", (PUBLIC, "engine/mail", "engine/keyspace", "engine/session")),
     Layer("engine", (PUBLIC, "memtable", "eviction", "aof", "snapshot", "engine/*")),
@@ -288,6 +304,7 @@ THIRD_PARTY = (
             "engine/support",
             "engine/keyspace",
             "engine/persistence",
+            "engine/replication",
             "engine",
             "engine/embed",
             "server/*",

@@ -12,6 +12,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/cluster/handlers.h"
 #include "engine/commands/cluster/node_info.h"
+#include "engine/commands/replication.h"
 #include "engine/commands/shared/info_text.h"
 #include "engine/config/config.h"
 #include "engine/config/config_values.h"
@@ -243,7 +244,12 @@ void Failover(CommandContext& ctx) {
   if (!options) return;
   if (is_node) return FailOverNode(ctx, *options);
   const bool is_replica = !ctx.services.config->Text("replicaof").empty();
-  ctx.reply.Error(is_replica ? kFailoverOnReplica : kFailoverWithoutReplicas);
+  if (is_replica) return ctx.reply.Error(kFailoverOnReplica);
+  if (ctx.services.replication->Figures().replicas.empty())
+    return ctx.reply.Error(kFailoverWithoutReplicas);
+  ctx.reply.Error(
+      "ERR FAILOVER is not supported outside a cluster: use CLIENT PAUSE WRITE and WAIT here, and "
+      "then REPLICAOF NO ONE on the replica");
 }
 
 void ClusterConsistency(CommandContext& ctx) {

@@ -14,8 +14,11 @@ enum class ClientType : uint8_t { kNormal, kReplica, kPubsub, kMaster };
 
 // args[index] as a type's name; nullopt after the error.
 std::optional<ClientType> ClientTypeArgument(CommandContext& ctx, size_t index);
-// Replicas and masters do not exist yet. Any thread, while the session is registered.
+// Any thread, while the session is registered.
 inline ClientType TypeOf(const Session& session) {
+  const PeerRole role = session.shared.peer_role.load(std::memory_order_relaxed);
+  if (role != PeerRole::kClient)
+    return role == PeerRole::kReplica ? ClientType::kReplica : ClientType::kMaster;
   return pubsub::Hears(session.subscriber) ? ClientType::kPubsub : ClientType::kNormal;
 }
 

@@ -76,7 +76,9 @@ class RestoredValue : public PreparedWork {
  public:
   void Read(CommandContext& ctx) {
     status_ = Decode(ctx, ctx.args[3]);
-    if (!status_ || value_.version <= memtable::kPayloadVersion || ctx.access.replaying()) return;
+    // A replica replays its primary's commands, but logs them too.
+    const bool only_replays = ctx.access.replaying() && ctx.access.log() == nullptr;
+    if (!status_ || value_.version <= memtable::kPayloadVersion || only_replays) return;
     TranslatePayload(ctx);
     // Replay will know no more than redis-server 7.0 does, so the key does not either.
     if (value_.type == memtable::ValueType::kStream) status_ = Decode(ctx, *translated_);

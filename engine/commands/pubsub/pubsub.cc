@@ -26,6 +26,11 @@ void Tell(CommandContext& ctx, Kind kind) {
     mail::Wakeups wakeups;
     receivers = registry.Publish(kind, ctx.args[1], ctx.args[2], ctx.session.log_position, wakeups);
   }
+  if (ctx.access.log() != nullptr) {
+    // A replica knows the command by its original name, whatever rename-command says here.
+    const std::string_view command[] = {ctx.entry.spec->name, ctx.args[1], ctx.args[2]};
+    ctx.access.log()->RecordForReplicas(command);
+  }
   ctx.reply.Integer(static_cast<int64_t>(receivers));
 }
 

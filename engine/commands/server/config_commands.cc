@@ -2,6 +2,7 @@
 #include "engine/acl/conf_users.h"
 #include "engine/commands/arguments.h"
 #include "engine/commands/persistence.h"
+#include "engine/commands/replication.h"
 #include "engine/commands/scripts.h"
 #include "engine/commands/server/handlers.h"
 #include "engine/config/config.h"
@@ -47,6 +48,7 @@ void ConfigResetStat(CommandContext& ctx) {
   ctx.services.statistics->Reset();
   ctx.services.clients->ResetTotal();
   if (ctx.services.script_control != nullptr) ctx.services.script_control->ResetCounters();
+  if (ctx.services.replication != nullptr) ctx.services.replication->ResetCounters();
   ctx.services.users->denials().ResetCounts();
   ctx.services.keyspace->ResetCounters(ctx.locks);
   ctx.reply.Ok();

@@ -1,11 +1,9 @@
-// INFO's Persistence, Stats and Replication sections.
+// INFO's Persistence and Stats sections.
 #include <algorithm>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "engine/acl/users.h"
-#include "engine/commands/cluster/node_info.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/config/config.h"
 #include "engine/pubsub/registry.h"
@@ -105,8 +103,10 @@ constexpr InfoFieldSpec kStats[] = {
     {"instantaneous_ops_per_sec", kPerSecondGauge, [](View v) { return v.rates.commands; }},
     {"total_net_input_bytes", kBytesCounter, [](View v) { return v.totals.input_bytes; }},
     {"total_net_output_bytes", kBytesCounter, [](View v) { return v.totals.output_bytes; }},
-    {"total_net_repl_input_bytes", kBytesCounter, 0},
-    {"total_net_repl_output_bytes", kBytesCounter, 0},
+    {"total_net_repl_input_bytes", kBytesCounter,
+     [](View v) { return v.replication.link.input_bytes; }},
+    {"total_net_repl_output_bytes", kBytesCounter,
+     [](View v) { return v.replication.output_bytes; }},
     {"instantaneous_input_kbps", kBandwidthGauge,
      [](View v) { return v.rates.input_bytes / 1024; }},
     {"instantaneous_output_kbps", kBandwidthGauge,
@@ -115,9 +115,9 @@ constexpr InfoFieldSpec kStats[] = {
     {"instantaneous_output_repl_kbps", kBandwidthGauge, 0},
     {"rejected_connections", kEventCounter,
      [](View v) { return v.services->statistics->rejected_connections.load(); }},
-    {"sync_full", kEventCounter, 0},
-    {"sync_partial_ok", kEventCounter, 0},
-    {"sync_partial_err", kEventCounter, 0},
+    {"sync_full", kEventCounter, [](View v) { return v.replication.full_syncs; }},
+    {"sync_partial_ok", kEventCounter, [](View v) { return v.replication.partial_syncs; }},
+    {"sync_partial_err", kEventCounter, [](View v) { return v.replication.refused_partial_syncs; }},
     {"expired_keys", kEventCounter, [](View v) { return v.counters.expired; }},
     {"expired_fields", kEventCounter, [](View v) { return v.counters.expired_fields; }},
     {"expired_stale_perc", kPercentGauge, 0},
@@ -143,7 +143,7 @@ constexpr InfoFieldSpec kStats[] = {
      [](View v) { return v.services->pubsub->Count(pubsub::Kind::kShardChannel); }},
     {"latest_fork_usec", kMicrosecondsGauge, 0},
     {"total_forks", kEventCounter, 0},
-    {"migrate_cached_sockets", kCountGauge, 0},
+    {"migrate_cached_sockets", kCountGauge, [](View v) { return v.replication.cached_links; }},
     {"slave_expires_tracked_keys", kCountGauge, 0},
     {"active_defrag_hits", kEventCounter, 0},
     {"active_defrag_misses", kEventCounter, 0},
@@ -175,36 +175,6 @@ constexpr InfoFieldSpec kStats[] = {
      [](View v) { return Denied(v, acl::Denied::kChannel); }},
 };
 
-// As redis-server tells of a link that there has never been.
-constexpr InfoFieldSpec kReplica[] = {
-    {"master_link_status", kPlainText, "down"},
-    {"master_last_io_seconds_ago", kSecondsGauge, -1},
-    {"master_sync_in_progress", kFlagGauge, 0},
-    {"slave_read_repl_offset", kBytesGauge, 1},
-    {"slave_repl_offset", kBytesGauge, 1},
-    {"master_link_down_since_seconds", kSecondsGauge, -1},
-    {"slave_priority", kPlainNumber,
-     [](View v) { return v.services->config->Integer("replica-priority"); }},
-    {"slave_read_only", kFlagGauge,
-     [](View v) { return v.services->config->Bool("replica-read-only"); }},
-    {"replica_announced", kFlagGauge,
-     [](View v) { return v.services->config->Bool("replica-announced"); }},
-};
-
-constexpr InfoFieldSpec kReplication[] = {
-    {"connected_slaves", kCountGauge, 0},
-    {"master_failover_state", kPlainText, "no-failover"},
-    {"master_replid", kPlainText, [](View v) { return v.services->run_id; }},
-    {"master_replid2", kPlainText, "0000000000000000000000000000000000000000"},
-    {"master_repl_offset", kBytesGauge, 0},
-    {"second_repl_offset", kBytesGauge, -1},
-    {"repl_backlog_active", kFlagGauge, 0},
-    {"repl_backlog_size", kBytesGauge,
-     [](View v) { return v.services->config->Integer("repl-backlog-size"); }},
-    {"repl_backlog_first_byte_offset", kBytesGauge, 0},
-    {"repl_backlog_histlen", kBytesGauge, 0},
-};
-
 }  // namespace
 
 void FillPersistenceSection(const InfoView& view, InfoSection& section) {
@@ -217,18 +187,6 @@ void FillPersistenceSection(const InfoView& view, InfoSection& section) {
 
 void FillStatsSection(const InfoView& view, InfoSection& section) {
   AddInfoFields(kStats, view, section);
-}
-
-void FillReplicationSection(const InfoView& view, InfoSection& section) {
-  if (view.services->cluster != nullptr) return FillNodeReplicationSection(*view.services, section);
-  const std::vector<std::string> primary = view.services->config->Words("replicaof");
-  section.fields.emplace_back("role", kPlainText, primary.empty() ? "master" : "slave");
-  if (!primary.empty()) {
-    section.fields.emplace_back("master_host", kPlainText, primary[0]);
-    section.fields.emplace_back("master_port", kPlainText, primary[1]);
-    AddInfoFields(kReplica, view, section);
-  }
-  AddInfoFields(kReplication, view, section);
 }
 
 }  // namespace holdfast::commands

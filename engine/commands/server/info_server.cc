@@ -138,8 +138,14 @@ constexpr InfoFieldSpec kMemory[] = {
     {"mem_fragmentation_bytes", kBytesGauge,
      [](View v) { return Difference(v.process.resident_bytes, v.used_bytes); }},
     {"mem_not_counted_for_evict", kBytesGauge, [](View v) { return v.store_memory.not_counted; }},
-    {"mem_replication_backlog", kBytesGauge, 0},
-    {"mem_total_replication_buffers", kBytesGauge, 0},
+    {"mem_replication_backlog", kBytesGauge,
+     [](View v) {
+       return std::min<uint64_t>(
+           v.replication.backlog.memory_bytes,
+           static_cast<uint64_t>(v.services->config->Integer("repl-backlog-size")));
+     }},
+    {"mem_total_replication_buffers", kBytesGauge,
+     [](View v) { return v.replication.backlog.memory_bytes; }},
     {"mem_clients_slaves", kBytesGauge, 0},
     {"mem_clients_normal", kBytesGauge, [](View v) { return v.store_memory.clients; }},
     {"mem_cluster_links", kBytesGauge, 0},

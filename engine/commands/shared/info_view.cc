@@ -22,6 +22,20 @@ void CollectClients(Services& services, InfoView& view) {
   });
 }
 
+// The load of a primary's RDB file is shown like that of the store's own data.
+void CollectReplication(const Replication& replication, InfoView& view) {
+  view.replication = replication.Figures();
+  const LinkFigures& link = view.replication.link;
+  if (!link.incomplete || view.load.loading) return;
+  const bool loads = link.state == LinkState::kLoading;
+  const UnixMs started_ms = loads ? link.load_started_ms : view.now_ms;
+  view.load = {.loading = true,
+               .started_ms = started_ms,
+               .elapsed_seconds = (view.now_ms - started_ms) / 1000,
+               .total_bytes = link.rdb_bytes,
+               .loaded_bytes = loads ? link.rdb_done_bytes : 0};
+}
+
 }  // namespace
 
 InfoView CollectInfo(Services& services, keyspace::LockedShards& locks, UnixMs now_ms) {
@@ -37,6 +51,7 @@ InfoView CollectInfo(Services& services, keyspace::LockedShards& locks, UnixMs n
     view.log = services.persistence->Log();
     view.load = services.persistence->Load();
   }
+  if (services.replication != nullptr) CollectReplication(*services.replication, view);
   if (services.script_control != nullptr) view.scripts = services.script_control->Figures();
   if (services.functions != nullptr) view.functions = services.functions->Counts();
   view.totals = services.statistics->Sum();

@@ -10,6 +10,7 @@
 #include "engine/commands/functions.h"
 #include "engine/commands/host.h"
 #include "engine/commands/persistence.h"
+#include "engine/commands/replication.h"
 #include "engine/commands/scripts.h"
 #include "engine/stats/statistics.h"
 
@@ -23,6 +24,7 @@ struct InfoView {
   StoreMemory store_memory;
   LogFigures log;
   LoadFigures load;
+  ReplicationFigures replication;
   Statistics::Totals totals;
   Statistics::Rates rates;
   Statistics::OverLimit over_limit;

@@ -11,13 +11,13 @@
 namespace holdfast::commands {
 
 inline constexpr std::string_view kAbsentCommands[] = {
-    "migrate", "psync", "replconf", "restore-asking", "sync",
     // Of Redis 8 and Valkey 9.
-    "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
-    "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",
-    "arset", "clusterscan", "commandlog", "himport", "hotkeys", "trimslots", "vadd", "vcard",
-    "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vrem",
-    "vsetattr", "vsim", "xackdel", "xcfgset", "xdelex", "xidmprecord", "xnack"};
+    "arcount",     "ardel",       "ardelrange",  "arget",    "argetrange", "argrep",
+    "arinfo",      "arinsert",    "arlastitems", "arlen",    "armget",     "armset",
+    "arnext",      "arop",        "arring",      "arscan",   "arseek",     "arset",
+    "clusterscan", "commandlog",  "himport",     "hotkeys",  "trimslots",  "vadd",
+    "vcard",       "vdim",        "vemb",        "vgetattr", "vinfo",      "vismember",
+    "vlinks",      "vrandmember", "vrange",      "vrem",     "vsetattr",   "vsim"};
 
 // The name may be that of a subcommand, such as "commandlog|get".
 inline bool IsAbsentCommand(std::string_view name) {

@@ -244,6 +244,10 @@ bool CommandTable::FindKeys(const CommandEntry& entry, std::span<const std::stri
       if (at != 0) keys.push_back({at, spec.flags, spec.need});
       continue;
     }
+    // MIGRATE has either its one key or a list of keys, and `locate` tells which.
+    const bool optional =
+        spec.begin == KeySpec::Begin::kIndex || (spec.flags & kKeyIncomplete) != 0;
+    if (optional && spec.locate != nullptr && spec.locate(args) == 0) continue;
     const Need need = spec.refine != nullptr ? spec.refine(args) : spec.need;
     const uint16_t flags = spec.refine_flags != nullptr ? spec.refine_flags(args) : spec.flags;
     if (IsOption(spec)) {

@@ -14,8 +14,17 @@ void LogAppender::BorrowSlot() {
   if (aof::LogFront* writer = log_.writer()) slot_ = &writer->BorrowSlot();
 }
 
+aof::LogPosition LogAppender::AppendAndFeed(keyspace::LockedShards& locks) {
+  const bool logs = !group_.Empty() && log_.active() != nullptr;
+  HF_DCHECK(!logs || slot_ != nullptr);
+  const aof::LogPosition position = slot_ == nullptr ? 0 : AppendToLog(locks, logs);
+  group_.AppendTo(feed_, position);
+  group_.Clear();
+  return position;
+}
+
 void LogAppender::RecordWithOriginalName(int database, const commands::CommandContext& context) {
-  HF_CHECK(slot_ != nullptr && !context.args.empty());
+  HF_CHECK((slot_ != nullptr || group_.for_replicas()) && !context.args.empty());
   const commands::CommandEntry& entry = context.entry;
   std::vector<std::string_view> args(context.args.begin(), context.args.end());
   args[0] = (entry.parent != nullptr ? entry.parent : &entry)->spec->name;

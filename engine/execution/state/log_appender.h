@@ -1,5 +1,5 @@
-// Collects the changes of one execution, and appends them to the log as one atomic record. It holds
-// the thread's slot in the log's ring buffer. One thread uses it.
+// Collects the changes of one execution, and appends them to the log as one atomic record, and to
+// the replication stream. It holds the thread's slot in the log's ring buffer. One thread uses it.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ namespace holdfast {
 
 class LogAppender {
  public:
-  explicit LogAppender(LogDoor& log) : log_(log) {}
+  LogAppender(LogDoor& log, ChangeFeed& feed) : log_(log), feed_(feed) {}
   ~LogAppender();
   LogAppender(const LogAppender&) = delete;
   LogAppender& operator=(const LogAppender&) = delete;
@@ -33,10 +33,13 @@ class LogAppender {
   }
 
   GroupBuffer& group() { return group_; }
-  // Returns where a command records its changes, or null while the log is off. The caller holds the
-  // command's locks, which keep the log from being turned on or off.
+  // Returns where a command records its changes, or null if neither the log nor a replica
+  // needs them. The caller holds the command's locks, which keep the log from being turned on or
+  // off.
   keyspace::ChangeLog* ChangeLog() {
-    if (log_.active() == nullptr) return nullptr;
+    if (log_.feeds_replicas()) [[unlikely]]
+      group_.set_for_replicas();
+    if (log_.active() == nullptr) return group_.for_replicas() ? &group_ : nullptr;
     if (slot_ == nullptr) [[unlikely]]
       BorrowSlot();  // The log was turned on for the first time during this turn.
     return &group_;
@@ -47,10 +50,20 @@ class LogAppender {
   // Appends what was recorded, and returns the log position that the reply depends on. The caller
   // holds the locks of all keys, so the order in the log is the order of execution.
   aof::LogPosition Append(keyspace::LockedShards& locks) {
+    if (group_.for_replicas()) [[unlikely]]
+      return AppendAndFeed(locks);
     if (slot_ == nullptr) return 0;
+    const aof::LogPosition position = AppendToLog(locks, !group_.Empty());
+    group_.Clear();
+    return position;
+  }
+
+ private:
+  aof::LogPosition AppendAndFeed(keyspace::LockedShards& locks);
+  aof::LogPosition AppendToLog(keyspace::LockedShards& locks, bool has_changes) {
     aof::LogFront& writer = *log_.writer();
     aof::LogPosition position = 0;
-    if (!group_.Empty()) {
+    if (has_changes) {
       position = group_.AppendTo(writer, *slot_);
       appended_ = true;
       locks.ForEachHeld([&](keyspace::Shard& shard) {
@@ -63,12 +76,11 @@ class LogAppender {
       locks.ForEachHeld(
           [&](const keyspace::Shard& shard) { position = std::max(position, shard.log_position); });
     }
-    group_.Clear();
     return position;
   }
 
- private:
   LogDoor& log_;
+  ChangeFeed& feed_;
   aof::LogSlot* slot_ = nullptr;
   bool appended_ = false;  // Something was appended in this turn.
   GroupBuffer group_;

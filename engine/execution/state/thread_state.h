@@ -42,7 +42,7 @@ struct ThreadState {
   RoleState role{core.role()};
   ScriptLock script{keyspace};
   CallStats stats{core, batch, script};
-  LogAppender log{core.log()};
+  LogAppender log{core.log(), core.feed()};
   Notifier notifier{core, batch, script};
   KeyLoader loader{execution, batch, script};
   KeyLocker locker{keyspace, loader};

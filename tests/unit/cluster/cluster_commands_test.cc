@@ -97,7 +97,7 @@ TEST_F(ClusterCommandsTest, AStandaloneStoreAnswersAsRedisDoes) {
           {"FAILOVER TO h", "ERR syntax error"},
           {"FAILOVER FORCE FORCE", "ERR syntax error"},
           {"CONFIG SET cluster-redirect moved", "OK"},
-          {"REPLICAOF example.org 1", "OK"},
+          {"REPLICAOF 127.0.0.1 0", "OK"},
           {"FAILOVER", "ERR FAILOVER is not valid when server is a replica."}});
   ExpectLines("INFO", {"redis_mode:standalone", "cluster_enabled:0\r\n"});
 }
@@ -151,7 +151,7 @@ TEST_F(ClusterCommandsTest, AFollowerNamesItsLeader) {
   EXPECT_EQ(Run("CONFIG SET cluster-redirect moved"), "OK");
   EXPECT_THAT(Run("HELLO"), HasSubstr(R"("mode": "cluster")"));
   ExpectLines("INFO server", {"redis_mode:cluster"});
-  EXPECT_EQ(Run("REPLICAOF NO ONE"), "ERR REPLICAOF not allowed in cluster mode.");
+  EXPECT_EQ(Run("REPLICAOF NO ONE"), "OK");
 
   // A node that is joining knows the leader before it knows the members.
   node_.view.members.clear();

@@ -61,9 +61,14 @@ enum class BitOperation {
   kOr,
   kXor,
   kNot,
+  kDiff,   // The bits that are set in the first key and in none of the others.
+  kDiff1,  // The bits that are set in one of the other keys but not in the first.
+  kAndOr,  // The bits that are set in the first key and in one of the others.
+  kOne,    // The bits that are set in exactly one key.
 };
 inline std::string_view Keyword(BitOperation value) {
-  constexpr std::string_view kKeywords[] = {"AND", "OR", "XOR", "NOT"};
+  constexpr std::string_view kKeywords[] = {"AND",  "OR",    "XOR",   "NOT",
+                                            "DIFF", "DIFF1", "ANDOR", "ONE"};
   return kKeywords[static_cast<int>(value)];
 }
 

@@ -178,6 +178,13 @@ inline Command<Page<std::pair<std::string, std::string>>> HScan(Text key, uint64
   return {Words("HSCAN", key, cursor, options)};
 }
 
+// HSCAN: Iterates over the fields of a hash with a cursor.
+// Returns only the fields.
+inline Command<Page<std::string>> HScanNoValues(Text key, uint64_t cursor,
+                                                const MatchOptions& options = {}) {
+  return {Words("HSCAN", key, cursor, options, "NOVALUES")};
+}
+
 // HSET: Sets fields of a hash and returns the number of new fields.
 // Returns 1 if the field is new.
 inline Command<int64_t> HSet(Text key, Text field, Text value) {

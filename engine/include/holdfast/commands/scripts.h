@@ -163,7 +163,10 @@ inline Command<void> ScriptFlush(FlushMode mode = FlushMode::kDefault) {
 inline Command<void> ScriptKill() { return {Words("SCRIPT", "KILL")}; }
 
 // SCRIPT LOAD: Adds a script to the cache for EVALSHA and returns its SHA1 digest.
-// Returns the SHA-1 digest that EvalSha takes.
 inline Command<std::string> ScriptLoad(Text script) { return {Words("SCRIPT", "LOAD", script)}; }
+
+// SCRIPT SHOW: Returns the source code of a script in the script cache.
+// Returns the SHA-1 digest that EvalSha takes.
+inline Command<std::string> ScriptShow(Text sha1) { return {Words("SCRIPT", "SHOW", sha1)}; }
 
 }  // namespace holdfast::cmd

@@ -107,9 +107,10 @@ enum class Aggregate {
   kSum,
   kMin,
   kMax,
+  kCount,  // Add up the weights of the sets that have the member.
 };
 inline std::string_view Keyword(Aggregate value) {
-  constexpr std::string_view kKeywords[] = {"SUM", "MIN", "MAX"};
+  constexpr std::string_view kKeywords[] = {"SUM", "MIN", "MAX", "COUNT"};
   return kKeywords[static_cast<int>(value)];
 }
 
@@ -407,6 +408,13 @@ inline Command<std::optional<RankAndScore>> ZRevRankWithScore(Text key, Text mem
 inline Command<Page<ScoredMember>> ZScan(Text key, uint64_t cursor,
                                          const MatchOptions& options = {}) {
   return {Words("ZSCAN", key, cursor, options)};
+}
+
+// ZSCAN: Iterates over the members of a sorted set with a cursor.
+// Returns only the members.
+inline Command<Page<std::string>> ZScanNoScores(Text key, uint64_t cursor,
+                                                const MatchOptions& options = {}) {
+  return {Words("ZSCAN", key, cursor, options, "NOSCORES")};
 }
 
 // ZSCORE: Returns the score of a member.

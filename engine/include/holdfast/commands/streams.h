@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,17 @@
 #include "holdfast/command_arguments.h"
 
 namespace holdfast::cmd {
+
+// What a deletion does about the consumer groups that refer to an entry.
+enum class References {
+  kKeep,          // The entry stays pending.
+  kDelete,        // The entry stops being pending in all groups.
+  kAcknowledged,  // The entry is deleted only if all groups have read and acknowledged it.
+};
+inline std::string_view Keyword(References value) {
+  constexpr std::string_view kKeywords[] = {"", "DELREF", "ACKED"};
+  return kKeywords[static_cast<int>(value)];
+}
 
 // Selects the entries that a stream keeps. The approximate forms are faster, but may keep more
 // entries. Their `limit` is the largest number of entries to delete.
@@ -38,8 +50,10 @@ struct Trim {
 struct XAddOptions {
   std::string id = "*";  // With "*", the store chooses the ID.
   std::optional<Trim> trim = {};
+  References references = References::kKeep;  // It applies to the trimmed entries.
 
   void AppendTo(Words& words) const {
+    words.Add(references);
     words.Add(trim);
     words.Add(id);
   }
@@ -185,6 +199,28 @@ struct Answer<StreamInfo> {
   }
 };
 
+// What XNack does to the delivery count of an entry.
+enum class NackMode {
+  kSilent,  // It is lowered by one.
+  kFail,    // It stays as it is.
+  kFatal,   // It becomes the highest possible number.
+};
+inline std::string_view Keyword(NackMode value) {
+  constexpr std::string_view kKeywords[] = {"SILENT", "FAIL", "FATAL"};
+  return kKeywords[static_cast<int>(value)];
+}
+
+// The options of XNack.
+struct XNackOptions {
+  std::optional<int64_t> retry_count = {};  // The new delivery count, whatever the mode.
+  bool force = false;                       // Also release entries that are not pending.
+
+  void AppendTo(Words& words) const {
+    words.Add(detail::Option{"RETRYCOUNT", retry_count});
+    words.Add(detail::Flag{"FORCE", force});
+  }
+};
+
 // A summary of the entries that a group has delivered but that have not been acknowledged.
 struct PendingSummary {
   int64_t count = {};
@@ -266,6 +302,39 @@ struct XReadGroupOptions {
   }
 };
 
+// An entry that XReadGroupClaim has claimed or read. Both numbers are 0 for a new entry.
+struct DeliveredEntry {
+  std::string id = {};
+  std::vector<std::pair<std::string, std::string>> fields = {};
+  int64_t idle_ms = {};
+  int64_t earlier_deliveries = {};
+
+  bool operator==(const DeliveredEntry&) const = default;
+};
+template <>
+struct Answer<DeliveredEntry> {
+  static bool Read(Reply& reply, DeliveredEntry& value) {
+    return ReadElements(reply, value.id, value.fields, value.idle_ms, value.earlier_deliveries);
+  }
+};
+
+// The entries that XReadGroupClaim has delivered from one stream.
+struct DeliveredEntries {
+  std::string key = {};
+  std::vector<DeliveredEntry> entries = {};
+
+  bool operator==(const DeliveredEntries&) const = default;
+};
+template <>
+struct Answer<DeliveredEntries> {
+  static bool Read(Reply& reply, DeliveredEntries& value) {
+    return ReadElements(reply, value.key, value.entries);
+  }
+  static bool ReadPair(Reply& first, Reply& second, DeliveredEntries& value) {
+    return ReadValue(first, value.key) && ReadValue(second, value.entries);
+  }
+};
+
 // The options of XSetId.
 struct XSetIdOptions {
   std::optional<int64_t> entries_added = {};
@@ -280,6 +349,14 @@ struct XSetIdOptions {
 // XACK: Acknowledges entries, which removes them from the group's pending entries.
 inline Command<int64_t> XAck(Text key, Text group, const Texts& ids) {
   return {Words("XACK", key, group, ids)};
+}
+
+// XACKDEL: Acknowledges pending entries of a group and removes them from the stream.
+// Returns for each ID 1 (deleted), 2 (acknowledged, but kept for another group) or -1 (not
+// pending).
+inline Command<std::vector<int64_t>> XAckDel(Text key, Text group, const Texts& ids,
+                                             References references = References::kKeep) {
+  return {Words("XACKDEL", key, group, references, "IDS", detail::Counted{ids})};
 }
 
 // XADD: Appends an entry to a stream, creating the stream if it does not exist.
@@ -332,6 +409,14 @@ inline Command<std::vector<std::string>> XClaimJustId(Text key, Text group, Text
 // XDEL: Removes entries from a stream.
 inline Command<int64_t> XDel(Text key, const Texts& ids) { return {Words("XDEL", key, ids)}; }
 
+// XDELEX: Removes entries from a stream, with a choice of how to treat the groups that refer to
+// them.
+// Returns for each ID 1 (deleted), 2 (kept for a group) or -1 (not found).
+inline Command<std::vector<int64_t>> XDelEx(Text key, const Texts& ids,
+                                            References references = References::kKeep) {
+  return {Words("XDELEX", key, references, "IDS", detail::Counted{ids})};
+}
+
 // XGROUP CREATE: Creates a consumer group.
 // The group starts after `id`. "$" stands for the last entry.
 inline Command<void> XGroupCreate(Text key, Text group, Text id,
@@ -377,6 +462,13 @@ inline Command<StreamInfo> XInfoStream(Text key) { return {Words("XINFO", "STREA
 // XLEN: Returns the number of entries in a stream.
 inline Command<int64_t> XLen(Text key) { return {Words("XLEN", key)}; }
 
+// XNACK: Releases pending entries from their consumers, so that others can claim them at once.
+// Returns the number of released entries.
+inline Command<int64_t> XNack(Text key, Text group, NackMode mode, const Texts& ids,
+                              const XNackOptions& options = {}) {
+  return {Words("XNACK", key, group, mode, "IDS", detail::Counted{ids}, options)};
+}
+
 // XPENDING: Returns a summary or a list of the pending entries of a consumer group.
 // Returns a summary.
 inline Command<PendingSummary> XPending(Text key, Text group) {
@@ -400,7 +492,7 @@ inline Command<std::vector<StreamEntry>> XRange(Text key, Text start = "-", Text
 
 // XREAD: Returns the entries after the given IDs from one or more streams. With BLOCK, waits for
 // new entries.
-// Returns the entries after each ID. "$" stands for the last entry.
+// Returns the entries after each ID. "$" stands for the last entry, and "+" reads that entry.
 inline Command<std::vector<StreamEntries>> XRead(const TextPairs& keys_and_ids,
                                                  const XReadOptions& options = {}) {
   return {Words("XREAD", options, "STREAMS", detail::Unzipped{keys_and_ids})};
@@ -413,6 +505,16 @@ inline Command<std::vector<StreamEntries>> XReadGroup(Text group, Text consumer,
                                                       const TextPairs& keys_and_ids,
                                                       const XReadGroupOptions& options = {}) {
   return {Words("XREADGROUP", "GROUP", group, consumer, options, "STREAMS",
+                detail::Unzipped{keys_and_ids})};
+}
+
+// XREADGROUP: Returns new entries, or its own pending entries, to a consumer in a group. With
+// BLOCK, waits for new entries.
+// Claims the idle pending entries before it reads new ones. Each ID must be ">".
+inline Command<std::vector<DeliveredEntries>> XReadGroupClaim(
+    Text group, Text consumer, std::chrono::milliseconds min_idle, const TextPairs& keys_and_ids,
+    const XReadGroupOptions& options = {}) {
+  return {Words("XREADGROUP", "GROUP", group, consumer, options, "CLAIM", min_idle, "STREAMS",
                 detail::Unzipped{keys_and_ids})};
 }
 
@@ -430,5 +532,11 @@ inline Command<void> XSetId(Text key, Text last_id, const XSetIdOptions& options
 // XTRIM: Removes the oldest entries of a stream.
 // Returns the number of deleted entries.
 inline Command<int64_t> XTrim(Text key, const Trim& trim) { return {Words("XTRIM", key, trim)}; }
+
+// XTRIM: Removes the oldest entries of a stream.
+// This form also says what happens to the entries that groups refer to.
+inline Command<int64_t> XTrim(Text key, const Trim& trim, References references) {
+  return {Words("XTRIM", key, trim, references)};
+}
 
 }  // namespace holdfast::cmd

@@ -17,6 +17,61 @@
 
 namespace holdfast::cmd {
 
+// A condition on the string at a key. A digest is what `Digest` returns.
+struct ValueCondition {
+  static ValueCondition Equal(Text value) { return {Words("IFEQ", value)}; }
+  static ValueCondition NotEqual(Text value) { return {Words("IFNE", value)}; }
+  static ValueCondition DigestEqual(Text digest) { return {Words("IFDEQ", digest)}; }
+  static ValueCondition DigestNotEqual(Text digest) { return {Words("IFDNE", digest)}; }
+
+  Words clause;
+
+  void AppendTo(Words& words) const { words.Add(clause); }
+};
+
+// The bounds and the expiry of a counter. At most one of `ttl`, `expire_at` and `persist` may be
+// given.
+struct IncrExOptions {
+  std::optional<int64_t> lower_bound = {};
+  std::optional<int64_t> upper_bound = {};
+  bool saturate = false;  // Stop at a bound instead of leaving the counter unchanged.
+  std::optional<std::chrono::milliseconds> ttl = {};
+  std::optional<Instant> expire_at = {};
+  bool persist = false;              // Remove the expiry time.
+  bool only_without_expiry = false;  // Keep an expiry time that the key already has.
+
+  void AppendTo(Words& words) const {
+    words.Add(detail::Option{"LBOUND", lower_bound});
+    words.Add(detail::Option{"UBOUND", upper_bound});
+    words.Add(detail::Flag{"SATURATE", saturate});
+    words.Add(detail::Option{"PX", ttl});
+    words.Add(detail::Option{"PXAT", expire_at});
+    words.Add(detail::Flag{"PERSIST", persist});
+    words.Add(detail::Flag{"ENX", only_without_expiry});
+  }
+};
+
+// The same as IncrExOptions, with floating-point bounds.
+struct IncrExByFloatOptions {
+  std::optional<double> lower_bound = {};
+  std::optional<double> upper_bound = {};
+  bool saturate = false;
+  std::optional<std::chrono::milliseconds> ttl = {};
+  std::optional<Instant> expire_at = {};
+  bool persist = false;
+  bool only_without_expiry = false;
+
+  void AppendTo(Words& words) const {
+    words.Add(detail::Option{"LBOUND", lower_bound});
+    words.Add(detail::Option{"UBOUND", upper_bound});
+    words.Add(detail::Flag{"SATURATE", saturate});
+    words.Add(detail::Option{"PX", ttl});
+    words.Add(detail::Option{"PXAT", expire_at});
+    words.Add(detail::Flag{"PERSIST", persist});
+    words.Add(detail::Flag{"ENX", only_without_expiry});
+  }
+};
+
 // A run of bytes that two strings share. Each pair holds the first and the last offset.
 struct LcsMatch {
   std::pair<int64_t, int64_t> in_first = {};
@@ -73,6 +128,20 @@ inline Command<int64_t> DecrBy(Text key, int64_t decrement) {
   return {Words("DECRBY", key, decrement)};
 }
 
+// DELEX: Deletes a key, optionally only if its string or the digest of its string meets a
+// condition.
+// Returns true if the key was deleted.
+inline Command<bool> DelEx(Text key, const ValueCondition& condition) {
+  return {Words("DELEX", key, condition)};
+}
+
+// DELIFEQ: Deletes a key if its string is equal to a value.
+// Returns true if the key was deleted.
+inline Command<bool> DelIfEq(Text key, Text value) { return {Words("DELIFEQ", key, value)}; }
+
+// DIGEST: Returns the XXH3 hash of the string at a key as 16 hexadecimal digits.
+inline Command<std::optional<std::string>> Digest(Text key) { return {Words("DIGEST", key)}; }
+
 // GET: Returns the string at a key.
 inline Command<std::optional<std::string>> Get(Text key) { return {Words("GET", key)}; }
 
@@ -103,6 +172,20 @@ inline Command<double> IncrByFloat(Text key, double increment) {
   return {Words("INCRBYFLOAT", key, increment)};
 }
 
+// INCREX: Increments the number at a key within bounds and sets its expiration. Returns the new
+// value and the increment that was applied.
+inline Command<std::pair<int64_t, int64_t>> IncrEx(Text key, int64_t increment,
+                                                   const IncrExOptions& options = {}) {
+  return {Words("INCREX", key, "BYINT", increment, options)};
+}
+
+// INCREX: Increments the number at a key within bounds and sets its expiration. Returns the new
+// value and the increment that was applied.
+inline Command<std::pair<double, double>> IncrExByFloat(Text key, double increment,
+                                                        const IncrExByFloatOptions& options = {}) {
+  return {Words("INCREX", key, "BYFLOAT", increment, options)};
+}
+
 // LCS: Finds the longest common subsequence of two strings.
 inline Command<std::string> Lcs(Text key1, Text key2) { return {Words("LCS", key1, key2)}; }
 
@@ -124,6 +207,12 @@ inline Command<std::vector<std::optional<std::string>>> MGet(const Texts& keys) 
 // MSET: Sets several keys to strings atomically.
 inline Command<void> MSet(const TextPairs& keys_and_values) {
   return {Words("MSET", keys_and_values)};
+}
+
+// MSETEX: Sets several keys to strings atomically. Options add a condition and a shared expiration.
+// Returns false if `options.when` prevented the write.
+inline Command<bool> MSetEx(const TextPairs& keys_and_values, const SetOptions& options) {
+  return {Words("MSETEX", detail::Counted{keys_and_values}, options)};
 }
 
 // MSETNX: Sets several keys to strings atomically, only if none of them exists.
@@ -149,6 +238,14 @@ inline Command<bool> Set(Text key, Text value, const SetOptions& options) {
 inline Command<std::optional<std::string>> SetGet(Text key, Text value,
                                                   const SetOptions& options = {}) {
   return {Words("SET", key, value, "GET", options)};
+}
+
+// SET: Sets a key to a string, replacing a value of any type. Options add conditions and an
+// expiration.
+// Returns false if the condition prevented the write.
+inline Command<bool> SetIf(Text key, Text value, const ValueCondition& condition,
+                           const SetOptions& options = {}) {
+  return {Words("SET", key, value, condition, options)};
 }
 
 // SETRANGE: Overwrites part of a string starting at an offset, padding the string with zero bytes

@@ -90,13 +90,13 @@ class FileLimitsTest : public testing::Test {
 TEST_F(FileLimitsTest, ARuleForAnAbsentCommandIsOneWord) {
   Instance server(table_, disk_);
   for (const std::string blank : {" ", "\t", "\n", "\r", "\v", "\f"}) {
-    for (const std::string rule : {"+migrate|x", "-cluster|x", "+cluster|x|y"}) {
+    for (const std::string rule : {"+vsim|x", "-cluster|x", "+cluster|x|y"}) {
       EXPECT_THAT(server.Set("a", {rule + blank + "+@all"}), HasSubstr("Syntax error"));
       EXPECT_THAT(server.Set("a", {"(\"" + rule + blank + "+@all\")"}), HasSubstr("Syntax error"));
     }
   }
-  EXPECT_EQ(server.Set("a", {"+cluster|nodes", "-migrate"}), "OK");
-  EXPECT_THAT(StartWith("- Name: a\n  IncludedCommands: ['migrate|x +@all']\n"),
+  EXPECT_EQ(server.Set("a", {"+cluster|nodes", "-vsim"}), "OK");
+  EXPECT_THAT(StartWith("- Name: a\n  IncludedCommands: ['vsim|x +@all']\n"),
               HasSubstr("Syntax error"));
   EXPECT_THAT(StartWith("- Name: a\n  IncludedPubSubChannels: [\"*\\0x\"]\n"),
               HasSubstr("line 2: a list item contains a NUL"));
@@ -113,8 +113,8 @@ std::string TrickyText(std::mt19937& random) {
 }
 
 std::string TrickyRule(std::mt19937& random) {
-  static const std::string kStarts[] = {"~",        "%R~",       "%W~",       "&", ">",
-                                        "+select|", "+migrate|", "-cluster|", "+", "+config|"};
+  static const std::string kStarts[] = {"~",        "%R~",    "%W~",       "&", ">",
+                                        "+select|", "+vsim|", "-cluster|", "+", "+config|"};
   const std::string rule = kStarts[random() % std::size(kStarts)] + TrickyText(random);
   return random() % 3 == 0 ? '(' + rule + " +get)" : rule;
 }

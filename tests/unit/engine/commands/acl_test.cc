@@ -199,9 +199,9 @@ TEST(RenameCommandTest, TakesNamesAwayAndGivesOthers) {
 
 TEST(RenameCommandTest, MayNameWhatOnlyRedisHas) {
   CommandTable table;
-  for (const std::string_view name : {"MIGRATE", "sync", "PSYNC", "LOLWUT", "RESTORE-ASKING"})
+  for (const std::string_view name : {"VADD", "commandlog"})
     EXPECT_TRUE(table.Rename(name, "")) << name;
-  EXPECT_TRUE(table.Rename("REPLCONF", "replication-settings"));
+  EXPECT_TRUE(table.Rename("VSIM", "similar-vectors"));
 }
 
 TEST(RenameCommandTest, HasItsEffectInAStoreWhoseConfigurationHasIt) {

@@ -1,4 +1,4 @@
-// ROLE, REPLICAOF, WAIT, WAITAOF of a store without replication.
+// ROLE, REPLICAOF, WAIT, WAITAOF of a store that has no peer. Nothing can listen on port 0.
 #include "tests/unit/engine/commands/command_fixture.h"
 
 namespace holdfast::commands {
@@ -10,7 +10,7 @@ TEST_F(ReplicationTest, APrimaryWithoutReplicas) {
   Expect({{"ROLE", "[\"master\", 0, []]"},
           {"REPLICAOF NO ONE", "OK"},
           {"SLAVEOF no one", "OK"},
-          {"REPLICAOF example.org 65536", "ERR Invalid master port"},
+          {"REPLICAOF localhost 65536", "ERR Invalid master port"},
           {"SLAVEOF no two", "ERR Invalid master port"}});
 }
 
@@ -22,10 +22,10 @@ TEST_F(ReplicationTest, AReplicaNeverReachesItsPrimary) {
   Expect({{"SET k v", "OK"},
           {"SET short v PX 10", "OK"},
           {"CONFIG SET min-replicas-to-write 1", "OK"},  // that is asked of primaries
-          {"REPLICAOF example.org 6379", "OK"},
-          {"REPLICAOF Example.org 6379", "OK Already connected to specified master"},
-          {"ROLE", "[\"slave\", \"example.org\", 6379, \"connect\", -1]"},
-          {"CONFIG GET slaveof", "{\"slaveof\": \"example.org 6379\"}"},
+          {"REPLICAOF localhost 0", "OK"},
+          {"REPLICAOF Localhost 0", "OK Already connected to specified master"},
+          {"ROLE", "[\"slave\", \"localhost\", 0, \"connect\", -1]"},
+          {"CONFIG GET slaveof", "{\"slaveof\": \"localhost 0\"}"},
           {"GET k", "\"v\""},
           {"SET k w", kReadOnly},
           {"EVAL return{redis.call('get','k')} 0", "[\"v\"]"},
@@ -41,7 +41,7 @@ TEST_F(ReplicationTest, AReplicaNeverReachesItsPrimary) {
           {"CONFIG SET replica-read-only yes min-replicas-to-write 0", "OK"}});
   EXPECT_THAT(Run("EVAL \"return redis.call('set','k','v')\" 0"), testing::StartsWith(kReadOnly));
   const std::string info = Run("INFO replication");
-  for (const std::string_view line : {"role:slave\r\n", "master_host:example.org\r\n",
+  for (const std::string_view line : {"role:slave\r\n", "master_host:localhost\r\n",
                                       "master_link_status:down\r\n", "slave_read_only:1\r\n"})
     EXPECT_THAT(info, testing::HasSubstr(line));
   AdvanceMs(20);
@@ -87,7 +87,7 @@ TEST_F(ReplicationTest, WritesAreRefusedForWantOfReplicas) {
           {"DEL k", "1"}});
 }
 
-// An embedded store cannot have replicas, so such a wait could only time out.
+// No replica has ever connected, so such a wait could only time out.
 TEST_F(ReplicationTest, AnEmbeddedCallerDoesNotWait) {
   Expect({{"WAIT 1 0", "0"}, {"WAITAOF 0 1 0", "[0, 0]"}});
 }

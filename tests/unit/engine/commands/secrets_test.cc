@@ -3,6 +3,7 @@
 
 #include "engine/commands/secrets.h"
 #include "engine/commands/spec/command_table.h"
+#include "engine/store.h"
 #include "tests/unit/engine/commands/command_fixture.h"
 
 namespace holdfast::commands {
@@ -81,6 +82,7 @@ TEST_F(SecretsInTheStoreTest, SlowlogHidesThem) {
 }
 
 TEST_F(SecretsInTheStoreTest, CommandsThatAreNotHereKeepThemToo) {
+  ASSERT_TRUE(store().core().changing_table().Rename("migrate", ""));
   const std::string unknown = "ERR unknown command '";
   const std::pair<std::string_view, std::string_view> cases[] = {
       {"MIGRATE h 1 auth 0 9 COPY AUTH pw",

@@ -1,0 +1,117 @@
+#include "engine/replication/link_control.h"
+
+#include <algorithm>
+
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+void LinkControl::Replace(const std::optional<commands::Endpoint>& primary) {
+  job_ = {.number = job_.number + 1, .primary = primary};
+  halted_ = false;
+  figures_ = {.input_bytes = figures_.input_bytes};
+  changed_.NotifyAll();
+}
+
+bool LinkControl::Request(const std::optional<commands::Endpoint>& primary) {
+  const MutexLock lock(mutex_);
+  const bool incomplete = position_.Get().position.incomplete;
+  const bool same = primary == job_.primary;
+  if (same && !halted_ && (primary || !incomplete || !job_.settled)) return false;
+  const bool may_resume = !(same && halted_);
+  Replace(primary);
+  job_.may_resume = may_resume;
+  // A cluster logs each request. A standalone store needs the thread only to end a synchronization.
+  job_.settled = !in_cluster_ && (primary || (!changing_ && !incomplete));
+  if (job_.settled && !primary) position_.ForgetOffset();
+  return true;
+}
+
+std::optional<uint64_t> LinkControl::Settled() const {
+  const MutexLock lock(mutex_);
+  return job_.settled ? std::optional(settled_position_) : std::nullopt;
+}
+
+void LinkControl::FollowCluster(bool drops_request) {
+  HF_CHECK(in_cluster_);
+  const MutexLock lock(mutex_);
+  if (!job_.settled && !drops_request) return;
+  const std::optional<commands::Endpoint> recorded = position_.Get().position.primary;
+  if (!job_.settled || recorded != job_.primary) Replace(recorded);
+}
+
+bool LinkControl::IsReplica() const {
+  if (in_cluster_) return position_.Get().position.primary.has_value();
+  const MutexLock lock(mutex_);
+  return job_.primary || !job_.settled;
+}
+
+commands::LinkFigures LinkControl::Figures() const {
+  const MutexLock lock(mutex_);
+  const PrimaryPosition position = position_.Get().position;
+  commands::LinkFigures figures = figures_;
+  figures.primary = job_.primary;
+  if (halted_) figures.state = commands::LinkState::kStopped;
+  figures.id = position.id;
+  figures.applied_offset = position.offset;
+  figures.received_offset = std::max(figures.received_offset, position.offset);
+  figures.incomplete = position.incomplete;
+  return figures;
+}
+
+void LinkControl::Close() {
+  const MutexLock lock(mutex_);
+  closing_ = true;
+  changed_.NotifyAll();
+}
+
+std::optional<LinkControl::Job> LinkControl::AwaitJob() {
+  const MutexLock lock(mutex_);
+  HF_CHECK(!changing_);
+  while (!closing_ && job_.settled && (!job_.primary || halted_)) changed_.Wait(mutex_);
+  return closing_ ? std::nullopt : std::optional(job_);
+}
+
+void LinkControl::Sleep(const Job& job, std::chrono::milliseconds duration) {
+  const auto deadline = std::chrono::steady_clock::now() + duration;
+  const MutexLock lock(mutex_);
+  while (!closing_ && job_.number == job.number) {
+    if (!changed_.WaitUntil(mutex_, deadline)) return;
+  }
+}
+
+bool LinkControl::IsCurrent(const Job& job) const {
+  const MutexLock lock(mutex_);
+  return !closing_ && job_.number == job.number;
+}
+
+bool LinkControl::closing() const {
+  const MutexLock lock(mutex_);
+  return closing_;
+}
+
+bool LinkControl::BeginChanges(const Job& job) {
+  const MutexLock lock(mutex_);
+  if (closing_ || (!changing_ && job_.number != job.number)) return false;
+  changing_ = true;
+  return true;
+}
+
+void LinkControl::EndChanges() {
+  const MutexLock lock(mutex_);
+  changing_ = false;
+}
+
+void LinkControl::Settle(const Job& job, uint64_t log_position) {
+  const MutexLock lock(mutex_);
+  if (job_.number != job.number) return;
+  job_.settled = true;
+  settled_position_ = log_position;
+}
+
+void LinkControl::Halt(const Job& job) {
+  const MutexLock lock(mutex_);
+  if (job_.number == job.number) halted_ = true;
+}
+
+}  // namespace holdfast

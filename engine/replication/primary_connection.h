@@ -1,0 +1,94 @@
+// One connection to a primary: the handshake, and then its bytes in order.
+//
+// A primary disconnects a replica that reads too slowly, and the next attempt then starts from the
+// beginning. So whenever the store is busy, Drain moves what has arrived into a Spool. The
+// connection appears in CLIENT LIST as the client of type master.
+//
+// The link's thread owns it. Other threads call only the methods of ClientConnection.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "engine/commands/network.h"
+#include "engine/core/core.h"
+#include "engine/replication/link_control.h"
+#include "engine/replication/spool.h"
+#include "engine/session/session.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+// The primary's answer to PSYNC.
+struct SyncOffer {
+  bool full = false;
+  std::string id;
+  uint64_t offset = 0;
+  // With a full synchronization, the RDB file has this size, or else it ends with this mark.
+  uint64_t rdb_bytes = 0;
+  std::string end_mark = {};
+};
+
+class PrimaryConnection final : private commands::ClientConnection {
+ public:
+  PrimaryConnection(Core& core, LinkControl& control, const LinkControl::Job& job);
+  ~PrimaryConnection() override;
+  PrimaryConnection(const PrimaryConnection&) = delete;
+  PrimaryConnection& operator=(const PrimaryConnection&) = delete;
+
+  // Connects, logs in and asks for the stream after `position`, which may be void.
+  Result<SyncOffer> Open(const PrimaryPosition& position);
+  // Returns 0 if nothing has arrived within `wait`. The error that ended the connection comes only
+  // after all bytes that were received before it. Another request ends the connection too.
+  Result<size_t> Read(std::span<char> room, std::chrono::milliseconds wait);
+  // Moves the bytes that have arrived into the spool, without waiting.
+  void Drain();
+  // A failure ends the connection, and is reported by Read.
+  void Send(std::initializer_list<std::string_view> command);
+  uint64_t spooled_bytes() const { return spool_.size(); }
+
+ private:
+  Status LogIn(commands::LineReader& replies);
+  Status Introduce(commands::LineReader& replies);
+  Result<SyncOffer> RequestStream(commands::LineReader& replies, const PrimaryPosition& position);
+  Result<std::string> Ask(commands::LineReader& replies,
+                          std::initializer_list<std::string_view> command);
+  Result<std::string> NextReply(commands::LineReader& replies);
+  size_t Receive(std::span<char> room, std::chrono::milliseconds wait);
+  void Fail(Error error);
+  bool Wanted() const;
+  commands::Patience MakePatience() const;
+
+  std::string PeerAddress() const override { return primary_.Text(); }
+  std::string LocalAddress() const override { return {}; }
+  int FileDescriptor() const override { return fd_; }
+  bool UnixSocket() const override { return false; }
+  uint64_t OutputBytes() const override { return 0; }
+  uint64_t SharedOutputBytes() const override { return 0; }
+  uint64_t QueryBufferBytes() const override { return 0; }
+  uint64_t QueryBufferFreeBytes() const override { return 0; }
+  void Close(bool /*after_reply*/) override {}  // Receive notices that the session has to leave.
+  void Push(BlockRef /*bytes*/, uint64_t /*log_position*/) override {}
+
+  Core& core_;
+  LinkControl& control_;
+  const LinkControl::Job job_;
+  const commands::Endpoint primary_;
+  std::unique_ptr<commands::Link> link_;
+  int fd_ = -1;
+  std::optional<Error> failure_;
+  Spool spool_;
+  std::string drained_;
+  int64_t last_input_ms_ = 0;
+  commands::Session session_;
+  bool listed_ = false;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,170 @@
+#include "engine/replication/primary_link.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/core/change_feed.h"
+#include "engine/execution/execution.h"
+#include "engine/replication/full_sync.h"
+#include "engine/replication/primary_connection.h"
+#include "engine/replication/primary_writer.h"
+#include "engine/replication/stream_follower.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+
+namespace holdfast {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstRetryDelay{50};
+constexpr std::chrono::milliseconds kLongestConnectDelay{1000};
+// A full synchronization is expensive for the primary, so one that fails is repeated less often.
+constexpr std::chrono::milliseconds kLongestSyncDelay{30'000};
+
+}  // namespace
+
+PrimaryLink::PrimaryLink(Execution& execution, LinkControl& control, Callbacks callbacks)
+    : execution_(execution),
+      core_(execution.core()),
+      control_(control),
+      callbacks_(std::move(callbacks)) {}
+
+void PrimaryLink::Start() {
+  const MutexLock lock(mutex_);
+  if (thread_.joinable() || control_.closing()) return;
+  if (const Status started = StartThread(thread_, [this] { Loop(); }); !started)
+    control_.UpdateFigures([&started](auto& figures) { figures.error = started.error().message; });
+}
+
+void PrimaryLink::Stop() {
+  control_.Close();
+  std::thread thread;
+  {
+    const MutexLock lock(mutex_);
+    thread = std::move(thread_);
+  }
+  if (thread.joinable()) thread.join();
+}
+
+void PrimaryLink::Loop() {
+  NameThisThread("primary-link");
+  PrimaryWriter writer(execution_, [this] { return !control_.Settled(); });
+  while (const std::optional<LinkControl::Job> job = control_.AwaitJob()) {
+    if (!writer.Begin()) {
+      control_.FollowCluster(/*drops_request=*/true);
+      core_.feed().progress().Notify();
+      control_.Sleep(*job, kFirstRetryDelay);
+    } else if (!job->settled) {
+      const Status settled = Settle(*job, writer);
+      control_.EndChanges();
+      callbacks_.changed();
+      if (!settled) control_.Sleep(*job, kFirstRetryDelay);
+    } else {
+      const Error error = Follow(*job, writer);
+      ReportEnd(*job, error);
+      control_.EndChanges();
+      callbacks_.changed();
+      control_.Sleep(*job, retry_delay_);
+    }
+  }
+}
+
+// A part of an RDB file is not a state that the primary ever had, so it is never served.
+Status PrimaryLink::Settle(const LinkControl::Job& job, PrimaryWriter& writer) {
+  if (!control_.BeginChanges(job)) return {};
+  const PrimaryWriter::Waiting waiting = [&](std::string_view) { return control_.IsCurrent(job); };
+  PrimaryPosition position = writer.position();
+  if (job.primary) {
+    HF_CHECK(core_.role() != nullptr);
+    position.primary = job.primary;
+    HF_TRY_STATUS(writer.Record(position, waiting));
+  } else if (position.incomplete) {
+    core_.Report(LogLevel::kWarning,
+                 "Replication: the incomplete data of a full synchronization is deleted");
+    HF_TRY_STATUS(writer.Clear({}, waiting));
+  } else if (core_.role() != nullptr) {
+    HF_TRY_STATUS(writer.Record({}, waiting));
+  } else {
+    core_.position().ForgetOffset();
+  }
+  control_.Settle(job, writer.log_position());
+  return {};
+}
+
+Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
+  retry_delay_ = std::max(2 * retry_delay_, kFirstRetryDelay);
+  PrimaryConnection connection(core_, control_, job);
+  const LinkParts parts{core_, control_, job, writer, connection};
+  const bool may_resume = job.may_resume || full_sync_job_ == job.number;
+  Result<SyncOffer> offer = connection.Open(may_resume ? writer.position() : PrimaryPosition{});
+  retry_delay_ =
+      std::min(retry_delay_, offer && offer->full ? kLongestSyncDelay : kLongestConnectDelay);
+  if (!offer) return offer.error();
+  if (offer->full) {
+    const Status synchronized = FullSync(parts, *std::move(offer), callbacks_.make_screen()).Run();
+    if (!synchronized) return synchronized.error();
+    full_sync_job_ = job.number;
+  } else {
+    if (!control_.BeginChanges(job)) return {ErrorCode::kUnavailable, "cancelled"};
+    PrimaryPosition position = writer.position();
+    position.id = offer->id;  // The primary has a new ID after a failover.
+    const Status recorded = writer.Record(
+        position, [&parts](std::string_view reason) { return KeepWaiting(parts, reason); });
+    if (!recorded) return recorded.error();
+    core_.Report(LogLevel::kNotice,
+                 fmt::format("Replication: resumed the stream at offset {}", position.offset));
+  }
+  reported_error_.clear();
+  control_.UpdateFigures([](commands::LinkFigures& figures) {
+    figures.state = commands::LinkState::kStreaming;
+    figures.received_offset = 0;
+    figures.down_since_ms.reset();
+    figures.error.clear();
+  });
+  callbacks_.changed();
+  const uint64_t first_offset = writer.position().offset;
+  Error error = StreamFollower(parts, *execution_.services().persistence).Run();
+  if (writer.position().offset != first_offset) retry_delay_ = kFirstRetryDelay;
+  return error;
+}
+
+// A failure that repeats itself is written to the server's log only once for each request.
+void PrimaryLink::ReportEnd(const LinkControl::Job& job, const Error& error) {
+  const bool current = control_.IsCurrent(job);
+  const int64_t now_ms = core_.clock().MonotonicMs();
+  const commands::LinkFigures last = control_.Figures();
+  if (!current && !last.error.empty() && last.received_offset > last.applied_offset) {
+    core_.Report(
+        LogLevel::kWarning,
+        fmt::format("Replication: {} bytes of the primary's stream are discarded, because {}",
+                    last.received_offset - last.applied_offset, last.error));
+  }
+  control_.UpdateFigures([&](commands::LinkFigures& figures) {
+    const bool was_up = current && figures.state == commands::LinkState::kStreaming;
+    figures = {.last_input_ms = figures.last_input_ms,
+               .down_since_ms = was_up ? now_ms : figures.down_since_ms,
+               .error = current ? error.message : "",
+               .input_bytes = figures.input_bytes};
+  });
+  if (!current) {
+    retry_delay_ = {};
+    return;
+  }
+  const std::string primary = job.primary.value_or(commands::Endpoint{}).Text();
+  if (error.code == ErrorCode::kUnsupported) {
+    control_.Halt(job);
+    core_.Report(LogLevel::kWarning,
+                 fmt::format("Replication from {} has stopped: {}. Nothing was skipped. Repeat "
+                             "REPLICAOF to try a full synchronization",
+                             primary, error.message));
+  } else if (const std::string report = fmt::format("{} {}", job.number, error.message);
+             std::exchange(reported_error_, report) != report) {
+    core_.Report(
+        LogLevel::kWarning,
+        fmt::format("Replication from {} is down and will be retried: {}", primary, error.message));
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,55 @@
+// The thread that follows a primary. It connects, synchronizes and applies the stream, and tries
+// again after a failure. In a cluster each node has one, and only that of the leader connects.
+//
+// StoreReplication owns it. Any thread may call its methods.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <thread>
+
+#include "aof/read/log_reader.h"
+#include "engine/replication/link_control.h"
+#include "engine/support/mutex.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Core;
+class Execution;
+class PrimaryWriter;
+
+class PrimaryLink {
+ public:
+  struct Callbacks {
+    // The state of the link has changed, and may change which commands the store takes.
+    std::function<void()> changed;
+    std::function<aof::CommandScreen()> make_screen;
+  };
+
+  PrimaryLink(Execution& execution, LinkControl& control, Callbacks callbacks);
+
+  // Starts the thread, unless it is running or has been stopped. The store has loaded its data.
+  void Start() HF_EXCLUDES(mutex_);
+  void Stop() HF_EXCLUDES(mutex_);
+
+ private:
+  void Loop();
+  Status Settle(const LinkControl::Job& job, PrimaryWriter& writer);
+  Error Follow(const LinkControl::Job& job, PrimaryWriter& writer);
+  void ReportEnd(const LinkControl::Job& job, const Error& error);
+
+  Execution& execution_;
+  Core& core_;
+  LinkControl& control_;
+  const Callbacks callbacks_;
+  Mutex mutex_;
+  std::thread thread_ HF_GUARDED_BY(mutex_);
+  // Only the thread uses the remaining members.
+  std::chrono::milliseconds retry_delay_{0};
+  uint64_t full_sync_job_ = 0;  // The store has been synchronized for this job.
+  std::string reported_error_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,316 @@
+#include "engine/replication/primary_writer.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "aof/read/group_parser.h"
+#include "engine/commands/network.h"
+#include "engine/execution/command_traits.h"
+#include "engine/execution/invoke.h"
+#include "engine/execution/library_keeper.h"
+#include "engine/execution/lock_loaded.h"
+#include "engine/execution/reply_sinks.h"
+#include "engine/execution/script_turns.h"
+#include "engine/keyspace/cold_key_flag.h"
+#include "engine/persistence/replay.h"
+#include "engine/persistence/replay_failures.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+namespace {
+
+// Readers wait for the shards that a slice has used, so it is kept to some hundred microseconds.
+constexpr size_t kSliceCommands = 512;
+constexpr uint64_t kSliceBytes = 128 << 10;
+// Pings and messages move the offset without changing data. So many bytes of them get one note.
+constexpr uint64_t kUnnotedBytes = 4 << 10;
+
+// Redis before version 7 also sends the commands that fill its script cache.
+bool IsStreamControl(const commands::CommandEntry& entry) {
+  const std::string_view name = entry.spec->name;
+  return name == "ping" || name == "replconf" || name == "script|load" || name == "script|flush";
+}
+
+std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
+                                   std::string_view reason) {
+  return MakeError(
+      ErrorCode::kUnsupported,
+      commands::Printable(fmt::format("cannot apply {}: {}", DescribeLogged(args), reason)));
+}
+
+}  // namespace
+
+PrimaryWriter::PrimaryWriter(Execution& execution, std::function<bool()> is_awaited)
+    : is_awaited_(std::move(is_awaited)), writer_(execution) {
+  session_.may_block = false;
+  session_.is_applier = true;
+  thread_.EndTurn();
+}
+
+bool PrimaryWriter::Begin() {
+  const bool leads = thread_.role.TryLead();
+  if (leads) {
+    position_ = thread_.core.position().Get();
+    noted_ = position_.position;
+  }
+  thread_.EndTurn();
+  return leads;
+}
+
+bool PrimaryWriter::StillLeads() {
+  HF_DCHECK(!thread_.script.held());
+  const bool leads = thread_.role.TryLead();
+  thread_.role.EndTurn();
+  return leads;
+}
+
+Status PrimaryWriter::Apply(const aof::LogBatch& batch, const PositionAfter& after,
+                            const Waiting& waiting) {
+  size_t groups = 0;
+  Status resolved = Resolve(batch, groups);
+  Slice slice;
+  do {
+    slice = NextSlice(batch, slice.end, groups);
+    const Status applied = ApplySlice(batch, slice, after, waiting);
+    thread_.loader.Release(session_);
+    claim_.End();
+    thread_.EndTurn();
+    HF_TRY_STATUS(applied);
+  } while (slice.end < groups);
+  return resolved;
+}
+
+Status PrimaryWriter::Record(const PrimaryPosition& position, const Waiting& waiting) {
+  return Apply({}, [&position](size_t) { return position; }, waiting);
+}
+
+Status PrimaryWriter::Clear(const PrimaryPosition& position, const Waiting& waiting) {
+  constexpr std::string_view kTransaction =
+      "*1\r\n$5\r\nMULTI\r\n*2\r\n$8\r\nFLUSHALL\r\n$5\r\nASYNC\r\n"
+      "*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n*1\r\n$4\r\nEXEC\r\n";
+  aof::LogBatch batch;
+  batch.frames.emplace_back();
+  uint32_t database = 0;
+  HF_CHECK(aof::ScanGroups(kTransaction, 0, database, batch).size == kTransaction.size());
+  const PrimaryPosition before = position_.position;
+  return Apply(batch, [&](size_t groups) { return groups == 0 ? before : position; }, waiting);
+}
+
+// Counts the groups before the first one that has a command which this store does not know.
+Status PrimaryWriter::Resolve(const aof::LogBatch& batch, size_t& groups) {
+  commands_.clear();
+  for (const aof::LogGroup& group : batch.groups) {
+    HF_CHECK(group.first_command == commands_.size());
+    for (const aof::LogCommand& logged : batch.Commands(group)) {
+      PreparedCommand& command = commands_.emplace_back();
+      command.args = batch.Args(logged);
+      HF_TRY_STATUS(ResolveCommand(command, logged.database));
+    }
+    ++groups;
+  }
+  return {};
+}
+
+Status PrimaryWriter::ResolveCommand(PreparedCommand& command, uint32_t database) {
+  if (!ResolveLogged(thread_.core, command, static_cast<int>(database), {}, 0)) {
+    if (command.entry == nullptr) return CannotApply(command.args, "the command is unknown");
+    if (std::cmp_greater_equal(database, thread_.keyspace.databases())) {
+      return CannotApply(command.args,
+                         fmt::format("it is for database {}, so raise 'databases'", database));
+    }
+    return CannotApply(command.args, command.entry->ArityFits(command.args.size())
+                                         ? "only the effects of scripts can be replicated"
+                                         : "it has a wrong number of arguments");
+  }
+  if (!ChangesNoData(command) || command.entry->Has(commands::kTellsOthers)) return {};
+  if (!IsStreamControl(*command.entry))
+    return CannotApply(command.args, "it does not belong in a replication stream");
+  command.entry = nullptr;
+  return {};
+}
+
+PrimaryWriter::Slice PrimaryWriter::NextSlice(const aof::LogBatch& batch, size_t begin,
+                                              size_t groups) const {
+  HF_DCHECK(begin <= groups);
+  Slice slice{.begin = begin, .end = begin};
+  for (size_t count = 0; slice.end < groups && count < kSliceCommands && slice.bytes < kSliceBytes;
+       ++slice.end) {
+    const aof::LogGroup& group = batch.groups[slice.end];
+    count += group.command_count;
+    for (const PreparedCommand& command :
+         std::span(commands_).subspan(group.first_command, group.command_count))
+      slice.bytes += ArgumentBytes(command.args);
+  }
+  return slice;
+}
+
+// It ends the slice early if the values that it has read from the tier fill the memory.
+Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
+                                 const PositionAfter& after, const Waiting& waiting) {
+  thread_.BeginTurn();
+  if (slice.end > slice.begin) {
+    const aof::LogGroup& last = batch.groups[slice.end - 1];
+    const size_t first_command = batch.groups[slice.begin].first_command;
+    const size_t end_command = last.first_command + last.command_count;
+    // Nothing can be evicted between the steps, so room is made for all of them first.
+    for (size_t i = first_command; i < end_command; ++i)
+      HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(commands_[i]));
+    ReadAhead(batch, first_command, end_command);
+  }
+  HF_TRY_STATUS(Enter(slice.bytes, waiting));
+  const bool may_end_early =
+      thread_.batch.rules().spills && !thread_.batch.budget().FarAboveLimit();
+  size_t done = slice.begin;
+  for (; done < slice.end; ++done) {
+    if (done > slice.begin && may_end_early && thread_.batch.budget().FarAboveLimit()) break;
+    const uint64_t changes = thread_.stats.counters().changes.value();
+    Status applied = RunGroup(batch, batch.groups[done]);
+    if (applied) continue;
+    PrimaryPosition position = after(done);
+    if (thread_.stats.counters().changes.value() != changes)
+      position = {.primary = position.primary, .incomplete = position.incomplete};
+    Commit(position);
+    return applied;
+  }
+  slice.end = done;
+  Commit(after(done));
+  return {};
+}
+
+// The cold keys of a slice are read together, and before readers have to wait for it.
+void PrimaryWriter::ReadAhead(const aof::LogBatch& batch, size_t first_command,
+                              size_t end_command) {
+  HF_CHECK(session_.loads == nullptr);
+  if (thread_.keyspace.cold_store() == nullptr ||
+      !keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace))
+    return;
+  session_.loads = std::make_shared<keyspace::LoadSet>(nullptr);
+  for (size_t i = first_command; i < end_command; ++i) {
+    session_.SetDatabase(static_cast<int>(batch.commands[i].database));
+    thread_.loader.LookAhead(session_, commands_[i]);
+  }
+  session_.loads->ReadInPlace(thread_.keyspace);
+}
+
+// Waits until the store takes writes, and begins the steps.
+Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
+  while (true) {
+    if (!thread_.role.TryLead())
+      return MakeError(ErrorCode::kUnavailable, "this node no longer leads the cluster");
+    std::string reason;
+    if (IsAdmitted(bytes, reason)) {
+      thread_.keyspace.LetOthersIn();
+      thread_.script.Hold(thread_.execution.script_turns().TryTake());
+      if (thread_.script.held()) break;
+    }
+    claim_.End();
+    thread_.EndTurn();
+    if (!waiting(reason)) return MakeError(ErrorCode::kUnavailable, "cancelled");
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    thread_.BeginTurn();
+  }
+  if (thread_.core.position().Get().version != position_.version)
+    return MakeError(ErrorCode::kUnavailable, "another node has led the cluster in between");
+  thread_.script.BeginSteps(/*on_io_thread=*/false);
+  return {};
+}
+
+// A command of the primary cannot be refused, so the writer waits where a client would get an
+// error.
+bool PrimaryWriter::IsAdmitted(uint64_t bytes, std::string& reason) {
+  constexpr uint64_t kNoteBytes = 512;
+  LogDoor& log = thread_.core.log();
+  const aof::AdmissionState state = log.AdmitsAll()
+                                        ? aof::AdmissionState::kOpen
+                                        : log.Admission(false, 2 * bytes + kNoteBytes, claim_);
+  if (state == aof::AdmissionState::kRefused) reason = log.RefusalText();
+  if (reason.empty() && bytes > 0)
+    reason = thread_.core.write_verdict().Refusal({.writes = false, .grows = true});
+  const ColdTier* tier = thread_.execution.cold_tier();
+  if (reason.empty() && tier != nullptr && tier->Failing() &&
+      thread_.batch.budget().FarAboveLimit())
+    reason = "memory is full, and the cold tier cannot be written: " + tier->WriteError().message;
+  return reason.empty() && state == aof::AdmissionState::kOpen &&
+         (!thread_.batch.paused() || is_awaited_()) && (tier == nullptr || !tier->HoldsWriters());
+}
+
+Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group) {
+  // Only the commands that stand for a stream in an RDB file bring their own time.
+  const bool has_time = batch.frames[group.frame].offset == aof::LogFrame::kNotInFile;
+  const UnixMs now_ms = has_time ? batch.TimeOf(group) : thread_.batch.now_ms();
+  for (size_t i = group.first_command; i < group.first_command + group.command_count; ++i) {
+    if (i % kMaxPrefetchedCommands == 0) thread_.locker.Prefetch(std::span(commands_).subspan(i));
+    if (commands_[i].entry == nullptr) continue;
+    const Status applied =
+        RunCommand(static_cast<int>(batch.commands[i].database), commands_[i], now_ms);
+    thread_.loader.Unpin();
+    HF_TRY_STATUS(applied);
+  }
+  return {};
+}
+
+Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, UnixMs now_ms) {
+  HF_DCHECK(thread_.script.running());
+  keyspace::LockedShards locks(thread_.keyspace);
+  std::span<const keyspace::KeyHandle> keys;
+  if (NeedsScriptLock(*command.entry)) {
+    libraries_changed_ = true;  // Scripts are refused, so this is FUNCTION.
+  } else {
+    keys = HF_TRY(LockLoaded(thread_, database, command, locks));
+  }
+  session_.SetDatabase(database);
+  thread_.notifier.BeginNested();
+  thread_.log.group().set_transaction(true);  // This makes the log copy the arguments.
+  keyspace::AccessOptions options = OwnAccess(thread_);
+  options.replaying = true;
+  options.keeps_expired = false;
+  options.due_keys = nullptr;
+  if (position_.position.incomplete) options.events = nullptr;  // Loading a file has no events.
+  keyspace::KeyAccess access(thread_.keyspace, options);
+  ErrorSink reply;
+  commands::CommandContext context =
+      MakeContext(thread_, session_, *command.entry, command.args, reply, keys, access, locks);
+  context.now_ms = now_ms;
+  context.outbox = &thread_.notifier.outbox();
+  Invoke(thread_, context);
+  HF_CHECK(!context.must_wait && !context.run_again && context.unknown_keys.empty());
+  thread_.notifier.EndNested();
+  if (reply.errors() != 0) return CannotApply(command.args, reply.text());
+  return {};
+}
+
+// The position is set before the script lock is released, and so before a snapshot can begin.
+void PrimaryWriter::Commit(const PrimaryPosition& position) {
+  keyspace::LockedShards locks(thread_.keyspace);
+  thread_.script.LockMarked(locks);
+  keyspace::KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+  // The waiters that are served here could change keys, and the note has to come last.
+  if (thread_.notifier.HasReadyKeys()) writer_.committer.blocked().ServeReadyKeys(access, locks);
+  PrimaryPosition moved = noted_;
+  moved.offset = position.offset;
+  moved.database = position.database;
+  if (!thread_.log.group().Empty() || moved != position ||
+      position.offset - noted_.offset > kUnnotedBytes) {
+    const std::string note = FormatNote(position);
+    const std::string_view command[] = {kNoteCommand, note};
+    if (access.log() != nullptr) access.log()->Record(session_.database, command);
+    noted_ = position;
+  }
+  log_position_ = std::max(log_position_, writer_.committer.Commit(access, locks));
+  thread_.script.Unmark();
+  locks.Release();
+  writer_.committer.Finish();
+  if (std::exchange(libraries_changed_, false)) {
+    thread_.execution.libraries().set_log_position(log_position_);
+    thread_.batch.CountBytes(thread_.execution.script_turns().NoteFigures());
+  }
+  position_ = {position, thread_.core.position().Set(position)};
+}
+
+}  // namespace holdfast

@@ -1,0 +1,88 @@
+// Applies a primary's commands to a store that is serving, and logs their effects.
+//
+// It is a writer like any other, so the log, the cold tier, a cluster, keyspace events and the
+// store's own replicas need to know nothing about it. But its commands run as in a replay: nothing
+// expires, and they are not refused for permissions or memory. A batch of whole groups runs like
+// one script, and is logged as one record that ends with a note of the position after it. The data
+// and the position therefore agree after any crash.
+//
+// The link's thread owns it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "aof/read/log_batch.h"
+#include "aof/write/place_claim.h"
+#include "engine/core/primary_position.h"
+#include "engine/execution/background_writer.h"
+#include "engine/execution/prepared_command.h"
+#include "engine/session/session.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class PrimaryWriter {
+ public:
+  // It is called about once a millisecond while the writer waits, and is told the reason if an
+  // operator has to act. If it returns false, the call fails with kUnavailable.
+  using Waiting = std::function<bool(std::string_view reason)>;
+  // Returns the position after so many groups of the batch.
+  using PositionAfter = std::function<PrimaryPosition(size_t groups)>;
+
+  // CLIENT PAUSE holds the writer up, unless `is_awaited` says that a REPLICAOF waits for it.
+  PrimaryWriter(Execution& execution, std::function<bool()> is_awaited);
+
+  // Returns false on a node of a cluster that does not lead. Otherwise it takes over the store's
+  // position, and the other methods fail once another leader has changed that.
+  bool Begin();
+  bool StillLeads();
+  const PrimaryPosition& position() const { return position_.position; }
+  // The log must cover this before the position may be acknowledged.
+  uint64_t log_position() const { return log_position_; }
+
+  // Applies the groups in order. kUnsupported names a command that cannot be applied, and the
+  // groups before it have been applied. If a transaction fails halfway, its position is void.
+  Status Apply(const aof::LogBatch& batch, const PositionAfter& after, const Waiting& waiting);
+  // Logs a new position without a change of the data.
+  Status Record(const PrimaryPosition& position, const Waiting& waiting);
+  // Deletes all keys and functions, and logs `position`.
+  Status Clear(const PrimaryPosition& position, const Waiting& waiting);
+
+ private:
+  struct Slice {
+    size_t begin = 0;
+    size_t end = 0;
+    uint64_t bytes = 0;
+  };
+
+  Status Resolve(const aof::LogBatch& batch, size_t& groups);
+  Status ResolveCommand(PreparedCommand& command, uint32_t database);
+  Slice NextSlice(const aof::LogBatch& batch, size_t begin, size_t groups) const;
+  Status ApplySlice(const aof::LogBatch& batch, Slice& slice, const PositionAfter& after,
+                    const Waiting& waiting);
+  void ReadAhead(const aof::LogBatch& batch, size_t first_command, size_t end_command);
+  Status Enter(uint64_t bytes, const Waiting& waiting);
+  bool IsAdmitted(uint64_t bytes, std::string& reason);
+  Status RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group);
+  Status RunCommand(int database, const PreparedCommand& command, UnixMs now_ms);
+  void Commit(const PrimaryPosition& position);
+
+  const std::function<bool()> is_awaited_;
+  BackgroundWriter writer_;
+  ThreadState& thread_ = writer_.thread;
+  commands::Session session_;
+  aof::PlaceClaim claim_;
+  std::vector<PreparedCommand> commands_;  // The entry is null for those that change nothing.
+  PositionKeeper::Versioned position_;
+  PrimaryPosition noted_;  // This is the position that the log has.
+  uint64_t log_position_ = 0;
+  bool libraries_changed_ = false;
+};
+
+}  // namespace holdfast

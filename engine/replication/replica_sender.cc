@@ -1,0 +1,255 @@
+#include "engine/replication/replica_sender.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "engine/core/change_feed.h"
+#include "engine/core/core.h"
+#include "engine/persistence/rdb_image.h"
+#include "engine/persistence/store_persistence.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+
+namespace holdfast {
+namespace {
+
+constexpr size_t kSentBlockBytes = 128 << 10;
+constexpr uint64_t kWindowBytes = 1 << 20;
+constexpr uint64_t kCopiedWindowBytes = 32 << 10;
+constexpr int64_t kMsInSecond = 1000;
+
+std::unexpected<Error> Disconnect(std::string reason) {
+  return MakeError(ErrorCode::kUnavailable, std::move(reason));
+}
+
+}  // namespace
+
+ReplicaSender::ReplicaSender(Core& core, StorePersistence& persistence, SenderTotals& totals,
+                             SenderPlan plan)
+    : core_(core),
+      persistence_(persistence),
+      totals_(totals),
+      plan_(std::move(plan)),
+      acknowledged_ms_(core.clock().MonotonicMs()),
+      attached_(!plan_.resumed_id.empty()) {
+  if (attached_) state_ = State::kOnline;
+}
+
+ReplicaSender::~ReplicaSender() {
+  if (thread_.joinable()) thread_.join();
+}
+
+Status ReplicaSender::Start() {
+  return StartThread(thread_, [this] { Run(); });
+}
+
+void ReplicaSender::Acknowledge(uint64_t offset, uint64_t synced_offset) {
+  // Only the replica's I/O thread calls this, so the offsets cannot move back.
+  offset_ = std::max(offset_.load(), offset);
+  if (synced_offset > 0)
+    synced_offset_ = std::max(synced_offset_.load(), static_cast<int64_t>(synced_offset));
+  acknowledged_ms_ = core_.clock().MonotonicMs();
+  has_acknowledged_ = true;
+}
+
+bool ReplicaSender::Has(uint64_t offset, bool synced) const {
+  if (!online() || !has_acknowledged_) return false;
+  return synced ? std::cmp_greater_equal(synced_offset_.load(), offset) : offset_ >= offset;
+}
+
+commands::ReplicaFigures ReplicaSender::Figures() const {
+  const State state = state_;
+  const std::string_view busy = state == State::kPreparing ? "wait_bgsave" : "send_bulk";
+  const int64_t lag_ms = online() ? core_.clock().MonotonicMs() - acknowledged_ms_ : 0;
+  return {.address = plan_.offer.address,
+          .port = plan_.offer.port,
+          .state = state == State::kOnline ? "online" : busy,
+          .offset = offset_,
+          .lag_seconds = std::max<int64_t>(lag_ms, 0) / kMsInSecond};
+}
+
+// A replica that is cut off gets nothing more. Any other one gets the bytes that are under way,
+// which may end with an error for it to show.
+void ReplicaSender::Run() {
+  NameThisThread("replica-sender");
+  const Status served = Serve();
+  core_.feed().Detach(plan_.session_id);
+  const bool at_once = !served && served.error().code == ErrorCode::kUnavailable;
+  core_.clients().Visit(plan_.session_id, [at_once](commands::Session& session) {
+    session.connection->Close(!at_once);
+  });
+  if (!served && !totals_.closing) {
+    core_.Report(LogLevel::kWarning,
+                 fmt::format("Replication to {}:{} has ended: {}", plan_.offer.address,
+                             plan_.offer.port, served.error().message));
+  }
+  unsent_.clear();
+  state_ = State::kFinished;
+}
+
+Status ReplicaSender::Serve() {
+  if (attached_) {
+    HF_TRY_STATUS(Send(plan_.offer.takes_new_id ? fmt::format("+CONTINUE {}\r\n", plan_.resumed_id)
+                                                : "+CONTINUE\r\n"));
+  } else {
+    HF_TRY_STATUS(SendSnapshot());
+    if (plan_.offer.only_rdb) return {};
+    acknowledged_ms_ = core_.clock().MonotonicMs();
+    state_ = State::kOnline;
+  }
+  core_.Report(
+      LogLevel::kNotice,
+      fmt::format("Replication to {}:{} is online after a {} synchronization", plan_.offer.address,
+                  plan_.offer.port, plan_.resumed_id.empty() ? "full" : "partial"));
+  return SendStream();
+}
+
+// PSYNC is answered only when the file is whole, because a replica deletes its data as soon as a
+// file arrives, even one that it cannot read.
+Status ReplicaSender::SendSnapshot() {
+  ChangeFeed::Start start;
+  bool incomplete = false;
+  Status healthy;
+  int64_t next_line_ms = core_.clock().MonotonicMs() + kMsInSecond;
+  const auto at_cut = [&]() -> std::vector<std::pair<std::string, std::string>> {
+    incomplete = core_.write_verdict().IsIncomplete();
+    if (plan_.offer.only_rdb) return {};
+    start = core_.feed().Attach(plan_.session_id, plan_.features);
+    return {{"repl-stream-db", "0"},
+            {"repl-id", start.id},
+            {"repl-offset", std::to_string(start.offset)}};
+  };
+  const auto keep_going = [&] {
+    healthy = Check();
+    if (const int64_t now_ms = core_.clock().MonotonicMs(); healthy && now_ms >= next_line_ms) {
+      next_line_ms = now_ms + kMsInSecond;
+      healthy = Send("\n");
+    }
+    return healthy.has_value();
+  };
+  const Result<RdbImage> image =
+      persistence_.WriteRdbImage({.valkey_format = plan_.valkey_format,
+                                  .functions_only = plan_.offer.only_functions,
+                                  .at_cut = at_cut,
+                                  .keep_going = keep_going});
+  HF_TRY_STATUS(healthy);
+  attached_ = image && !plan_.offer.only_rdb;
+  std::string refusal;
+  if (!image) {
+    refusal =
+        "ERR the RDB file could not be written: " + commands::Printable(image.error().message);
+  } else if (incomplete) {
+    refusal = commands::kLoadingText;
+  } else if (image->has_field_expiry && (plan_.features & kFieldExpiry) == 0) {
+    refusal = kFieldExpiryRefusal;
+    totals_.refused_at_ms = core_.clock().MonotonicMs();
+  }
+  if (!refusal.empty()) {
+    HF_TRY_STATUS(Send(fmt::format("-{}\r\n", refusal)));
+    return MakeError(ErrorCode::kDenied, refusal);
+  }
+  HF_TRY_STATUS(Check());
+  if (plan_.acknowledges) {
+    if (!attached_) start.id = std::string(40, '0');
+    HF_TRY_STATUS(Send(fmt::format("+FULLRESYNC {} {}\r\n", start.id, start.offset)));
+  }
+  state_ = State::kSendingRdb;
+  return SendFile(*image);
+}
+
+Status ReplicaSender::SendFile(const RdbImage& image) {
+  HF_TRY_STATUS(Send(fmt::format("${}\r\n", image.bytes)));
+  for (uint64_t done = 0; done < image.bytes;) {
+    const size_t size = std::min<uint64_t>(kSentBlockBytes, image.bytes - done);
+    BlockRef block = BlockRef::Adopt(CountedBlock::Create(size));
+    block->size = HF_TRY(image.file->ReadAt(done, {block->data(), size}));
+    if (block->size != size) return Disconnect("the RDB file is cut short");
+    done += size;
+    HF_TRY_STATUS(AwaitWindow());
+    HF_TRY_STATUS(Send(std::move(block), 0));
+  }
+  return {};
+}
+
+Status ReplicaSender::SendStream() {
+  HF_CHECK(attached_);
+  while (true) {
+    HF_TRY_STATUS(AwaitWindow());
+    ChangeFeed::Piece piece = HF_TRY(
+        core_.feed().Read(plan_.session_id, kSentBlockBytes, commands::Patience::kCheckInterval));
+    if (!piece.bytes) continue;
+    HF_TRY_STATUS(Send(std::move(piece.bytes), piece.log_position));
+    if (piece.unread_bytes == 0) core_.feed().Gather(plan_.session_id);
+  }
+}
+
+// A Redis replica acknowledges nothing while it loads, so the timeout begins with its first word.
+Status ReplicaSender::Check() {
+  if (totals_.closing) return Disconnect("the store is closing");
+  if (!core_.clients().Visit(plan_.session_id, [](commands::Session&) {}))
+    return Disconnect("the connection was closed");
+  const int64_t silent_ms = core_.clock().MonotonicMs() - acknowledged_ms_;
+  if (online() && has_acknowledged_ &&
+      silent_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
+    return Disconnect("it has acknowledged nothing within 'repl-timeout'");
+  if (!attached_) return {};
+  return CheckSoftLimit(HF_TRY(core_.feed().Read(plan_.session_id, 0, {})).unread_bytes);
+}
+
+Status ReplicaSender::CheckSoftLimit(uint64_t unread_bytes) {
+  const config::OutputBufferLimit limit = core_.config().OutputLimit(config::ClientClass::kReplica);
+  if (limit.soft_bytes == 0 || unread_bytes <= limit.soft_bytes) {
+    over_soft_limit_since_ms_ = -1;
+    return {};
+  }
+  const int64_t now_ms = core_.clock().MonotonicMs();
+  if (over_soft_limit_since_ms_ < 0) over_soft_limit_since_ms_ = now_ms;
+  if (std::cmp_less_equal((now_ms - over_soft_limit_since_ms_) / kMsInSecond, limit.soft_seconds))
+    return {};
+  return Disconnect("it has exceeded the soft limit of 'client-output-buffer-limit replica'");
+}
+
+uint64_t ReplicaSender::CopiedBytes() const {
+  uint64_t copied = 0;
+  core_.clients().Visit(plan_.session_id, [&copied](commands::Session& session) {
+    const uint64_t all = session.connection->OutputBytes();
+    copied = all - std::min(all, session.connection->SharedOutputBytes());
+  });
+  return copied;
+}
+
+// The connection drops its reference to a large block when it has sent it. It copies a small block
+// at once, and the copy counts against `maxmemory`, so few of those may wait.
+Status ReplicaSender::AwaitWindow() {
+  constexpr std::chrono::microseconds kLongestPause{20'000};
+  const int64_t started_ms = core_.clock().MonotonicMs();
+  for (std::chrono::microseconds pause{250};; pause = std::min(2 * pause, kLongestPause)) {
+    HF_TRY_STATUS(Check());
+    for (; !unsent_.empty() && !unsent_.front()->Shared(); unsent_.pop_front())
+      unsent_bytes_ -= unsent_.front()->size;
+    if (unsent_bytes_ < kWindowBytes && CopiedBytes() < kCopiedWindowBytes) return {};
+    const int64_t stalled_ms = core_.clock().MonotonicMs() - started_ms;
+    if (!online() && stalled_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
+      return Disconnect("it has read nothing of the RDB file within 'repl-timeout'");
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+Status ReplicaSender::Send(BlockRef bytes, uint64_t log_position) {
+  HF_CHECK(bytes && bytes->size > 0);
+  const bool connected = core_.clients().Visit(plan_.session_id, [&](commands::Session& session) {
+    session.connection->Push(bytes, log_position);
+  });
+  if (!connected) return Disconnect("the connection was closed");
+  unsent_bytes_ += bytes->size;
+  totals_.output_bytes.fetch_add(bytes->size, std::memory_order_relaxed);
+  unsent_.push_back(std::move(bytes));
+  return {};
+}
+
+}  // namespace holdfast

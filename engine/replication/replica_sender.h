@@ -1,0 +1,96 @@
+// Sends the data to one replica, on a thread of its own: an RDB file unless the replica can resume,
+// and then the replication stream.
+//
+// The replica stays a client of its I/O thread, which encrypts, waits for the log and reads the
+// acknowledgements. The sender passes it blocks of bytes, and waits while too many of them are
+// unsent. ReplicaSet owns it, and any thread may call it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "engine/commands/replication.h"
+#include "holdfast/memory.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class Core;
+class StorePersistence;
+struct RdbImage;
+
+// What all senders of a store share.
+struct SenderTotals {
+  std::atomic<uint64_t> output_bytes{0};
+  std::atomic<bool> closing{false};
+  // A replica was refused at this time, because it may not support expiring hash fields.
+  std::atomic<int64_t> refused_at_ms{-1};
+};
+
+struct SenderPlan {
+  uint64_t session_id = 0;
+  commands::ReplicaOffer offer;  // Its address is filled in.
+  bool acknowledges = false;     // It has sent PSYNC rather than SYNC.
+  uint8_t features = 0;          // These are the bits of StreamFeature.
+  bool valkey_format = false;
+  std::string resumed_id = {};  // If it is set, the feed has a reader for the replica already.
+};
+
+class ReplicaSender {
+ public:
+  static constexpr std::string_view kFieldExpiryRefusal =
+      "ERR hash fields have expiry times, which Redis before 7.4 and Valkey before 9 cannot hold. "
+      "If this replica can, set 'repl-field-expiry' on the primary";
+
+  ReplicaSender(Core& core, StorePersistence& persistence, SenderTotals& totals, SenderPlan plan);
+  // It waits for the thread, which ends when the client has gone or `totals.closing` is set.
+  ~ReplicaSender();
+  ReplicaSender(const ReplicaSender&) = delete;
+  ReplicaSender& operator=(const ReplicaSender&) = delete;
+
+  Status Start();
+  void Acknowledge(uint64_t offset, uint64_t synced_offset);
+  bool finished() const { return state_ == State::kFinished; }
+  // Whether it has its data, and gets the stream.
+  bool online() const { return state_ == State::kOnline; }
+  bool Has(uint64_t offset, bool synced) const;
+  commands::ReplicaFigures Figures() const;
+  const SenderPlan& plan() const { return plan_; }
+
+ private:
+  enum class State : uint8_t { kPreparing, kSendingRdb, kOnline, kFinished };
+
+  void Run();
+  Status Serve();
+  Status SendSnapshot();
+  Status SendFile(const RdbImage& image);
+  Status SendStream();
+  Status Check();
+  Status CheckSoftLimit(uint64_t unread_bytes);
+  uint64_t CopiedBytes() const;
+  Status AwaitWindow();
+  Status Send(std::string_view text) { return Send(BlockRef::CopyOf(text), 0); }
+  Status Send(BlockRef bytes, uint64_t log_position);
+
+  Core& core_;
+  StorePersistence& persistence_;
+  SenderTotals& totals_;
+  const SenderPlan plan_;
+  std::atomic<State> state_{State::kPreparing};
+  std::atomic<bool> has_acknowledged_{false};
+  std::atomic<uint64_t> offset_{0};
+  std::atomic<int64_t> synced_offset_{-1};
+  std::atomic<int64_t> acknowledged_ms_{0};
+  // Only the thread uses the next four members.
+  bool attached_;
+  std::deque<BlockRef> unsent_;
+  uint64_t unsent_bytes_ = 0;
+  int64_t over_soft_limit_since_ms_ = -1;
+  std::thread thread_;
+};
+
+}  // namespace holdfast

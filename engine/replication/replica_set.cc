@@ -1,0 +1,156 @@
+#include "engine/replication/replica_set.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/core/change_feed.h"
+#include "engine/core/core.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+namespace {
+
+std::string HostOfAddress(const std::string& address) {
+  std::string host = address.substr(0, address.rfind(':'));
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  return commands::IsHostName(host) ? host : "?";
+}
+
+bool HasPassed(int64_t since_ms, int64_t now_ms, int64_t seconds) {
+  return (now_ms - since_ms) / 1000 >= seconds;
+}
+
+}  // namespace
+
+// Who sends SYNC or wants only the file is a tool rather than a replica, and gets everything.
+SenderPlan ReplicaSet::PlanFor(const commands::Session& session, bool sent_psync) const {
+  using config::FieldExpiryFormat;
+  using Product = commands::ReplicaOffer::Product;
+  SenderPlan plan{
+      .session_id = session.id,
+      .offer = session.replica_offer ? *session.replica_offer : commands::ReplicaOffer{},
+      .acknowledges = sent_psync};
+  commands::ReplicaOffer& offer = plan.offer;
+  if (offer.address.empty()) offer.address = HostOfAddress(session.connection->PeerAddress());
+  offer.only_rdb |= offer.only_functions || (core_.role() != nullptr && !sent_psync);
+  const auto format = core_.config().Enum<FieldExpiryFormat>("repl-field-expiry");
+  const bool known = offer.product != Product::kUnknown;
+  if (offer.only_rdb || !sent_psync) {
+    plan.features = kAllStreamFeatures;
+  } else if (known || format != FieldExpiryFormat::kAuto) {
+    plan.features = kFieldExpiry;
+  }
+  // Holdfast reads both formats, and only Valkey's keeps every time as it is.
+  plan.valkey_format =
+      known ? offer.product != Product::kRedis8 : format == FieldExpiryFormat::kValkey;
+  if (plan.valkey_format) plan.features = kAllStreamFeatures;
+  return plan;
+}
+
+Status ReplicaSet::Serve(commands::Session& session,
+                         const std::optional<commands::ResumeRequest>& resume) {
+  // A replica retries each second, and each attempt would write a whole file only to be refused.
+  constexpr int64_t kRefusalSeconds = 30;
+  HF_CHECK(session.connection != nullptr);
+  SenderPlan plan = PlanFor(session, resume.has_value());
+  if (core_.role() != nullptr && !plan.offer.only_rdb) {
+    return MakeError(ErrorCode::kUnsupported,
+                     "ERR a node of a cluster cannot have replicas: add a member instead, or copy "
+                     "the data with 'redis-cli --rdb'");
+  }
+  const int64_t now_ms = core_.clock().MonotonicMs();
+  const MutexLock lock(mutex_);
+  if (totals_.closing) return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
+  HF_CHECK(!senders_.contains(session.id));
+  if (resume && !plan.offer.only_rdb && core_.feed().Resume(session.id, plan.features, *resume))
+    plan.resumed_id = resume->id;
+  const bool resumed = !plan.resumed_id.empty();
+  const int64_t refused_ms = totals_.refused_at_ms;
+  if (!resumed && (plan.features & kFieldExpiry) == 0 && refused_ms >= 0 &&
+      !HasPassed(refused_ms, now_ms, kRefusalSeconds))
+    return MakeError(ErrorCode::kDenied, std::string(ReplicaSender::kFieldExpiryRefusal));
+  auto sender = std::make_unique<ReplicaSender>(core_, persistence_, totals_, std::move(plan));
+  // The I/O thread that runs this command reads the sender's first bytes only afterwards.
+  if (const Status started = sender->Start(); !started) {
+    core_.feed().Detach(session.id);
+    return MakeError(started.error().code, "ERR " + started.error().message);
+  }
+  session.shared.peer_role = commands::PeerRole::kReplica;
+  session.shared.no_evict = true;
+  session.reply_mode = commands::ReplyMode::kOff;
+  ++(resumed ? partial_syncs_ : full_syncs_);
+  if (!resumed && resume && resume->id != "?") ++refused_partial_syncs_;
+  if (senders_.empty()) last_ping_ms_ = now_ms;
+  last_replica_ms_ = now_ms;
+  senders_.emplace(session.id, std::move(sender));
+  return {};
+}
+
+void ReplicaSet::Acknowledge(uint64_t session_id, uint64_t offset, uint64_t synced_offset) {
+  const MutexLock lock(mutex_);
+  if (const auto found = senders_.find(session_id); found != senders_.end())
+    found->second->Acknowledge(offset, synced_offset);
+}
+
+int64_t ReplicaSet::Count(uint64_t offset, bool synced) const {
+  const MutexLock lock(mutex_);
+  return std::ranges::count_if(senders_,
+                               [=](const auto& each) { return each.second->Has(offset, synced); });
+}
+
+int64_t ReplicaSet::CountGood() const {
+  const int64_t most_seconds = core_.config().Integer("min-replicas-max-lag");
+  const MutexLock lock(mutex_);
+  return std::ranges::count_if(senders_, [most_seconds](const auto& each) {
+    return each.second->online() && each.second->Figures().lag_seconds <= most_seconds;
+  });
+}
+
+void ReplicaSet::AddFigures(commands::ReplicationFigures& figures) const {
+  figures.good_replicas = CountGood();
+  figures.output_bytes = totals_.output_bytes.load(std::memory_order_relaxed);
+  const MutexLock lock(mutex_);
+  for (const auto& [id, sender] : senders_) {
+    if (!sender->finished()) figures.replicas.push_back(sender->Figures());
+  }
+  figures.full_syncs = full_syncs_;
+  figures.partial_syncs = partial_syncs_;
+  figures.refused_partial_syncs = refused_partial_syncs_;
+}
+
+void ReplicaSet::ResetCounters() {
+  totals_.output_bytes = 0;
+  const MutexLock lock(mutex_);
+  full_syncs_ = partial_syncs_ = refused_partial_syncs_ = 0;
+}
+
+void ReplicaSet::Tick() {
+  const config::Config& config = core_.config();
+  const int64_t now_ms = core_.clock().MonotonicMs();
+  // The offset stands still during a pause, so that a replica can be seen to have caught up.
+  const bool paused = core_.clients().PausedAt(now_ms) != commands::PauseMode::kNone;
+  const MutexLock lock(mutex_);
+  std::erase_if(senders_, [](const auto& each) { return each.second->finished(); });
+  if (senders_.empty()) {
+    const int64_t ttl_seconds = config.Integer("repl-backlog-ttl");
+    if (ttl_seconds > 0 && core_.log().feeds_replicas() &&
+        HasPassed(last_replica_ms_, now_ms, ttl_seconds))
+      core_.feed().Reset("the backlog has expired");
+    return;
+  }
+  last_replica_ms_ = now_ms;
+  if (paused || !HasPassed(last_ping_ms_, now_ms, config.Integer("repl-ping-replica-period")))
+    return;
+  last_ping_ms_ = now_ms;
+  core_.feed().AppendPing();
+}
+
+void ReplicaSet::Stop() {
+  std::map<uint64_t, std::unique_ptr<ReplicaSender>> senders;  // They are joined without the lock.
+  const MutexLock lock(mutex_);
+  totals_.closing = true;
+  senders.swap(senders_);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,161 @@
+#include "engine/replication/tcp_dialer.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <future>
+#include <string>
+#include <system_error>
+#include <thread>
+
+#include "holdfast/start_thread.h"
+
+namespace holdfast {
+namespace {
+
+using AddressList = std::shared_ptr<addrinfo>;
+
+std::unexpected<Error> SocketError(int error) {
+  return MakeError(ErrorCode::kUnavailable, std::generic_category().message(error));
+}
+
+// Calls `ready` with a time to wait until it returns true or the patience has run out.
+template <typename Ready>
+Status WaitPatiently(const commands::Patience& patience, const Ready& ready) {
+  const auto deadline = std::chrono::steady_clock::now() + patience.timeout;
+  while (!ready(std::min(patience.timeout, commands::Patience::kCheckInterval))) {
+    if (!patience.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
+    if (std::chrono::steady_clock::now() >= deadline) return SocketError(ETIMEDOUT);
+  }
+  return {};
+}
+
+Result<AddressList> LookUp(const commands::Endpoint& endpoint, int flags) {
+  addrinfo hints{};
+  hints.ai_flags = flags | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  const std::string port = std::to_string(endpoint.port);
+  const int error = ::getaddrinfo(endpoint.host.c_str(), port.c_str(), &hints, &found);
+  if (error != 0) return MakeError(ErrorCode::kUnavailable, ::gai_strerror(error));
+  return AddressList(found, ::freeaddrinfo);
+}
+
+// A lookup of a name cannot be interrupted, so it runs on a thread that may be left behind.
+Result<AddressList> ResolveHost(const commands::Endpoint& endpoint,
+                                const commands::Patience& patience) {
+  if (Result<AddressList> numeric = LookUp(endpoint, AI_NUMERICHOST)) return numeric;
+  std::packaged_task<Result<AddressList>()> task([endpoint] { return LookUp(endpoint, 0); });
+  std::future<Result<AddressList>> result = task.get_future();
+  std::thread thread;
+  HF_TRY_STATUS(StartThread(thread, std::move(task)));
+  const Status finished = WaitPatiently(patience, [&result](std::chrono::milliseconds wait) {
+    return result.wait_for(wait) == std::future_status::ready;
+  });
+  if (!finished) {
+    thread.detach();
+    return std::unexpected(finished.error());
+  }
+  thread.join();
+  return result.get();
+}
+
+Status ConnectSocket(const Socket& socket, const addrinfo& address,
+                     const commands::Patience& patience) {
+  if (socket.fd() < 0) return SocketError(errno);
+  const int on = 1;
+  ::setsockopt(socket.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  ::setsockopt(socket.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+  if (::connect(socket.fd(), address.ai_addr, address.ai_addrlen) == 0) return {};
+  if (errno != EINPROGRESS) return SocketError(errno);
+  HF_TRY_STATUS(socket.Await(Socket::Event::kWritable, patience));
+  int error = 0;
+  socklen_t size = sizeof(error);
+  if (::getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+  if (error != 0) return SocketError(error);
+  return {};
+}
+
+class TcpLink final : public commands::Link {
+ public:
+  explicit TcpLink(Socket socket) : socket_(std::move(socket)) {}
+
+  Result<size_t> Read(std::span<char> room, std::chrono::milliseconds wait) override {
+    if (wait.count() > 0 && !socket_.Poll(Socket::Event::kReadable, wait)) return 0;
+    const ssize_t read = ::recv(socket_.fd(), room.data(), room.size(), 0);
+    if (read > 0) return static_cast<size_t>(read);
+    if (read == 0) return MakeError(ErrorCode::kUnavailable, "the connection was closed");
+    if (errno == EAGAIN || errno == EINTR) return 0;
+    return SocketError(errno);
+  }
+
+  Status Write(std::string_view bytes, const commands::Patience& patience) override {
+    while (!bytes.empty()) {
+      const ssize_t sent = ::send(socket_.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      if (sent >= 0) {
+        bytes.remove_prefix(static_cast<size_t>(sent));
+      } else if (errno == EAGAIN || errno == EINTR) {
+        HF_TRY_STATUS(socket_.Await(Socket::Event::kWritable, patience));
+      } else {
+        return SocketError(errno);
+      }
+    }
+    return {};
+  }
+
+  int FileDescriptor() const override { return socket_.fd(); }
+
+ private:
+  Socket socket_;
+};
+
+}  // namespace
+
+Result<Socket> Socket::Connect(const commands::Endpoint& endpoint,
+                               const commands::Patience& patience) {
+  const AddressList addresses = HF_TRY(ResolveHost(endpoint, patience));
+  Error last{ErrorCode::kUnavailable, "the host has no address"};
+  for (const addrinfo* address = addresses.get(); address != nullptr; address = address->ai_next) {
+    Socket socket(::socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const Status connected = ConnectSocket(socket, *address, patience);
+    if (connected) return socket;
+    last = connected.error();
+  }
+  return std::unexpected(std::move(last));
+}
+
+// A child that the host program has forked may hold a copy of the socket, and then a mere close
+// would go unnoticed by the other side.
+Socket::~Socket() {
+  if (fd_ < 0) return;
+  ::shutdown(fd_, SHUT_WR);
+  ::close(fd_);
+}
+
+bool Socket::Poll(Event event, std::chrono::milliseconds wait) const {
+  pollfd entry{.fd = fd_, .events = POLLIN, .revents = 0};
+  if (event == Event::kWritable) entry.events = POLLOUT;
+  return ::poll(&entry, 1, static_cast<int>(wait.count())) > 0;
+}
+
+Status Socket::Await(Event event, const commands::Patience& patience) const {
+  return WaitPatiently(patience, [&](std::chrono::milliseconds wait) { return Poll(event, wait); });
+}
+
+Result<std::unique_ptr<commands::Link>> TcpDialer::Dial(const commands::Endpoint& endpoint,
+                                                        bool tls,
+                                                        const commands::Patience& patience) {
+  if (tls) {
+    return MakeError(ErrorCode::kUnsupported,
+                     "an embedded store cannot open TLS connections: use holdfast-server");
+  }
+  return std::make_unique<TcpLink>(HF_TRY(Socket::Connect(endpoint, patience)));
+}
+
+}  // namespace holdfast

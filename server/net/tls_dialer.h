@@ -1,0 +1,26 @@
+// The server's dialer, which opens connections with or without TLS. It reads the certificates for
+// each new connection. Any thread may call it.
+#pragma once
+
+#include <memory>
+
+#include "engine/commands/network.h"
+#include "engine/config/config.h"
+#include "engine/replication/tcp_dialer.h"
+#include "holdfast/result.h"
+
+namespace holdfast::server {
+
+class TlsDialer final : public commands::Dialer {
+ public:
+  explicit TlsDialer(const config::Config& config) : config_(config) {}
+
+  Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
+                                               const commands::Patience& patience) override;
+
+ private:
+  const config::Config& config_;
+  TcpDialer plain_;
+};
+
+}  // namespace holdfast::server

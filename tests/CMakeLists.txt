@@ -45,7 +45,7 @@ set(PARTS_engine 4)
 
 include(unit/engine/embed/typed_tests.cmake)
 
-set(SEPARATE_FOLDERS acl commands config embed pubsub script)
+set(SEPARATE_FOLDERS acl commands config embed pubsub replication script)
 list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
 list(APPEND TEST_FOLDERS ${CMAKE_CURRENT_SOURCE_DIR}/sim ${CMAKE_CURRENT_SOURCE_DIR}/model)

@@ -16,6 +16,7 @@ import nodes  # noqa: F401 (It extends the module path.)
 import feature_cases
 import operation_cases
 import peer_port_cases
+import primary_cases
 import recovery_cases
 import safety_cases
 import skips
@@ -23,7 +24,8 @@ from cases import cases_in, run_cases
 from server_process import add_server_argument, server_under_test
 from stage import Stage
 
-MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases)
+MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
+           primary_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

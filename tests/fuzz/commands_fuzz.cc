@@ -61,6 +61,12 @@ bool Blocks(const Arguments& args) {
   return args.size() > 1 && IsToken(args[0], "client") && IsToken(args[1], "pause");
 }
 
+// No input may make the store connect to a host.
+bool Connects(const Arguments& args) {
+  return IsToken(args[0], "migrate") || IsToken(args[0], "replicaof") ||
+         IsToken(args[0], "slaveof");
+}
+
 // Only what changes keys, and SELECT.
 bool Replayable(Store& store, const Arguments& args) {
   const auto* entry = store.core().table().Resolve(args);
@@ -75,6 +81,7 @@ std::vector<Arguments> RunSession(std::vector<Arguments> commands) {
   SteppingClock clock;
   const auto db = OpenStore(clock);
   const auto session = db->NewSession();
+  std::erase_if(commands, Connects);
   for (const Arguments& args : commands) {
     if (Blocks(args)) continue;
     // Alone it would wait for keys that nobody fills.

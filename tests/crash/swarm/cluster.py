@@ -14,6 +14,7 @@ from swarm.disturbances import switch_log
 from swarm.durability import Durability
 from swarm.finding import Finding
 from swarm.followers import FOLLOWER_DISTURBANCES
+from swarm.replicas import attach_replica
 from swarm.life import Life
 from swarm.members import Failed, Members
 
@@ -38,7 +39,8 @@ class ClusterLife(Life):
     def __init__(self, seed, options, folder):
         super().__init__(seed, options, folder)
         self.first["appendonly"] = "yes"
-        self.disturbances = [name for name in self.disturbances if name != switch_log.__name__]
+        standalone_only = (switch_log.__name__, attach_replica.__name__)
+        self.disturbances = [name for name in self.disturbances if name not in standalone_only]
         self.members = None
         self.standings = {}  # For the nodes that the seed is using, what `standing` was before.
         self.leadership = None  # This is the leader's `standing` when the nodes were last gathered.

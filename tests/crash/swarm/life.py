@@ -5,6 +5,7 @@ import os
 import random
 import shutil
 
+from swarm import replicas  # noqa: F401 (It registers a disturbance.)
 from swarm import clients, directory, embedding
 from swarm.configuration import MB, Configuration
 from swarm.contents import check_contents

@@ -1,0 +1,54 @@
+"""A replica with a configuration of its own follows the server during a round."""
+
+import shutil
+import tempfile
+
+from swarm.configuration import Configuration
+from swarm.disturbances import disturbance
+from swarm.finding import Finding, wait_until
+from swarm.server import Server
+
+
+def _start_replica(round_):
+    configuration = Configuration.draw(round_.rng)
+    configuration["max-disk"] = 0  # It would wait for space, or drop keys that the primary has.
+    folder = tempfile.mkdtemp(dir=round_.life.folder)
+    round_.cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
+    replica = Server(round_.server.options, folder, round_.life.log_path + ".replica",
+                     configuration)
+    round_.cleanup.callback(replica.kill)
+    replica.start()
+    round_.life.note("a replica with %s" % dict(configuration))
+    return replica
+
+
+def _await_equal_data(primary, replica):
+    """Keys may still expire or be evicted, so the digests are compared until they agree."""
+    def agrees():
+        link = replica.info("replication")
+        if link.get("master_link_state") == "stopped":
+            raise Finding("replication", link["master_link_error"])
+        return (link["master_link_status"] == "up"
+                and link["slave_repl_offset"] == primary.info("replication")["master_repl_offset"]
+                and replica.must("DEBUG", "DIGEST") == primary.must("DEBUG", "DIGEST"))
+    if not wait_until(agrees, primary.long_bound_s):
+        raise Finding("replication", "the replica's data differs: %s" % replica.info("replication"))
+
+
+@disturbance("persistence")
+def attach_replica(round_):
+    """The full synchronization races with the traffic. The replica may then crash and go on."""
+    server = round_.server
+    replica = _start_replica(round_)
+    crashes = round_.rng.random() < 0.4
+    round_.durability.allow_snapshot()
+    replica.must("REPLICAOF", "127.0.0.1", server.port)
+    yield
+    _await_equal_data(server, replica)
+    if crashes:
+        replica.crash()
+        replica.process.flags += ["--replicaof", "127.0.0.1", str(server.port)]
+        replica.start()
+        _await_equal_data(server, replica)
+    replica.stop()
+    server.await_snapshots()

@@ -14,6 +14,10 @@ TEST_F(ReplicationTest, APrimaryWithoutReplicas) {
           {"SLAVEOF no two", "ERR Invalid master port"}});
 }
 
+TEST_F(ReplicationTest, RestoreAskingChecksItsPayloadAsRestoreDoes) {
+  Expect({{"RESTORE-ASKING k 0 short", "ERR DUMP payload version or checksum are wrong"}});
+}
+
 // As redis-server does whose primary does not answer: tests/compat/replica_test.py compares them.
 TEST_F(ReplicationTest, AReplicaNeverReachesItsPrimary) {
   constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";

@@ -140,8 +140,7 @@ TEST_F(ConfFile, ParametersOfLaterVersionsAreTaken) {
             "OK");
   EXPECT_EQ(Get("slowlog-log-slower-than"), "5");
   EXPECT_EQ(Get("masterauth"), "secret");
-  EXPECT_THAT(config_.InertSettings(),
-              ElementsAre("masterauth (redacted)", "hide-user-data-from-log"));
+  EXPECT_THAT(config_.InertSettings(), ElementsAre("hide-user-data-from-log"));
   EXPECT_EQ(Load("lookahead 16\nkey-memory-histograms no\nstream-idmp-duration 100\n"
                  "tls-expected-peer-name \"\"\npreload-file \"\""),
             "OK");

@@ -381,12 +381,11 @@ TEST(Config, ThePathOfTheConfFileIsAbsolute) {
   EXPECT_EQ(AbsolutePath("/a/../b/"), "/b");
 }
 
-TEST(Config, InertSettingsAreNamedWithoutSecrets) {
+TEST(Config, OnlyInertSettingsAreNamed) {
   Config config;
-  EXPECT_EQ(
-      SetText(config, {{"masterauth", "secret"}, {"tls-replication", "yes"}, {"timeout", "3"}}),
-      "OK");
-  EXPECT_THAT(config.InertSettings(), ElementsAre("masterauth (redacted)", "tls-replication yes"));
+  EXPECT_EQ(SetText(config, {{"masterauth", "secret"}, {"activedefrag", "yes"}, {"timeout", "3"}}),
+            "OK");
+  EXPECT_THAT(config.InertSettings(), ElementsAre("activedefrag yes"));
 }
 
 TEST(Config, WhatIsSetWithoutEffectIsLogged) {
@@ -397,12 +396,12 @@ TEST(Config, WhatIsSetWithoutEffectIsLogged) {
   } log;
   Config config;
   config.ReportTo(log);
-  EXPECT_EQ(SetText(config, {{"masterauth", "secret"}, {"timeout", "3"}}), "OK");
-  EXPECT_EQ(SetText(config, {{"repl-timeout", "2"}}), "OK");
-  EXPECT_EQ(SetText(config, {{"repl-timeout", "60"}}), "OK");  // its default
+  EXPECT_EQ(SetText(config, {{"activedefrag", "yes"}, {"timeout", "3"}}), "OK");
+  EXPECT_EQ(SetText(config, {{"shutdown-timeout", "2"}}), "OK");
+  EXPECT_EQ(SetText(config, {{"shutdown-timeout", "10"}}), "OK");  // its default
   EXPECT_THAT(log.lines,
-              ElementsAre("this parameter is accepted but has no effect: 'masterauth (redacted)'",
-                          "this parameter is accepted but has no effect: 'repl-timeout 2'"));
+              ElementsAre("this parameter is accepted but has no effect: 'activedefrag yes'",
+                          "this parameter is accepted but has no effect: 'shutdown-timeout 2'"));
 }
 
 TEST(Config, ReadersBesideWriters) {

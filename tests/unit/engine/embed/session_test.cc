@@ -304,12 +304,12 @@ TEST(DbLogger, HearsWhatOnlyAServerReads) {
   options.logger = &logger;
   ASSERT_TRUE(Db::Open(options));
   EXPECT_TRUE(
-      logger.Has("no effect in an embedded store: 'tls-cluster yes' "
+      logger.Has("no effect in an embedded store: "
                  "'oom-score-adj yes' 'shutdown-on-sigterm now'\n"))
       << logger.lines();
   EXPECT_TRUE(
       logger.Has("only while the store listens: 'TLS-Port 7001' "
-                 "'tls-key-file-pass (redacted)' 'maxmemory-clients 5%'\n"))
+                 "'tls-key-file-pass (redacted)' 'tls-cluster yes' 'maxmemory-clients 5%'\n"))
       << logger.lines();
 }
 

@@ -58,7 +58,7 @@ class ImageDisk final : public aof::PosixFileSystem {
  public:
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
     auto file = HF_TRY(aof::PosixFileSystem::Open(path, mode));
-    if (!path.ends_with(".rdb")) return file;
+    if (!path.contains("/temp-") || !path.ends_with(".tmp")) return file;
     return std::make_unique<Hooked>(std::move(file), *this);
   }
 

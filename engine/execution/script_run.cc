@@ -337,7 +337,7 @@ Result<std::optional<std::string>> ScriptRun::Step(commands::Session& session,
   const CommandEntry* entry = thread_.core.table().ResolveOriginal(args);
   HF_CHECK(entry != nullptr && !thread_.script.abortable());
   ScalarSink reply;
-  HF_CHECK(runner_.RunStep(session, *entry, args, reply) == Outcome::kReplied);
+  HF_CHECK(runner_.RunUnseenStep(session, *entry, args, reply) == Outcome::kReplied);
   return reply.Take();
 }
 

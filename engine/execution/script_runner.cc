@@ -129,6 +129,15 @@ Outcome ScriptRunner::RunStep(Session& session, const CommandEntry& entry,
     }
   }
   const CallStats::NestedCall call = thread_.stats.BeginNested(reply);
+  const Outcome outcome = RunUnseenStep(session, entry, args, reply);
+  if (outcome == Outcome::kReplied)
+    thread_.stats.EndNested(call, session, {.args = args, .entry = &entry, .key = {}}, reply);
+  return outcome;
+}
+
+Outcome ScriptRunner::RunUnseenStep(Session& session, const CommandEntry& entry,
+                                    std::span<const std::string_view> args, ReplySink& reply) {
+  HF_DCHECK(thread_.script.running());
   PreparedCommand command{.args = args, .entry = &entry, .key = {}};
   if (entry.one_key) command.key = thread_.script.Handle(session.database, args[1]);
   thread_.notifier.BeginNested();
@@ -143,7 +152,6 @@ Outcome ScriptRunner::RunStep(Session& session, const CommandEntry& entry,
   HF_CHECK(outcome == Outcome::kReplied || thread_.script.abortable());
   thread_.loader.Unpin();
   commands_.Reset();
-  if (outcome == Outcome::kReplied) thread_.stats.EndNested(call, session, command, reply);
   return outcome;
 }
 

@@ -37,6 +37,9 @@ class ScriptRunner {
   // script must then be restarted on the script thread.
   Outcome RunStep(commands::Session& session, const commands::CommandEntry& entry,
                   std::span<const std::string_view> args, ReplySink& reply);
+  // Runs a step that is a part of another command. Statistics, SLOWLOG and MONITOR do not show it.
+  Outcome RunUnseenStep(commands::Session& session, const commands::CommandEntry& entry,
+                        std::span<const std::string_view> args, ReplySink& reply);
   // The script can no longer be aborted, so what was postponed for that case takes effect.
   void EndAbortable();
   // Commits the changes of all steps.

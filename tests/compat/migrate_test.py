@@ -101,6 +101,15 @@ def case_restarted_target(binary, _folder):
         expect("both keys", expect_equal(source, target) == 2)
 
 
+def case_inner_commands_are_not_shown(binary, _folder):
+    with peer(binary, "--slowlog-log-slower-than", "0") as source, peer(REDIS_SERVER) as target:
+        run(source, "SET", "k", 1)
+        run(source, "SLOWLOG", "RESET")
+        run(source, "MIGRATE", "127.0.0.1", target.port, "k", 0, 5000)
+        names = {entry[3][0].lower() for entry in run(source, "SLOWLOG", "GET")}
+        expect("only MIGRATE is shown", names & {b"migrate", b"pttl", b"dump"} == {b"migrate"})
+
+
 def case_permissions(binary, _folder):
     with ServerProcess(binary) as source, peer(REDIS_SERVER) as target, source.connect() as client:
         client.must("MSET", "mine:1", 1, "theirs", 2)

@@ -132,6 +132,15 @@ inline Outcome Executor::Call(Session& session, const PreparedCommand& command, 
   return outcome;
 }
 
+// A parked command finds its keys again when it runs.
+inline void Executor::DeleteFoundExpired(Outcome outcome) {
+  if (thread_.expired_keys.Empty()) [[likely]]
+    return;
+  if (outcome == Outcome::kParked) return thread_.expired_keys.Clear();
+  remover_.DeleteFoundExpired();
+  thread_.stats.RestartTimer();
+}
+
 Outcome Executor::Execute(Session& session, const PreparedCommand& command, ReplySink& reply) {
   using commands::ReplyMode;
   ReplyMode& mode = session.reply_mode;
@@ -165,6 +174,7 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
     if (blocked.load(std::memory_order_relaxed)) [[unlikely]]
       blocked.store(false, std::memory_order_relaxed);  // CLIENT INFO looks at its own session.
     outcome = Call(session, command, reply);
+    DeleteFoundExpired(*outcome);
   }
   if (thread_.role.in_cluster()) [[unlikely]]
     gate_.Leave(session, *outcome, written_before);
@@ -284,6 +294,7 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
                   ? transactions_.RunStepwise(session, command.entry(), command.sink())
                   : Dispatch(session, prepared, command.sink());
   FinishCommand();
+  DeleteFoundExpired(*outcome);
   if (thread_.role.in_cluster() && outcome == Outcome::kReplied)
     gate_.Leave(session, *outcome, written_before);
   command.AddTicks(thread_.batch.cycles().Ticks() - started);

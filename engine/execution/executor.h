@@ -99,6 +99,7 @@ class Executor final {
   Outcome ContinueDeferred(commands::Session& session, const PreparedCommand& command,
                            ReplySink& reply, CallRecord& record);
   void TakeReply(commands::Session& session, ReplySink& reply, CallRecord& record);
+  void DeleteFoundExpired(Outcome outcome);
   void FinishCommand() {
     committer_.Finish();
     commands_.Reset();

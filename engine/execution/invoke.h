@@ -33,6 +33,7 @@ inline keyspace::AccessOptions AccessFor(ThreadState& thread, const commands::Se
   keyspace::AccessOptions options = OwnAccess(thread);
   options.fetched = session.loads != nullptr || thread.loader.HoldsPins();
   options.touch = !session.shared.no_touch.load(std::memory_order_relaxed);
+  options.expired_keys = &thread.expired_keys;
   return options;
 }
 

@@ -285,6 +285,14 @@ ExpiryResult KeyRemover::DeleteExpiredIn(keyspace::SpaceId space, std::string_vi
   return Expire(thread_.keyspace.Handle(0, name), space);
 }
 
+void KeyRemover::DeleteFoundExpired() {
+  const std::vector<keyspace::KeyName> keys = thread_.expired_keys.Take();
+  if (thread_.role.in_cluster() || thread_.core.write_verdict().HasPrimary()) return;
+  for (const keyspace::KeyName& key : keys) {
+    if (MayDrop()) static_cast<void>(DeleteExpired(key.database, key.key));
+  }
+}
+
 // A follower leaves a due key to its leader. It still looks, so that it can forget the hints about
 // keys that the leader has already deleted.
 bool KeyRemover::IsDue(const KeyHandle& key) {

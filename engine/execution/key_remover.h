@@ -56,6 +56,9 @@ class KeyRemover {
   ExpiryResult DeleteExpired(int database, std::string_view name);
   // The same for a key of the tier. Its space may belong to another database by now, or to none.
   ExpiryResult DeleteExpiredIn(keyspace::SpaceId space, std::string_view name);
+  // Deletes the expired keys that the last command has found, as Redis does. If the log cannot take
+  // a deletion now, the expire cycle does it later. In a cluster, RoleGate has this job.
+  void DeleteFoundExpired();
 
   // Deletes a cold key. Returns false if the key is not cold, or cannot be read.
   bool DropCold(keyspace::SpaceId space, std::string_view name);

@@ -90,7 +90,7 @@ void KeyAccess::ListIfDue(const KeyHandle& key, const Entry& entry) const {
     options_.due_keys->push_back({key.database, std::string(key.name())});
 }
 
-Entry* KeyAccess::FindLive(const KeyHandle& key) {
+Entry* KeyAccess::FindLive(const KeyHandle& key, ExpiredKeys* expired_keys) {
   Entry* entry = Find(key);
   if (entry == nullptr) return nullptr;
   if (options_.due_keys != nullptr) [[unlikely]]
@@ -99,6 +99,8 @@ Entry* KeyAccess::FindLive(const KeyHandle& key) {
     return entry;
   if (options_.keeps_expired || options_.due_keys != nullptr) [[unlikely]]
     return nullptr;
+  if (expired_keys != nullptr && entry->ExpiredAt(options_.now_ms))
+    expired_keys->Add(key.database, key.name());
   std::vector<Shard::ExpiredHint>& hints = key.shard->expired_hints;
   if (hints.size() < kMaxExpiredHints) hints.push_back({key.database, std::string(key.name())});
   // As in Redis the first one who finds it so tells the others, though it is deleted later.
@@ -124,20 +126,27 @@ bool KeyAccess::KeepExpired(const KeyHandle& key, Entry* entry) {
 }
 
 Entry* KeyAccess::Read(const KeyHandle& key) {
-  Entry* entry = FindLive(key);
+  Entry* entry = FindLive(key, options_.expired_keys);
   if (entry != nullptr && options_.touch) Touch(*entry);
   return Count(key, entry);
 }
 
-Entry* KeyAccess::Look(const KeyHandle& key) { return Count(key, FindLive(key)); }
+Entry* KeyAccess::Look(const KeyHandle& key) {
+  return Count(key, FindLive(key, options_.expired_keys));
+}
 
 Entry* KeyAccess::LookQuietly(const KeyHandle& key) {
-  Entry* entry = FindLive(key);
+  Entry* entry = FindLive(key, options_.expired_keys);
   ++(entry != nullptr ? key.shard->counters.hits : key.shard->counters.misses);
   return entry;
 }
 
-Entry* KeyAccess::Peek(const KeyHandle& key) { return FindLive(key); }
+Entry* KeyAccess::Peek(const KeyHandle& key) { return FindLive(key, nullptr); }
+
+Entry* KeyAccess::PeekEvenIfExpired(const KeyHandle& key) {
+  Entry* entry = Find(key);
+  return entry != nullptr && !memtable::AllFieldsDue(*entry, options_.now_ms) ? entry : Peek(key);
+}
 
 bool KeyAccess::Expired(const KeyHandle& key) {
   const Entry* entry = Find(key);

@@ -19,11 +19,11 @@
 // ForOverwrite will do.
 //
 // An expired key is absent for all but Expired, and stays so if the clock is set back. Read, Look
-// and Peek change and log nothing, and leave a hint to the expire cycle; the others delete it
-// first, with a DEL in its own group. While the log is replayed nothing expires: a key lives until
-// its logged DEL. The same holds for fields of a hash that expire: who reads it passes over those
-// that are due (`due_ms`), who changes one that is has it erased first (EraseDueFields), and a hash
-// with none left but those is an expired key.
+// and Peek change and log nothing, and leave a hint to the expire cycle. Read and Look also list it
+// in `expired_keys`. The others delete it first, with a DEL in its own group. While the log is
+// replayed nothing expires: a key lives until its logged DEL. The same holds for fields of a hash
+// that expire: who reads it passes over those that are due (`due_ms`), who changes one that is has
+// it erased first (EraseDueFields), and a hash with none left but those is an expired key.
 //
 // A key that is neither in memory nor known to be nowhere must have been asked for beforehand
 // (LoadSet): its value is then in memory, or its header stands in for it, an entry of form
@@ -45,6 +45,7 @@
 
 #include "engine/keyspace/change_log.h"
 #include "engine/keyspace/change_observer.h"
+#include "engine/keyspace/expired_keys.h"
 #include "engine/keyspace/key_events.h"
 #include "engine/keyspace/key_name.h"
 #include "engine/keyspace/keyspace.h"
@@ -71,6 +72,8 @@ struct AccessOptions {
   // If this is set, readers only list the keys that have expired or have expired fields, and the
   // caller deletes them.
   std::vector<KeyName>* due_keys = nullptr;
+  // If this is set, Read and Look list the expired keys here, for a deletion after the command.
+  ExpiredKeys* expired_keys = nullptr;
 };
 
 // What a change is to those who look at the key.
@@ -99,6 +102,8 @@ class KeyAccess {
   memtable::Entry* LookQuietly(const KeyHandle& key);
   // Neither counts nor renews (MEMORY USAGE, DEBUG).
   memtable::Entry* Peek(const KeyHandle& key);
+  // Returns the entry even if its own time has passed, as DEBUG OBJECT does in Redis.
+  memtable::Entry* PeekEvenIfExpired(const KeyHandle& key);
   // True if the key is there but its time has come: nobody deleted it yet.
   bool Expired(const KeyHandle& key);
   // For who has not asked for the key: whether the others may be called for it, and its value, if
@@ -169,6 +174,7 @@ class KeyAccess {
   bool replaying() const { return options_.replaying; }
   // The store is a replica, so commands that only read must not change anything.
   bool is_replica() const { return options_.keeps_expired; }
+  ExpiredKeys* expired_keys() const { return options_.expired_keys; }
   ChangeLog* log() const { return options_.log; }
   Keyspace& keyspace() { return keyspace_; }
 
@@ -193,7 +199,7 @@ class KeyAccess {
   bool IsExpired(const memtable::Entry& entry) const;
   memtable::Entry* UnlessExpired(const KeyHandle& key, memtable::Entry* entry);
   void ListIfDue(const KeyHandle& key, const memtable::Entry& entry) const;
-  memtable::Entry* FindLive(const KeyHandle& key);
+  memtable::Entry* FindLive(const KeyHandle& key, ExpiredKeys* expired_keys);
   static bool KeepExpired(const KeyHandle& key, memtable::Entry* entry);
   Place Prepare(const KeyHandle& key, memtable::Entry* existing);
   memtable::Entry* Changed(const KeyHandle& key, memtable::Entry* entry, const Place& place,

@@ -109,7 +109,7 @@ void NamesWalk::ShowMerged(std::vector<Found>& found, KeyOrder end, size_t keys,
     if (passed >= keys && CursorOf(key.order) != CursorOf(last)) break;
     last = key.order;
     ++passed;
-    if (Shown(key.expiry_ms)) show(key.name, key.type);
+    if (!Skips(key.name, key.expiry_ms)) show(key.name, key.type);
   }
   passed_ += passed;
   next_ = end;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "engine/keyspace/cold_store.h"
+#include "engine/keyspace/expired_keys.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/result.h"
@@ -97,6 +98,8 @@ struct NamesWalkOptions {
   UnixMs now_ms = 0;
   bool shows_expired = false;  // in replay nothing expires
   bool may_ask_tier = true;    // this thread can wait for it
+  // If this is set, the expired keys that the walk passes are listed here.
+  ExpiredKeys* expired_keys = nullptr;
 };
 
 class NamesWalk {
@@ -127,7 +130,7 @@ class NamesWalk {
                    if (stretch.cold()) [[unlikely]]
                      return Keep(entry, found);
                    ++passed;
-                   if (Shown(GoneAt(entry))) visit(entry.key(), entry.type());
+                   if (!Skips(entry.key(), GoneAt(entry))) visit(entry.key(), entry.type());
                  });
     if (stretch.cold()) [[unlikely]]
       return StepOverBoth(stretch, keys, found, visit);
@@ -147,9 +150,12 @@ class NamesWalk {
     memtable::ValueType type;
     UnixMs expiry_ms;
   };
-  bool Shown(UnixMs expiry_ms) const {
-    return options_.shows_expired || expiry_ms == memtable::kNoExpiry ||
-           expiry_ms > options_.now_ms;
+  // Returns true for an expired key, and lists it.
+  bool Skips(std::string_view name, UnixMs expiry_ms) const {
+    if (options_.shows_expired || expiry_ms == memtable::kNoExpiry || expiry_ms > options_.now_ms)
+      return false;
+    if (options_.expired_keys != nullptr) options_.expired_keys->Add(options_.database, name);
+    return true;
   }
   // A hash whose fields are all due is gone with them.
   UnixMs GoneAt(const memtable::Entry& entry) const {

@@ -27,13 +27,14 @@ using memtable::ValueType;
 
 constexpr size_t kSlice = 256;  // keys visited under one hold of a lock
 
-NamesWalk WalkFrom(CommandContext& ctx, KeyOrder from) {
+NamesWalk WalkFrom(CommandContext& ctx, KeyOrder from, keyspace::ExpiredKeys* expired_keys) {
   return {*ctx.services.keyspace,
           ctx.locks,
           {.database = ctx.session.database,
            .now_ms = ctx.now_ms,
            .shows_expired = ctx.access.replaying(),
-           .may_ask_tier = ctx.may_wait},
+           .may_ask_tier = ctx.may_wait,
+           .expired_keys = expired_keys},
           from};
 }
 
@@ -66,7 +67,7 @@ void Keys(CommandContext& ctx) {
   const auto collect = [&](std::string_view name, ValueType) {
     if (pattern == "*" || GlobMatch(pattern, name)) names.emplace_back(name);
   };
-  NamesWalk walk = WalkFrom(ctx, 0);
+  NamesWalk walk = WalkFrom(ctx, 0, nullptr);  // As in Redis, KEYS deletes nothing.
   while (!walk.AtEnd()) {
     if (!Step(ctx, walk, kSlice, collect)) return;
   }
@@ -85,7 +86,8 @@ void Scan(CommandContext& ctx) {
   };
   // A cursor of no key of ours (a client made it up) is a position like any other.
   NamesWalk walk =
-      WalkFrom(ctx, keyspace::PositionOf(std::min(*cursor, keyspace::CursorOf(kOrderEnd))));
+      WalkFrom(ctx, keyspace::PositionOf(std::min(*cursor, keyspace::CursorOf(kOrderEnd))),
+               ctx.access.expired_keys());
   const auto count = static_cast<uint64_t>(options->count);
   while (!walk.AtEnd() && walk.passed() < count) {
     if (!Step(ctx, walk, std::min<uint64_t>(count - walk.passed(), kSlice), collect)) return;
@@ -104,11 +106,11 @@ void RandomKey(CommandContext& ctx) {
     if (!name) name = found;
   };
   constexpr size_t kFew = 4;
-  NamesWalk walk = WalkFrom(ctx, start);
+  NamesWalk walk = WalkFrom(ctx, start, ctx.access.expired_keys());
   while (!name && !walk.AtEnd()) {
     if (!Step(ctx, walk, kFew, take_first)) return;
   }
-  NamesWalk from_start = WalkFrom(ctx, 0);
+  NamesWalk from_start = WalkFrom(ctx, 0, ctx.access.expired_keys());
   while (!name && from_start.next() < start && !from_start.AtEnd()) {
     if (!Step(ctx, from_start, kFew, take_first)) return;
   }

@@ -87,7 +87,7 @@ void DebugObject(CommandContext& ctx) {
   const keyspace::KeyHandle key = ctx.services.keyspace->Handle(ctx.session.database, ctx.args[2]);
   std::string text;
   ctx.locks.With(*key.shard, [&](keyspace::Shard&) {
-    const memtable::Entry* entry = ctx.access.Peek(key);
+    const memtable::Entry* entry = ctx.access.PeekEvenIfExpired(key);
     if (entry == nullptr) return;
     text = fmt::format(
         "Value at:{} refcount:1 encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{}",

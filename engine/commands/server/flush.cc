@@ -16,6 +16,13 @@ std::optional<bool> LazilyArgument(CommandContext& ctx) {
   return std::nullopt;
 }
 
+// As in Redis, a flush that finds nothing is logged too, because a writable replica may have keys.
+void FinishFlush(CommandContext& ctx, uint64_t removed) {
+  ctx.changed = removed > 0;
+  if (!ctx.changed) ctx.LogEffect({ctx.entry.spec->name});
+  ctx.reply.Ok();
+}
+
 }  // namespace
 
 void DbSize(CommandContext& ctx) {
@@ -40,8 +47,7 @@ void FlushDb(CommandContext& ctx) {
   const auto lazily = LazilyArgument(ctx);
   if (!lazily) return;
   const uint64_t removed = ctx.services.keyspace->Flush(ctx.locks, ctx.session.database, *lazily);
-  ctx.changed = removed > 0;
-  ctx.reply.Ok();
+  FinishFlush(ctx, removed);
 }
 
 void FlushAll(CommandContext& ctx) {
@@ -50,8 +56,7 @@ void FlushAll(CommandContext& ctx) {
   uint64_t removed = 0;
   for (int database = 0; database < ctx.services.keyspace->databases(); ++database)
     removed += ctx.services.keyspace->Flush(ctx.locks, database, *lazily);
-  ctx.changed = removed > 0;
-  ctx.reply.Ok();
+  FinishFlush(ctx, removed);
 }
 
 }  // namespace holdfast::commands

@@ -74,6 +74,7 @@ void GetDel(CommandContext& ctx) {
   if (entry == nullptr) return ctx.reply.Null();
   if (!IsStringOrAbsent(ctx, entry) || !ReplyString(ctx, *entry)) return;
   ctx.access.Erase(ctx.keys[0], entry);
+  ctx.LogEffect({"DEL", ctx.args[1]});  // A replay then need not read the value.
   ctx.Notify(EventClass::kGeneric, "del", ctx.keys[0]);
 }
 

@@ -12,6 +12,7 @@
 #include "engine/execution/state/notifier.h"
 #include "engine/execution/state/role_state.h"
 #include "engine/execution/state/script_lock.h"
+#include "engine/keyspace/expired_keys.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace holdfast {
@@ -31,6 +32,7 @@ struct ThreadState {
   void EndTurn() {
     script.Release();
     locker.ShrinkBuffers();
+    expired_keys.Clear();
     log.EndTurn();
     role.EndTurn();
   }
@@ -46,6 +48,7 @@ struct ThreadState {
   Notifier notifier{core, batch, script};
   KeyLoader loader{execution, batch, script};
   KeyLocker locker{keyspace, loader};
+  keyspace::ExpiredKeys expired_keys{};
 };
 
 }  // namespace holdfast

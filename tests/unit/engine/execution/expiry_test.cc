@@ -1,4 +1,4 @@
-// Expiry under a clock that the test moves: readers change nothing, writers log the DEL first,
+// Expiry under a clock that the test moves: readers log the DEL afterwards, writers log it first,
 // replay expires nothing and revives nothing.
 #include <gtest/gtest.h>
 
@@ -48,16 +48,50 @@ class ExpiryTest : public testing::Test {
   std::unique_ptr<DbSession> session_;
 };
 
-TEST_F(ExpiryTest, AReaderLeavesTheEntryAlone) {
+TEST_F(ExpiryTest, AReadDeletesTheExpiredKeyThatItFinds) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  for (const std::string_view line : {"GET k", "EXISTS k", "TTL k", "MGET k k", "SCAN 0",
+                                      "RANDOMKEY", "EVAL return(redis.call('get','k')) 0"}) {
+    ASSERT_EQ(Do("SET k old PX 100"), "OK");
+    const size_t before = Log().size();
+    clock_.SetMs(clock_.NowMs() + 200);
+    Do(line);
+    EXPECT_EQ(Do("DBSIZE"), "0") << line;
+    ASSERT_EQ(Do("SET other 1"), "OK");  // Its reply waits for the log.
+    EXPECT_NE(Log().find(kDelK, before), std::string::npos) << line;
+    Do("DEL other");
+  }
+}
+
+TEST_F(ExpiryTest, KeysAndDebugObjectLeaveAnExpiredKeyAlone) {
   ASSERT_NO_FATAL_FAILURE(Open());
   ASSERT_EQ(Do("SET k old PX 100"), "OK");
   const std::string before = Log();
   clock_.SetMs(kStartMs + 200);
-  EXPECT_EQ(Do("GET k"), "nil");
-  EXPECT_EQ(Do("EXISTS k"), "0");
-  EXPECT_EQ(Do("TTL k"), "-2");
+  EXPECT_EQ(Do("KEYS *"), "");
+  EXPECT_TRUE(Do("DEBUG OBJECT k").starts_with("Value at"));
   EXPECT_EQ(Do("DBSIZE"), "1");
   EXPECT_EQ(Log(), before);
+}
+
+TEST_F(ExpiryTest, AReadDeletesNothingWhileWritesArePaused) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  ASSERT_EQ(Do("SET k old PX 100"), "OK");
+  clock_.SetMs(kStartMs + 200);
+  ASSERT_EQ(Do("CLIENT PAUSE 60000 WRITE"), "OK");
+  EXPECT_EQ(Do("GET k"), "nil");
+  EXPECT_EQ(Do("DBSIZE"), "1");
+  ASSERT_EQ(Do("CLIENT UNPAUSE"), "OK");
+}
+
+TEST_F(ExpiryTest, GetDelAndAFlushOfNothingAreLoggedAsInRedis) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  ASSERT_EQ(Do("SET k v"), "OK");
+  ASSERT_EQ(Do("GETDEL k"), "v");
+  EXPECT_NE(Log().find(kDelK), std::string::npos);
+  EXPECT_EQ(Log().find("GETDEL"), std::string::npos);
+  ASSERT_EQ(Do("FLUSHALL"), "OK");
+  EXPECT_NE(Log().find("flushall"), std::string::npos);
 }
 
 // Whoever heard that a lock is gone may have taken it over since.

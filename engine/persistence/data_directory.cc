@@ -216,11 +216,13 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
   if (!wanted && !recovery_point_) return nullptr;
   HF_CHECK(lock_ != nullptr);
   const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
+  const int64_t memory_limit = core_.config().Integer("maxmemory");  // A percentage is negative.
   std::unique_ptr<ColdTier> tier = HF_TRY(ColdTier::Open(
       core_, {.directory = TierDirectory(),
               .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
               .open_tables = MaxOpenTables(core_.config()),
-              .zstd = codec == config::ColdCompression::kZstd}));
+              .zstd = codec == config::ColdCompression::kZstd,
+              .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0))}));
   core_.keyspace().AttachColdStore(*tier);
   if (recovery_point_) {
     HF_TRY_STATUS(RestoreKeyCounts());

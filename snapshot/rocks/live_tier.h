@@ -49,6 +49,7 @@ struct LiveTierOptions {
   int open_tables = -1;  // at a time, about: others are opened when they are read; -1: all
   bool zstd = true;      // The last level is compressed with zstd. All others use LZ4.
   std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // null: the machine's
+  uint64_t memory_limit = 0;  // The store's limit in bytes at the start, or 0 if it has none.
 };
 
 // One change of a row. Refers to the caller's bytes.

@@ -33,6 +33,9 @@ constexpr int kIndexRestartInterval = 8;
 // The manifest lies in memory, and is written anew when it is so long. One of a terabyte's tables
 // takes as much.
 constexpr uint64_t kManifestBytes = uint64_t{4} << 20;
+// It counts towards `maxmemory` and cannot be evicted, so it gets at most this part of a low limit.
+constexpr uint64_t kManifestPart = 64;
+constexpr uint64_t kLeastManifestBytes = uint64_t{64} << 10;
 constexpr int kValueIdBytes = 8;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 constexpr int kReadingOpenFiles = 128;
@@ -75,6 +78,10 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.stats_dump_period_sec = 0;  // into that log
   made.stats_persist_period_sec = 0;
   made.max_manifest_file_size = kManifestBytes;
+  if (options.memory_limit != 0) {
+    made.max_manifest_file_size =
+        std::clamp(options.memory_limit / kManifestPart, kLeastManifestBytes, kManifestBytes);
+  }
   return made;
 }
 

@@ -242,6 +242,17 @@ def case_lowering_the_limit(start):
         eventually("memory comes down", lambda: figure(client, "used_memory") <= 1.02 * LIMIT)
 
 
+def case_writing_many_tables(start):
+    """RocksDB's manifest is in memory, and records the first and last key of each new table."""
+    server = start(*LIMITED)
+    with server.connect() as client:
+        for number in range(150):
+            client.must("SET", VALUE[:8000], number)
+            client.must("SAVE")
+        used = figure(client, "cold_memory_bytes")
+        expect("the cold tier takes %d bytes" % used, used <= LIMIT // 16)
+
+
 def case_importing_small_keys(start):
     """Each batch of cold writes is a file to compact, so batches must not be tiny."""
     path = os.path.join(start.folder, "source.rdb")

@@ -151,7 +151,8 @@ Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand&
       connection.twin_server = std::make_unique<TwinServer>(store_, executor_, connection);
     TwinServer& twin = *connection.twin_server;
     if (twin.Intercept(command)) return Outcome::kReplied;
-    return twin.Finish(command, Execute(connection, command));
+    return twin.Finish(
+        command, twin.IsQueueing(command) ? twin.Queue(command) : Execute(connection, command));
   }
   if (!forwarder_.BelongsToTwin(connection, command)) {
     const Outcome outcome = Execute(connection, command);

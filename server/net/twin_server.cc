@@ -5,6 +5,7 @@
 
 #include "engine/commands/cluster_node.h"
 #include "engine/execution/command_traits.h"
+#include "engine/execution/reply_sinks.h"
 #include "engine/session/tracking.h"
 #include "server/net/connection.h"
 #include "server/net/leader_refusals.h"
@@ -26,9 +27,28 @@ bool TwinServer::Intercept(const PreparedCommand& command) {
   } else if (result_ == TwinNotice::Kind::kDone) {
     connection_.session().reply_mode =
         ran_ < preamble_.unanswered ? commands::ReplyMode::kOff : commands::ReplyMode::kOn;
-    return false;
+    if (refusal_.empty() || IsQueueing(command)) return false;
+    // The client was told QUEUED for each command, so only EXEC can give it the reason.
+    RefuseUnrun(executor_, connection_, command,
+                "EXECABORT Transaction discarded because of: " + refusal_);
+    Finish(command, Outcome::kReplied);
   }
   return true;
+}
+
+bool TwinServer::IsQueueing(const PreparedCommand& command) const {
+  return in_batch_ && preamble_.transaction &&
+         (command.entry == nullptr || !IsExec(*command.entry));
+}
+
+Outcome TwinServer::Queue(const PreparedCommand& command) {
+  commands::Session& session = connection_.session();
+  ErrorSink sink;
+  session.reply_mode = commands::ReplyMode::kOn;
+  const Outcome outcome = executor_.Execute(session, command, sink);
+  session.reply_mode = commands::ReplyMode::kOff;
+  if (refusal_.empty()) refusal_ = sink.text();
+  return outcome;
 }
 
 void TwinServer::Open(std::span<const std::string_view> args) {
@@ -71,6 +91,7 @@ void TwinServer::EndBatch() {
   Notify(result_);
   in_batch_ = false;
   ran_ = 0;
+  refusal_.clear();
   preamble_.transaction = false;
 }
 

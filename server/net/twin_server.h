@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "engine/execution/executor.h"
@@ -27,6 +28,10 @@ class TwinServer {
 
   // Returns true if the request has been dealt with, and must not be executed.
   bool Intercept(const PreparedCommand& command);
+  // Whether the next request is the MULTI of a forwarded transaction, or a command to be queued.
+  bool IsQueueing(const PreparedCommand& command) const;
+  // Executes such a request. The origin has answered it already.
+  Outcome Queue(const PreparedCommand& command);
   // Follows each attempt to execute a request, and returns the outcome that counts.
   Outcome Finish(const PreparedCommand& command, Outcome outcome);
   // Tells the origin that no further request will run. The connection is about to close.
@@ -49,6 +54,7 @@ class TwinServer {
   bool in_batch_ = false;
   TwinNotice::Kind result_ = TwinNotice::Kind::kDone;
   uint64_t ran_ = 0;
+  std::string refusal_;  // The first error with which a command of the transaction was refused.
   bool reported_blocked_ = false;
   std::optional<int64_t> waiting_since_ns_;
 };

@@ -77,6 +77,13 @@ def case_transactions(_, leader, follower):
             client.must("WATCH", "a")
             leader.must("SET", "a", 7)
             same(replies(client, *ending, "MULTI", "INCR a", "EXEC")[-1], result)
+        # Only the leader knows that it is full, so EXEC has to give the reason.
+        leader.must("CONFIG", "SET", "maxmemory", 1)
+        refused = replies(client, "MULTI", "INCR a", "GET a", "EXEC")
+        leader.must("CONFIG", "SET", "maxmemory", 0)
+        same(refused[:3], ["OK", "QUEUED", "QUEUED"])
+        fails(refused[3], "EXECABORT Transaction discarded because of: OOM")
+        same(replies(client, "MULTI", "GET a", "EXEC")[-1], [b"8"])
         # The twin is lost with its watch.
         client.must("WATCH", "a")
         same(leader.must("CLIENT", "KILL", "ADDR", "%s:%d" % client.socket.getsockname()), 1)
@@ -93,7 +100,8 @@ def case_users(_, leader, follower):
         done, denied, read = replies(client, "SET a 1", "SET b 1", "GET a")
         same((done, read), ("OK", b"1"))
         fails(denied, "NOPERM")
-        fails(replies(client, "MULTI", "INCR a", "EXEC")[-1], "EXECABORT")
+        fails(replies(client, "MULTI", "INCR a", "EXEC")[-1],
+              "EXECABORT Transaction discarded because of: NOPERM")
         same(replies(client, "RESET", "MGET a b"), ["RESET", [b"1", None]])
     for node in (leader, follower):
         node.must("ACL", "DELUSER", "ann")

@@ -22,7 +22,7 @@ OURS_ALONE = {
     "aof-ring-size", "cold-collection-limit", "cold-compression", "cold-read-threads",
     "eviction-action", "import", "import-when-empty",
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
-    "warmup",
+    "repl-field-expiry", "repl-spool-limit", "warmup",
     "tls-extra-cert-files", "tls-extra-ca-certs", "module-directory",
     "cluster-election-timeout-ms", "cluster-leader-wait-ms", "cluster-log-retention",
     "cluster-redirect", "cluster-tls-ca-cert-file", "cluster-tls-cert-file", "cluster-tls-key-file",

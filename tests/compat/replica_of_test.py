@@ -69,7 +69,7 @@ def case_move(binary, _folder):
 
 
 def case_move_into_a_tenth_of_the_memory(binary, _folder):
-    limit = 4 << 20
+    limit = 8 << 20
     for source in sources():
         data_bytes = move_in(binary, source, logged("everysec", ["--maxmemory", limit]), 500, 8000,
                              diskless="yes")

@@ -62,9 +62,10 @@ def case_move(binary, _folder):
 
 
 def case_move_from_a_tenth_of_the_memory(binary, _folder):
-    limit = 4 << 20
+    limit = 8 << 20
     for target in targets() if os.environ.get("HOLDFAST_PEERS") else [REDIS_SERVER]:
-        data_bytes = move_out(binary, target, logged("everysec", ["--maxmemory", limit]), 500, 8000)
+        flags = logged("everysec", ["--maxmemory", limit])
+        data_bytes = move_out(binary, target, flags, 500, 14_000)
         expect("the data is ten times the limit: %d" % data_bytes, data_bytes >= 10 * limit)
 
 

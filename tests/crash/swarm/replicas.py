@@ -8,10 +8,18 @@ from swarm.disturbances import disturbance
 from swarm.finding import Finding, wait_until
 from swarm.server import Server
 
+# As in Redis, the bytes of a HyperLogLog depend on this parameter of the server that changes it.
+SPARSE_LIMIT = "hll-sparse-max-bytes"
+
+
+def _sparse_limit(server):
+    return int(server.must("CONFIG", "GET", SPARSE_LIMIT)[1])
+
 
 def _start_replica(round_):
     configuration = Configuration.draw(round_.rng)
     configuration["max-disk"] = 0  # It would wait for space, or drop keys that the primary has.
+    configuration[SPARSE_LIMIT] = _sparse_limit(round_.server)
     folder = tempfile.mkdtemp(dir=round_.life.folder)
     round_.cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
     replica = Server(round_.server.options, folder, round_.life.log_path + ".replica",
@@ -20,6 +28,15 @@ def _start_replica(round_):
     replica.start()
     round_.life.note("a replica with %s" % dict(configuration))
     return replica
+
+
+def _differing_keys(primary, replica):
+    names = sorted({*primary.must("KEYS", "*"), *replica.must("KEYS", "*")})
+
+    def describe(server, name):
+        return server.must("DEBUG", "DIGEST-VALUE", name), server.must("PEXPIRETIME", name)
+    pairs = ((name, describe(primary, name), describe(replica, name)) for name in names)
+    return [pair for pair in pairs if pair[1] != pair[2]]
 
 
 def _await_equal_data(primary, replica):
@@ -32,7 +49,9 @@ def _await_equal_data(primary, replica):
                 and link["slave_repl_offset"] == primary.info("replication")["master_repl_offset"]
                 and replica.must("DEBUG", "DIGEST") == primary.must("DEBUG", "DIGEST"))
     if not wait_until(agrees, primary.long_bound_s):
-        raise Finding("replication", "the replica's data differs: %s" % replica.info("replication"))
+        raise Finding("replication", "the replica's data differs: %s in database 0; %s; %s" % (
+            _differing_keys(primary, replica)[:3], primary.info("replication"),
+            replica.info("replication")))
 
 
 @disturbance("persistence")
@@ -44,6 +63,9 @@ def attach_replica(round_):
     round_.durability.allow_snapshot()
     replica.must("REPLICAOF", "127.0.0.1", server.port)
     yield
+    if _sparse_limit(server) != _sparse_limit(replica):  # It was changed during the round.
+        replica.must("REPLICAOF", "NO", "ONE")
+        replica.must("REPLICAOF", "127.0.0.1", server.port)
     _await_equal_data(server, replica)
     if crashes:
         replica.crash()

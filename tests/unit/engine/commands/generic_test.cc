@@ -132,9 +132,10 @@ TEST_F(GenericTest, ReplayKeepsTimesThatHavePassed) {
   Run("SET k v");
   EXPECT_EQ(Replay("PEXPIREAT k 5"), "");
   EXPECT_EQ(Replay("PEXPIREAT k -5"), "");
-  EXPECT_EQ(Run("EXISTS k"), "0");
   EXPECT_EQ(Replay("PERSIST k"), "");
   EXPECT_EQ(Run("GET k"), "\"v\"");
+  EXPECT_EQ(Replay("PEXPIREAT k -5"), "");
+  EXPECT_EQ(Run("EXISTS k"), "0");
 }
 
 TEST_F(GenericTest, Rename) {

@@ -47,8 +47,8 @@ TEST_F(ServerTest, FlushAndSize) {
           {"FLUSHALL", "OK"}});
 }
 
-TEST_F(ServerTest, FlushIsLoggedOnlyIfItRemovedSomething) {
-  EXPECT_TRUE(Effects("FLUSHALL").empty());
+TEST_F(ServerTest, FlushIsLoggedEvenIfItRemovedNothing) {
+  EXPECT_THAT(Effects("FLUSHALL"), testing::ElementsAre("FLUSHALL"));
   Run("SET a 1");
   EXPECT_THAT(Effects("FLUSHALL"), testing::ElementsAre("FLUSHALL"));
   Run("SET a 1");

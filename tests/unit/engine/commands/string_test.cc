@@ -99,9 +99,10 @@ TEST_F(StringTest, WriterDeletesWhatExpiredFirst) {
 TEST_F(StringTest, ReplayExpiresNothing) {
   EXPECT_EQ(Replay("SET k v PXAT 1"), "");
   EXPECT_EQ(Replay("APPEND k w"), "");
-  EXPECT_EQ(Run("GET k"), "nil");
   EXPECT_EQ(Replay("PERSIST k"), "");
   EXPECT_EQ(Run("GET k"), "\"vw\"");
+  EXPECT_EQ(Replay("SET k v PXAT 1"), "");
+  EXPECT_EQ(Run("GET k"), "nil");
 }
 
 TEST_F(StringTest, SetNxSetExGetSetGetDel) {
@@ -121,7 +122,7 @@ TEST_F(StringTest, SetNxSetExGetSetGetDel) {
           {"GETDEL k", "nil"},
           {"EXISTS k", "0"}});
   EXPECT_THAT(Effects("GETDEL nothing"), IsEmpty());
-  EXPECT_THAT(Effects("GETDEL absent"), ElementsAre("GETDEL absent"));
+  EXPECT_THAT(Effects("GETDEL absent"), ElementsAre("DEL absent"));
   EXPECT_THAT(Effects("GETSET k v"), ElementsAre("GETSET k v"));
   EXPECT_THAT(Effects("SETNX k v"), IsEmpty());
 }

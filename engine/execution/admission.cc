@@ -89,7 +89,9 @@ std::string UnknownText(const commands::CommandTable& table,
                         std::span<const std::string_view> args) {
   HF_CHECK(!args.empty());
   const CommandEntry* container = table.Find(args[0]);
-  if (container == nullptr) return commands::UnknownCommandText(args);
+  // A command without subcommands was added after the request had been looked up.
+  if (container == nullptr || container->subcommands.empty())
+    return commands::UnknownCommandText(args);
   if (args.size() < 2) return WrongArityText(*container);
   return commands::UnknownSubcommandText(args[0], args[1]);
 }

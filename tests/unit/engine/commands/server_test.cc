@@ -48,7 +48,7 @@ TEST_F(ServerTest, FlushAndSize) {
 }
 
 TEST_F(ServerTest, FlushIsLoggedEvenIfItRemovedNothing) {
-  EXPECT_THAT(Effects("FLUSHALL"), testing::ElementsAre("FLUSHALL"));
+  EXPECT_THAT(Effects("FLUSHALL"), testing::ElementsAre("flushall"));
   Run("SET a 1");
   EXPECT_THAT(Effects("FLUSHALL"), testing::ElementsAre("FLUSHALL"));
   Run("SET a 1");

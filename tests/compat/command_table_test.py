@@ -80,6 +80,7 @@ ON_PURPOSE |= {("acl|load", "COMMAND INFO arity"), ("acl|load", "arguments")}
 # Described otherwise in 7.2.
 ON_PURPOSE |= {("acl|cat", "arguments")}
 ON_PURPOSE |= {(command, "COMMAND INFO tips") for command in ("acl|deluser", "acl|save", "acl|setuser")}
+ON_PURPOSE |= {("migrate", "arguments")}
 # Ours says what grows with the number of prefixes, or of clients.
 ON_PURPOSE |= {(command, "orders of complexity that redis has not")
                for command in ("acl|deluser", "client|tracking", "client|trackinginfo")}
@@ -94,6 +95,7 @@ ON_PURPOSE |= {("cluster|" + name, "orders of complexity that redis has not") fo
 NEVER_DRAWN = OWN | NEWER | {
     "acl", "bgsave", "module", "psubscribe", "publish", "pubsub", "punsubscribe", "save", "spublish",
     "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe"}
+NEVER_DRAWN |= {"migrate", "psync", "replconf", "restore-asking", "sync"}
 NEVER_DRAWN |= {"lolwut"}  # The picture is our own.
 # A standalone server only refuses these. compare_refusals compares the errors.
 NEVER_DRAWN |= {"asking", "cluster", "failover", "readonly", "readwrite"}

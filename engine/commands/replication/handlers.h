@@ -18,7 +18,9 @@ void Sync(CommandContext& ctx);
 void Wait(CommandContext& ctx);
 void WaitAof(CommandContext& ctx);
 
-// Returns the position of the first key after MIGRATE's option KEYS, or 0 if it has none.
+// MIGRATE has either one key or a list after the option KEYS. These return the position of the key
+// and of the first listed key, or 0. A command that has both is invalid, and has no keys.
+size_t OneKeyOfMigrate(std::span<const std::string_view> args);
 size_t FirstListedKeyOfMigrate(std::span<const std::string_view> args);
 
 }  // namespace holdfast::commands

@@ -18,6 +18,7 @@
 namespace holdfast::commands {
 namespace {
 
+constexpr size_t kMigratedKey = 3;
 constexpr size_t kFirstMigrateOption = 6;
 
 struct MigrateRequest {
@@ -182,13 +183,26 @@ class Migration {
   std::vector<std::string_view> deletion_ = {"DEL"};
 };
 
-}  // namespace
-
-size_t FirstListedKeyOfMigrate(std::span<const std::string_view> args) {
+// Returns the position of the option KEYS, or 0. A password that reads "keys" is not the option.
+size_t FindKeysOption(std::span<const std::string_view> args) {
   for (size_t i = kFirstMigrateOption; i < args.size(); i += 1 + LoginArguments(args[i])) {
-    if (IsToken(args[i], "keys")) return i + 1 < args.size() ? i + 1 : 0;
+    if (IsToken(args[i], "keys")) return i;
   }
   return 0;
+}
+
+}  // namespace
+
+size_t OneKeyOfMigrate(std::span<const std::string_view> args) {
+  // Redis does not look for the option in the last argument unless it has seen the word before.
+  const auto is_keys = [](std::string_view word) { return IsToken(word, "keys"); };
+  const bool has_word = std::ranges::any_of(args.subspan(2, args.size() - 3), is_keys);
+  return has_word && FindKeysOption(args) != 0 ? 0 : kMigratedKey;
+}
+
+size_t FirstListedKeyOfMigrate(std::span<const std::string_view> args) {
+  const size_t option = FindKeysOption(args);
+  return option != 0 && option + 1 < args.size() && args[kMigratedKey].empty() ? option + 1 : 0;
 }
 
 void Migrate(CommandContext& ctx) {

@@ -35,10 +35,6 @@ constexpr ArgumentSpec kPartialSyncArguments[] = {
     {.name = "replicationid", .type = ArgumentType::kString},
     {.name = "offset", .type = ArgumentType::kInteger}};
 
-size_t OneKeyOfMigrate(std::span<const std::string_view> args) {
-  return FirstListedKeyOfMigrate(args) == 0 || !args[3].empty() ? 3 : 0;
-}
-
 // Each step of MIGRATE reads its key itself.
 constexpr KeySpec kMigrateKeys[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyDelete, .begin_position = 3, .locate = OneKeyOfMigrate},
@@ -109,7 +105,8 @@ constexpr CommandSpec kRows[] = {
      .handler = Migrate,
      .summary = "Moves keys to another server, and deletes them here once it has confirmed them.",
      .since = "2.6.0",
-     .complexity = "That of DUMP and DEL here, of RESTORE on the target, and of the transfer.",
+     .complexity = "That of DUMP and DEL here and of RESTORE on the target, and O(N) to transfer N "
+                   "bytes.",
      .keys = kMigrateKeys,
      .secrets = SecretsOfMigrate,
      .arguments = kMigrateArguments,

@@ -125,7 +125,7 @@ std::optional<std::vector<KeyPosition>> FindKeysOf(CommandContext& ctx,
     return std::nullopt;
   }
   std::vector<KeyPosition> keys;
-  if (!CommandTable::FindKeys(*entry, line, keys)) {
+  if (!CommandTable::FindKeys(*entry, line, keys) || keys.empty()) {
     if (entry->Has(kNoMandatoryKeys)) return std::vector<KeyPosition>();
     ctx.reply.Error("ERR Invalid arguments specified for command");
     return std::nullopt;
@@ -133,9 +133,10 @@ std::optional<std::vector<KeyPosition>> FindKeysOf(CommandContext& ctx,
   return keys;
 }
 
-// SET's flags depend on its option GET.
+// SET's flags depend on its option GET. "incomplete" describes a key specification, not a key.
 uint16_t ActualFlags(const KeyPosition& key, std::span<const std::string_view> line) {
-  if ((key.flags & kKeyVariableFlags) == 0) return key.flags;
+  if ((key.flags & kKeyVariableFlags) == 0)
+    return static_cast<uint16_t>(key.flags & ~kKeyIncomplete);
   for (const std::string_view option : line.subspan(std::min(line.size(), key.argument + 2))) {
     if (IsToken(option, "get")) return kKeyRW | kKeyAccess | kKeyUpdate;
   }

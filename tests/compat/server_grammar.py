@@ -233,6 +233,8 @@ def unsafe(args):
     if name in (b"REPLICAOF", b"SLAVEOF"):
         return len(args) == 3 and 0 <= _integer(args[2], -1) <= 65535
     if name == b"WAIT":
+        if len(args) == 3 and _integer(args[2], 0) > 2 ** 62:
+            return True  # Redis 7.0 accepts a timeout that overflows the clock, and 7.2 does not.
         return len(args) == 3 and _integer(args[1], 0) > 0 and not \
             (_integer(args[2], -1) < 0 or 1 <= _integer(args[2], -1) <= 20)
     if name == b"CLIENT":

@@ -7,6 +7,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/connection/client_filter.h"
 #include "engine/commands/connection/handlers.h"
+#include "engine/commands/shared/argument_reader.h"
 #include "engine/session/client_state.h"
 #include "engine/session/clients.h"
 #include "holdfast/bytes.h"
@@ -132,9 +133,8 @@ void ClientPause(CommandContext& ctx) {
       return ctx.reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
     }
   }
-  const auto timeout_ms = IntegerArgument(ctx, 2, "ERR timeout is not an integer or out of range");
+  const auto timeout_ms = ArgumentReader(ctx).TimeoutMs(2);
   if (!timeout_ms) return;
-  if (*timeout_ms < 0) return ctx.reply.Error("ERR timeout is negative");
   ctx.services.clients->Pause(
       mode, CheckedAdd(*timeout_ms, ctx.services.clock->MonotonicMs()).value_or(INT64_MAX));
   ctx.reply.Ok();

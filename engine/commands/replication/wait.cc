@@ -8,6 +8,7 @@
 #include "engine/commands/replication.h"
 #include "engine/commands/replication/handlers.h"
 #include "engine/commands/replication/wait_attempt.h"
+#include "engine/commands/shared/argument_reader.h"
 #include "engine/config/config.h"
 
 namespace holdfast::commands {
@@ -15,15 +16,6 @@ namespace {
 
 constexpr std::string_view kBecameReplica =
     "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
-
-// Milliseconds; 0: without end.
-std::optional<int64_t> TimeoutArgument(CommandContext& ctx, size_t index) {
-  const auto timeout_ms =
-      IntegerArgument(ctx, index, "ERR timeout is not an integer or out of range");
-  if (!timeout_ms || *timeout_ms >= 0) return timeout_ms;
-  ctx.reply.Error("ERR timeout is negative");
-  return std::nullopt;
-}
 
 // Returns the number of replicas that have all of the session's writes, and fills in what to wait
 // for. A standalone store asks for the changes of all clients before the first attempt.
@@ -60,7 +52,7 @@ void Wait(CommandContext& ctx) {
   if (attempt.EndedWithError()) return ctx.reply.Error(errors::kUnblocked);
   const auto replicas = IntegerArgument(ctx, 1);
   if (!replicas) return;
-  const auto timeout_ms = TimeoutArgument(ctx, 2);
+  const auto timeout_ms = ArgumentReader(ctx).TimeoutMs(2);
   if (!timeout_ms) return;
   WaitAttempt::Wait wait{.timeout_ms = *timeout_ms};
   const int64_t reached = CountReplicasWithWrites(ctx, attempt, /*synced=*/false, wait);
@@ -82,7 +74,7 @@ void WaitAof(CommandContext& ctx) {
   if (!local) return;
   const auto replicas = PositiveArgument(ctx, 2);
   if (!replicas) return;
-  const auto timeout_ms = TimeoutArgument(ctx, 3);
+  const auto timeout_ms = ArgumentReader(ctx).TimeoutMs(3);
   if (!timeout_ms) return;
   if (*local == 1 && !ctx.services.config->Bool("appendonly")) {
     return ctx.reply.Error(

@@ -54,6 +54,14 @@ class ArgumentReader {
     if (value && *value >= min && *value <= max) return value;
     return Refuse(error);
   }
+  // Reads a timeout in milliseconds, whose end must fit into 64 bits.
+  std::optional<int64_t> TimeoutMs(size_t index) const {
+    const auto timeout_ms = Integer(index, "ERR timeout is not an integer or out of range");
+    if (!timeout_ms) return std::nullopt;
+    if (*timeout_ms < 0) return Refuse("ERR timeout is negative");
+    if (*timeout_ms > INT64_MAX - now_ms()) return Refuse("ERR timeout is out of range");
+    return timeout_ms;
+  }
   std::optional<double> Double(size_t index, std::string_view error = errors::kNotFloat) const {
     if (const auto value = ParseDouble(args_[index])) return value;
     return Refuse(error);

@@ -83,11 +83,8 @@ class ReadParser {
                            reader_.args()[0]));
         return false;
       }
-      parsed_.block_ms = reader_.IntegerIn(at + 1, INT64_MIN, INT64_MAX,
-                                           "ERR timeout is not an integer or out of range");
-      if (parsed_.block_ms >= 0) return true;
-      if (parsed_.block_ms) Refuse("ERR timeout is negative");
-      return false;
+      parsed_.block_ms = reader_.TimeoutMs(at + 1);
+      return parsed_.block_ms.has_value();
     }
     if (IsToken(option, "count")) {
       const auto count = reader_.Integer(at + 1);

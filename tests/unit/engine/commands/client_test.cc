@@ -150,7 +150,8 @@ TEST_F(ClientTest, Pause) {
           {"CLIENT PAUSE 1 SOME", "ERR CLIENT PAUSE mode must be WRITE or ALL"}});
   EXPECT_EQ(clients.PausedAt(kTestNowMs + 999), PauseMode::kWrites);
   EXPECT_EQ(clients.PausedAt(kTestNowMs + 1000), PauseMode::kNone);
-  Expect({{"CLIENT PAUSE 9223372036854775807", "OK"}});
+  Expect({{"CLIENT PAUSE 9223372036854775807", "ERR timeout is out of range"},
+          {"CLIENT PAUSE 9000000000000000000", "OK"}});
   EXPECT_EQ(clients.PausedAt(kTestNowMs), PauseMode::kAll);
   Expect({{"CLIENT UNPAUSE", "OK"},
           {"CLIENT UNBLOCK 9999", "0"},

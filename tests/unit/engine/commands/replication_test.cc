@@ -60,7 +60,10 @@ TEST_F(ReplicationTest, AReplicaNeverReachesItsPrimary) {
 
 TEST_F(ReplicationTest, WaitReadsItsArgumentsAsRedisDoes) {
   Expect({{"WAIT 0 0", "0"},
-          {"WAIT -1 9223372036854775807", "0"},
+          {"WAIT -1 9000000000000000000", "0"},
+          {"WAIT -1 9223372036854775807", "ERR timeout is out of range"},
+          {"WAITAOF 0 0 9223372036854775807", "ERR timeout is out of range"},
+          {"XREAD BLOCK 9223372036854775807 STREAMS s $", "ERR timeout is out of range"},
           {"WAIT x -1", "ERR value is not an integer or out of range"},
           {"WAIT 1 -1", "ERR timeout is negative"},
           {"WAIT 1 x", "ERR timeout is not an integer or out of range"},

@@ -106,6 +106,12 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
     const Status synchronized = FullSync(parts, *std::move(offer), callbacks_.make_screen()).Run();
     if (!synchronized) return synchronized.error();
     full_sync_job_ = job.number;
+    // With `appendfsync no` nothing else would sync the new data, for which WAITAOF on the primary
+    // may be waiting. If the rewrite cannot start, the data is as safe as that policy promises.
+    const config::Config& config = core_.config();
+    if (core_.role() == nullptr && config.Bool("appendonly") &&
+        config.Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kNo)
+      static_cast<void>(execution_.services().persistence->StartRewrite());
   } else {
     if (!control_.BeginChanges(job)) return {ErrorCode::kUnavailable, "cancelled"};
     PrimaryPosition position = writer.position();

@@ -128,6 +128,15 @@ def case_wait_and_minimum(binary, _folder):
         eventually("a write", lambda: client.command("SET", "k", 4) == "OK")
 
 
+def case_full_sync_is_durable_without_appendfsync(binary, _folder):
+    for action in ("spill", "drop"):
+        with ServerProcess(binary, logged("always")) as primary, primary.connect() as client, \
+                ServerProcess(binary, logged("no", ["--eviction-action", action])) as replica:
+            client.must("SET", "k", 1)
+            follow(replica, primary)
+            expect("the replica syncs the data", client.must("WAITAOF", 1, 1, 20_000) == [1, 1])
+
+
 def case_slow_replica_is_cut_off(binary, _folder):
     for limit, reason in (("replica 4mb 0 0", "hard limit"), ("replica 0 1mb 0", "soft limit")):
         with ServerProcess(binary, ["--client-output-buffer-limit", limit]) as primary, \

@@ -88,6 +88,7 @@ void ChangeFeed::Select(int database) {
 void ChangeFeed::Put(std::string_view bytes) {
   while (!bytes.empty()) {
     if (chunks_.empty() || chunks_.back().size() == kChunkBytes) {
+      HF_DCHECK(end_ - begin_ == chunks_.size() * kChunkBytes);
       Trim();
       chunks_.emplace_back().reserve(kChunkBytes);
     }
@@ -98,9 +99,8 @@ void ChangeFeed::Put(std::string_view bytes) {
   }
 }
 
-// All chunks are full. As in Redis, a reader may always be behind by the size of the backlog.
+// As in Redis, a reader may always be behind by the size of the backlog.
 void ChangeFeed::Trim() {
-  HF_DCHECK(end_ - begin_ == chunks_.size() * kChunkBytes);
   const auto backlog = static_cast<uint64_t>(config_.Integer("repl-backlog-size"));
   const uint64_t hard_limit = config_.OutputLimit(config::ClientClass::kReplica).hard_bytes;
   uint64_t kept_from = end_ - std::min(end_, backlog);
@@ -161,6 +161,7 @@ bool ChangeFeed::Resume(uint64_t reader, uint8_t features, const commands::Resum
 void ChangeFeed::Detach(uint64_t reader) {
   const MutexLock lock(mutex_);
   readers_.erase(reader);
+  Trim();  // Otherwise what the reader had not read would stay in memory until more is written.
 }
 
 Result<ChangeFeed::Piece> ChangeFeed::Read(uint64_t reader, size_t most_bytes,

@@ -99,6 +99,19 @@ TEST_F(ChangeFeedTest, BytesWaitForTheLogAndAcknowledgementsAreRequestedOnce) {
   EXPECT_EQ(feed_.ChangesEnd(), changes_end);
 }
 
+TEST_F(ChangeFeedTest, WhatAReplicaHasNotReadIsFreedWhenItLeaves) {
+  Configure("repl-backlog-size", "100000");
+  const ChangeFeed::Start start = feed_.Attach(kReader, 0);
+  Write({"SET", "k", std::string(1'000'000, 'v')});
+  EXPECT_GE(feed_.Figures().memory_bytes, 1'000'000U);
+  feed_.Detach(kReader);
+  EXPECT_LT(feed_.Figures().memory_bytes, 200'000U);
+  EXPECT_FALSE(Resume(start.id, start.offset));
+  ASSERT_TRUE(Resume(start.id, feed_.Figures().offset));
+  Write({"DEL", "k"});
+  EXPECT_EQ(ReadAll(kOther), Encoded({{"DEL", "k"}}));
+}
+
 TEST_F(ChangeFeedTest, AReplicaResumesInsideTheBacklogOnly) {
   Configure("repl-backlog-size", "100000");
   const ChangeFeed::Start start = feed_.Attach(kReader, 0);

@@ -139,9 +139,9 @@ class Migration {
       return MakeError(ErrorCode::kIoError, "IOERR error or timeout writing to the local log");
     if (link_ == nullptr && request_.target.port != 0) {
       auto connected = ctx_.services.replication->Connect(request_.target, patience_);
-      if (connected) link_ = *std::move(connected);
       if (!connected && connected.error().code != ErrorCode::kUnavailable)
         return MakeError(ErrorCode::kIoError, "IOERR " + connected.error().message);
+      if (connected) link_ = *std::move(connected);
     }
     if (link_ == nullptr)
       return MakeError(ErrorCode::kIoError, "IOERR error or timeout connecting to the client");

@@ -306,6 +306,9 @@ inline constexpr ConfigRow kRows[] = {
     Enum("eviction-action", "", kEvictionActionNames, V(EvictionAction::kSpill), 0,
          "What happens to an evicted key: `spill` moves it to the cold tier in `dir`, and `drop` "
          "deletes it. CONFIG SET refuses `spill` if the store was started without a cold tier."),
+    Bool("cache-advice", "", false, 0,
+         "Simulate small caches on a sample of the keys, so that `INFO advice` can show the hit "
+         "ratio to expect with more or less memory and under other policies."),
     Memory("max-disk", "", 0, 0, 0,
            "Maximum disk space for the AOF, the snapshots and the cold tier. Above it, "
            "`max-disk-policy` applies. 0 means no limit."),
@@ -512,6 +515,13 @@ inline constexpr ConfigRow kRows[] = {
     Int("cluster-announce-tls-port", "", 0, 65535, 0, kInert, "TLS port that this node reports"),
     Enum("cluster-preferred-endpoint-type", "", kEndpointNames, 0, kInert,
          "what a redirection names"),
+    // Monitoring
+    Int("metrics-port", "", 0, 65535, 0, kImmutable,
+        "TCP port for the metrics, the health checks and the status page. It listens on the "
+        "addresses of `bind`. 0 disables it."),
+    Bool("metrics-tls", "", false, kImmutable,
+         "Serve `metrics-port` with TLS, with the same certificate and settings as `tls-port`."),
+
     // TLS
     Int("tls-port", "", 0, 65535, 0, 0, "TCP port for TLS connections. 0 disables TLS."),
     Text("tls-cert-file", "", "", kFile, "The server's certificate, followed by its chain."),

@@ -21,12 +21,13 @@ inline constexpr EnumName kAppendFsyncNames[] = {
     {"no", static_cast<int64_t>(AppendFsync::kNo)},
 };
 
-enum class LogLevel : int64_t { kDebug, kVerbose, kNotice, kWarning };
+enum class LogLevel : int64_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
 inline constexpr EnumName kLogLevelNames[] = {
     {"debug", static_cast<int64_t>(LogLevel::kDebug)},
     {"verbose", static_cast<int64_t>(LogLevel::kVerbose)},
     {"notice", static_cast<int64_t>(LogLevel::kNotice)},
     {"warning", static_cast<int64_t>(LogLevel::kWarning)},
+    {"nothing", static_cast<int64_t>(LogLevel::kNothing)},
 };
 
 enum class MaxmemoryPolicy : int64_t {

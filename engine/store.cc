@@ -254,10 +254,11 @@ void Store::FollowConfig() {
   subscriptions_.push_back(config().AfterChange(
       {"notify-keyspace-events"}, [this](const config::Config&) { FollowEventClasses(); }));
   FollowEventClasses();
-  subscriptions_.push_back(config().AfterChange(
-      {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time",
-       "maxmemory-eviction-tenacity", "eviction-action", "replicaof", "replica-ignore-maxmemory"},
-      [this](const config::Config&) { FollowMemoryConfig(true); }));
+  subscriptions_.push_back(
+      config().AfterChange({"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor",
+                            "lfu-decay-time", "maxmemory-eviction-tenacity", "eviction-action",
+                            "replicaof", "replica-ignore-maxmemory", "cache-advice"},
+                           [this](const config::Config&) { FollowMemoryConfig(true); }));
 }
 
 void Store::MakeReplication() {
@@ -328,6 +329,7 @@ void Store::FollowMemoryConfig(bool has_entries) {
   rules.spills &= cold_tier_ != nullptr;
   const bool restate = has_entries && rules.use != core_.eviction_rules().Get().use;
   core_.eviction_rules().Set(rules);
+  keyspace().advice().Configure(SimulationOf(config(), rules, ignored ? 0 : limit));
   if (!rules.spills) budget.SetAhead(0);
   TellTimeForRanks();
   if (restate) execution_->eviction_cycle().Restate();
@@ -376,6 +378,7 @@ void Store::SampleFigures() {
   statistics().SampleRates(now_ns);
   TellTimeForRanks();
   SettleBudgetShares();
+  keyspace().advice().Follow(keyspace(), clock().NowMs());
   statistics().NoteOverLimit(keyspace().budget().AboveLimit(0), now_ns);
   persistence_->disk_guard().Look();
   replication_->Tick();

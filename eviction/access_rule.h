@@ -88,7 +88,9 @@ struct AccessRule {
 
   // The key was accessed. Writes only what differs: a read need not dirty the entry's cache line
   // again within a second, or once its hits are full.
-  void Touch(memtable::Entry& entry, SeededRandom& random) const {
+  // An Item is a memtable::Entry or a SimulatedKey.
+  template <typename Item>
+  void Touch(Item& entry, SeededRandom& random) const {
     const uint32_t state = entry.eviction_state();
     switch (use) {
       case StateUse::kClock:
@@ -108,7 +110,8 @@ struct AccessRule {
   uint32_t Counter(uint32_t state) const { return DecayedCounter(state, minutes, lfu_decay_min); }
 
  private:
-  void Count(memtable::Entry& entry, uint32_t state, SeededRandom& random) const {
+  template <typename Item>
+  void Count(Item& entry, uint32_t state, SeededRandom& random) const {
     const uint32_t counted =
         CounterState(minutes, GrownCounter(Counter(state), lfu_log_factor, random));
     if (counted != state) entry.set_eviction_state(counted);

@@ -40,6 +40,8 @@ struct Tuning {
   uint32_t samples = 5;          // keys looked at for one victim (maxmemory-samples)
   uint32_t lfu_log_factor = 10;  // how slowly the counter grows
   uint32_t lfu_decay_min = 1;    // minutes after which it loses one; 0: never
+
+  friend bool operator==(const Tuning&, const Tuning&) = default;
 };
 
 }  // namespace holdfast::eviction

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "eviction/access_rule.h"
+#include "eviction/simulated_keys.h"
 #include "holdfast/check.h"
 
 namespace holdfast::eviction {
@@ -32,10 +33,11 @@ uint32_t ShardQueues::Return(bool main, uint32_t hits) {
   return QueueState(main, main ? ++main_clock_ : ++small_clock_, hits);
 }
 
-Entry* ShardQueues::Oldest(std::span<Entry* const> sample, bool main) const {
-  Entry* oldest = nullptr;
+template <typename Item>
+Item* ShardQueues::Oldest(std::span<Item* const> sample, bool main) const {
+  Item* oldest = nullptr;
   uint32_t oldest_age = 0;
-  for (Entry* entry : sample) {
+  for (Item* entry : sample) {
     const uint32_t state = entry->eviction_state();
     if (InMain(state) != main) continue;
     const uint32_t age = QueueAge(state, main ? main_clock_ : small_clock_);
@@ -47,7 +49,8 @@ Entry* ShardQueues::Oldest(std::span<Entry* const> sample, bool main) const {
 }
 
 // Whether the key whose turn it is stays, at the main queue's end.
-bool ShardQueues::MovesOn(Entry& entry) {
+template <typename Item>
+bool ShardQueues::MovesOn(Item& entry) {
   const uint32_t state = entry.eviction_state();
   const uint32_t hits = QueueHits(state);
   if (hits == 0) return false;
@@ -55,20 +58,21 @@ bool ShardQueues::MovesOn(Entry& entry) {
   return true;
 }
 
-Entry* ShardQueues::Choose(std::span<Entry* const> sample, size_t resident, bool more) {
+template <typename Item>
+Item* ShardQueues::ChooseItem(std::span<Item* const> sample, size_t resident, bool more) {
   HF_CHECK(!sample.empty());
   const size_t turn = resident / kTurnShare;
   // Each round takes a hit away or moves a key out of the small queue: it ends.
   for (;;) {
-    Entry* small = Oldest(sample, false);
-    Entry* main = Oldest(sample, true);
+    Item* small = Oldest(sample, false);
+    Item* main = Oldest(sample, true);
     HF_CHECK(small != nullptr || main != nullptr);
     const bool small_due =
         small != nullptr && QueueAge(small->eviction_state(), small_clock_) >= turn;
     const bool main_due =
         main != nullptr && QueueAge(main->eviction_state(), main_clock_) >= OldInMain(resident);
     if (more && !small_due && !main_due) return nullptr;
-    Entry* first = main == nullptr || small_due ? small : main;
+    Item* first = main == nullptr || small_due ? small : main;
     const uint32_t before = first->eviction_state();
     if (!MovesOn(*first)) return first;
     // One hit often belongs to the access that brought the key in. The published algorithm asks for
@@ -78,6 +82,15 @@ Entry* ShardQueues::Choose(std::span<Entry* const> sample, size_t resident, bool
           QueueState(true, main_clock_ - static_cast<uint32_t>(OldInMain(resident)), 0));
     if (more) return nullptr;
   }
+}
+
+Entry* ShardQueues::Choose(std::span<Entry* const> sample, size_t resident, bool more) {
+  return ChooseItem(sample, resident, more);
+}
+
+SimulatedKey* ShardQueues::Choose(std::span<SimulatedKey* const> sample, size_t resident,
+                                  bool more) {
+  return ChooseItem(sample, resident, more);
 }
 
 void ShardQueues::Evicted(uint64_t hash, size_t resident) {

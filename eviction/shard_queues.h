@@ -28,9 +28,14 @@
 
 namespace holdfast::eviction {
 
+struct SimulatedKey;
+
 class ShardQueues {
  public:
   static constexpr size_t kSample = 16;
+  // After a key that was hit, other neighbours show who is next better than the same ones do. Most
+  // evictions need only one sample.
+  static constexpr int kMostSamples = 4;
 
   // The state of a key that is new in memory.
   uint32_t Enter(uint64_t hash);
@@ -42,6 +47,7 @@ class ShardQueues {
   // it moves on. If the caller has other neighbours to show (`more`), the result is null in that
   // case, and also if none of these is near the head of its queue.
   memtable::Entry* Choose(std::span<memtable::Entry* const> sample, size_t resident, bool more);
+  SimulatedKey* Choose(std::span<SimulatedKey* const> sample, size_t resident, bool more);
   // The key was evicted out of `resident` keys, itself included.
   void Evicted(uint64_t hash, size_t resident);
   // Forgets everything and gives the memory back: another policy is in force.
@@ -50,8 +56,12 @@ class ShardQueues {
   size_t allocated_bytes() const { return ghost_.allocated_bytes(); }
 
  private:
-  memtable::Entry* Oldest(std::span<memtable::Entry* const> sample, bool main) const;
-  bool MovesOn(memtable::Entry& entry);
+  template <typename Item>
+  Item* ChooseItem(std::span<Item* const> sample, size_t resident, bool more);
+  template <typename Item>
+  Item* Oldest(std::span<Item* const> sample, bool main) const;
+  template <typename Item>
+  bool MovesOn(Item& entry);
   void FollowMainQueue(size_t resident);
 
   uint32_t small_clock_ = 0;  // keys that entered the small queue so far

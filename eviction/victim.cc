@@ -11,10 +11,6 @@ using memtable::Entry;
 
 namespace {
 
-// After a key that was hit, other neighbours show who is next better than the same ones do. Most
-// evictions need only one sample.
-constexpr int kQueueSamples = 4;
-
 // Those that can go: a write of the others is on its way, and they go when it has landed.
 size_t OfThese(std::span<Entry*> sample) {
   const auto leaving =
@@ -25,7 +21,7 @@ size_t OfThese(std::span<Entry*> sample) {
 Entry* ChooseFromQueues(const memtable::Table& table, const Policy& policy, size_t resident,
                         ShardQueues& queues, SeededRandom& random) {
   std::array<Entry*, ShardQueues::kSample> room;
-  for (int left = kQueueSamples; left > 0; --left) {
+  for (int left = ShardQueues::kMostSamples; left > 0; --left) {
     const size_t sampled = table.Sample(random.Next(), policy.expiring_only, room);
     const size_t found = OfThese(std::span(room).first(sampled));
     if (found == 0) return nullptr;
@@ -36,23 +32,6 @@ Entry* ChooseFromQueues(const memtable::Table& table, const Policy& policy, size
 }
 
 }  // namespace
-
-uint64_t Urgency(const Entry& entry, const VictimRule& rule) {
-  const uint32_t state = entry.eviction_state();
-  switch (rule.policy.rank) {
-    case Rank::kLru:
-      return IdleSeconds(state, rule.access.clock);
-    case Rank::kLfu:
-      return kCounterMax - rule.access.Counter(state);
-    case Rank::kTtl:
-      return UINT64_MAX - static_cast<uint64_t>(entry.expiry_ms());
-    case Rank::kNone:
-    case Rank::kRandom:
-    case Rank::kQueues:
-      break;
-  }
-  return 0;
-}
 
 std::span<Entry*> SampleVictims(const memtable::Table& table, const VictimRule& rule,
                                 SeededRandom& random, std::span<Entry*, kMaxSamples> room) {

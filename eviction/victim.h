@@ -22,7 +22,24 @@ struct VictimRule {
 };
 
 // The higher it is, the sooner the key is evicted. It is 0 for policies that do not rank keys.
-uint64_t Urgency(const memtable::Entry& entry, const VictimRule& rule);
+// An Item is a memtable::Entry or a SimulatedKey.
+template <typename Item>
+uint64_t Urgency(const Item& entry, const VictimRule& rule) {
+  const uint32_t state = entry.eviction_state();
+  switch (rule.policy.rank) {
+    case Rank::kLru:
+      return IdleSeconds(state, rule.access.clock);
+    case Rank::kLfu:
+      return kCounterMax - rule.access.Counter(state);
+    case Rank::kTtl:
+      return UINT64_MAX - static_cast<uint64_t>(entry.expiry_ms());
+    case Rank::kNone:
+    case Rank::kRandom:
+    case Rank::kQueues:
+      break;
+  }
+  return 0;
+}
 
 // Fills `room` with neighbours at a random place that the policy may evict, and returns them.
 std::span<memtable::Entry*> SampleVictims(const memtable::Table& table, const VictimRule& rule,

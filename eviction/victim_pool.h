@@ -10,21 +10,20 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
+#include "eviction/best_candidates.h"
 #include "eviction/victim.h"
 
 namespace holdfast::eviction {
 
 class VictimPool {
  public:
-  static constexpr size_t kCapacity = 16;
-
   struct Candidate {
     uint64_t urgency = 0;
     int database = 0;
     std::string name;
   };
+  static constexpr size_t kCapacity = BestCandidates<Candidate>::kCapacity;
 
   static bool Serves(const Policy& policy) {
     return policy.rank == Rank::kLru || policy.rank == Rank::kLfu || policy.rank == Rank::kTtl;
@@ -33,17 +32,15 @@ class VictimPool {
   void Sample(const memtable::Table& table, int database, const VictimRule& rule,
               SeededRandom& random);
   // Removes and returns the best candidate, or nothing if the pool is empty.
-  std::optional<Candidate> Take();
+  std::optional<Candidate> Take() { return candidates_.Take(); }
   // Whether the candidate's entry may still be evicted, and ranks at least as it did.
   static bool StillDue(const Candidate& candidate, const memtable::Entry& entry,
                        const VictimRule& rule);
   // Ranks of different policies cannot be compared.
-  void Clear() { candidates_.clear(); }
+  void Clear() { candidates_.Clear(); }
 
  private:
-  void Offer(uint64_t urgency, int database, const memtable::Entry& entry);
-
-  std::vector<Candidate> candidates_;  // by ascending urgency
+  BestCandidates<Candidate> candidates_;
 };
 
 }  // namespace holdfast::eviction

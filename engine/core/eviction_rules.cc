@@ -63,4 +63,20 @@ EvictionRules RulesOf(const config::Config& config, bool limited) {
           .slice_ns = SliceNs(config.Integer("maxmemory-eviction-tenacity"))};
 }
 
+std::optional<eviction::SimulationSettings> SimulationOf(const config::Config& config,
+                                                         const EvictionRules& rules,
+                                                         uint64_t limit_bytes) {
+  if (!config.Bool("cache-advice")) return std::nullopt;
+  eviction::SimulationSettings settings{limit_bytes, rules.spills, rules.tuning, {}, {}};
+  for (const auto& [name, value] : config::kMaxmemoryPolicyNames) {
+    const Policy policy = PolicyOf(static_cast<MaxmemoryPolicy>(value));
+    if (policy == rules.policy) {
+      settings.current = {name, policy};
+    } else if (policy.rank != Rank::kNone) {
+      settings.others.push_back({name, policy});
+    }
+  }
+  return settings;
+}
+
 }  // namespace holdfast

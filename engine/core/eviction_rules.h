@@ -6,9 +6,11 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 
 #include "engine/config/config.h"
 #include "eviction/policy.h"
+#include "eviction/simulation_settings.h"
 
 namespace holdfast {
 
@@ -22,6 +24,10 @@ struct EvictionRules {
 
 // `limited`: there is a budget.
 EvictionRules RulesOf(const config::Config& config, bool limited);
+// Returns what to simulate for the cache advice, or nothing if `cache-advice` is off.
+std::optional<eviction::SimulationSettings> SimulationOf(const config::Config& config,
+                                                         const EvictionRules& rules,
+                                                         uint64_t limit_bytes);
 
 class SharedEvictionRules {
  public:

@@ -127,8 +127,13 @@ bool KeyAccess::KeepExpired(const KeyHandle& key, Entry* entry) {
 
 Entry* KeyAccess::Read(const KeyHandle& key) {
   Entry* entry = FindLive(key, options_.expired_keys);
-  if (entry != nullptr && options_.touch) Touch(*entry);
-  return Count(key, entry);
+  if (entry != nullptr && options_.touch) Renew(key, *entry);
+  return Count(key, entry, options_.touch);
+}
+
+void KeyAccess::Touch(const KeyHandle& key, Entry& entry) {
+  Renew(key, entry);
+  if (keyspace_.advice().active()) keyspace_.advice().NoteWrite(key, entry, true, options_.now_ms);
 }
 
 Entry* KeyAccess::Look(const KeyHandle& key) {
@@ -232,8 +237,10 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
     const bool queued = rule_.use == eviction::StateUse::kQueueBits;
     entry->set_eviction_state(queued ? key.shard->queues.Enter(key.ref.hash) : rule_.NewState());
   } else if (options_.touch || rule_.use == eviction::StateUse::kClock) {
-    Touch(*entry);
+    Renew(key, *entry);
   }
+  if (keyspace_.advice().active()) [[unlikely]]
+    keyspace_.advice().NoteWrite(key, *entry, options_.touch, options_.now_ms);
   if (entry->object() != nullptr && key.shard->residency != nullptr)
     keyspace_.paging().Note(key, *entry);
   CountChange(key, change);
@@ -247,10 +254,13 @@ Entry* KeyAccess::Counted(const KeyHandle& key, Entry* entry) {
   return entry;
 }
 
-void KeyAccess::CountFetched(const KeyHandle& key, bool found) {
+void KeyAccess::CountByTier(const KeyHandle& key, const Entry* found, bool touches) {
   const ShardResidency* residency = key.shard->residency.get();
-  if (!found || residency == nullptr) return;
-  if (residency->Pinned(keyspace_.space(key.database), key.ref)) ++key.shard->counters.cold_hits;
+  const bool cold = options_.fetched && found != nullptr && residency != nullptr &&
+                    residency->Pinned(keyspace_.space(key.database), key.ref);
+  if (cold) ++key.shard->counters.cold_hits;
+  if (keyspace_.advice().active())
+    keyspace_.advice().NoteLookup(key, found, cold || found == nullptr, touches, options_.now_ms);
 }
 
 void KeyAccess::CountChange(const KeyHandle& key, Change change) {
@@ -367,6 +377,11 @@ void KeyAccess::Remove(const KeyHandle& key, Entry* existing) {
 void KeyAccess::Erase(const KeyHandle& key, Entry* existing) {
   Remove(key, existing);
   CountChange(key);
+  NoteDeleted(key);
+}
+
+void KeyAccess::NoteDeleted(const KeyHandle& key) {
+  if (keyspace_.advice().active()) keyspace_.advice().NoteDeletion(key);
 }
 
 void KeyAccess::EraseExpired(const KeyHandle& key, Entry* existing) {
@@ -442,6 +457,11 @@ std::optional<int64_t> KeyAccess::IdleSeconds(const Entry& entry) const {
 std::optional<int64_t> KeyAccess::Frequency(const Entry& entry) const {
   if (rule_.use != eviction::StateUse::kCounter) return std::nullopt;
   return rule_.Counter(entry.eviction_state());
+}
+
+int64_t KeyAccess::HotKeyFrequency(const KeyHandle& key) const {
+  HF_DCHECK(key.shard->lock.Held());
+  return key.shard->hot_keys.Frequency(key.ref.hash, key.database, rule_);
 }
 
 // As in Redis, an age from before the clock's turn is half a turn.

@@ -135,6 +135,8 @@ class KeyAccess {
   memtable::Entry* CopyValue(const KeyHandle& key, memtable::Entry* existing,
                              const memtable::Entry& from, UnixMs expiry_ms);
   void Erase(const KeyHandle& key, memtable::Entry* existing);
+  // DEL calls this for a key that does not exist, because a larger cache might still have it.
+  void NoteDeleted(const KeyHandle& key);
   // Deletes an expired key and records its DEL alone; counts it. (The expire cycle's step too.)
   void EraseExpired(const KeyHandle& key, memtable::Entry* existing);
   // Erases fields of a hash that are due and records their HDEL alone. It has others that are not.
@@ -156,10 +158,10 @@ class KeyAccess {
   // ---- what the eviction state says, if it is kept in that form
   std::optional<int64_t> IdleSeconds(const memtable::Entry& entry) const;
   std::optional<int64_t> Frequency(const memtable::Entry& entry) const;
+  // It is 0 unless the key is one of the most used of its shard (eviction/hot_keys.h).
+  int64_t HotKeyFrequency(const KeyHandle& key) const;
   // An access (TOUCH: also for clients with CLIENT NO-TOUCH).
-  void Touch(memtable::Entry& entry) {
-    rule_.Touch(entry, options_.random != nullptr ? *options_.random : random_);
-  }
+  void Touch(const KeyHandle& key, memtable::Entry& entry);
   // RESTORE: as if it had last been accessed so long ago, so often. Nothing, if the state is kept
   // in another form.
   void SetIdleSeconds(memtable::Entry& entry, int64_t seconds) const;
@@ -209,15 +211,19 @@ class KeyAccess {
   void CountChange(const KeyHandle& key, Change change = Change::kOfCommand);
   void TellOfChange(const KeyHandle& key, Change change);
   void TellCaches(const KeyHandle& key, Change change);
-  memtable::Entry* Count(const KeyHandle& key, memtable::Entry* found) {
+  void Renew(const KeyHandle& key, memtable::Entry& entry) {
+    rule_.Touch(entry, options_.random != nullptr ? *options_.random : random_);
+    key.shard->hot_keys.Note(key.ref.hash, key.database, rule_);
+  }
+  memtable::Entry* Count(const KeyHandle& key, memtable::Entry* found, bool touches = false) {
     ShardCounters& counters = key.shard->counters;
     ++(found != nullptr ? counters.hits : counters.misses);
-    if (options_.fetched) [[unlikely]]
-      CountFetched(key, found != nullptr);
+    if (options_.fetched || keyspace_.advice().active()) [[unlikely]]
+      CountByTier(key, found, touches);
     if (found == nullptr) Notify(EventClass::kKeyMiss, "keymiss", key);
     return found;
   }
-  void CountFetched(const KeyHandle& key, bool found);
+  void CountByTier(const KeyHandle& key, const memtable::Entry* found, bool touches);
 
   Keyspace& keyspace_;
   AccessOptions options_;

@@ -128,8 +128,12 @@ ShardCounters Keyspace::Counters(LockedShards& locks) {
 
 void Keyspace::ResetCounters(LockedShards& locks) {
   for (Shard& shard : shards()) {
-    locks.With(shard, [](Shard& locked) { locked.counters = {}; });
+    locks.With(shard, [](Shard& locked) {
+      locked.counters = {};
+      locked.tally = {};
+    });
   }
+  advice_.ResetCounts();
 }
 
 uint64_t Keyspace::AllocatedBytes(LockedShards& locks) {
@@ -145,7 +149,7 @@ uint64_t Keyspace::AllocatedBytes(LockedShards& locks) {
 }
 
 uint64_t Keyspace::PolicyBytes(LockedShards& locks) {
-  uint64_t sum = 0;
+  uint64_t sum = advice_.allocated_bytes();
   for (Shard& shard : shards())
     locks.With(shard, [&](const Shard& locked) { sum += locked.queues.allocated_bytes(); });
   return sum;
@@ -201,6 +205,7 @@ uint64_t Keyspace::Flush(LockedShards& gate, int database, bool lazily) {
     cold_store_->ForgetSpace(space(database));
     spaces_[static_cast<size_t>(database)] = next_space_++;
   }
+  advice_.NoteFlush(database);
   if (!lazily) reclaimer_.Collect();
   return removed;
 }
@@ -234,6 +239,7 @@ void Keyspace::Swap(LockedShards& gate, int first, int second, UnixMs now_ms) {
     if (shard.walk != nullptr) walk = shard.walk;
   }
   std::swap(spaces_[static_cast<size_t>(first)], spaces_[static_cast<size_t>(second)]);
+  advice_.NoteSwap(first, second);
   if (walk != nullptr) walk->Swapped(first, second);
 }
 

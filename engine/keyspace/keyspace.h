@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/keyspace/cache_advice.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/paging.h"
 #include "engine/keyspace/read_ahead_allowance.h"
@@ -58,6 +59,7 @@ class Keyspace {
   memtable::Reclaimer& reclaimer() { return reclaimer_; }
   eviction::MemoryBudget& budget() { return budget_; }
   ReadAheadAllowance& read_ahead() { return read_ahead_; }
+  CacheAdvice& advice() { return advice_; }
   Paging& paging() { return paging_; }
 
   Shard& ShardOf(uint16_t slot) { return shards_[slot >> slot_shift_]; }
@@ -258,6 +260,7 @@ class Keyspace {
   KeyspaceOptions options_;
   uint32_t slot_shift_;
   eviction::MemoryBudget budget_;
+  CacheAdvice advice_{budget_};
   ReadAheadAllowance read_ahead_;
   eviction::SharedRule rank_rule_;
   Paging paging_{*this};  // It outlives all collections.

@@ -16,6 +16,7 @@
 #include "engine/keyspace/tracking_table.h"
 #include "engine/keyspace/wait_table.h"
 #include "engine/keyspace/watch_table.h"
+#include "eviction/hot_keys.h"
 #include "eviction/memory_budget.h"
 #include "eviction/shard_queues.h"
 #include "memtable/table.h"
@@ -48,6 +49,12 @@ struct ShardCounters {
   }
 };
 
+// The lookups that a shard has not yet passed to the CacheAdvice.
+struct LookupTally {
+  uint32_t lookups = 0;
+  uint32_t misses = 0;
+};
+
 struct alignas(64) Shard {
   ShardLock lock;
   uint16_t index = 0;
@@ -63,10 +70,12 @@ struct alignas(64) Shard {
   std::unique_ptr<std::atomic<memtable::Table*>[]> tables;  // by database; null until used
   int used_databases = 0;                     // databases from this one on never had a key
   std::unique_ptr<ShardResidency> residency;  // null: the store has no tier
+  LookupTally tally;
   ShardCounters counters;
   eviction::ShardQueues queues;
   eviction::BudgetShare memory;  // of the tables and the queues
-  Interest interest;             // who changes keys here asks it before the next three
+  eviction::HotKeys hot_keys;
+  Interest interest;  // who changes keys here asks it before the next three
   WatchTable watchers{interest};
   WaitTable waiters{interest};
   TrackingTable readers{interest};

@@ -37,7 +37,8 @@ OURS_ALONE = {
 }
 
 # Sections that redis-server 7.0 does not have.
-SECTIONS_OURS_ALONE = {"Tiering": "where the keys lie: memory or the cold tier"}
+SECTIONS_OURS_ALONE = {"Tiering": "where the keys lie: memory or the cold tier",
+                       "Advice": "the hit ratios to expect with other settings"}
 
 # Fields of redis-server 7.0 that are left out: none.
 REDIS_ALONE = {}

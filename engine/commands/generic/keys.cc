@@ -12,7 +12,10 @@ void Delete(CommandContext& ctx) {
   int64_t deleted = 0;
   for (const keyspace::KeyHandle& key : ctx.keys) {
     Entry* entry = ctx.access.ForWrite(key);
-    if (entry == nullptr) continue;
+    if (entry == nullptr) {
+      ctx.access.NoteDeleted(key);
+      continue;
+    }
     ctx.access.Erase(key, entry);
     ctx.Notify(EventClass::kGeneric, "del", key);
     ++deleted;
@@ -39,7 +42,7 @@ void Touch(CommandContext& ctx) {
   for (const keyspace::KeyHandle& key : ctx.keys) {
     Entry* entry = ctx.access.Look(key);
     if (entry == nullptr) continue;
-    ctx.access.Touch(*entry);
+    ctx.access.Touch(key, *entry);
     ++present;
   }
   ctx.reply.Integer(present);

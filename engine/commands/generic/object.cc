@@ -2,6 +2,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/generic/handlers.h"
 #include "engine/commands/shared/value_names.h"
+#include "engine/config/config.h"
 
 namespace holdfast::commands {
 
@@ -38,11 +39,15 @@ void ObjectEncoding(CommandContext& ctx) {
   if (entry != nullptr) ctx.reply.BulkString(EncodingName(*entry));
 }
 
-// Frequencies are kept by the LFU policies only, idle times by all but these and the queues.
+// The LFU policies keep a frequency for every key, and S3-FIFO keeps one for the hottest keys. The
+// other policies keep idle times.
 void ObjectFreq(CommandContext& ctx) {
   const Entry* entry = FindOrReplyNull(ctx);
   if (entry == nullptr) return;
   if (const auto frequency = ctx.access.Frequency(*entry)) return ctx.reply.Integer(*frequency);
+  if (ctx.services.config->Enum<config::MaxmemoryPolicy>("maxmemory-policy") ==
+      config::MaxmemoryPolicy::kAllkeysS3Fifo)
+    return ctx.reply.Integer(ctx.access.HotKeyFrequency(ctx.keys[0]));
   ctx.reply.Error(
       "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that "
       "when switching between policies at runtime LRU and LFU data will take some time to adjust.");

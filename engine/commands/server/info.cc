@@ -30,13 +30,21 @@ void FillClusterSection(const InfoView& view, InfoSection& section) {
 }
 
 constexpr InfoSectionSpec kInfoSections[] = {
-    {"Server", true, FillServerSection},           {"Clients", true, FillClientsSection},
-    {"Memory", true, FillMemorySection},           {"Persistence", true, FillPersistenceSection},
-    {"Tiering", true, FillTieringSection},         {"Stats", true, FillStatsSection},
-    {"Replication", true, FillReplicationSection}, {"CPU", true, FillCpuSection},
-    {"Modules", true, FillModulesSection},         {"Commandstats", false, FillCommandstatsSection},
-    {"Errorstats", true, FillErrorstatsSection},   {"Latencystats", false, FillLatencystatsSection},
-    {"Cluster", true, FillClusterSection},         {"Keyspace", true, FillKeyspaceSection},
+    {"Server", true, FillServerSection},
+    {"Clients", true, FillClientsSection},
+    {"Memory", true, FillMemorySection},
+    {"Persistence", true, FillPersistenceSection},
+    {"Tiering", true, FillTieringSection},
+    {"Advice", true, FillAdviceSection},
+    {"Stats", true, FillStatsSection},
+    {"Replication", true, FillReplicationSection},
+    {"CPU", true, FillCpuSection},
+    {"Modules", true, FillModulesSection},
+    {"Commandstats", false, FillCommandstatsSection},
+    {"Errorstats", true, FillErrorstatsSection},
+    {"Latencystats", false, FillLatencystatsSection},
+    {"Cluster", true, FillClusterSection},
+    {"Keyspace", true, FillKeyspaceSection},
 };
 
 bool Wanted(const InfoSectionSpec& section, std::span<const std::string_view> names) {

@@ -51,6 +51,7 @@ void FillClientsSection(const InfoView& view, InfoSection& section);
 void FillMemorySection(const InfoView& view, InfoSection& section);
 void FillPersistenceSection(const InfoView& view, InfoSection& section);
 void FillTieringSection(const InfoView& view, InfoSection& section);
+void FillAdviceSection(const InfoView& view, InfoSection& section);
 void FillStatsSection(const InfoView& view, InfoSection& section);
 void FillReplicationSection(const InfoView& view, InfoSection& section);
 void FillCpuSection(const InfoView& view, InfoSection& section);

@@ -209,7 +209,7 @@ def _keyspace(text):
 
 
 def _shared_sections(text):
-    """The headings of an INFO reply, without the one section that Redis does not have."""
+    """The headings of an INFO reply, without the sections that Redis does not have."""
     return [name for name in re.findall(rb"^# (\w+)", text, re.M)
             if name not in (b"Tiering", b"Advice")]
 

@@ -38,6 +38,7 @@ TUNING = {
     "cold-collection-limit": (0, 1024 * MB),  # The model expects no refusal of a read.
     "lfu-log-factor": (0, 10, 100),
     "lfu-decay-time": (0, 1),
+    "cache-advice": YES_NO,
     "lazyfree-lazy-user-flush": YES_NO,
     "hash-max-listpack-entries": (0, 4, 512),
     "hash-max-listpack-value": (0, 64, 4096),

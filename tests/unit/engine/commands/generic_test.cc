@@ -239,6 +239,9 @@ TEST_F(GenericTest, Object) {
           {"OBJECT REFCOUNT k", "1"},
           {"SET k -1", "OK"},
           {"OBJECT REFCOUNT k", "1"},
+          {"CONFIG SET maxmemory-policy allkeys-s3fifo", "OK"},
+          {"OBJECT FREQ k", "16"},
+          {"CONFIG SET maxmemory-policy noeviction", "OK"},
           {"OBJECT FREQ k",
            "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
            "note that when switching between policies at runtime LRU and LFU data will take some "

@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""Checks INFO advice and redis-cli --hotkeys on a running server.
+
+bench/cache_advice.py measures the accuracy on real traces. Here the keys are drawn uniformly, so
+the hit ratio of a cache follows from its size, whatever the policy and the timing.
+"""
+
+import random
+import re
+import subprocess
+import sys
+
+from advice import figures, predictions, read_through, real_hit_ratio
+from cases import cases_in, expect, run_suite
+from server_process import ServerProcess
+
+LIMIT = 16 << 20
+VALUE_BYTES = 960
+KEYS = 40_000  # They take about 40 MB.
+S3FIFO = "allkeys-s3fifo"
+
+
+def start(binary, action, *flags):
+    return ServerProcess(binary, ["--appendonly", "no", "--save", "", "--eviction-action", action,
+                                  "--maxmemory", LIMIT, "--maxmemory-policy", S3FIFO, *flags])
+
+
+def uniform_reads(seed, count):
+    return random.Random(seed).choices(range(KEYS), k=count)
+
+
+def check_advice(client):
+    read_through(client, range(KEYS), VALUE_BYTES)
+    client.must("CONFIG", "RESETSTAT")
+    read_through(client, uniform_reads(1, 100_000), VALUE_BYTES)
+    advised, real = predictions(client), real_hit_ratio(client)
+    expect("the advice has four sizes and three other policies: %s" % advised, len(advised) == 7)
+    for (policy, factor), ratio in advised.items():
+        # Each real store has some fixed overhead, so its share of the keys is not proportional.
+        low, high = {0.5: (real / 4, real * 0.65), 1: (real - 0.08, real + 0.08),
+                     2: (real * 1.7, 1), 4: (0.99, 1)}[factor]
+        expect("%s at %s times the memory: %s beside a real %s" % (policy, factor, ratio, real),
+               low <= ratio <= high)
+    memory = int(figures(client, "advice")["advice_memory_bytes"])
+    expect("the advice takes %d bytes" % memory, 0 < memory <= LIMIT // 100)
+
+
+def case_with_drop(binary, _):
+    with start(binary, "drop", "--cache-advice", "yes") as server, server.connect() as client:
+        check_advice(client)
+
+
+def case_with_spill(binary, _):
+    with start(binary, "spill", "--cache-advice", "yes") as server, server.connect() as client:
+        check_advice(client)
+
+
+def case_states(binary, _):
+    with start(binary, "drop") as server, server.connect() as client:
+        expect("it is off by default", figures(client, "advice") == {"cache_advice_enabled": "0"})
+        read_through(client, range(5000), 10)
+        client.must("CONFIG", "SET", "cache-advice", "yes")
+        expect("it collects first", figures(client, "advice")["advice_status"] == "collecting")
+        read_through(client, list(range(5000)) * 20, 10)
+        advised = predictions(client)
+        expect("a warm store that never misses is advised so: %s" % advised,
+               len(advised) == 7 and set(advised.values()) == {1.0})
+        client.pipeline([("SET", key, "v", "EX", 1000) for key in range(2000)])
+        expect("the volatile policies join when keys have a TTL", len(predictions(client)) == 11)
+        client.must("CONFIG", "SET", "maxmemory-eviction-tenacity", 20)
+        expect("an unrelated setting keeps the advice", len(predictions(client)) == 11)
+        client.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        expect("another policy starts it again", not predictions(client))
+        client.must("CONFIG", "SET", "maxmemory", 0)
+        expect("it needs a limit", figures(client, "advice")["advice_status"] == "no-maxmemory")
+
+
+def case_deleted_keys_miss_at_every_size(binary, _):
+    """The real cache has evicted most of these keys, but the largest simulated one has them."""
+    with start(binary, "drop", "--cache-advice", "yes") as server, server.connect() as client:
+        for deletion in (["DEL", *range(KEYS)], ["FLUSHALL"], ["SWAPDB", 0, 1]):
+            read_through(client, range(KEYS), VALUE_BYTES)
+            client.must(*deletion)
+            client.must("CONFIG", "RESETSTAT")
+            for _ in range(3):
+                client.must("MGET", *range(KEYS))
+            advised = predictions(client)
+            expect("after %s: %s" % (deletion[0], advised), max(advised.values()) < 0.1)
+
+
+def case_hot_keys(binary, _):
+    with ServerProcess(binary, ["--maxmemory", 8 << 20]) as server, server.connect() as client:
+        read_through(client, range(30_000), 500)
+        weights = [1 / (rank + 1) for rank in range(3000)]
+        read_through(client, random.Random(2).choices(range(3000), weights, k=50_000), 500)
+        before = figures(client, "tiering")
+        output = subprocess.run(["redis-cli", *server.tool_flags(), "--hotkeys"], check=True,
+                                capture_output=True, text=True, timeout=120).stdout
+        named = set(map(int, re.findall(r"keyname: \"?(\d+)", output)))
+        expect("the hottest keys are among %s" % named, len(named & set(range(10))) >= 8)
+        expect("there are cold keys", int(before["cold_keys"]) > 10_000)
+        expect("no cold key is loaded",
+               figures(client, "tiering")["loaded_keys"] == before["loaded_keys"])
+
+
+if __name__ == "__main__":
+    sys.exit(run_suite(__doc__, cases_in(globals())))

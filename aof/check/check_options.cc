@@ -37,6 +37,7 @@ SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you ne
                              biggest writes. For the checkpoint, base file or RDB file that the log
                              starts from, also print keys and bytes by type, and the biggest keys.
   --json                     Print the result as one JSON object.
+  --version                  Print the version.
   --help                     Print this text.
 
 exit code: 0 sound (or repaired), 1 damaged or not supported, 2 usage or I/O error)";

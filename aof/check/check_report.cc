@@ -338,6 +338,11 @@ std::string CheckReport::Json(const LogReader& reader, bool stats, const Outcome
     out += fmt::format(R"(,"file":{},"offset":{},"bytes":{},"reason":{})", JsonString(verdict.file),
                        verdict.offset, verdict.bytes, JsonString(verdict.reason));
   }
+  if (const auto& cut = outcome.cut) {
+    out += fmt::format(
+        R"(,"cut":{{"commands":{},"exact":{},"bytes":{},"oldest_ms":{},"newest_ms":{}}})",
+        cut->commands, cut->exact, cut->bytes, cut->oldest_ms, cut->newest_ms);
+  }
   out += fmt::format(R"(,"groups":{},"commands":{},"next_frame":{},"side_files":[)", groups_,
                      commands_, reader.next_frame());
   std::vector<std::string> items;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "aof/check/checkpoint_check.h"
+#include "aof/check/cut_cost.h"
 #include "aof/read/log_reader.h"
 
 namespace holdfast::aof {
@@ -36,6 +37,7 @@ class CheckReport {
     bool fixed = false;
     std::vector<std::string> side_files;
     int exit_code = 0;
+    std::optional<CutCost> cut = std::nullopt;  // This is set if a cut was made or offered.
   };
   std::string Json(const LogReader& reader, bool stats, const Outcome& outcome) const;
   static std::string JsonError(const std::string& path, std::string_view message, int exit_code);

@@ -9,6 +9,7 @@
 
 #include "aof/check/check_report.h"
 #include "aof/check/checkpoint_check.h"
+#include "aof/check/cut_cost.h"
 #include "aof/check/layout_repair.h"
 #include "aof/check/log_export.h"
 #include "aof/check/log_target.h"
@@ -20,6 +21,8 @@ namespace holdfast::aof {
 namespace {
 
 constexpr int kMostReadings = 10;
+// As seconds, this is in the year 5138. As milliseconds, it is in 1973.
+constexpr int64_t kLeastMillisecondTimestamp = 100'000'000'000;
 
 // The parts of the check that come from other layers.
 struct CheckTools {
@@ -297,6 +300,8 @@ class Checker {
     LogBatch batch;
     while (HF_TRY(reader.Next(batch))) {
       report_.Count(batch, HoldsKeys(reader, batch.source));
+      if (!HoldsKeys(reader, batch.source))
+        last_write_ms_ = std::max(last_write_ms_, batch.TimeOf(batch.groups.back()));
       if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
       if (exporter_ != nullptr) HF_TRY_STATUS(exporter_->Add(batch));
       if (tools_.rdb_export != nullptr)
@@ -377,22 +382,45 @@ class Checker {
 
   Result<std::string> Question(const LogReader& reader) {
     const LogVerdict& verdict = reader.verdict();
-    const uint64_t bytes = HF_TRY(BytesBehind(reader));
-    std::string question = verdict.kind == LogVerdict::Kind::kSound
-                               ? fmt::format(
-                                     "Truncate {} trailing zero bytes, and add to the manifest or "
-                                     "remove the files that it does not list?",
-                                     bytes)
-                               : fmt::format(
-                                     "Truncate the log at offset {} of {}? {} bytes in {} file(s) "
-                                     "will be removed from the log and saved in side files.",
-                                     verdict.offset, Printable(verdict.file), bytes,
-                                     reader.sources().size() - verdict.source);
+    std::string question;
+    if (outcome_.cut) {
+      question = fmt::format(
+          "Truncate the log at offset {} of {}? {} The removed bytes will be saved in side files.",
+          verdict.offset, Printable(verdict.file), outcome_.cut->Text());
+    } else {
+      question = fmt::format(
+          "Truncate {} trailing zero bytes, and add to the manifest or remove the files that it "
+          "does not list?",
+          HF_TRY(BytesBehind(reader)));
+    }
     if (WentBack()) {
       question += fmt::format(" The checkpoints that are newer than {} will be removed.",
                               Printable(target_.location.checkpoint->name));
     }
     return question;
+  }
+
+  // No write of the log is later than the requested time, so there is nothing to go back from.
+  Status ExplainLateTimestamp(int64_t seconds) {
+    const std::string finding =
+        last_write_ms_ == 0
+            ? "no write in the log has a timestamp"
+            : fmt::format("the log ends before that time, with a write at {} (Unix time {})",
+                          UtcText(last_write_ms_), last_write_ms_ / 1000);
+    if (seconds >= kLeastMillisecondTimestamp) {
+      return MakeError(ErrorCode::kInvalidArgument,
+                       fmt::format("--truncate-to-timestamp takes seconds, but {} looks like "
+                                   "milliseconds or a smaller unit: {}; nothing was changed",
+                                   seconds, finding));
+    }
+    const std::string line =
+        fmt::format("nothing to cut after {}: {}", UtcText(seconds * 1000), finding);
+    if (options_.json) {
+      console_.PrintError(line);
+    } else {
+      console_.Print(line);
+    }
+    return {};
   }
 
   Status Change(const LogReader& reader) {
@@ -407,11 +435,16 @@ class Checker {
       Say("not cut: the log is damaged; use --fix first");
       return {};
     }
+    const bool read_to_end = verdict.kind == LogVerdict::Kind::kSound;
+    if (options_.truncate_to_timestamp && read_to_end && !WentBack())
+      return ExplainLateTimestamp(*options_.truncate_to_timestamp);
     HF_TRY_STATUS(CheckCuttable(reader));
     if (NothingToChange(reader)) {
       if (!outcome_.fixed) Say("nothing to cut");
       return {};
     }
+    if (!read_to_end) outcome_.cut = HF_TRY(MeasureCut(fs_, reader));
+    if (options_.yes && outcome_.cut) Say(outcome_.cut->Text());
     if (!options_.yes && !console_.Confirm(HF_TRY(Question(reader)))) {
       Say("nothing was changed");
       return {};
@@ -438,11 +471,13 @@ class Checker {
   CheckReport::Outcome outcome_;
   std::unique_ptr<LogExporter> exporter_;
   std::unique_ptr<LogReader> reader_;
+  UnixMs last_write_ms_ = 0;  // It is 0 if no command of the log has a timestamp.
 };
 
 // What is wrong in the same way twice is not the doing of a server that writes meanwhile.
 Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
                             const CheckTools& tools) {
+  HF_TRY_STATUS(RefuseForeignFile(fs, options.path));
   LayoutRepair layout(fs, options, console, tools.checkpoints);
   HF_TRY_STATUS(layout.Run());
   if (layout.left_no_log()) {

@@ -171,7 +171,33 @@ Result<LogTarget> OfDirectoryWithoutManifest(FileSystem& fs, const std::string& 
       fmt::format("{} contains no manifest, no appendonly.aof and no dump.rdb", directory));
 }
 
+bool IsForeignText(std::string_view head) {
+  const auto is_binary = [](char c) {
+    return static_cast<unsigned char>(c) < ' ' && c != '\t' && c != '\n' && c != '\r';
+  };
+  if (head.empty() || head.starts_with('*') || head.starts_with("REDIS") ||
+      head.starts_with("VALKEY") || std::ranges::any_of(head, is_binary))
+    return false;
+  return !head.contains("#HF") && !head.contains("#TS:") && !head.contains("\r\n$");
+}
+
 }  // namespace
+
+Status RefuseForeignFile(FileSystem& fs, const std::string& path) {
+  constexpr size_t kInspectedBytes = size_t{64} << 10;
+  const std::string name = FileNameOf(path);
+  if (name.contains(".aof") || name.contains(".rdb") || !HF_TRY(fs.Exists(path)) ||
+      HF_TRY(fs.IsDirectory(path)))
+    return {};
+  const auto file = HF_TRY(fs.Open(path, {}));
+  std::string head(kInspectedBytes, '\0');
+  head.resize(HF_TRY(file->ReadAt(0, head)));
+  if (LooksLikeManifest(path, head) || !IsForeignText(head)) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{} is a text file, and not a log, a manifest or an RDB file; give "
+                               "the path of the data directory (the server's parameter 'dir')",
+                               path));
+}
 
 std::string AppendFilenameIn(const std::string& manifest_path) {
   const std::string name = FileNameOf(manifest_path);

@@ -345,6 +345,67 @@ TEST(CheckerTest, TruncateToTimestamp) {
   EXPECT_EQ(plain.Contents("f"), "#TS:100\r\n" + kSetA);
 }
 
+TEST(CheckerTest, SaysWhatACutRemoves) {
+  SimulatedFileSystem disk;
+  MakeLog(disk);
+  disk.SetContents(std::string(kDirectory) + "a.aof.5.incr.aof",
+                   kSecond + std::string(70000, '\0'));
+  const std::string bytes = std::to_string(kFirst.size() - kFileHeaderBytes + kSecond.size());
+  EXPECT_TRUE(Check(disk, {"--truncate-to-timestamp", "1", "/db"})
+                  .console.question.contains("The cut removes 4 commands (" + bytes +
+                                             " bytes), written from 2023-11-14 22:13:20 UTC to "
+                                             "2023-11-14 22:13:29 UTC."));
+  EXPECT_TRUE(Check(disk, {"--truncate-to-timestamp", "1", "--json", "/db"})
+                  .Says(R"("cut":{"commands":4,"exact":true,"bytes":)" + bytes +
+                        R"(,"oldest_ms":1700000000000,"newest_ms":1700000009000})"));
+  // The scan finds the frames behind a header that is damaged.
+  std::string damaged = kFirst;
+  damaged[kFileHeaderBytes + 8] ^= 1;
+  disk.SetContents(std::string(kDirectory) + "a.aof.4.incr.aof", damaged);
+  EXPECT_TRUE(
+      Check(disk, {"--fix", "--yes", "/db"})
+          .Says("about 4 commands (" + bytes + " bytes), written from 2023-11-14 22:13:25"));
+}
+
+TEST(CheckerTest, CountsTheCommandsBehindDamageInALogOfRedis) {
+  const std::string large = Resp({"SET", "k", kSetA + std::string(200'000, 'v') + "\r\n" + kSetB});
+  SimulatedFileSystem disk;
+  disk.SetContents("f", kSetA + "*3\r\n$3\r\nSET\r\n$99\r\nk\r\n#TS:100\r\n" + large + kMulti);
+  const std::string question = Check(disk, {"--fix", "f"}).console.question;
+  EXPECT_TRUE(question.contains("The cut removes about 3 commands (")) << question;
+  EXPECT_TRUE(question.contains("written at 1970-01-01 00:01:40 UTC.")) << question;
+}
+
+TEST(CheckerTest, ExplainsATimeAfterTheEndOfTheLog) {
+  SimulatedFileSystem disk;
+  MakeLog(disk);
+  disk.SetContents(std::string(kDirectory) + "a.aof.5.incr.aof", kSecond + std::string(300, '\0'));
+  const std::string end = "with a write at 2023-11-14 22:13:29 UTC (Unix time 1700000009)";
+  const CheckRun late = Check(disk, {"--truncate-to-timestamp", "1700000010", "--yes", "/db"});
+  EXPECT_EQ(late.code, kCheckSound);
+  EXPECT_TRUE(late.Says(end)) << late.console.out;
+  const CheckRun ms = Check(disk, {"--truncate-to-timestamp", "1700000005000", "--yes", "/db"});
+  EXPECT_EQ(ms.code, kCheckFailed);
+  EXPECT_TRUE(ms.console.errors.contains("looks like milliseconds")) << ms.console.errors;
+  EXPECT_TRUE(ms.console.errors.contains(end));
+  disk.SetContents("f", kSetA);
+  EXPECT_TRUE(Check(disk, {"--truncate-to-timestamp", "5", "f"}).Says("has a timestamp"));
+  EXPECT_EQ(disk.operations(), 0U);
+}
+
+TEST(CheckerTest, TellsOtherTextFilesFromDamagedLogs) {
+  const auto code = [](const std::string& path, const std::string& text) {
+    SimulatedFileSystem disk;
+    disk.SetContents(path, text);
+    return Check(disk, {path}).code;
+  };
+  EXPECT_EQ(code("redis.conf", "# A comment\r\n\r\nport 7000\r\n"), kCheckFailed);
+  EXPECT_EQ(code("redis.conf", "# A comment\n"), kCheckFailed);
+  EXPECT_EQ(code("appendonly.aof", "port 7000\n"), kCheckDamaged);
+  EXPECT_EQ(code("copy", "+" + kSetA.substr(1)), kCheckDamaged);
+  EXPECT_EQ(code("copy", "+" + kFirst.substr(1)), kCheckDamaged);
+}
+
 // A store that was stopped: the newest file ends with a closing frame.
 TEST(CheckerTest, AClosedLog) {
   const std::string newest = std::string(kDirectory) + "a.aof.5.incr.aof";

@@ -45,6 +45,7 @@
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
 #include "server/process/server_log.h"
+#include "server/process/start_summary.h"
 #include "server/process/startup_checks.h"
 #include "server/process/stop_signals.h"
 #include "server/process/supervisor.h"
@@ -116,7 +117,11 @@ void Daemonize() {
   holdfast::server::AllocateAfterFork();
 }
 
-LogLevel LevelOf(const Config& config) { return static_cast<LogLevel>(config.Integer("loglevel")); }
+std::optional<LogLevel> LevelOf(const Config& config) {
+  const auto level = config.Enum<holdfast::config::LogLevel>("loglevel");
+  if (level == holdfast::config::LogLevel::kNothing) return std::nullopt;
+  return static_cast<LogLevel>(level);
+}
 
 // The directory of a new store is not there yet.
 holdfast::Status OpenLog(const Config& config, holdfast::FileSystem& files, ServerLog& log) {
@@ -238,6 +243,8 @@ class Service {
     const bool small = store_->log().Load().total_bytes <= kSmallLoadBytes;
     server_->HoldClients(small ? kSmallLoadingWait : kLoadingWait);
     HF_TRY_STATUS(server_->Listen());
+    holdfast::server::WriteStartSummary(
+        config_, {.has_cold_tier = store_->keyspace().cold_store() != nullptr}, log_);
     settings_.emplace(config_, log_);
     pid_file_ = holdfast::server::PidFilePath(config_, supervisor_.present());
     store_->log().set_shutdown_handler([this](holdfast::Shutdown::Ending ending) {

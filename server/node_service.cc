@@ -14,11 +14,13 @@
 #include "engine/persistence/store_persistence.h"
 #include "engine/start_advice.h"
 #include "engine/store.h"
+#include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/served_node.h"
 #include "server/cluster/raft/libraft.h"
 #include "server/process/file_limit.h"
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
+#include "server/process/start_summary.h"
 #include "server/process/stop_signals.h"
 
 namespace holdfast::server {
@@ -52,6 +54,7 @@ class NodeService {
          .on_shutdown = [this](Shutdown::Ending ending) { OnShutdown(ending); },
          .on_failure = [this](const Error&) { context_->stop(); }}));
     WritePidFileOrWarn(pid_file_, log_);
+    WriteStartSummary(config_, {.cluster_port = cluster::PeerPort(config_).value_or(0)}, log_);
     log_.Write(LogLevel::kNotice, "Ready to accept connections");
     supervisor_.Ready();
     return {};

@@ -33,7 +33,6 @@ constexpr std::string_view kOfServers[] = {"bind",
                                            "daemonize",
                                            "supervised",
                                            "pidfile",
-                                           "loglevel",
                                            "logfile",
                                            "shutdown-on-sigterm",
                                            "shutdown-on-sigint",
@@ -175,7 +174,7 @@ Status EmbeddedParts::Prepare(const Options& options) {
   if (!directory.empty()) HF_TRY_STATUS(Set("dir", directory));
   if (options.file_system != nullptr) HF_TRY_STATUS(LeaveTheMachineAlone());
   if (options.logger != nullptr) {
-    logger_.emplace(*options.logger);
+    logger_.emplace(level_filter_.emplace(config_, *options.logger));
     ReportWithoutEffect(options);
     if (options.directory.empty() && expects_files) {
       logger_->Write(LogLevel::kWarning,

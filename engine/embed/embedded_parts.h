@@ -11,6 +11,7 @@
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/core/escaping_logger.h"
+#include "engine/embed/level_filter.h"
 #include "engine/replication/tcp_dialer.h"
 #include "engine/system_clock.h"
 #include "holdfast/options.h"
@@ -36,6 +37,7 @@ class EmbeddedParts {
   Status KeepNothing();
 
   aof::ScratchDirectory scratch_;
+  std::optional<LevelFilter> level_filter_;
   std::optional<EscapingLogger> logger_;
   SystemClock clock_;
   SystemRandom random_;

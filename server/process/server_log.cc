@@ -108,7 +108,7 @@ void ServerLog::FollowPath() {
 }
 
 void ServerLog::Write(LogLevel level, std::string_view line) {
-  if (level < level_.load(std::memory_order_relaxed)) return;
+  if (static_cast<int>(level) < lowest_level_.load(std::memory_order_relaxed)) return;
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
   std::string text(kMostPrefixBytes, ' ');

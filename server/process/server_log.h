@@ -5,8 +5,10 @@
 #pragma once
 
 #include <atomic>
+#include <climits>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,7 +27,10 @@ class ServerLog final : public Logger {
   // Appends to the file at `path`, also if another one is put there later; empty: standard output.
   // An error if a store keeps its data there.
   Status Open(const std::string& path);
-  void SetLevel(LogLevel level) { level_.store(level, std::memory_order_relaxed); }
+  // Without a level (`loglevel nothing`), only WriteFromSignalHandler writes.
+  void SetLevel(std::optional<LogLevel> level) {
+    lowest_level_.store(level ? static_cast<int>(*level) : INT_MAX, std::memory_order_relaxed);
+  }
   void Write(LogLevel level, std::string_view line) override;
   // Writes a warning without locking or allocating, and truncates a long one. It is
   // async-signal-safe. Open must not run at the same time.
@@ -40,7 +45,7 @@ class ServerLog final : public Logger {
   std::atomic<int> descriptor_{1};
   // The offset of local time as it was last looked up. A signal handler cannot do that.
   std::atomic<int64_t> utc_offset_s_{0};
-  std::atomic<LogLevel> level_{LogLevel::kNotice};
+  std::atomic<int> lowest_level_{static_cast<int>(LogLevel::kNotice)};
 };
 
 }  // namespace holdfast::server

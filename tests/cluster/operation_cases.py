@@ -135,6 +135,8 @@ def case_standalone_becomes_first_node_and_backup_opens_standalone(stage):
     second.retry("SET", "written in", "the cluster")
     digest = cluster.expect_equal_digests()
     for node in cluster.nodes:
+        expect("the log of %s names its cluster port and its durability" % node,
+               ", cluster port " in node.log() and "a majority of the cluster" in node.log())
         backup = os.path.join(stage.folder, "backup-" + node.name)
         node.retry("BACKUP", "TO", backup)
         with standalone(stage, backup) as server, server.connect() as client:

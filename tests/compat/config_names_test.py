@@ -187,6 +187,11 @@ def compare_names(found, ours, redis):
     return sorted(theirs_of(redis) - set(NOT_SET))
 
 
+def without_newer_names(error):
+    """Redis 7.0 lacks our policy, and the log level "nothing" that Redis 7.2 has added."""
+    return error.replace(OUR_POLICY, "").replace("warning, nothing", "warning")
+
+
 def theirs_of(redis):
     return set(pairs(redis.must("CONFIG", "GET", "*")))
 
@@ -203,7 +208,7 @@ def compare_set(found, ours, redis, names):
             for client in (ours, redis):
                 reply = client.command("CONFIG", "SET", name, value)
                 shown = pairs(client.must("CONFIG", "GET", name))[name]
-                answers.append((str(reply).replace(OUR_POLICY, ""),
+                answers.append((without_newer_names(str(reply)),
                                 shown if str(reply) == "OK" else None))
                 if str(reply) == "OK":
                     client.must("CONFIG", "SET", name, original[client])
@@ -246,7 +251,7 @@ def started_value(server, conf):
             if "FATAL CONFIG FILE ERROR" in line:
                 quoted = [text for text in lines[number:] if text.startswith(">>> ")]
                 return ("refused", quoted[0] if quoted else "",
-                        lines[-1].replace(OUR_POLICY, "").split(": ")[-1])
+                        without_newer_names(lines[-1]).split(": ")[-1])
         return ("refused", "", "\n".join(lines))
     with server.connect() as client:
         if name in SET_BY_TEST:

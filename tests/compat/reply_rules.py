@@ -8,7 +8,8 @@ import math
 import re
 
 import dump_payload
-from allowed_differences import CLIENT_FIELDS, OUR_NAMES, TOLERANCE_MS, rule_for
+from allowed_differences import (CLIENT_FIELDS, LOG_LEVELS, OLD_LOG_LEVELS, OUR_NAMES, TOLERANCE_MS,
+                                 rule_for)
 from resp import parse
 from server_grammar import ALL_NAMES
 
@@ -359,6 +360,8 @@ def newer_words(reference, subject):
 def acceptable(args, reference, subject):
     """True if the replies are equal, or differ only as the closed list allows."""
     if reference == subject or reference == subject.replace(OUR_NAMES, b""):
+        return True
+    if LOG_LEVELS in subject and reference == subject.replace(LOG_LEVELS, OLD_LOG_LEVELS):
         return True
     if reference[:1] in (b"-", b"!") or subject[:1] in (b"-", b"!"):
         return old_overflow(args, reference, subject) or newer_words(reference, subject)

@@ -378,6 +378,7 @@ void Store::SampleFigures() {
   SettleBudgetShares();
   statistics().NoteOverLimit(keyspace().budget().AboveLimit(0), now_ns);
   persistence_->disk_guard().Look();
+  persistence_->ReportProgress();
   replication_->Tick();
   LimitReaders(keyspace(), core_.clients(), config().Integer("tracking-table-max-keys"),
                static_cast<uint64_t>(now_ns));

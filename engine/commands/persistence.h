@@ -12,6 +12,18 @@
 
 namespace holdfast::commands {
 
+// The figures of BACKUP TO since the store was opened.
+struct BackupFigures {
+  bool in_progress = false;
+  double current_percent = 0;
+  int64_t current_seconds = -1;
+  bool last_ok = true;
+  int64_t last_seconds = -1;   // This is the duration of the last attempt.
+  UnixMs last_success_ms = 0;  // It is 0 until a backup has succeeded.
+  uint64_t successes = 0;
+  uint64_t failures = 0;
+};
+
 // The figures of INFO persistence. What Redis does by two names (BGSAVE, BGREWRITEAOF) is one thing
 // here, a snapshot or in a store without a cold tier a rewrite of the log, and has the same
 // figures.
@@ -36,6 +48,10 @@ struct LogFigures {
   bool save_scheduled = false;
   uint64_t disk_bytes = 0;  // of the log, the checkpoints and the tier, when last looked at
   bool disk_full = false;   // more than max-disk
+  // The keys in memory at the point of the running save, and how many of them it has passed.
+  uint64_t save_keys_total = 0;
+  uint64_t save_keys_processed = 0;
+  BackupFigures backup;
 };
 
 // What a command is told that cannot run before the log is read.
@@ -49,6 +65,8 @@ struct LoadFigures {
   uint64_t loaded_bytes = 0;
   uint64_t rdb_keys = 0;          // of those, from an RDB file
   uint64_t rdb_keys_expired = 0;  // left out
+  // An estimate from the recent speed. Without one, INFO uses the average speed.
+  std::optional<uint64_t> seconds_left = std::nullopt;
 };
 
 struct ShutdownRequest {

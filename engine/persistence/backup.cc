@@ -29,6 +29,12 @@ class AdmittedBackup {
 
 }  // namespace
 
+Backup::Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
+    : core_(core),
+      directory_(directory),
+      scheduler_(scheduler),
+      progress_(core.clock(), core.logger()) {}
+
 Status Backup::Run(std::string_view target) {
   if (!directory_.has_tier()) {
     return MakeError(ErrorCode::kUnsupported,
@@ -41,12 +47,39 @@ Status Backup::Run(std::string_view target) {
   if (!scheduler_.TryBeginBackup())
     return MakeError(ErrorCode::kBusy, "ERR a backup is in progress");
   const AdmittedBackup admitted(scheduler_);
+  core_.Report(LogLevel::kNotice, fmt::format("Backup to {} started", path));
+  const ProgressMeter::Task task(progress_, "Backup to " + path, ProgressUnit::kShare);
   Status copied = SaveAndCopy(path);
+  RecordOutcome(copied.has_value());
   core_.Report(copied ? LogLevel::kNotice : LogLevel::kWarning,
                copied ? fmt::format("Backup to {} finished successfully", path)
                       : fmt::format("Backup to {} failed: {}", path, copied.error().message));
   if (copied || copied.error().message.starts_with("ERR ")) return copied;
   return MakeError(copied.error().code, "ERR " + copied.error().message);
+}
+
+void Backup::RecordOutcome(bool succeeded) {
+  const int64_t seconds = progress_.Read().elapsed_ms / 1000;
+  const UnixMs now_ms = core_.clock().NowMs();
+  const MutexLock lock(mutex_);
+  history_.last_ok = succeeded;
+  history_.last_seconds = seconds;
+  ++(succeeded ? history_.successes : history_.failures);
+  if (succeeded) history_.last_success_ms = now_ms;
+}
+
+// The meter is read first, so that a backup that is shown as finished has its outcome recorded.
+commands::BackupFigures Backup::Figures() const {
+  const ProgressMeter::Reading current = progress_.Read();
+  const MutexLock lock(mutex_);
+  commands::BackupFigures figures = history_;
+  figures.in_progress = current.running;
+  if (current.running) figures.current_seconds = current.elapsed_ms / 1000;
+  if (current.total > 0) {
+    figures.current_percent =
+        100 * static_cast<double>(current.done) / static_cast<double>(current.total);
+  }
+  return figures;
 }
 
 Status Backup::CheckTarget(const std::string& target) const {
@@ -68,13 +101,17 @@ Status Backup::CheckTarget(const std::string& target) const {
 Status Backup::SaveAndCopy(const std::string& target) {
   LogCatalog* catalog = directory_.catalog();
   HF_CHECK(catalog != nullptr);
+  const auto on_progress = [this](uint64_t done, uint64_t total) {
+    progress_.SetTotal(total);
+    progress_.Update(done);
+  };
   const auto backup =
       HF_TRY(snapshot::BeginBackup(core_.file_system(),
                                    {.hash_key = catalog->manifest().hash_key.value(),
                                     .append_dirname = core_.config().Text("appenddirname"),
                                     .append_filename = core_.config().Text("appendfilename"),
                                     .lock_name = std::string(DataDirectory::kLockName)},
-                                   target));
+                                   target, on_progress));
   HF_TRY_STATUS(scheduler_.SaveAfterOthers());
   HF_CHECK(catalog == directory_.catalog());  // No log can be opened during a backup.
   const auto checkpoint = catalog->PinNewestCheckpoint();

@@ -1,11 +1,15 @@
 // BACKUP TO: takes a snapshot and copies its checkpoint to a new data directory.
 //
-// Any thread that holds no lock may run a backup. The SaveScheduler admits one at a time.
+// Any thread that holds no lock may run a backup. The SaveScheduler admits one at a time. Any
+// thread may ask for the figures.
 #pragma once
 
 #include <string>
 #include <string_view>
 
+#include "engine/commands/persistence.h"
+#include "engine/core/progress_meter.h"
+#include "engine/support/mutex.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -16,19 +20,25 @@ class SaveScheduler;
 
 class Backup {
  public:
-  Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
-      : core_(core), directory_(directory), scheduler_(scheduler) {}
+  Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler);
 
   // Blocks until the backup is complete. The message of an error is the reply to the client.
-  Status Run(std::string_view target);
+  Status Run(std::string_view target) HF_EXCLUDES(mutex_);
+  commands::BackupFigures Figures() const HF_EXCLUDES(mutex_);
+  void ReportProgress() { progress_.Tick(); }
 
  private:
   Status CheckTarget(const std::string& target) const;
   Status SaveAndCopy(const std::string& target);
+  void RecordOutcome(bool succeeded) HF_EXCLUDES(mutex_);
 
   Core& core_;
   const DataDirectory& directory_;
   SaveScheduler& scheduler_;
+  ProgressMeter progress_;
+  mutable Mutex mutex_;
+  // Only the members that describe finished backups are used.
+  commands::BackupFigures history_ HF_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #include "engine/core/primary_position.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/persistence/log_catalog.h"
+#include "engine/persistence/walk_progress.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -40,6 +41,7 @@ Result<RewriteOutcome> LogRewrite::Rewrite(const std::string& temporary) {
   HF_TRY_STATUS(base_.Create(temporary));
   HF_TRY_STATUS(environment_.writer->PrepareRotation());
   CutWalk walk(core.keyspace(), base_);
+  WalkProgress progress(core.keyspace(), *environment_.progress);
   std::string position_note;
   {
     LockedShards gate(core.keyspace());
@@ -49,9 +51,10 @@ Result<RewriteOutcome> LogRewrite::Rewrite(const std::string& temporary) {
     position_note = core.position().Note();
     base_.AddLibraries(environment_.libraries->Codes());
     walk.Begin(gate);
+    progress.CountKeys();
   }
   const aof::RotationPoint point = HF_TRY(environment_.writer->FinishRotation());
-  if (const RewriteOutcome walked = HF_TRY(Walk(walk)); walked != RewriteOutcome::kDone)
+  if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(base_.AddPosition(position_note));
   HF_TRY_STATUS(base_.Finish(point.last_frame, point.term));
@@ -66,8 +69,9 @@ Result<RewriteOutcome> LogRewrite::Rewrite(const std::string& temporary) {
   return RewriteOutcome::kDone;
 }
 
-Result<RewriteOutcome> LogRewrite::Walk(CutWalk& walk) {
+Result<RewriteOutcome> LogRewrite::Walk(CutWalk& walk, WalkProgress& progress) {
   while (walk.Step()) {
+    progress.Update();
     if (cancelled_.load(std::memory_order_relaxed)) return RewriteOutcome::kCancelled;
     HF_TRY_STATUS(base_.Drain(false));
   }

@@ -28,6 +28,8 @@ class LogCatalog;
 class Core;
 class HotListing;
 class LibraryKeeper;
+class ProgressMeter;
+class WalkProgress;
 
 struct RewriteEnvironment {
   Core* core = nullptr;
@@ -41,6 +43,7 @@ struct RewriteEnvironment {
   bool turns_log_on = false;  // the log was off: from the cut on changes are logged
   bool at_stop = false;       // of the store
   CheckpointOrder* order = nullptr;  // A snapshot tells it of the snapshot point.
+  ProgressMeter* progress = nullptr;
 };
 
 // How a rewrite without an error ended.
@@ -71,7 +74,7 @@ class LogRewrite final : public BackgroundRewrite {
 
  private:
   Result<RewriteOutcome> Rewrite(const std::string& temporary);
-  Result<RewriteOutcome> Walk(keyspace::CutWalk& walk);
+  Result<RewriteOutcome> Walk(keyspace::CutWalk& walk, WalkProgress& progress);
   std::string PathOf(const std::string& name) const;
 
   const RewriteEnvironment environment_;

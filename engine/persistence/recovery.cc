@@ -22,6 +22,7 @@
 #include "engine/persistence/log_rewrite.h"
 #include "engine/persistence/save_scheduler.h"
 #include "engine/persistence/start_findings.h"
+#include "engine/persistence/walk_progress.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
@@ -32,6 +33,8 @@ namespace holdfast {
 namespace {
 
 constexpr char kImportCancelled[] = "cancelled: the import was not finished";
+// The replay of a smaller log is not announced.
+constexpr uint64_t kLargeLogBytes = uint64_t{1} << 20;
 
 uint64_t KeysInCheckpoint(const std::optional<snapshot::RecoveryPoint>& point) {
   if (!point) return 0;
@@ -52,6 +55,13 @@ uint64_t KeysInKeyspace(keyspace::Keyspace& keyspace) {
 }
 
 }  // namespace
+
+Recovery::Recovery(Core& core, DataDirectory& directory, SaveScheduler& scheduler)
+    : core_(core),
+      directory_(directory),
+      scheduler_(scheduler),
+      read_meter_(core.clock(), core.logger()),
+      write_meter_(core.clock(), core.logger()) {}
 
 Status Recovery::Prepare() {
   HF_CHECK(!import_ && !directory_.has_tier());
@@ -190,6 +200,13 @@ Status Recovery::LoadPosition() {
   return {};
 }
 
+Status Recovery::Replay(aof::LogReader& reader, std::string task_name) {
+  const ProgressMeter::Task task(read_meter_, std::move(task_name), ProgressUnit::kBytes,
+                                 total_bytes_.load(std::memory_order_relaxed));
+  return ReplayLog(*execution_, reader,
+                   {.workers = core_.parts().replay_workers, .progress = &progress_});
+}
+
 Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
   HF_CHECK(directory_.writer() == nullptr);
   FileSystem& files = core_.file_system();
@@ -198,8 +215,12 @@ Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
                         {.first_frame = directory_.FirstFrame(),
                          .open_preamble = snapshot::RdbPreambles({.counts = &rdb_counts_})});
   const int64_t started_ns = core_.clock().MonotonicNs();
-  const Status replayed = ReplayLog(
-      *execution_, reader, {.workers = core_.parts().replay_workers, .progress = &progress_});
+  if (const uint64_t bytes = total_bytes_.load(std::memory_order_relaxed);
+      bytes >= kLargeLogBytes) {
+    core_.Report(LogLevel::kNotice,
+                 fmt::format("Replaying {} MiB of log from {}", bytes >> 20, location.directory));
+  }
+  const Status replayed = Replay(reader, "Replaying the log");
   if (!replayed) return std::unexpected(WithCheckpointAdvice(replayed.error(), location));
   scheduler_.RecordReplay(progress_.commands.load(std::memory_order_relaxed),
                           progress_.bytes.load(std::memory_order_relaxed),
@@ -296,7 +317,10 @@ Status Recovery::LoadImport() {
 // The whole checkpoint is verified, because the user may delete it after the import. INFO shows the
 // progress of this step first, and then starts again from zero for the log.
 Status Recovery::VerifyImportedCheckpoint() {
+  const ProgressMeter::Task task(read_meter_, "Verifying the imported checkpoint",
+                                 ProgressUnit::kShare);
   const auto on_progress = [this](uint64_t done_bytes, uint64_t all_bytes) -> Status {
+    read_meter_.SetTotal(all_bytes);
     total_bytes_.store(all_bytes, std::memory_order_relaxed);
     progress_.bytes.store(done_bytes, std::memory_order_relaxed);
     if (!progress_.cancelled.load(std::memory_order_relaxed)) return {};
@@ -313,8 +337,7 @@ Status Recovery::ReplayImportedLog() {
       {.first_frame = directory_.FirstFrame(),
        .open_preamble = snapshot::RdbPreambles(
            {.drop_expired_at_ms = core_.clock().NowMs(), .counts = &rdb_counts_})});
-  HF_TRY_STATUS(ReplayLog(*execution_, reader,
-                          {.workers = core_.parts().replay_workers, .progress = &progress_}));
+  HF_TRY_STATUS(Replay(reader, "Importing " + import_->path));
   HF_TRY_STATUS(CheckVerdict(reader, "; the rest of the log is not imported"));
   WarnIfClockIsBehind();
   return {};
@@ -352,6 +375,7 @@ Result<std::string> Recovery::PersistAsBase(aof::LogEnd& end) {
                   core_.keyspace().seed());
   const std::string temporary =
       aof::JoinPath(directory, "temp-" + core_.config().Text("appendfilename") + ".import");
+  const ProgressMeter::Task task(write_meter_, "Saving the imported data", ProgressUnit::kKeys);
   HF_TRY_STATUS(base.Create(temporary));
   HF_TRY_STATUS(WriteKeyspace(base));
   HF_TRY_STATUS(base.Finish(0, 0));
@@ -367,13 +391,16 @@ Result<std::string> Recovery::PersistAsBase(aof::LogEnd& end) {
 Status Recovery::WriteKeyspace(BaseWriter& base) {
   HF_CHECK(core_.loading());
   keyspace::CutWalk walk(core_.keyspace(), base);
+  WalkProgress walked(core_.keyspace(), write_meter_);
   {
     keyspace::LockedShards all_shards(core_.keyspace());
     all_shards.LockGate();
     base.AddLibraries(execution_->libraries().Codes());
     walk.Begin(all_shards);
+    walked.CountKeys();
   }
   while (walk.Step()) {
+    walked.Update();
     if (progress_.cancelled.load(std::memory_order_relaxed))
       return MakeError(ErrorCode::kUnavailable, kImportCancelled);
     HF_TRY_STATUS(base.Drain(false));
@@ -396,7 +423,14 @@ commands::LoadFigures Recovery::Progress() const {
           .total_bytes = total_bytes_.load(std::memory_order_relaxed),
           .loaded_bytes = progress_.bytes.load(std::memory_order_relaxed),
           .rdb_keys = rdb_counts_.loaded.load(std::memory_order_relaxed),
-          .rdb_keys_expired = rdb_counts_.expired.load(std::memory_order_relaxed)};
+          .rdb_keys_expired = rdb_counts_.expired.load(std::memory_order_relaxed),
+          .seconds_left = read_meter_.Read().seconds_left};
+}
+
+void Recovery::ReportProgress() {
+  if (!core_.loading()) return;
+  read_meter_.Update(progress_.bytes.load(std::memory_order_relaxed));
+  write_meter_.Tick();
 }
 
 Status Recovery::ReloadLog() {

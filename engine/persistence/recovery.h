@@ -17,6 +17,7 @@
 #include "aof/read/log_reader.h"
 #include "aof/read/log_recovery.h"
 #include "engine/commands/persistence.h"
+#include "engine/core/progress_meter.h"
 #include "engine/persistence/initial_data.h"
 #include "engine/persistence/replay.h"
 #include "holdfast/clock.h"
@@ -33,8 +34,7 @@ class SaveScheduler;
 
 class Recovery {
  public:
-  Recovery(Core& core, DataDirectory& directory, SaveScheduler& scheduler)
-      : core_(core), directory_(directory), scheduler_(scheduler) {}
+  Recovery(Core& core, DataDirectory& directory, SaveScheduler& scheduler);
 
   // Finds out what there is to load. The directory is open, and its seed is not chosen yet.
   Status Prepare();
@@ -44,6 +44,8 @@ class Recovery {
   // Makes Run return kUnavailable if it is still reading or importing.
   void Cancel();
   commands::LoadFigures Progress() const;
+  // Logs the progress of a load that takes long. A timer calls this.
+  void ReportProgress();
 
   // Empties the keyspace and replays the log, under the global lock. The store must not have a cold
   // tier, and the caller must hold no lock.
@@ -56,6 +58,7 @@ class Recovery {
   Status LoadLibraries();
   Status LoadPosition();
   Status AttachToNode();
+  Status Replay(aof::LogReader& reader, std::string task_name);
   Status ReplayAndTruncate(aof::LogEnd& end);
   Status CheckVerdict(const aof::LogReader& reader, std::string_view torn_tail_note);
   void WarnIfClockIsBehind();
@@ -77,6 +80,8 @@ class Recovery {
   std::optional<InitialData> import_;  // set while an import is pending
 
   ReplayProgress progress_;
+  ProgressMeter read_meter_;   // It follows `progress_.bytes`.
+  ProgressMeter write_meter_;  // It follows the base file that an import writes.
   snapshot::RdbCounts rdb_counts_;
   std::atomic<UnixMs> started_ms_{0};
   std::atomic<int64_t> started_ns_{0};  // the same moment on the monotonic clock

@@ -44,6 +44,31 @@ Status CheckNotCancelled(const ReplayProgress* progress) {
   return MakeError(ErrorCode::kUnavailable, "cancelled: the log was not read to its end");
 }
 
+// A batch that adds its bytes to the progress when the last worker releases it. The reader can be
+// many seconds ahead of the workers, so its own position would overstate the progress.
+class CountedBatch {
+ public:
+  explicit CountedBatch(ReplayProgress* progress) : progress_(progress) {}
+  ~CountedBatch() {
+    if (progress_ != nullptr) progress_->bytes.fetch_add(file_bytes_, std::memory_order_relaxed);
+  }
+  CountedBatch(const CountedBatch&) = delete;
+  CountedBatch& operator=(const CountedBatch&) = delete;
+
+  Result<bool> ReadFrom(aof::LogReader& reader) {
+    const uint64_t before = reader.bytes_read();
+    if (!HF_TRY(reader.Next(batch_))) return false;
+    file_bytes_ = reader.bytes_read() - before;
+    return true;
+  }
+  const aof::LogBatch& batch() const { return batch_; }
+
+ private:
+  ReplayProgress* const progress_;
+  aof::LogBatch batch_;
+  uint64_t file_bytes_ = 0;
+};
+
 // Deals the commands of batches to workers by shard.
 class Dealer {
  public:
@@ -170,14 +195,14 @@ Status ReplayLog(Execution& execution, aof::LogReader& reader, const ReplayOptio
   Dealer dealer(execution, reader.sources(), WorkerCount(execution.core(), options.workers),
                 options.progress);
   while (!dealer.Failed()) {
-    const auto batch = std::make_shared<aof::LogBatch>();
-    if (!HF_TRY(reader.Next(*batch))) break;
+    const auto counted = std::make_shared<CountedBatch>(options.progress);
+    if (!HF_TRY(counted->ReadFrom(reader))) break;
+    const std::shared_ptr<const aof::LogBatch> batch(counted, &counted->batch());
     HF_TRY_STATUS(dealer.Deal(batch));
     if (options.progress == nullptr) continue;
     HF_TRY_STATUS(CheckNotCancelled(options.progress));
     if (!batch->frames.empty())
       options.progress->newest_ms.store(batch->frames.back().unix_ms, std::memory_order_relaxed);
-    options.progress->bytes.store(reader.bytes_read(), std::memory_order_relaxed);
     options.progress->commands.fetch_add(batch->commands.size(), std::memory_order_relaxed);
   }
   HF_TRY_STATUS(dealer.Finish());

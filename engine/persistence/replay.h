@@ -24,7 +24,7 @@ class Execution;
 struct PreparedCommand;
 
 struct ReplayProgress {
-  std::atomic<uint64_t> bytes{0};
+  std::atomic<uint64_t> bytes{0};  // Bytes count once their commands have been applied.
   std::atomic<uint64_t> commands{0};
   std::atomic<int64_t> newest_ms{0};   // when the newest frame was written; 0: not known
   std::atomic<bool> cancelled{false};  // set by whoever wants the replay to end

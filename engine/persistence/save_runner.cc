@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <string>
 #include <utility>
 
 #include "aof/write/log_writer.h"
@@ -35,7 +36,8 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
                                  .began_with = recovery_point ? recovery_point->checkpoint : "",
                                  .turns_log_on = options.turns_log_on,
                                  .at_stop = options.at_stop || core_.clients().HoldsWrites(),
-                                 .order = &order_};
+                                 .order = &order_,
+                                 .progress = &progress_};
   if (directory_.has_tier())
     return std::make_unique<SnapshotRun>(std::move(environment), *directory_.tier());
   HF_CHECK(logs);
@@ -43,6 +45,7 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
 }
 
 Result<RewriteOutcome> SaveRunner::Run(BackgroundRewrite& save, const SaveOptions& options) {
+  const ProgressMeter::Task task(progress_, std::string(Name()), ProgressUnit::kKeys);
   order_.NoteStart();
   Result<RewriteOutcome> outcome = options.turns_log_on ? RunAndTurnLogOn(save) : save.Run();
   order_.NoteEnd(outcome, *directory_.catalog());

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string_view>
 
+#include "engine/core/progress_meter.h"
 #include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/log_rewrite.h"
 #include "holdfast/result.h"
@@ -31,8 +32,9 @@ struct SaveOptions {
 
 class SaveRunner {
  public:
-  SaveRunner(Core& core, DataDirectory& directory, CheckpointOrder& order)
-      : core_(core), directory_(directory), order_(order) {}
+  // `progress` follows each save.
+  SaveRunner(Core& core, DataDirectory& directory, CheckpointOrder& order, ProgressMeter& progress)
+      : core_(core), directory_(directory), order_(order), progress_(progress) {}
 
   // `hot_listing` is null if the store has no cold tier.
   void Attach(LibraryKeeper& libraries, HotListing* hot_listing);
@@ -54,6 +56,7 @@ class SaveRunner {
   Core& core_;
   DataDirectory& directory_;
   CheckpointOrder& order_;
+  ProgressMeter& progress_;
   LibraryKeeper* libraries_ = nullptr;
   HotListing* hot_listing_ = nullptr;
 };

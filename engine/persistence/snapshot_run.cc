@@ -13,6 +13,7 @@
 #include "engine/keyspace/shard_residency.h"
 #include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/log_catalog.h"
+#include "engine/persistence/walk_progress.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
 #include "holdfast/check.h"
@@ -114,6 +115,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   if (tier_.Failing()) HF_TRY_STATUS(tier_.WaitUntilLanded());
   if (writer != nullptr) HF_TRY_STATUS(writer->PrepareRotation());
   CutWalk walk(core.keyspace(), *this);
+  WalkProgress progress(core.keyspace(), *environment_.progress);
   std::optional<Hold> hold;
   {
     LockedShards gate(core.keyspace());
@@ -125,6 +127,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
     TakeCounts();
     libraries_ = environment_.libraries->Codes();
     walk.Begin(gate);
+    progress.CountKeys();
     environment_.order->NoteCut();
   }
   aof::RotationPoint point;
@@ -132,7 +135,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   metadata_.cut_frame = point.last_frame;
   metadata_.term = point.term;
   metadata_.cut_ms = core.clock().NowMs();  // no frame before the cut is newer
-  if (const RewriteOutcome walked = HF_TRY(Walk(walk)); walked != RewriteOutcome::kDone)
+  if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(tier_.WaitUntilLanded());
   CorrectCounts();
@@ -183,8 +186,9 @@ Status SnapshotRun::Publish(const std::string& name, const std::string& first_lo
 }
 
 // Images of the walk wait for room; those of writers do not, so the walk leaves them some.
-Result<RewriteOutcome> SnapshotRun::Walk(CutWalk& walk) {
+Result<RewriteOutcome> SnapshotRun::Walk(CutWalk& walk, WalkProgress& progress) {
   while (walk.Step()) {
+    progress.Update();
     while (tier_.Congested() && !cancelled_.load(std::memory_order_relaxed)) {
       if (tier_.Failing()) return std::unexpected(tier_.WriteError());
       std::this_thread::sleep_for(kCongestedPause);

@@ -10,7 +10,8 @@ namespace holdfast {
 StorePersistence::StorePersistence(Core& core)
     : core_(core),
       directory_(core),
-      runner_(core, directory_, checkpoint_order_),
+      save_progress_(core.clock(), core.logger()),
+      runner_(core, directory_, checkpoint_order_, save_progress_),
       scheduler_(core, directory_, runner_, &disk_guard_),
       disk_guard_(core, directory_, scheduler_),
       recovery_(core, directory_, scheduler_),
@@ -61,7 +62,17 @@ commands::LogFigures StorePersistence::Log() const {
   figures.disk_bytes = disk_guard_.limit().bytes();
   figures.disk_full = disk_guard_.limit().full();
   scheduler_.FillFigures(figures);
+  const ProgressMeter::Reading save = save_progress_.Read();
+  figures.save_keys_total = save.total;
+  figures.save_keys_processed = save.done;
+  figures.backup = backup_.Figures();
   return figures;
+}
+
+void StorePersistence::ReportProgress() {
+  recovery_.ReportProgress();
+  save_progress_.Tick();
+  backup_.ReportProgress();
 }
 
 // A store with a tier starts with every key cold, and its checkpoint consists of the tier's own

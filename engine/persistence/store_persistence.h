@@ -3,6 +3,7 @@
 //
 //   DataDirectory   the directory lock, the manifest, the cold tier's files and the log writer
 //   CheckpointOrder lets an RDB image follow a snapshot and pin its checkpoint
+//   ProgressMeter   follows the running save, for the server's log and INFO
 //   SaveRunner      carries out a snapshot or a log rewrite, and turns the log on and off
 //   SaveScheduler   the maintenance thread and the requests to it; its SavePolicy says what is due
 //   DiskGuard       refuses writes, or frees space, when snapshots fail or the disk is full
@@ -22,6 +23,7 @@
 #include <utility>
 
 #include "engine/commands/persistence.h"
+#include "engine/core/progress_meter.h"
 #include "engine/persistence/backup.h"
 #include "engine/persistence/checkpoint_order.h"
 #include "engine/persistence/data_directory.h"
@@ -78,6 +80,9 @@ class StorePersistence final : public commands::Persistence {
     return rdb_image_writer_.Write(request);
   }
 
+  // Logs the progress of a load, a save or a backup that takes long. A timer calls this.
+  void ReportProgress();
+
   const DataDirectory& directory() const { return directory_; }
   const SaveScheduler& scheduler() const { return scheduler_; }
   DiskGuard& disk_guard() { return disk_guard_; }
@@ -109,6 +114,7 @@ class StorePersistence final : public commands::Persistence {
   // save to the disk guard. Close joins the threads of both before either is destroyed.
   DataDirectory directory_;
   CheckpointOrder checkpoint_order_;
+  ProgressMeter save_progress_;
   SaveRunner runner_;
   SaveScheduler scheduler_;
   DiskGuard disk_guard_;

@@ -62,6 +62,8 @@ Result<uint64_t> FullSync::Receive(SpoolFile& file) {
   const std::string& mark = offer_.end_mark;
   HF_CHECK(mark.empty() != (offer_.rdb_bytes == 0));
   HF_TRY_STATUS(file.CheckSize(offer_.rdb_bytes));
+  const ProgressMeter::Task task(progress_, "Replication: receiving the RDB file",
+                                 ProgressUnit::kBytes, offer_.rdb_bytes);
   std::string buffer(kPieceBytes, '\0');
   std::string head;
   std::string tail;
@@ -75,6 +77,7 @@ Result<uint64_t> FullSync::Receive(SpoolFile& file) {
     if (head.size() == aof::kPreambleStartBytes && !aof::BeginsPreamble(head))
       return MakeError(ErrorCode::kCorruption, "it does not begin like an RDB file");
     HF_TRY_STATUS(file.Append(piece));
+    progress_.Update(file.size());
     tail += piece.substr(read - std::min(read, mark.size()));
     tail.erase(0, tail.size() - std::min(tail.size(), mark.size()));
     parts_.control.UpdateFigures([&](LinkFigures& figures) {
@@ -97,6 +100,8 @@ void FullSync::KeepAlive() {
 }
 
 Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
+  const ProgressMeter::Task task(progress_, "Replication: verifying the RDB file",
+                                 ProgressUnit::kBytes, bytes);
   parts_.control.UpdateFigures([bytes](LinkFigures& figures) {
     figures.state = LinkState::kVerifying;
     figures.rdb_bytes = figures.rdb_received_bytes = bytes;
@@ -115,6 +120,7 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
     }
     parts_.control.UpdateFigures(
         [&rdb](LinkFigures& figures) { figures.rdb_done_bytes = rdb->offset(); });
+    progress_.Update(rdb->offset());
     KeepAlive();
   }
   if (rdb->offset() == bytes) return {};
@@ -124,6 +130,8 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
 // The load goes on if the connection breaks or another request comes, because half of the data is
 // worth nothing. Keys that have expired are loaded too: only the primary may delete them.
 Status FullSync::Load(SpoolFile& file, uint64_t bytes) {
+  const ProgressMeter::Task task(progress_, "Replication: loading the RDB file",
+                                 ProgressUnit::kBytes, bytes);
   PrimaryWriter& writer = parts_.writer;
   const UnixMs now_ms = parts_.core.clock().NowMs();
   parts_.control.UpdateFigures([now_ms](LinkFigures& figures) {
@@ -132,6 +140,7 @@ Status FullSync::Load(SpoolFile& file, uint64_t bytes) {
     figures.load_started_ms = now_ms;
   });
   const PrimaryWriter::Waiting waiting = [this](std::string_view reason) {
+    progress_.Tick();
     KeepAlive();
     return KeepWaiting(parts_, reason);
   };
@@ -148,6 +157,7 @@ Status FullSync::Load(SpoolFile& file, uint64_t bytes) {
       figures.rdb_done_bytes = rdb->offset();
       figures.error.clear();
     });
+    progress_.Update(rdb->offset());
     KeepAlive();
   }
   return writer.Record({.primary = incomplete.primary,

@@ -10,6 +10,7 @@
 
 #include "aof/read/log_reader.h"
 #include "engine/core/core.h"
+#include "engine/core/progress_meter.h"
 #include "engine/replication/link_control.h"
 #include "engine/replication/primary_connection.h"
 #include "engine/replication/primary_writer.h"
@@ -35,7 +36,10 @@ class FullSync {
  public:
   // `screen` tells whether a library of functions can be loaded.
   FullSync(const LinkParts& parts, SyncOffer offer, aof::CommandScreen screen)
-      : parts_(parts), offer_(std::move(offer)), screen_(std::move(screen)) {}
+      : parts_(parts),
+        offer_(std::move(offer)),
+        screen_(std::move(screen)),
+        progress_(parts.core.clock(), parts.core.logger()) {}
 
   // kUnsupported means that the file has data which this store cannot hold.
   Status Run();
@@ -49,6 +53,7 @@ class FullSync {
   const LinkParts parts_;
   const SyncOffer offer_;
   const aof::CommandScreen screen_;
+  ProgressMeter progress_;
   int64_t next_ping_ms_ = 0;
 };
 

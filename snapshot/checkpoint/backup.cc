@@ -32,8 +32,10 @@ constexpr char kLostAndFound[] = "lost+found";
 // The directory that becomes the backup, or holds the one before.
 class TargetDirectory final : public Backup {
  public:
-  TargetDirectory(FileSystem& files, BackupSource source, std::string directory)
+  TargetDirectory(FileSystem& files, BackupSource source, std::string directory,
+                  BackupProgress progress)
       : files_(files),
+        progress_(std::move(progress)),
         source_(std::move(source)),
         directory_(std::move(directory)),
         logs_(JoinPath(directory_, source_.append_dirname)),
@@ -118,8 +120,17 @@ class TargetDirectory final : public Backup {
   // one the manifest switches.
   const std::string& WorkDirectory() const { return earlier_ ? logs_ : unfinished_; }
 
+  void Report(uint64_t done_bytes) const {
+    if (progress_) progress_(done_bytes, bytes_to_copy_ + bytes_to_verify_);
+  }
+
   Status Fill(const std::string& checkpoint, uint64_t id, const std::atomic<bool>& cancelled) {
-    const auto go_on = [&cancelled](uint64_t, uint64_t) -> Status {
+    const auto go_on = [this, &cancelled](uint64_t done, uint64_t all) -> Status {
+      if (all > 0) {
+        const double share = static_cast<double>(done) / static_cast<double>(all);
+        Report(bytes_to_copy_ +
+               static_cast<uint64_t>(share * static_cast<double>(bytes_to_verify_)));
+      }
       if (!cancelled.load(std::memory_order_relaxed)) return {};
       return MakeError(ErrorCode::kUnavailable, "cancelled: the backup was not finished");
     };
@@ -148,14 +159,27 @@ class TargetDirectory final : public Backup {
       // A damaged one is no reason not to make a new one.
       if (auto read = ReadCheckpoint(files_, before_path)) before = *std::move(read);
     }
+    // The links come first, because they show how much is left to copy.
+    std::vector<const CheckpointFileEntry*> to_copy;
     for (const CheckpointFileEntry& entry : metadata.files) {
+      bytes_to_verify_ += entry.bytes;
       const std::string from = JoinPath(checkpoint, entry.name);
       const std::string to = JoinPath(path_, entry.name);
       if (Link(from, to)) continue;
       const bool there = before && std::ranges::find(before->files, entry) != before->files.end();
       if (there && Link(JoinPath(before_path, entry.name), to)) continue;
-      HF_TRY_STATUS(CopyFile(files_, from, to, &cancelled));
+      to_copy.push_back(&entry);
+      bytes_to_copy_ += entry.bytes;
     }
+    uint64_t copied_bytes = 0;
+    for (const CheckpointFileEntry* entry : to_copy) {
+      Report(copied_bytes);
+      HF_TRY_STATUS(CopyFile(files_, JoinPath(checkpoint, entry->name),
+                             JoinPath(path_, entry->name), &cancelled));
+      copied_bytes += entry->bytes;
+    }
+    HF_CHECK(copied_bytes == bytes_to_copy_);
+    Report(copied_bytes);
     return CopyFile(files_, JoinPath(checkpoint, aof::kCheckpointFile),
                     JoinPath(path_, aof::kCheckpointFile));
   }
@@ -207,6 +231,7 @@ class TargetDirectory final : public Backup {
   }
 
   FileSystem& files_;
+  const BackupProgress progress_;
   const BackupSource source_;
   const std::string directory_;
   const std::string logs_;
@@ -215,6 +240,8 @@ class TargetDirectory final : public Backup {
   bool created_ = false;  // the directory
   bool renamed_ = false;  // unfinished_ is logs_ now
   int64_t sequence_ = 0;
+  uint64_t bytes_to_copy_ = 0;  // These belong to the files that could not be linked.
+  uint64_t bytes_to_verify_ = 0;
   std::string path_;  // of the checkpoint that is made
   std::optional<aof::Manifest> earlier_;
   std::unique_ptr<FileLock> lock_;
@@ -223,11 +250,11 @@ class TargetDirectory final : public Backup {
 }  // namespace
 
 Result<std::unique_ptr<Backup>> BeginBackup(FileSystem& files, const BackupSource& source,
-                                            const std::string& target) {
+                                            const std::string& target, BackupProgress progress) {
   HF_CHECK(!target.empty() && !target.ends_with('/'));
   if (HF_TRY(files.Exists(target)) && !HF_TRY(files.IsDirectory(target)))
     return MakeError(ErrorCode::kInvalidArgument, target + " is not a directory");
-  auto backup = std::make_unique<TargetDirectory>(files, source, target);
+  auto backup = std::make_unique<TargetDirectory>(files, source, target, std::move(progress));
   HF_TRY_STATUS(backup->Begin());
   return backup;
 }

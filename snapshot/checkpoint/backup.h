@@ -19,6 +19,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -45,8 +46,12 @@ class Backup {
                       const std::atomic<bool>& cancelled) = 0;
 };
 
-// `files` outlives it.
+// Take calls this with the bytes that it has copied or verified, and with all that it has to.
+using BackupProgress = std::function<void(uint64_t done_bytes, uint64_t all_bytes)>;
+
+// `files` outlives it. `progress` may be empty.
 Result<std::unique_ptr<Backup>> BeginBackup(FileSystem& files, const BackupSource& source,
-                                            const std::string& target);
+                                            const std::string& target,
+                                            BackupProgress progress = {});
 
 }  // namespace holdfast::snapshot

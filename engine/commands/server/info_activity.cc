@@ -31,9 +31,10 @@ constexpr InfoFieldSpec kPersistence[] = {
     {"current_cow_peak", kBytesGauge, 0},
     {"current_cow_size", kBytesGauge, 0},
     {"current_cow_size_age", kSecondsGauge, 0},
-    {"current_fork_perc", kPercentGauge, 0},
-    {"current_save_keys_processed", kCountGauge, 0},
-    {"current_save_keys_total", kCountGauge, 0},
+    {"current_fork_perc", kPercentGauge,
+     [](View v) { return Ratio(v.log.save_keys_processed, v.log.save_keys_total) * 100; }},
+    {"current_save_keys_processed", kCountGauge, [](View v) { return v.log.save_keys_processed; }},
+    {"current_save_keys_total", kCountGauge, [](View v) { return v.log.save_keys_total; }},
     {"rdb_changes_since_last_save", kCountGauge, [](View v) { return v.log.changes_since_save; }},
     {"rdb_bgsave_in_progress", kFlagGauge,
      [](View v) { return v.log.rewrite_in_progress || v.log.save_scheduled; }},
@@ -65,6 +66,16 @@ constexpr InfoFieldSpec kPersistence[] = {
     {"module_fork_in_progress", kFlagGauge, 0},
     {"module_fork_last_cow_size", kBytesGauge, 0},
     {"durability", kPlainText, [](View v) { return Durability(v); }},
+    {"backup_in_progress", kFlagGauge, [](View v) { return v.log.backup.in_progress; }},
+    {"backup_current_perc", kPercentGauge, [](View v) { return v.log.backup.current_percent; }},
+    {"backup_current_duration_sec", kSecondsGauge,
+     [](View v) { return v.log.backup.current_seconds; }},
+    {"backup_last_status", kStatusGauge, [](View v) { return v.log.backup.last_ok; }},
+    {"backup_last_time", kUnixSecondsGauge,
+     [](View v) { return v.log.backup.last_success_ms / 1000; }},
+    {"backup_last_duration_sec", kSecondsGauge, [](View v) { return v.log.backup.last_seconds; }},
+    {"backup_successes", kEventCounter, [](View v) { return v.log.backup.successes; }},
+    {"backup_failures", kEventCounter, [](View v) { return v.log.backup.failures; }},
 };
 
 constexpr InfoFieldSpec kLogFields[] = {
@@ -79,9 +90,10 @@ constexpr InfoFieldSpec kLogFields[] = {
     {"aof_estimated_replay_ms", kMillisecondsGauge, [](View v) { return v.log.replay_ms; }},
 };
 
-// As Redis guesses it: what is left takes as long a byte as what is done.
+// Like Redis, this returns 1 while the speed is not known.
 uint64_t SecondsLeft(View v) {
-  if (v.load.elapsed_seconds <= 0) return 1;
+  if (v.load.seconds_left) return *v.load.seconds_left;
+  if (v.load.elapsed_seconds <= 0 || v.load.loaded_bytes == 0) return 1;
   const uint64_t left = v.load.total_bytes - std::min(v.load.loaded_bytes, v.load.total_bytes);
   return static_cast<uint64_t>(v.load.elapsed_seconds) * left / (v.load.loaded_bytes + 1);
 }

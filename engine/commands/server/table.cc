@@ -341,8 +341,12 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .keys = kMemoryUsageKeys,
      .arguments = kMemoryUsageArguments}};
 
+constexpr ArgumentSpec kBackupActionArguments[] = {
+    {.name = "directory", .type = ArgumentType::kString, .token = "TO"},
+    {.name = "help", .type = ArgumentType::kPureToken, .token = "HELP"}};
+
 constexpr ArgumentSpec kBackupArguments[] = {
-    {.name = "directory", .type = ArgumentType::kString, .token = "TO"}};
+    {.name = "action", .type = ArgumentType::kOneOf, .arguments = kBackupActionArguments}};
 
 constexpr ArgumentSpec kBgSaveArguments[] = {{.name = "schedule",
                                               .type = ArgumentType::kPureToken,
@@ -432,7 +436,7 @@ constexpr CommandSpec kSlowlogSubcommands[] = {
 
 constexpr CommandSpec kRows[] = {
     {.name = "backup",
-     .arity = 3,
+     .arity = -2,
      .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti,
      .group = Group::kServer,
      .handler = Backup,

@@ -53,6 +53,7 @@ std::optional<InfoUnit> UnitPromisedBy(std::string_view name) {
       {"server_time_usec", InfoUnit::kUnixMicroseconds},
       {"_save_time", InfoUnit::kUnixSeconds},
       {"_start_time", InfoUnit::kUnixSeconds},
+      {"backup_last_time", InfoUnit::kUnixSeconds},
       {"_perc$", InfoUnit::kPercent},
       {"_ratio$", InfoUnit::kRatio},
       {"_per_sec$", InfoUnit::kPerSecond},

@@ -402,11 +402,10 @@ class Checker {
 
   // No write of the log is later than the requested time, so there is nothing to go back from.
   Status ExplainLateTimestamp(int64_t seconds) {
-    const std::string finding =
-        last_write_ms_ == 0
-            ? "no write in the log has a timestamp"
-            : fmt::format("the log ends before that time, with a write at {} (Unix time {})",
-                          UtcText(last_write_ms_), last_write_ms_ / 1000);
+    const std::string finding = last_write_ms_ == 0
+                                    ? "no write in the log has a timestamp"
+                                    : fmt::format("the log ends with a write at {} (Unix time {})",
+                                                  UtcText(last_write_ms_), last_write_ms_ / 1000);
     if (seconds >= kLeastMillisecondTimestamp) {
       return MakeError(ErrorCode::kInvalidArgument,
                        fmt::format("--truncate-to-timestamp takes seconds, but {} looks like "

@@ -175,10 +175,12 @@ bool IsForeignText(std::string_view head) {
   const auto is_binary = [](char c) {
     return static_cast<unsigned char>(c) < ' ' && c != '\t' && c != '\n' && c != '\r';
   };
-  if (head.empty() || head.starts_with('*') || head.starts_with("REDIS") ||
-      head.starts_with("VALKEY") || std::ranges::any_of(head, is_binary))
+  if (head.starts_with("REDIS") || head.starts_with("VALKEY") || head.contains("#HF") ||
+      head.contains("#TS:") || head.contains("\r\n$") || std::ranges::any_of(head, is_binary))
     return false;
-  return !head.contains("#HF") && !head.contains("#TS:") && !head.contains("\r\n$");
+  // A log may begin with comment lines, and may consist of nothing else.
+  while (head.starts_with('#')) head.remove_prefix(std::min(head.find('\n'), head.size() - 1) + 1);
+  return !head.empty() && !head.starts_with('*');
 }
 
 }  // namespace

@@ -169,10 +169,10 @@ def case_cost_of_a_cut(binary, folder):
 
     code, said = check("--truncate-to-timestamp", int(time.time() * 1000), "--yes", folder)
     expect("milliseconds are refused: " + said, code == 2)
-    expect_in(said, "looks like milliseconds", "the log ends before that time")
+    expect_in(said, "looks like milliseconds", "the log ends with a write at")
     code, said = check("--truncate-to-timestamp", int(time.time()) + 3600, "--yes", folder)
     expect("a late time is no error: " + said, code == 0)
-    expect_in(said, "nothing to cut", "the log ends before that time")
+    expect_in(said, "nothing to cut", "the log ends with a write at")
     expect("the log is unchanged", os.path.getsize(path) == len(written))
 
     with open(path, "wb") as log:

@@ -400,7 +400,7 @@ TEST(CheckerTest, TellsOtherTextFilesFromDamagedLogs) {
     return Check(disk, {path}).code;
   };
   EXPECT_EQ(code("redis.conf", "# A comment\r\n\r\nport 7000\r\n"), kCheckFailed);
-  EXPECT_EQ(code("redis.conf", "# A comment\n"), kCheckFailed);
+  EXPECT_EQ(code("copy", "# A comment\n"), kCheckSound);
   EXPECT_EQ(code("appendonly.aof", "port 7000\n"), kCheckDamaged);
   EXPECT_EQ(code("copy", "+" + kSetA.substr(1)), kCheckDamaged);
   EXPECT_EQ(code("copy", "+" + kFirst.substr(1)), kCheckDamaged);

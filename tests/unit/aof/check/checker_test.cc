@@ -481,8 +481,8 @@ TEST(CheckerTest, ExportsOnePlainFile) {
                                            kSetB + Resp({"EXEC"}) + Resp({"SELECT", "0"}) + kSetB +
                                            kSetA);
   EXPECT_EQ(Check(disk, {"--export", "/out.aof", "/db"}).code, kCheckFailed);  // never overwrites
-  disk.SetContents("/d", "x");
-  const CheckRun damaged = Check(disk, {"--export", "/out2.aof", "/d"});
+  disk.SetContents("/d.aof", "x");
+  const CheckRun damaged = Check(disk, {"--export", "/out2.aof", "/d.aof"});
   EXPECT_EQ(damaged.code, kCheckDamaged);
   EXPECT_EQ(disk.Contents("/out2.aof"), std::nullopt);
   EXPECT_EQ(disk.Contents("/out2.aof.temp"), std::nullopt);

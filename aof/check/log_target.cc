@@ -171,7 +171,35 @@ Result<LogTarget> OfDirectoryWithoutManifest(FileSystem& fs, const std::string& 
       fmt::format("{} contains no manifest, no appendonly.aof and no dump.rdb", directory));
 }
 
+bool IsForeignText(std::string_view head) {
+  const auto is_binary = [](char c) {
+    return static_cast<unsigned char>(c) < ' ' && c != '\t' && c != '\n' && c != '\r';
+  };
+  if (head.starts_with("REDIS") || head.starts_with("VALKEY") || head.contains("#HF") ||
+      head.contains("#TS:") || head.contains("\r\n$") || std::ranges::any_of(head, is_binary))
+    return false;
+  // A log may begin with comment lines, and may consist of nothing else.
+  while (head.starts_with('#')) head.remove_prefix(std::min(head.find('\n'), head.size() - 1) + 1);
+  return !head.empty() && !head.starts_with('*');
+}
+
 }  // namespace
+
+Status RefuseForeignFile(FileSystem& fs, const std::string& path) {
+  constexpr size_t kInspectedBytes = size_t{64} << 10;
+  const std::string name = FileNameOf(path);
+  if (name.contains(".aof") || name.contains(".rdb") || !HF_TRY(fs.Exists(path)) ||
+      HF_TRY(fs.IsDirectory(path)))
+    return {};
+  const auto file = HF_TRY(fs.Open(path, {}));
+  std::string head(kInspectedBytes, '\0');
+  head.resize(HF_TRY(file->ReadAt(0, head)));
+  if (LooksLikeManifest(path, head) || !IsForeignText(head)) return {};
+  return MakeError(ErrorCode::kInvalidArgument,
+                   fmt::format("{} is a text file, and not a log, a manifest or an RDB file; give "
+                               "the path of the data directory (the server's parameter 'dir')",
+                               path));
+}
 
 std::string AppendFilenameIn(const std::string& manifest_path) {
   const std::string name = FileNameOf(manifest_path);

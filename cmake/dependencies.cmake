@@ -15,6 +15,11 @@ find_path(HOLDFAST_XXHASH_INCLUDE_DIR xxhash.h)
 if(NOT HOLDFAST_XXHASH_INCLUDE_DIR)
   list(APPEND missing libxxhash-dev)
 endif()
+# The JSON parser consists only of headers, too.
+find_path(HOLDFAST_JSON_INCLUDE_DIR nlohmann/json.hpp)
+if(NOT HOLDFAST_JSON_INCLUDE_DIR)
+  list(APPEND missing nlohmann-json3-dev)
+endif()
 
 if(HOLDFAST_PROGRAMS OR HOLDFAST_BENCH)
   find_library(HOLDFAST_JEMALLOC_LIBRARY libjemalloc_pic.a)

@@ -11,6 +11,9 @@ set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/embed/c_api.cc PROPERTIE
 # xxHash is compiled into the one file that uses it, so programs do not have to link it.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparison.cc PROPERTIES
                             COMPILE_DEFINITIONS XXH_INLINE_ALL)
+# So is the JSON parser, which needs no streams here.
+set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc PROPERTIES
+                            COMPILE_DEFINITIONS JSON_NO_IO)
 # Each of these folders is joined separately, so that a new file in one leaves the groups of the
 # others, and ccache's copies of them, as they are.
 set(JOINED_SOURCES)
@@ -26,7 +29,8 @@ add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES} ${JOINED_SOURCES})
 set_target_properties(holdfast_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
                                             PRIVATE ${PROJECT_SOURCE_DIR})
-target_include_directories(holdfast_objects SYSTEM PRIVATE ${HOLDFAST_XXHASH_INCLUDE_DIR})
+target_include_directories(holdfast_objects SYSTEM PRIVATE ${HOLDFAST_XXHASH_INCLUDE_DIR}
+                                                           ${HOLDFAST_JSON_INCLUDE_DIR})
 target_link_libraries(holdfast_objects PUBLIC Threads::Threads PRIVATE fmt::fmt OpenSSL::Crypto)
 
 # What the server, the tools, the tests and C++ embedders link.

@@ -48,6 +48,7 @@
 #include "server/process/startup_checks.h"
 #include "server/process/stop_signals.h"
 #include "server/process/supervisor.h"
+#include "server/usage.h"
 
 namespace {
 
@@ -64,19 +65,6 @@ constexpr auto kLoadingWait = std::chrono::milliseconds(500);
 constexpr auto kSmallLoadingWait = std::chrono::milliseconds(2000);
 constexpr uint64_t kSmallLoadBytes = uint64_t{16} << 20;
 
-constexpr char kUsage[] =
-    "Usage: holdfast-server [/path/to/redis.conf] [-] [--name value]...\n"
-    "       holdfast-server cluster VERB ...     (see 'holdfast-server cluster --help')\n"
-    "       holdfast-server --version | --help\n"
-    "Parameters have the same names and syntax as in redis.conf.\n"
-    "With '-', the server also reads parameters from standard input.\n"
-    "Examples:\n"
-    "  holdfast-server                           (stores its data in ./appendonlydir)\n"
-    "  holdfast-server redis.conf --port 7777\n"
-    "  holdfast-server --maxmemory 1gb           (moves data beyond 1 GB to disk)\n"
-    "  holdfast-server --eviction-action drop --appendonly no --save ''\n"
-    "                                            (runs as a cache without persistence)\n";
-
 std::string Product() { return fmt::format("Holdfast {}", holdfast::commands::kHoldfastVersion); }
 
 // Returns the exit status if the program ends here. Otherwise the configuration is complete.
@@ -84,7 +72,7 @@ std::optional<int> LoadConfig(std::span<const std::string_view> arguments, Confi
                               holdfast::FileSystem& files) {
   const holdfast::config::CommandLine line = holdfast::config::ParseCommandLine(arguments);
   if (line.show_version || line.show_help) {
-    fmt::print("{}", line.show_version ? Product() + "\n" : kUsage);
+    fmt::print("{}", line.show_version ? Product() + "\n" : holdfast::server::kServerUsage);
     return 0;
   }
   std::string input;

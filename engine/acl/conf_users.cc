@@ -95,17 +95,22 @@ bool HasNewModule(const config::Config& config, const config::Directives& kept) 
 Users::Outcome LoadConfUsers(Users& users, const config::Config& config,
                              const config::Directives& directives) {
   std::vector<UserEntry> entries;
-  for (const std::vector<std::string>& line : directives.users) {
+  for (size_t i = 0; i < directives.users.size(); ++i) {
+    const std::vector<std::string>& line = directives.users[i];
+    const std::string place = i < directives.user_places.size() ? directives.user_places[i] : "";
+    const auto refuse = [&place](const std::string& why) {
+      return std::unexpected(place.empty() ? why : fmt::format("{}: {}", place, why));
+    };
     const std::vector<std::string_view> words(line.begin() + 1, line.end());
     auto rules = JoinSelectors(words);
     if (!rules) {
-      return std::unexpected(
+      return refuse(
           fmt::format("Error in user declaration '{}': Unmatched parenthesis in "
                       "acl selector starting at '{}'.",
                       line[0], rules.error()));
     }
-    if (HasSpaces(line[0])) return std::unexpected("Spaces not allowed in ACL usernames");
-    entries.push_back({line[0], *std::move(rules)});
+    if (HasSpaces(line[0])) return refuse("Spaces not allowed in ACL usernames");
+    entries.push_back({line[0], *std::move(rules), place});
   }
   if (entries.empty()) return {};
   if (auto loaded = users.Load(entries, LoadMode::kReplace); !loaded) return loaded;

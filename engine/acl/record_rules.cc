@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <set>
 #include <string_view>
 
@@ -182,7 +183,69 @@ void AddNoPassword(bool no_password, Rules& rules) {
   rules.push_back('!' + hash);
 }
 
+// Whether the lists allow a command of one of the categories in `bits`.
+bool AllowsAnyOf(const UserRecord& record, const commands::CommandTable& table, uint32_t bits) {
+  const CommandChoice choice(record);
+  return !choice.none() && std::ranges::any_of(table.entries(), [&](const CommandEntry* entry) {
+    const bool runs = entry->subcommands.empty() || entry->spec->handler != nullptr;
+    return runs && (entry->acl & bits) != 0 && choice.Allows(*entry);
+  });
+}
+
+void NoteOmittedLists(const UserRecord& record, const commands::CommandTable& table,
+                      std::vector<std::string>& surprises) {
+  if (record.no_keys.value_or(false)) return;
+  if (!record.categories && !record.excluded_categories && !record.commands &&
+      !record.excluded_commands && !record.read_keys && !record.write_keys) {
+    surprises.emplace_back(
+        "may run every command on every key, because it has neither Rules nor a list of commands "
+        "or keys. If this is intended, write IncludedCategories: [\"*\"]");
+  }
+  if (record.read_keys && !record.write_keys &&
+      AllowsAnyOf(record, table, commands::AclByName("write"))) {
+    surprises.emplace_back(
+        "may write and delete every key, because it has IncludedReadKeys but no IncludedWriteKeys. "
+        "For a read-only user, write ExcludedCategories: [write, dangerous]");
+  }
+  if (!record.read_keys && !AllIncluded(record.write_keys, "allkeys") &&
+      AllowsAnyOf(record, table, commands::AclByName("read"))) {
+    surprises.emplace_back(
+        "may read every key, because it has IncludedWriteKeys but no IncludedReadKeys. If this is "
+        "intended, write IncludedReadKeys: [\"*\"]");
+  }
+}
+
+void NoteRulePrefixes(const List& patterns, std::initializer_list<std::string_view> prefixes,
+                      std::vector<std::string>& surprises) {
+  for (const std::string& pattern : patterns.value_or(Rules())) {
+    for (const std::string_view prefix : prefixes) {
+      if (!pattern.starts_with(prefix)) continue;
+      surprises.push_back(
+          fmt::format("has the pattern '{0}', which matches only names that begin with '{1}'. In a "
+                      "list, write patterns without '{1}'",
+                      pattern, prefix));
+      return;
+    }
+  }
+}
+
 }  // namespace
+
+std::vector<std::string> SurprisesOf(const UserRecord& record, const commands::CommandTable& table,
+                                     bool adds) {
+  std::vector<std::string> surprises;
+  if (record.rules) return surprises;
+  if (!adds) NoteOmittedLists(record, table, surprises);
+  if (CategoryBits(record.categories) != 0 && !AllowsAnyOf(record, table, UINT32_MAX)) {
+    surprises.emplace_back(
+        "gets no command from its lists except PING and ECHO. A command is allowed only if all of "
+        "its categories are included; for example, GET needs read, string and fast");
+  }
+  for (const List* keys : {&record.read_keys, &record.write_keys})
+    NoteRulePrefixes(*keys, {"~", "%R~", "%W~", "%RW~"}, surprises);
+  NoteRulePrefixes(record.channels, {"&"}, surprises);
+  return surprises;
+}
 
 std::expected<Rules, std::string> RulesOf(const UserRecord& record,
                                           const commands::CommandTable& table, bool adds) {

@@ -37,4 +37,9 @@ std::expected<std::vector<std::string>, std::string> RulesOf(const UserRecord& r
                                                              const commands::CommandTable& table,
                                                              bool adds);
 
+// Describes where the record gives other permissions than it seems to. Each text continues a
+// sentence whose subject is the user.
+std::vector<std::string> SurprisesOf(const UserRecord& record, const commands::CommandTable& table,
+                                     bool adds);
+
 }  // namespace holdfast::acl

@@ -25,9 +25,9 @@ bool HoldsRecords(std::string_view path) {
 }
 
 Entries ParseUsers(const Users& users, const config::Config& config, std::string_view text,
-                   LoadMode mode) {
+                   LoadMode mode, std::vector<std::string>& warnings) {
   const std::string name = config.Text("aclfile");
-  return HoldsRecords(name) ? ParseUserRecords(users.table(), text, name, mode)
+  return HoldsRecords(name) ? ParseUserRecords(users.table(), text, name, mode, warnings)
                             : ParseUserLines(users, text, name);
 }
 
@@ -42,7 +42,8 @@ Users::Outcome CheckReadable(const Users& users, const config::Config& config,
                              std::span<const Users::UserRef> all, std::string_view text) {
   if (const Status fits = config::CheckConfSize(config.Text("aclfile"), text.size()); !fits)
     return std::unexpected(fits.error().message);
-  const Entries entries = ParseUsers(users, config, text, LoadMode::kAll);
+  std::vector<std::string> warnings;
+  const Entries entries = ParseUsers(users, config, text, LoadMode::kAll, warnings);
   if (!entries) return std::unexpected("the new file could not be loaded: " + entries.error());
   if (!std::ranges::equal(*entries, all, DescribesUser))
     return std::unexpected("the new file would not load as the same users and rules");
@@ -68,12 +69,16 @@ Users::Outcome LoadUsers(Users& users, const config::Config& config, FileSystem&
     return std::unexpected(fmt::format("Error loading ACLs, opening file '{}': {}", path,
                                        WhyNotOpened(text.error(), path)));
   }
-  Entries entries = ParseUsers(users, config, *text, mode);
+  std::vector<std::string> warnings;
+  Entries entries = ParseUsers(users, config, *text, mode, warnings);
   if (!entries) return std::unexpected(std::move(entries).error());
   const bool login_was_needed = users.LoginNeeded();
   if (auto loaded = users.Load(*entries, mode); !loaded) return loaded;
   users.set_file_defines_default(std::ranges::find(*entries, kDefaultUser, &UserEntry::name) !=
                                  entries->end());
+  if (logger != nullptr) {
+    for (const std::string& warning : warnings) logger->Write(LogLevel::kWarning, warning);
+  }
   if (entries->empty() && logger != nullptr) {
     logger->Write(
         LogLevel::kWarning,

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
+#include "engine/acl/password.h"
 #include "engine/acl/words.h"
 #include "engine/config/conf_line.h"
 #include "engine/config/plain_text.h"
@@ -23,6 +25,20 @@ std::string_view SlipInPassword(std::string_view rule) {
   return {};
 }
 
+// A comment is a line that begins with #, or it begins at a # that stands alone among the rules.
+// Neither is valid in Redis, so no file of Redis changes its meaning.
+std::string_view WithoutComment(std::string_view line) {
+  if (line.starts_with('#')) return {};
+  const std::vector<std::string_view> words = SplitAtEach(line, " \t");
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (words[i] != "#") continue;
+    // This is a hash with a stray space, which must be reported.
+    if (i + 1 < words.size() && IsPasswordHash(words[i + 1])) break;
+    return config::TrimLine(line.substr(0, static_cast<size_t>(words[i].data() - line.data())));
+  }
+  return line;
+}
+
 class LineReader {
  public:
   LineReader(const Users& users, std::string_view path) : users_(users), path_(path) {}
@@ -30,11 +46,13 @@ class LineReader {
   void Read(std::string_view line, size_t number) {
     const std::vector<std::string_view> words = SplitAtEach(line, " ");
     if (words[0] != "user" || words.size() < 2) {
-      errors_ += fmt::format("{}:{} should start with user keyword followed by the username. ",
-                             path_, number);
+      const bool has_tab = words[0].starts_with("user\t");
+      errors_ +=
+          fmt::format("{}:{} should start with user keyword followed by the username{}. ", path_,
+                      number, has_tab ? "; separate words with spaces, not tabs" : "");
     } else if (HasSpaces(words[1])) {
       errors_ += fmt::format("'{}:{}: username '{}' contains invalid characters. ", path_, number,
-                             words[1]);
+                             ShownRule(words[1]));
     } else if (names_.contains(words[1])) {
       errors_ += fmt::format("WARNING: Duplicate user '{}' found on line {}. ", words[1], number);
     } else {
@@ -77,13 +95,9 @@ class LineReader {
       }
       const RuleError error = user.Apply(rule);
       if (error == RuleError::kNone) continue;
-      if (error == RuleError::kUnknownCommand) {
-        errors_ += fmt::format("{}:{}: Error in applying operation '{}': {}. ", path_, number, rule,
-                               TextOf(error));
-      } else if (!wrong) {
-        errors_ += fmt::format("{}:{}: {}. ", path_, number, TextOf(error));
-        wrong = true;
-      }
+      if (error != RuleError::kUnknownCommand && std::exchange(wrong, true)) continue;
+      errors_ += fmt::format("{}:{}: Error in applying operation '{}': {}. ", path_, number,
+                             ShownRule(rule), ExplainRule(rule, error));
     }
     names_.insert(words[1]);
     entries_.push_back({std::string(words[1]), *std::move(rules)});
@@ -105,7 +119,7 @@ std::expected<std::vector<UserEntry>, std::string> ParseUserLines(const Users& u
   size_t number = 0;
   for (size_t at = 0; at < text.size() && !reader.HasEnoughErrors();) {
     const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string_view line = config::TrimLine(text.substr(at, end - at));
+    const std::string_view line = WithoutComment(config::TrimLine(text.substr(at, end - at)));
     at = end + 1;
     ++number;
     if (!line.empty()) reader.Read(line, number);

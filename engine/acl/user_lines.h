@@ -1,4 +1,5 @@
-// Redis's own form of a file of users: "user NAME RULES", one a line. Pure functions; any thread.
+// Redis's own form of a file of users: "user NAME RULES", one a line. Unlike in Redis, the file may
+// have comments. Pure functions; any thread.
 #pragma once
 
 #include <expected>

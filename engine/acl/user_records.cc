@@ -8,10 +8,12 @@
 #include <set>
 #include <utility>
 
+#include "engine/acl/json_document.h"
 #include "engine/acl/record_rules.h"
 #include "engine/acl/words.h"
 #include "engine/acl/yaml_document.h"
 #include "engine/config/conf_line.h"
+#include "engine/support/nearest_name.h"
 
 namespace holdfast::acl {
 namespace {
@@ -25,23 +27,23 @@ struct ListField {
   std::optional<std::vector<std::string>> UserRecord::* list;
 };
 constexpr ListField kLists[] = {
-    {"includedcategories", &UserRecord::categories},
-    {"excludedcategories", &UserRecord::excluded_categories},
-    {"includedcommands", &UserRecord::commands},
-    {"excludedcommands", &UserRecord::excluded_commands},
-    {"includedreadkeys", &UserRecord::read_keys},
-    {"includedwritekeys", &UserRecord::write_keys},
-    {"includedpubsubchannels", &UserRecord::channels},
-    {"excludedpubsubchannels", &UserRecord::excluded_channels},
+    {"IncludedCategories", &UserRecord::categories},
+    {"ExcludedCategories", &UserRecord::excluded_categories},
+    {"IncludedCommands", &UserRecord::commands},
+    {"ExcludedCommands", &UserRecord::excluded_commands},
+    {"IncludedReadKeys", &UserRecord::read_keys},
+    {"IncludedWriteKeys", &UserRecord::write_keys},
+    {"IncludedPubSubChannels", &UserRecord::channels},
+    {"ExcludedPubSubChannels", &UserRecord::excluded_channels},
 };
 
 struct FlagField {
   std::string_view name;
   UserRecord::Flag UserRecord::* flag;
 };
-constexpr FlagField kFlags[] = {{"enabled", &UserRecord::enabled},
-                                {"nopassword", &UserRecord::no_password},
-                                {"nokeys", &UserRecord::no_keys}};
+constexpr FlagField kFlags[] = {{"Enabled", &UserRecord::enabled},
+                                {"NoPassword", &UserRecord::no_password},
+                                {"NoKeys", &UserRecord::no_keys}};
 
 constexpr std::string_view kNothing = "the value is empty; a value that begins with # needs quotes";
 
@@ -60,11 +62,13 @@ Outcome ReadFieldName(const Node& node, std::vector<std::string>& names) {
   return {};
 }
 
-Outcome ReadFlag(const Node& node, UserRecord::Flag& flag) {
-  const std::string_view text = node.kind() == Node::Kind::kScalar ? node.text() : "";
-  if (!EqualIgnoringCase(text, "true") && !EqualIgnoringCase(text, "false"))
-    return Wrong(node, "the value must be true or false");
-  flag = EqualIgnoringCase(text, "true");
+// The words are those of YAML 1.1.
+Outcome ReadFlag(const Node& node, std::string_view field, UserRecord::Flag& flag) {
+  const std::string text = InLowerCase(node.kind() == Node::Kind::kScalar ? node.text() : "");
+  const bool is_true = text == "true" || text == "yes" || text == "on";
+  if (!is_true && text != "false" && text != "no" && text != "off")
+    return Wrong(node, fmt::format("{} must be true or false", field));
+  flag = is_true;
   return {};
 }
 
@@ -134,11 +138,21 @@ Outcome ReadRules(const Node& node, UserRecord& record) {
 }
 
 Outcome ReadName(const Node& node, std::string& name) {
-  if (node.kind() != Node::Kind::kScalar || node.IsNull() || node.text().empty() ||
-      HasSpaces(node.text()))
-    return Wrong(node, "a user needs a name without spaces");
+  if (node.kind() != Node::Kind::kScalar) return Wrong(node, "Username must be a string");
+  if (node.IsNull() || node.text().empty()) return Wrong(node, "Username has no value");
+  if (HasSpaces(node.text())) return Wrong(node, "Username must not contain spaces");
   name = node.text();
   return {};
+}
+
+Outcome UnknownField(const Node& name) {
+  NearestName nearest(name.text());
+  for (const char* known : {"Username", "Passwords", "Rules"}) nearest.Consider(known);
+  for (const FlagField& known : kFlags) nearest.Consider(known.name);
+  for (const ListField& known : kLists) nearest.Consider(known.name);
+  const std::string advice =
+      nearest.name().empty() ? "" : fmt::format("; did you mean '{}'?", nearest.name());
+  return Wrong(name, fmt::format("unknown field '{}'{}", name.text(), advice));
 }
 
 Outcome ReadField(std::string_view field, const Node& name, const Node& value, UserRecord& record) {
@@ -146,12 +160,23 @@ Outcome ReadField(std::string_view field, const Node& name, const Node& value, U
   if (field == "passwords") return ReadPasswords(value, record);
   if (field == "rules") return ReadRules(value, record);
   for (const FlagField& known : kFlags) {
-    if (field == known.name) return ReadFlag(value, record.*known.flag);
+    if (EqualIgnoringCase(field, known.name))
+      return ReadFlag(value, known.name, record.*known.flag);
   }
   for (const ListField& known : kLists) {
-    if (field == known.name) return ReadList(value, (record.*known.list).emplace());
+    if (EqualIgnoringCase(field, known.name))
+      return ReadList(value, (record.*known.list).emplace());
   }
-  return Wrong(name, fmt::format("unknown field '{}'", name.text()));
+  return UnknownField(name);
+}
+
+// ACL rules write a category as "@read", and people copy that.
+void RemoveAtSigns(UserRecord::List& categories) {
+  if (!categories) return;
+  for (std::string& name : *categories) {
+    if (EqualIgnoringCase(name, "@all")) name = "*";
+    if (name.starts_with('@')) name.erase(0, 1);
+  }
 }
 
 Outcome ReadRecord(const Node& node, UserRecord& record) {
@@ -162,7 +187,9 @@ Outcome ReadRecord(const Node& node, UserRecord& record) {
     if (auto read = ReadFieldName(name, names); !read) return read;
     if (auto read = ReadField(names.back(), name, value, record); !read) return read;
   }
-  if (record.name.empty()) return Wrong(node, "a user needs a name without spaces");
+  if (record.name.empty()) return Wrong(node, "the field Username is missing");
+  RemoveAtSigns(record.categories);
+  RemoveAtSigns(record.excluded_categories);
   const bool has_lists = std::ranges::any_of(
       kLists, [&record](const ListField& field) { return (record.*field.list).has_value(); });
   if (record.rules && (has_lists || record.no_keys.value_or(false)))
@@ -173,41 +200,98 @@ Outcome ReadRecord(const Node& node, UserRecord& record) {
 // A short list of categories stands for hundreds of rules, so the size of the file is no bound.
 constexpr size_t kMostRuleBytes = size_t{32} << 20;
 
-Outcome ReadAll(const commands::CommandTable& table, const YamlDocument& document, LoadMode mode,
-                std::vector<UserEntry>& entries) {
-  if (document.empty() || document.root().IsNull()) return {};
-  if (document.root().kind() != Node::Kind::kList)
-    return Wrong(document.root(), "a list of users is expected");
-  std::set<std::string> names;
-  size_t rule_bytes = 0;
-  for (const Node& node : document.root().items()) {
-    UserRecord record;
-    if (auto read = ReadRecord(node, record); !read) return read;
-    if (!names.insert(record.name).second)
-      return Wrong(node, fmt::format("Duplicate user '{}' found", record.name));
-    auto rules = RulesOf(record, table, mode == LoadMode::kMerge);
-    if (!rules) return Wrong(node, fmt::format("user '{}': {}", record.name, rules.error()));
-    for (const std::string& rule : *rules) rule_bytes += rule.size() + 1;
-    if (rule_bytes > kMostRuleBytes) {
-      return Wrong(node,
-                   fmt::format("the users have more than {} MiB of rules", kMostRuleBytes >> 20));
-    }
-    entries.push_back({record.name, *std::move(rules)});
+// A file of many similar users must not flood the log.
+constexpr size_t kMostWarnings = 20;
+
+struct FileContents {
+  std::vector<UserEntry> entries;
+  std::vector<std::string> warnings;
+};
+
+// Reads the text of one file. Its errors begin with the line, and the caller adds the path.
+class RecordReader {
+ public:
+  using Contents = std::expected<FileContents, std::string>;
+
+  RecordReader(const commands::CommandTable& table, std::string_view path, LoadMode mode)
+      : table_(table), path_(path), adds_(mode == LoadMode::kMerge) {}
+
+  Contents ReadYaml(std::string_view text) const {
+    const auto document = YamlDocument::Parse(text);
+    return document ? ReadDocument(*document) : std::unexpected(document.error());
   }
-  return {};
-}
+
+  // Earlier versions read JSON files with the YAML parser, and what they loaded must still load.
+  Contents ReadJson(std::string_view text) const {
+    const auto document = ParseJsonDocument(text);
+    if (document) return ReadDocument(*document);
+    const JsonError& error = document.error();
+    if (!error.is_syntax) return std::unexpected(error.message);
+    Contents contents = ReadYaml(text);
+    if (!contents) {
+      const bool is_yaml_list = config::TrimLine(text).starts_with('-');
+      return std::unexpected(is_yaml_list ? contents.error() : error.message);
+    }
+    contents->warnings.insert(contents->warnings.begin(),
+                              fmt::format("{}: {}. The file was read as YAML instead. Correct it, "
+                                          "or give it the extension .yaml.",
+                                          path_, error.message));
+    return contents;
+  }
+
+ private:
+  Contents ReadDocument(const YamlDocument& document) const {
+    FileContents contents;
+    if (document.empty() || document.root().IsNull()) return contents;
+    if (auto read = ReadUsers(document.root(), contents); !read)
+      return std::unexpected(std::move(read).error());
+    if (contents.warnings.size() > kMostWarnings) {
+      contents.warnings.resize(kMostWarnings);
+      contents.warnings.push_back(fmt::format("{}: further warnings are not shown.", path_));
+    }
+    return contents;
+  }
+
+  Outcome ReadUsers(const Node& root, FileContents& contents) const {
+    if (root.kind() != Node::Kind::kList) return Wrong(root, "a list of users is expected");
+    std::set<std::string> names;
+    size_t rule_bytes = 0;
+    for (const Node& node : root.items()) {
+      UserRecord record;
+      if (auto read = ReadRecord(node, record); !read) return read;
+      if (!names.insert(record.name).second)
+        return Wrong(node, fmt::format("Duplicate user '{}' found", record.name));
+      auto rules = RulesOf(record, table_, adds_);
+      if (!rules) return Wrong(node, fmt::format("user '{}': {}", record.name, rules.error()));
+      for (const std::string& rule : *rules) rule_bytes += rule.size() + 1;
+      if (rule_bytes > kMostRuleBytes) {
+        return Wrong(node,
+                     fmt::format("the users have more than {} MiB of rules", kMostRuleBytes >> 20));
+      }
+      const std::string place = fmt::format("{}: line {}", path_, node.line());
+      contents.entries.push_back({record.name, *std::move(rules), place});
+      if (contents.warnings.size() > kMostWarnings) continue;
+      for (const std::string& surprise : SurprisesOf(record, table_, adds_))
+        contents.warnings.push_back(fmt::format("{}: user '{}' {}.", place, record.name, surprise));
+    }
+    return {};
+  }
+
+  const commands::CommandTable& table_;
+  std::string_view path_;
+  bool adds_;
+};
 
 }  // namespace
 
 std::expected<std::vector<UserEntry>, std::string> ParseUserRecords(
     const commands::CommandTable& table, std::string_view text, std::string_view path,
-    LoadMode mode) {
-  const auto document = YamlDocument::Parse(text);
-  std::vector<UserEntry> entries;
-  const Outcome read =
-      document ? ReadAll(table, *document, mode, entries) : std::unexpected(document.error());
-  if (!read) return std::unexpected(fmt::format("{}: {}", path, read.error()));
-  return entries;
+    LoadMode mode, std::vector<std::string>& warnings) {
+  const RecordReader reader(table, path, mode);
+  auto contents = EndsWithWord(path, ".json") ? reader.ReadJson(text) : reader.ReadYaml(text);
+  if (!contents) return std::unexpected(fmt::format("{}: {}", path, contents.error()));
+  warnings.insert(warnings.end(), contents->warnings.begin(), contents->warnings.end());
+  return std::move(contents->entries);
 }
 
 namespace {

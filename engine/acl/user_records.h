@@ -27,10 +27,12 @@
 
 namespace holdfast::acl {
 
-// `path` is shown in errors.
+// `path` is shown in errors, and its extension selects the parser. A .json file that is valid only
+// as YAML is accepted. Lines for the server log, about that and about records that give other
+// permissions than they seem to, are added to `warnings`.
 std::expected<std::vector<UserEntry>, std::string> ParseUserRecords(
     const commands::CommandTable& table, std::string_view text, std::string_view path,
-    LoadMode mode);
+    LoadMode mode, std::vector<std::string>& warnings);
 // The error names a user that has no place in such a file.
 std::expected<std::string, std::string> WriteUserRecords(std::span<const Users::UserRef> users,
                                                          bool as_json);

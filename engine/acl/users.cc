@@ -11,15 +11,6 @@
 #include "holdfast/check.h"
 
 namespace holdfast::acl {
-namespace {
-
-// Errors of a start end in the service's journal.
-std::string_view ShownRule(std::string_view rule) {
-  const bool secret = !rule.empty() && std::string_view("><#!").find(rule[0]) != std::string::npos;
-  return secret ? "(redacted)" : rule;
-}
-
-}  // namespace
 
 Users::Users(const commands::CommandTable& table) : table_(table) { Put(User::Default(table)); }
 
@@ -118,8 +109,9 @@ Users::Outcome Users::Build(const UserEntry& entry, LoadMode mode, std::vector<U
     const bool has_more = known != users_.end() && (error == RuleError::kKeysAfterAll ||
                                                     error == RuleError::kChannelsAfterAll);
     if (error == RuleError::kNone || has_more) continue;
-    return std::unexpected(fmt::format("Error loading ACL rule '{}' for the user named '{}': {}",
-                                       ShownRule(rule), entry.name, TextOf(error)));
+    return std::unexpected(fmt::format(
+        "{}{}Error loading ACL rule '{}' for the user named '{}': {}", entry.place,
+        entry.place.empty() ? "" : ": ", ShownRule(rule), entry.name, ExplainRule(rule, error)));
   }
   if (known != users_.end()) user.DropRepeatedSelectors();
   built.push_back(std::move(user));

@@ -26,6 +26,7 @@ namespace holdfast::acl {
 struct UserEntry {
   std::string name;
   std::vector<std::string> rules;
+  std::string place = {};  // its file and line, for errors; it may be empty
 };
 
 enum class LoadMode : uint8_t {

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "holdfast/check.h"
@@ -77,6 +76,15 @@ std::optional<size_t> FindTagDirective(std::string_view text) {
   return std::nullopt;
 }
 
+// The first byte of the UTF-8 character with this index, or NUL at the end of the text.
+char CharacterAt(std::string_view text, size_t index) {
+  for (const char byte : text) {
+    const bool continues = (static_cast<unsigned char>(byte) & 0xc0) == 0x80;
+    if (!continues && index-- == 0) return byte;
+  }
+  return '\0';
+}
+
 std::string_view ViewOf(const yaml_char_t* text) {
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
 }
@@ -109,145 +117,135 @@ class Parser {
   std::string Error() const {
     const size_t line = parser_.error == YAML_READER_ERROR ? LineAt(text_, parser_.problem_offset)
                                                            : parser_.problem_mark.line + 1;
-    return fmt::format("line {}: {}", line,
-                       parser_.problem != nullptr ? parser_.problem : "cannot be read");
+    return fmt::format("line {}: {}{}", line,
+                       parser_.problem != nullptr ? parser_.problem : "cannot be read", Advice());
   }
 
  private:
+  std::string_view Advice() const {
+    if (parser_.error == YAML_READER_ERROR) return "; save the file as UTF-8 text";
+    if (parser_.error != YAML_SCANNER_ERROR) return {};
+    const char next = CharacterAt(text_, parser_.problem_mark.index);
+    if (next == '\t') return "; indent with spaces, not with tabs";
+    if (next == '@' || next == '%') return "; a value that begins with @ or % needs quotes";
+    return {};
+  }
+
   std::string_view text_;
   yaml_parser_t parser_;
   yaml_event_t event_{};
 };
 
+using Step = YamlDocument::Builder::Step;
+
+Step TakeScalar(const yaml_event_t& event, YamlDocument::Builder& builder) {
+  const auto& scalar = event.data.scalar;
+  const std::string_view text(reinterpret_cast<const char*>(scalar.value), scalar.length);
+  const std::string_view tag = ViewOf(scalar.tag);
+  const bool is_flag = EqualIgnoringCase(text, "true") || EqualIgnoringCase(text, "false");
+  if (!tag.empty() && tag != YAML_STR_TAG && !(tag == YAML_BOOL_TAG && is_flag))
+    return builder.Refuse(kNoTags);
+  const bool is_null = tag.empty() && scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+                       (text.empty() || text == "~" || EqualIgnoringCase(text, "null"));
+  return builder.AddScalar(text, is_null, ViewOf(scalar.anchor));
+}
+
+Step TakeEvent(const yaml_event_t& event, YamlDocument::Builder& builder) {
+  using Kind = YamlDocument::Node::Kind;
+  const auto open = [&builder](Kind kind, const auto& start, std::string_view usual_tag) {
+    const std::string_view tag = ViewOf(start.tag);
+    if (!tag.empty() && tag != usual_tag) return builder.Refuse(kNoTags);
+    return builder.Open(kind, ViewOf(start.anchor));
+  };
+  builder.set_line(event.start_mark.line + 1);
+  switch (event.type) {
+    case YAML_DOCUMENT_START_EVENT:
+      return builder.empty() ? Step() : builder.Refuse("there is more than one document");
+    case YAML_SCALAR_EVENT:
+      return TakeScalar(event, builder);
+    case YAML_ALIAS_EVENT:
+      return builder.AddAlias(ViewOf(event.data.alias.anchor));
+    case YAML_SEQUENCE_START_EVENT:
+      return open(Kind::kList, event.data.sequence_start, YAML_SEQ_TAG);
+    case YAML_MAPPING_START_EVENT:
+      return open(Kind::kMap, event.data.mapping_start, YAML_MAP_TAG);
+    case YAML_SEQUENCE_END_EVENT:
+    case YAML_MAPPING_END_EVENT:
+      builder.Close();
+      return {};
+    default:
+      return {};
+  }
+}
+
 }  // namespace
 
-// Adds the nodes of one event after another to a document, and enforces the limits.
-class YamlDocument::Builder {
- public:
-  using Step = std::expected<void, std::string>;
+Step YamlDocument::Builder::Refuse(std::string_view why) const {
+  return std::unexpected(fmt::format("line {}: {}", line_, why));
+}
 
-  explicit Builder(YamlDocument& document) : document_(document) {}
+Step YamlDocument::Builder::Count(size_t bytes) {
+  bytes_ += bytes;
+  if (bytes_ <= kMostBytes) return {};
+  return Refuse(fmt::format("the document is larger than {} MiB{}", kMostBytes >> 20,
+                            anchors_.empty() ? "" : " with its aliases expanded"));
+}
 
-  Step Take(const yaml_event_t& event) {
-    line_ = static_cast<uint32_t>(event.start_mark.line + 1);
-    switch (event.type) {
-      case YAML_DOCUMENT_START_EVENT:
-        if (document_.empty()) return {};
-        return std::unexpected("there is more than one document");
-      case YAML_SCALAR_EVENT:
-        return AddScalar(event);
-      case YAML_ALIAS_EVENT:
-        return AddAlias(ViewOf(event.data.alias.anchor));
-      case YAML_SEQUENCE_START_EVENT:
-        return Open(Node::Kind::kList, ViewOf(event.data.sequence_start.anchor),
-                    ViewOf(event.data.sequence_start.tag));
-      case YAML_MAPPING_START_EVENT:
-        return Open(Node::Kind::kMap, ViewOf(event.data.mapping_start.anchor),
-                    ViewOf(event.data.mapping_start.tag));
-      case YAML_SEQUENCE_END_EVENT:
-      case YAML_MAPPING_END_EVENT:
-        Close();
-        return {};
-      default:
-        return {};
-    }
+Step YamlDocument::Builder::Begin(const Stored& stored, std::string_view anchor_name) {
+  Level level{static_cast<uint32_t>(document_.nodes_.size()), bytes_, nullptr, {}};
+  if (!anchor_name.empty()) {
+    const auto [anchor, is_new] = anchors_.try_emplace(std::string(anchor_name));
+    if (!is_new) return Refuse("an anchor is defined twice");
+    level.anchor = &anchor->second;
   }
+  document_.nodes_.push_back(stored);
+  levels_.push_back(std::move(level));
+  return Count(kBytesPerNode + stored.size);
+}
 
- private:
-  struct Anchor {
-    uint32_t node = 0;
-    size_t bytes = 0;  // zero until the node is complete
-  };
-  // A node that has begun and is not complete yet.
-  struct Level {
-    uint32_t node;
-    size_t bytes_before;
-    Anchor* anchor;  // may be null
-    std::vector<uint32_t> children;
-  };
+void YamlDocument::Builder::End() {
+  const Level level = std::move(levels_.back());
+  levels_.pop_back();
+  if (level.anchor != nullptr) *level.anchor = {level.node, bytes_ - level.bytes_before};
+  if (!levels_.empty()) levels_.back().children.push_back(level.node);
+}
 
-  Step Refuse(std::string_view why) const {
-    return std::unexpected(fmt::format("line {}: {}", line_, why));
-  }
+Step YamlDocument::Builder::AddScalar(std::string_view text, bool is_null,
+                                      std::string_view anchor_name) {
+  const Stored stored{Node::Kind::kScalar, is_null, line_,
+                      static_cast<uint32_t>(document_.texts_.size()),
+                      static_cast<uint32_t>(std::min(text.size(), kMostBytes))};
+  if (Step begun = Begin(stored, anchor_name); !begun) return begun;
+  document_.texts_ += text;
+  End();
+  return {};
+}
 
-  Step Count(size_t bytes) {
-    bytes_ += bytes;
-    if (bytes_ <= kMostBytes) return {};
-    return Refuse(fmt::format("the document is larger than {} MiB with its aliases expanded",
-                              kMostBytes >> 20));
-  }
+Step YamlDocument::Builder::AddAlias(std::string_view name) {
+  const auto anchor = anchors_.find(std::string(name));
+  if (anchor == anchors_.end()) return Refuse("found undefined alias");
+  if (anchor->second.bytes == 0) return Refuse("an alias refers to a value that contains it");
+  HF_CHECK(!levels_.empty());
+  levels_.back().children.push_back(anchor->second.node);
+  return Count(anchor->second.bytes);
+}
 
-  Step Begin(const Stored& stored, std::string_view anchor_name) {
-    Level level{static_cast<uint32_t>(document_.nodes_.size()), bytes_, nullptr, {}};
-    if (!anchor_name.empty()) {
-      const auto [anchor, is_new] = anchors_.try_emplace(std::string(anchor_name));
-      if (!is_new) return Refuse("an anchor is defined twice");
-      level.anchor = &anchor->second;
-    }
-    document_.nodes_.push_back(stored);
-    levels_.push_back(std::move(level));
-    return Count(kBytesPerNode + stored.size);
-  }
+Step YamlDocument::Builder::Open(Node::Kind kind, std::string_view anchor_name) {
+  if (levels_.size() == kMostLevels)
+    return Refuse(fmt::format("lists and maps are nested more than {} levels deep", kMostLevels));
+  return Begin({kind, false, line_, 0, 0}, anchor_name);
+}
 
-  void End() {
-    const Level level = std::move(levels_.back());
-    levels_.pop_back();
-    if (level.anchor != nullptr) *level.anchor = {level.node, bytes_ - level.bytes_before};
-    if (!levels_.empty()) levels_.back().children.push_back(level.node);
-  }
-
-  Step AddScalar(const yaml_event_t& event) {
-    const auto& scalar = event.data.scalar;
-    const std::string_view text(reinterpret_cast<const char*>(scalar.value), scalar.length);
-    const std::string_view tag = ViewOf(scalar.tag);
-    const bool is_flag = EqualIgnoringCase(text, "true") || EqualIgnoringCase(text, "false");
-    if (!tag.empty() && tag != YAML_STR_TAG && !(tag == YAML_BOOL_TAG && is_flag))
-      return Refuse(kNoTags);
-    const bool is_null = tag.empty() && scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-                         (text.empty() || text == "~" || EqualIgnoringCase(text, "null"));
-    const Stored stored{Node::Kind::kScalar, is_null, line_,
-                        static_cast<uint32_t>(document_.texts_.size()),
-                        static_cast<uint32_t>(std::min(text.size(), kMostBytes))};
-    if (Step begun = Begin(stored, ViewOf(scalar.anchor)); !begun) return begun;
-    document_.texts_ += text;
-    End();
-    return {};
-  }
-
-  Step AddAlias(std::string_view name) {
-    const auto anchor = anchors_.find(std::string(name));
-    if (anchor == anchors_.end()) return Refuse("found undefined alias");
-    if (anchor->second.bytes == 0) return Refuse("an alias refers to a value that contains it");
-    HF_CHECK(!levels_.empty());
-    levels_.back().children.push_back(anchor->second.node);
-    return Count(anchor->second.bytes);
-  }
-
-  Step Open(Node::Kind kind, std::string_view anchor_name, std::string_view tag) {
-    if (!tag.empty() && tag != (kind == Node::Kind::kList ? YAML_SEQ_TAG : YAML_MAP_TAG))
-      return Refuse(kNoTags);
-    if (levels_.size() == kMostLevels)
-      return Refuse(fmt::format("lists and maps are nested more than {} levels deep", kMostLevels));
-    return Begin({kind, false, line_, 0, 0}, anchor_name);
-  }
-
-  void Close() {
-    HF_CHECK(!levels_.empty());
-    const Level& level = levels_.back();
-    std::vector<uint32_t>& children = document_.children_;
-    Stored& stored = document_.nodes_[level.node];
-    stored.first = static_cast<uint32_t>(children.size());
-    stored.size = static_cast<uint32_t>(level.children.size());
-    children.insert(children.end(), level.children.begin(), level.children.end());
-    End();
-  }
-
-  YamlDocument& document_;
-  std::map<std::string, Anchor> anchors_;
-  std::vector<Level> levels_;
-  size_t bytes_ = 0;
-  uint32_t line_ = 0;
-};
+void YamlDocument::Builder::Close() {
+  HF_CHECK(!levels_.empty());
+  const Level& level = levels_.back();
+  std::vector<uint32_t>& children = document_.children_;
+  Stored& stored = document_.nodes_[level.node];
+  stored.first = static_cast<uint32_t>(children.size());
+  stored.size = static_cast<uint32_t>(level.children.size());
+  children.insert(children.end(), level.children.begin(), level.children.end());
+  End();
+}
 
 std::expected<YamlDocument, std::string> YamlDocument::Parse(std::string_view text) {
   constexpr std::string_view kMarkOfUtf8 = "\uFEFF";
@@ -258,11 +256,11 @@ std::expected<YamlDocument, std::string> YamlDocument::Parse(std::string_view te
         fmt::format("line {}: %TAG directives are not supported", LineAt(joined, *directive)));
   }
   Parser parser(joined);
-  YamlDocument document;
-  Builder builder(document);
+  Builder builder;
   while (const yaml_event_t* event = parser.Next()) {
-    if (event->type == YAML_STREAM_END_EVENT) return document;
-    if (auto taken = builder.Take(*event); !taken) return std::unexpected(std::move(taken).error());
+    if (event->type == YAML_STREAM_END_EVENT) return std::move(builder).Finish();
+    if (auto taken = TakeEvent(*event, builder); !taken)
+      return std::unexpected(std::move(taken).error());
   }
   return std::unexpected(parser.Error());
 }

@@ -27,6 +27,7 @@ constexpr size_t kMostIncludes = 100'000;
 constexpr size_t kMostIncludedBytes = size_t{128} << 20;
 constexpr std::string_view kMark = "\uFEFF";
 constexpr std::string_view kEndOfDos = "\x1A";  // the end of a file there
+constexpr char kCommandLine[] = "command line";
 
 struct Deprecated {
   std::string_view name;
@@ -75,6 +76,7 @@ std::vector<std::string> ExpandGlob(FileSystem& files, std::string_view pattern)
 std::string_view FindSlip(std::string_view line) {
   char quote = 0;
   bool at_start = true;
+  const size_t equals = FindEqualsSign(line);
   for (size_t at = 0; at < line.size(); ++at) {
     const char c = line[at];
     if (quote != 0) {
@@ -86,25 +88,75 @@ std::string_view FindSlip(std::string_view line) {
     const std::string_view slip = SlipAt(line.substr(at), at_start);
     if (!slip.empty()) return slip;
     // user alice on >secret
-    at_start = c == ' ' || c == '\t' || (at_start && (c == '>' || c == '<'));
+    at_start = c == ' ' || c == '\t' || at == equals || (at_start && (c == '>' || c == '<'));
   }
   return {};
+}
+
+std::string_view WithoutDashes(std::string_view name) {
+  return name.substr(std::min(name.find_first_not_of('-'), name.size()));
 }
 
 // The line as an error may show it: errors of a start end in the service's journal, which more
 // people read than the conf file. Only the first word is sure if the quotes do not match.
 std::string ShownLine(std::string_view line) {
-  const size_t end = std::min(line.find_first_of(" \t"), line.size());
+  const size_t end = std::min(line.find_first_of(" \t="), line.size());
   std::string name = InLowerCase(std::string(line.substr(0, end)));
   std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
-  const bool secret = Config::IsSensitive(name) || name == "user";
+  const std::string_view meant =
+      FindRow(name) ? std::string_view(name) : SuggestName(WithoutDashes(name));
+  const bool secret = Config::IsSensitive(meant) || meant == "user";
   if (!secret || end == line.size()) return std::string(line);
   return name + " (redacted)";
+}
+
+// Names a common mistake among the values of a line that was refused. The result is empty, or it
+// begins with "; ".
+std::string_view ValueAdvice(std::span<const std::string> values, bool is_option) {
+  if (values.size() < 2) return {};
+  const auto begins_comment = [](const std::string& word) {
+    return word.starts_with('#') || word.starts_with(';') || word.starts_with("//");
+  };
+  if (values[0] == "=") return "; remove the '=' between the name and the value";
+  if (is_option) {
+    return values.back().ends_with(".conf") ? "; the configuration file must be the first argument"
+                                            : "";
+  }
+  if (std::ranges::any_of(values.subspan(1), begins_comment))
+    return "; a comment must be on a line of its own that begins with #";
+  return {};
+}
+
+// Why a line that is no parameter was refused.
+std::string WhyNoDirective(std::string_view name, bool is_option) {
+  static constexpr std::pair<std::string_view, std::string_view> kForms[] = {
+      {"include", "PATH"},
+      {"loadmodule", "PATH [ARGUMENT ...]"},
+      {"rename-command", "NAME NEW-NAME"},
+      {"user", "NAME [RULE ...]"}};
+  const std::string_view dashes = is_option ? "--" : "";
+  for (const auto& [directive, form] : kForms) {
+    if (name == directive)
+      return fmt::format("wrong number of arguments; write '{}{} {}'", dashes, name, form);
+  }
+  const auto is_named = [name](const auto& known) { return known.name == name; };
+  if (std::ranges::any_of(kLaterNames, is_named) || std::ranges::any_of(kDeprecated, is_named))
+    return "wrong number of arguments";
+  const std::string unknown = is_option ? "unknown option" : "unknown parameter";
+  const std::string_view bare = WithoutDashes(name);
+  if (is_option && (bare == "c" || bare == "conf" || bare == "config"))
+    return unknown + "; give the configuration file as the first argument, without an option";
+  if (name.starts_with(';') || name.starts_with("//")) return unknown + "; a comment begins with #";
+  if (name.starts_with('[')) return unknown + "; a configuration file has no sections";
+  const std::string_view meant = SuggestName(bare);
+  if (!meant.empty()) return fmt::format("{}; did you mean '{}{}'?", unknown, dashes, meant);
+  return is_option && bare != name ? unknown + "; write options as '--name value'" : unknown;
 }
 
 struct LoadOptions {
   bool replaces_users = false;  // those that an earlier text has defined
   bool skips_missing_includes = false;
+  bool is_command_line = false;
 };
 
 // What the Loader of a text shares with the Loaders of the files that it includes.
@@ -126,33 +178,40 @@ class Loader {
       : config_(config), files_(files), state_(state), depth_(depth) {}
 
   std::expected<void, ConfError> Load(std::string_view text, const std::string& source) {
-    size_t number = 0;
+    source_ = source;
     for (size_t at = 0; at < text.size();) {
       const size_t end = std::min(text.find('\n', at), text.size());
       const std::string_view line = TrimLine(text.substr(at, end - at));
       at = end + 1;
-      ++number;
+      ++number_;
       const Outcome applied = ApplyLine(line);
       if (inner_error_) return std::unexpected(*std::move(inner_error_));
       if (!applied) {
-        return std::unexpected(ConfError{source, number, ShownLine(line), applied.error()});
+        return std::unexpected(ConfError{source, number_, ShownLine(line), applied.error()});
       }
     }
     return {};
   }
 
  private:
+  bool is_option() const { return state_.options.is_command_line && depth_ == 0; }
+
   Outcome ApplyLine(std::string_view line) {
     if (line.starts_with(kMark)) line.remove_prefix(kMark.size());  // of a file behind another
     if (line.empty() || line[0] == '#' || line == kEndOfDos) return {};
     if (const std::string_view slip = FindSlip(line); !slip.empty())
       return std::unexpected(fmt::format(
           "the line contains {}: retype it, or put the value in quotes if this is intended", slip));
-    auto words = SplitArguments(line);
+    auto words = SplitConfLine(line);
     if (!words) return std::unexpected("Unbalanced quotes in configuration line");
     if (words->empty()) return {};
     words->front() = InLowerCase(std::move(words->front()));
-    if (const auto row = FindRow(words->front())) return ApplyParameter(kRows[row->index], *words);
+    if (const auto row = FindRow(words->front())) {
+      const Outcome applied = ApplyParameter(kRows[row->index], *words);
+      if (applied) return {};
+      return std::unexpected(applied.error() +
+                             std::string(ValueAdvice(std::span(*words).subspan(1), is_option())));
+    }
     const bool deprecated = std::ranges::any_of(kDeprecated, [&](const Deprecated& known) {
       return known.name == words->front() && known.words == words->size();
     });
@@ -198,19 +257,23 @@ class Loader {
       config_.directives().without_effect.push_back(name);
       return {};
     }
-    if (name.find('.') != std::string::npos) {
+    if (name.contains('.') && SuggestName(name).empty()) {
       if (rest.empty()) return std::unexpected("Module config specified without value");
       return std::unexpected("Module config specified for a module that is not loaded");
     }
-    return std::unexpected("Bad directive or wrong number of arguments");
+    return std::unexpected(WhyNoDirective(name, is_option()));
   }
 
   Outcome AddUser(const Words& user) {
     std::vector<Words>& users = config_.directives().users;
+    Words& places = config_.directives().user_places;
+    places.resize(users.size());
+    std::string place = fmt::format("{}:{}", source_, number_);
     const auto [known, is_new] =
         state_.users.try_emplace(user.front(), LoadState::KnownUser{users.size(), false});
     if (std::exchange(known->second.may_be_replaced, false)) {
       users[known->second.index] = user;
+      places[known->second.index] = std::move(place);
       return {};
     }
     if (!is_new) {
@@ -220,6 +283,7 @@ class Loader {
                       user.front()));
     }
     users.push_back(user);
+    places.push_back(std::move(place));
     return {};
   }
 
@@ -252,6 +316,8 @@ class Loader {
   FileSystem& files_;
   LoadState& state_;
   int depth_;
+  std::string_view source_;
+  size_t number_ = 0;                     // of the current line
   std::optional<ConfError> inner_error_;  // of an included file, which says where better
 };
 
@@ -274,43 +340,79 @@ bool NamesOnly(std::string_view argument) {
   return words && words->size() == 1;
 }
 
+// Turns the options into conf lines, one argument after another.
+class OptionLines {
+ public:
+  // Whether the next argument is a password, which may be any text.
+  bool AwaitsSecret() const { return value_is_due_ && Config::IsSensitive(name_); }
+
+  void Add(std::string_view argument, bool value_follows) {
+    if (!value_is_due_ && argument.starts_with("--")) {
+      Begin(argument.substr(2), value_follows);
+    } else if (!value_is_due_ && IsOptionWithOneDash(argument)) {
+      Begin(argument, value_follows);  // The loader refuses it and suggests a name.
+    } else {
+      text_ += QuoteArgument(argument) + ' ';
+      value_is_due_ = false;
+    }
+  }
+
+  std::string Finish() && { return std::move(text_); }
+
+ private:
+  // Values may begin with a dash too, as in `--bind ::1 -localhost` and `--user a -get`.
+  bool IsOptionWithOneDash(std::string_view argument) const {
+    if (argument.size() < 2 || argument[0] != '-') return false;
+    if (LowerCase(argument[1]) < 'a' || LowerCase(argument[1]) > 'z') return false;
+    if (text_.empty()) return true;
+    const auto row = FindRow(name_);
+    return row && (argument.size() == 2 || !TakesManyArguments(kRows[row->index].kind));
+  }
+
+  void Begin(std::string_view option, bool value_follows) {
+    if (!text_.empty()) text_ += '\n';
+    const size_t equals = FindEqualsSign(option);
+    name_ = TrimLine(option.substr(0, equals));
+    text_.append(option.substr(0, equals)).append(" ");
+    if (equals != std::string_view::npos) {
+      text_ += QuoteArgument(option.substr(equals + 1)) + ' ';
+      return;
+    }
+    value_is_due_ = NamesOnly(option);
+    // `--save --port 1` and a last `--save` mean an empty value.
+    if (!value_follows && EqualIgnoringCase(name_, "save")) {
+      text_ += "\"\"";
+      value_is_due_ = false;
+    }
+  }
+
+  std::string text_;
+  std::string_view name_;      // of the last option
+  bool value_is_due_ = false;  // it has no value yet, so what follows is one, dashes or not
+};
+
 }  // namespace
 
 CommandLine ParseCommandLine(std::span<const std::string_view> arguments) {
   CommandLine line;
-  if (arguments.empty()) return line;
-  if (arguments.size() == 1) {
-    line.show_version = arguments[0] == "-v" || arguments[0] == "--version";
-    line.show_help = arguments[0] == "-h" || arguments[0] == "--help";
-    if (line.show_version || line.show_help) return line;
-  }
-  size_t at = 0;
-  if (!arguments[0].starts_with('-')) line.conf_path = arguments[at++];
-  bool value_is_due =
-      false;  // the last option has no value yet: what follows is one, dashes or not
-  for (; at < arguments.size(); ++at) {
+  OptionLines options;
+  for (size_t at = 0; at < arguments.size(); ++at) {
     const std::string_view argument = arguments[at];
     const bool last = at + 1 == arguments.size();
-    if (argument == "-" && (at == 0 || last)) {
+    if (!options.AwaitsSecret()) {
+      line.show_version = argument == "-v" || argument == "--version";
+      line.show_help = argument == "-h" || argument == "--help";
+      if (line.show_version || line.show_help) return line;
+    }
+    if (at == 0 && !argument.starts_with('-')) {
+      line.conf_path = argument;
+    } else if (argument == "-" && (at == 0 || last)) {
       line.read_stdin = true;
-      continue;
-    }
-    if (value_is_due || !argument.starts_with("--")) {
-      line.options += QuoteArgument(argument) + ' ';
-      value_is_due = false;
-      continue;
-    }
-    if (!line.options.empty()) line.options += '\n';
-    line.options += argument.substr(2);
-    line.options += ' ';
-    value_is_due = NamesOnly(argument);
-    // `--save --port 1` and a last `--save` mean an empty value.
-    const bool no_value_follows = last || arguments[at + 1].starts_with("--");
-    if (value_is_due && no_value_follows && EqualIgnoringCase(TrimLine(argument), "--save")) {
-      line.options += "\"\"";
-      value_is_due = false;
+    } else {
+      options.Add(argument, !last && !arguments[at + 1].starts_with("--"));
     }
   }
+  line.options = std::move(options).Finish();
   return line;
 }
 
@@ -320,6 +422,11 @@ std::string ConfError::Line() const {
 }
 
 std::string ConfError::Block(std::string_view product) const {
+  if (source == kCommandLine) {
+    return fmt::format(
+        "{} cannot use the option '{}{}': {}\nRun it with --help to see the common parameters.\n",
+        product, text.starts_with('-') ? "" : "--", text, reason);
+  }
   std::string block = fmt::format("\n*** FATAL CONFIG FILE ERROR ({}) ***\n", product);
   if (!source.empty()) {
     block += fmt::format("Reading the configuration file, at line {}\n>>> '{}'\n", line, text);
@@ -380,7 +487,8 @@ std::expected<void, ConfError> LoadConfiguration(Config& config, FileSystem& fil
     if (!text) return std::unexpected(ConfError{"", 0, "", NoText(kSource)});
     if (auto loaded = LoadWith(kOverrides, config, files, *text, kSource); !loaded) return loaded;
   }
-  return LoadWith(kOverrides, config, files, line.options, "command line");
+  return LoadWith({.replaces_users = true, .is_command_line = true}, config, files, line.options,
+                  kCommandLine);
 }
 
 }  // namespace holdfast::config

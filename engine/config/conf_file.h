@@ -16,7 +16,7 @@
 
 namespace holdfast::config {
 
-// What main()'s arguments ask for: [conf file] [-] [--name value...]...
+// What main()'s arguments ask for: [conf file] [-] [--name value... | --name=value]...
 struct CommandLine {
   bool show_version = false;  // -v, --version
   bool show_help = false;     // -h, --help
@@ -36,7 +36,8 @@ struct ConfError {
 
   // "redis.conf:12: 'port abc': argument couldn't be parsed into an integer"
   std::string Line() const;
-  // Redis's block of lines for standard error, with `product` as in "Holdfast 0.1.0".
+  // Redis's block of lines for standard error, with `product` as in "Holdfast 0.1.0". An error
+  // in an option gets a shorter text, which does not speak of a file.
   std::string Block(std::string_view product) const;
 };
 

@@ -112,6 +112,20 @@ std::optional<std::vector<std::string>> SplitArguments(std::string_view line) {
   }
 }
 
+size_t FindEqualsSign(std::string_view line) {
+  const size_t end = line.find_first_of("= \t\n\v\f\r\"'");
+  const bool found = end != std::string_view::npos && end > 0 && line[end] == '=';
+  return found ? end : std::string_view::npos;
+}
+
+std::optional<std::vector<std::string>> SplitConfLine(std::string_view line) {
+  const size_t equals = FindEqualsSign(line);
+  if (equals == std::string_view::npos) return SplitArguments(line);
+  std::string spaced(line);
+  spaced[equals] = ' ';
+  return SplitArguments(spaced);
+}
+
 std::string QuoteArgument(std::string_view text) {
   std::string quoted = "\"";
   for (const char c : text) {

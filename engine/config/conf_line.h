@@ -13,6 +13,12 @@ namespace holdfast::config {
 // followed by white space or the end. nullopt: quotes do not balance.
 std::optional<std::vector<std::string>> SplitArguments(std::string_view line);
 
+// Splits a line of a conf file like SplitArguments, and reads "name=value" as "name value".
+std::optional<std::vector<std::string>> SplitConfLine(std::string_view line);
+
+// The offset of the '=' in "name=value", or npos if the first word does not have that form.
+size_t FindEqualsSign(std::string_view line);
+
 // In double quotes, so that SplitArguments gives it back.
 std::string QuoteArgument(std::string_view text);
 

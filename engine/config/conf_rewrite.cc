@@ -97,7 +97,7 @@ class ConfLines {
     if (line.starts_with(kByteOrderMark)) line = TrimLine(line.substr(kByteOrderMark.size()));
     if (line == kSignature) signature_seen_ = true;
     if (!line.empty() && line[0] != '#') {
-      const auto words = SplitArguments(line);
+      const auto words = SplitConfLine(line);
       if (!words) {  // written by hand since the start, and wrong: keep it, but out of the way
         lines_.push_back("# ??? " + std::string(line));
         return;

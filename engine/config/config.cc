@@ -297,11 +297,16 @@ std::expected<void, std::string> Config::SetAtStart(std::string_view name,
                                                     std::span<const std::string> words) {
   const std::lock_guard turn(set_mutex_);
   const auto row = FindRow(name);
-  if (!row) return std::unexpected(fmt::format("unknown parameter '{}'", name));
+  if (!row) {
+    const std::string_view meant = SuggestName(name);
+    return std::unexpected(
+        fmt::format("unknown parameter '{}'{}", name,
+                    FindRow(meant) ? fmt::format("; did you mean '{}'?", meant) : ""));
+  }
   // The first `save` replaces the default, the others add to it.
   const bool append = row->index == kSaveRow && set_[row->index];
   auto value = ParseValue(kRows[row->index], words, ValueAt(row->index), append);
-  if (!value) return std::unexpected(std::move(value).error());
+  if (!value) return std::unexpected(value.error() + MemoryAdvice(kRows[row->index], words));
   set_[row->index] = true;
   Store(row->index, *value);
   return {};

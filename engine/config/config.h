@@ -76,6 +76,7 @@ struct Directives {
   std::vector<std::vector<std::string>> users;    // user: the name, then rules
   std::vector<std::vector<std::string>> modules;  // loadmodule: the path, then arguments
   std::vector<std::string> without_effect;        // names of parameters that came after Redis 7.2
+  std::vector<std::string> user_places;           // where each of `users` stands: "redis.conf:12"
 };
 
 // As seen from the directory that the process is in, without . and ..

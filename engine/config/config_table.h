@@ -24,6 +24,9 @@ struct RowMatch {
 // By name or alias, in any case. A linear search: CONFIG is rare.
 std::optional<RowMatch> FindRow(std::string_view name);
 
+// The parameter or directive that an unknown name probably stands for, or an empty text.
+std::string_view SuggestName(std::string_view unknown);
+
 consteval uint16_t RowIndex(std::string_view name) {
   for (size_t i = 0; i < kRowCount; ++i) {
     if (kRows[i].name == name) return static_cast<uint16_t>(i);

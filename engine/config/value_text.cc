@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <ranges>
 
 #include "engine/config/config_table.h"
 #include "engine/config/list_rules.h"
@@ -207,6 +208,40 @@ Parsed ParseOne(const ConfigRow& row, const std::string& word) {
   HF_CHECK(false);  // the kinds of several words are parsed by the caller
 }
 
+constexpr std::string_view kDecimalDigits = "0123456789";
+
+struct MemoryUnit {
+  std::string_view name;
+  uint64_t bytes;
+  bool needs_digits = false;  // Redis reads one of its own units without a number as 0
+};
+constexpr MemoryUnit kMemoryUnits[] = {{"", 1},
+                                       {"b", 1},
+                                       {"k", 1000},
+                                       {"kb", uint64_t{1} << 10},
+                                       {"kib", uint64_t{1} << 10, true},
+                                       {"m", 1'000'000},
+                                       {"mb", uint64_t{1} << 20},
+                                       {"mib", uint64_t{1} << 20, true},
+                                       {"g", 1'000'000'000},
+                                       {"gb", uint64_t{1} << 30},
+                                       {"gib", uint64_t{1} << 30, true}};
+
+// Removes the digits at the start of `text` and returns them.
+std::string_view TakeDigits(std::string_view& text) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of(kDecimalDigits));
+  text.remove_prefix(digits.size());
+  return digits;
+}
+
+// 0.DIGITS times `unit`, rounded down. It is exact for any number of digits.
+uint64_t FractionOf(std::string_view digits, uint64_t unit) {
+  uint64_t bytes = 0;
+  for (const char digit : std::views::reverse(digits))
+    bytes = (bytes + static_cast<uint64_t>(digit - '0') * unit) / 10;
+  return bytes;
+}
+
 }  // namespace
 
 Value DefaultValue(const ConfigRow& row) {
@@ -254,32 +289,38 @@ std::string ValueText(const ConfigRow& row, const Value& value) {
 }
 
 std::optional<uint64_t> ParseMemory(std::string_view text) {
-  struct Unit {
-    std::string_view name;
-    uint64_t bytes;
-  };
-  static constexpr Unit kUnits[] = {{"", 1},
-                                    {"b", 1},
-                                    {"k", 1000},
-                                    {"kb", 1024},
-                                    {"m", 1000 * 1000},
-                                    {"mb", 1024 * 1024},
-                                    {"g", 1000 * 1000 * 1000},
-                                    {"gb", 1024 * 1024 * 1024}};
   constexpr size_t kDigitsLimit = 128;
-  text = text.substr(0, text.find('\0'));  // Redis reads a C string
-  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  if (digits >= kDigitsLimit) return std::nullopt;
-  const auto unit = std::ranges::find_if(kUnits, [&](const Unit& known) {
-    return EqualIgnoringCase(known.name, text.substr(digits));
-  });
-  if (unit == std::end(kUnits)) return std::nullopt;
+  text = UntilNul(text);  // Redis reads a C string
+  const std::string_view whole = TakeDigits(text);
+  const bool has_point = text.starts_with('.');
+  if (has_point) text.remove_prefix(1);
+  const std::string_view fraction = TakeDigits(text);
+  const auto* unit = std::ranges::find_if(
+      kMemoryUnits, [&](const MemoryUnit& known) { return EqualIgnoringCase(known.name, text); });
+  if (unit == std::end(kMemoryUnits) || whole.size() >= kDigitsLimit) return std::nullopt;
+  if (whole.empty() && (has_point || unit->needs_digits)) return std::nullopt;
+  if (has_point && (fraction.empty() || unit->bytes == 1)) return std::nullopt;
   uint64_t number = 0;  // no digits at all is 0, as in Redis
-  if (std::from_chars(text.data(), text.data() + digits, number).ec ==
+  if (std::from_chars(whole.data(), whole.data() + whole.size(), number).ec ==
       std::errc::result_out_of_range) {
     return UINT64_MAX;
   }
-  return CheckedMul(number, unit->bytes).value_or(UINT64_MAX);
+  const uint64_t part = FractionOf(fraction, unit->bytes);
+  // A size must not be rounded down to 0, which often means that there is no limit.
+  if (number == 0 && part == 0 && fraction.find_first_not_of('0') != std::string_view::npos)
+    return std::nullopt;
+  const uint64_t bytes = CheckedMul(number, unit->bytes).value_or(UINT64_MAX);
+  return bytes + std::min(part, UINT64_MAX - bytes);
+}
+
+std::string MemoryAdvice(const ConfigRow& row, std::span<const std::string> words) {
+  const bool takes_percent = row.kind == ConfigKind::kMemoryOrPercent;
+  if (row.kind != ConfigKind::kMemory && !takes_percent) return {};
+  if (words.size() != 1 || ParseMemory(words[0])) return {};
+  const bool is_percent = words[0].ends_with('%');
+  if (is_percent && takes_percent) return "; write a whole percentage from 0% to 100%";
+  return fmt::format("; {}write a number of bytes, or a size such as 100kb, 1536mb, 1.5gb or 1GiB",
+                     is_percent ? "this parameter takes no percentage, so " : "");
 }
 
 std::string MemoryText(uint64_t bytes) {

@@ -33,8 +33,12 @@ std::expected<Value, std::string> ParseValue(const ConfigRow& row,
 // As CONFIG GET shows it.
 std::string ValueText(const ConfigRow& row, const Value& value);
 
-// "64mb" -> 67108864. nullopt if it is not a memory value; a sum over 2^64 saturates.
+// "64mb" -> 67108864. nullopt if it is not a memory value; a sum over 2^64 saturates. Besides
+// Redis's forms it accepts "1.5gb", rounded down to whole bytes, and "1GiB".
 std::optional<uint64_t> ParseMemory(std::string_view text);
+// If the row takes a size and `words` is none, returns "; " and the forms that work. The replies of
+// CONFIG SET do without it, because they are Redis's.
+std::string MemoryAdvice(const ConfigRow& row, std::span<const std::string> words);
 // 67108864 -> "64mb": the largest unit that divides it.
 std::string MemoryText(uint64_t bytes);
 

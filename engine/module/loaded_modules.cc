@@ -99,9 +99,13 @@ Status LoadedModules::Begin(hf_module& module) {
 }
 
 // What is closed may stay in memory (an object with unique symbols, as C++ makes them, or one that
-// others use): to open it again finds that, whatever the file has become.
+// others use): to open it again finds that, whatever the file has become. The loader finds it under
+// every path by which it was ever opened, so the time of its file is kept by object, not by path.
 Result<std::shared_ptr<void>> LoadedModules::OpenObject(const std::string& path) {
-  if (!MayExecute(path)) return Wrong("It does not have execute permissions.");
+  if (!MayExecute(path)) {
+    return Wrong(
+        "It does not have execute permissions. If it is a Lua module, its name must end in .lua.");
+  }
   constexpr int kHow = RTLD_NOW | RTLD_LOCAL;
   std::shared_ptr<void> object = Opened(::dlopen(path.c_str(), kHow | RTLD_NOLOAD));
   std::error_code failed;
@@ -109,9 +113,8 @@ Result<std::shared_ptr<void>> LoadedModules::OpenObject(const std::string& path)
   if (object == nullptr) {
     object = Opened(::dlopen(path.c_str(), kHow));
     if (object == nullptr) return Wrong(::dlerror());
-    written_[path] = written;
-  } else if (const auto known = written_.find(path);
-             known != written_.end() && known->second != written) {
+    written_[object.get()] = written;
+  } else if (written_.try_emplace(object.get(), written).first->second != written) {
     return Wrong(
         "the file has changed, but its previous code is still in memory; restart the server to "
         "load it");
@@ -154,7 +157,7 @@ void LoadedModules::CountBytes() {
 
 Status LoadedModules::Load(const ModuleRequest& request, bool by_client) {
   const std::string path = HF_TRY(PathFor(request.path, by_client));
-  const bool is_lua = path.ends_with(".lua");
+  const bool is_lua = InLowerCase(path).ends_with(".lua");
   std::shared_ptr<void> object;
   if (!is_lua) object = HF_TRY(OpenObject(path));
   auto module = std::make_unique<hf_module>(hf_module{

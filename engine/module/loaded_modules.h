@@ -40,8 +40,8 @@ class LoadedModules final : public commands::Modules {
   Status MayBeCalled(std::string_view name) const;
 
   Execution& execution_;
-  // Shared objects by path: of when the file was that was opened first.
-  std::map<std::string, std::filesystem::file_time_type> written_;
+  // For each handle of dlopen, the modification time of the file from which the object was loaded.
+  std::map<const void*, std::filesystem::file_time_type> written_;
   mutable std::mutex mutex_;  // guards the next
   std::vector<std::unique_ptr<hf_module>> modules_;
 };

@@ -51,6 +51,10 @@ Status LuaModule::Load(const std::string& path, script::Host& host) {
   std::string code = HF_TRY(Contents(path));
   // As editors save it. What is no text in Unicode is code all the same.
   code = config::PlainText(code).value_or(code);
+  if (!code.starts_with("#!")) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "line 1: a Lua module must begin with '#!lua name=NAME'");
+  }
   const auto loaded = machine_.Load(code, false, host);
   if (!loaded) return MakeError(ErrorCode::kInvalidArgument, loaded.error());
   name_ = *loaded;

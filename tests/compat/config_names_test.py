@@ -72,7 +72,9 @@ INTEGER_VALUES = ["", "x", "0", "1", "2", "-1", "-2", "007", "+5", " 5", "5 ", "
                   "-2147483648", "-2147483649", "4294967295", "4294967296", "99999999999999999",
                   "9223372036854775807", "-7777777777777", "99999999999999999999999"]
 MEMORY_VALUES = ["1k", "1KB", "1Mb", "1g", "5b", "5B", "1 kb", "1.5gb", "5%", "101%", "-1%", "%",
-                 "5%%", "1tb", "kb"]
+                 "5%%", "1tb", "kb", "1GiB", "1.5", "1.gb", ".5gb", "gib"]
+# Only Holdfast takes these as sizes. It must answer as Redis does to the other spelling.
+SIZE_FOR_REDIS = {"1.5gb": "1536mb", "1GiB": "1gb"}
 WORD_VALUES = ["yes", "no", "YES", "true", "on", "default", "a/b", "a b", "{title}", "{", "local"]
 LIST_VALUES = {
     "save": ["", "100 1", "100 1 200", "100 1 200 2", "100 -1", "0 1", "a b", "  300   1  ",
@@ -202,6 +204,8 @@ def compare_set(found, ours, redis, names):
             answers = []
             for client in (ours, redis):
                 reply = client.command("CONFIG", "SET", name, value)
+                if client is redis and value in SIZE_FOR_REDIS and "must be a memory" in str(reply):
+                    reply = client.command("CONFIG", "SET", name, SIZE_FOR_REDIS[value])
                 shown = pairs(client.must("CONFIG", "GET", name))[name]
                 answers.append((str(reply).replace(OUR_POLICY, ""),
                                 shown if str(reply) == "OK" else None))
@@ -236,6 +240,15 @@ def last_line_of_failure(binary, folder, conf):
         server.stop()
 
 
+def reason_in(line):
+    """The reason in Redis's words. Ours may add advice after a semicolon, and it tells an unknown
+    name from a directive with a wrong number of arguments."""
+    reason = line.replace(OUR_POLICY, "").split(": ")[-1]
+    if reason.startswith(("unknown parameter", "wrong number of arguments; write")):
+        return "Bad directive or wrong number of arguments"
+    return reason.split("; ")[0]
+
+
 def started_value(server, conf):
     name = conf.split("\n")[-1].split(" ")[0].strip("\"'") or "none"
     try:
@@ -245,8 +258,7 @@ def started_value(server, conf):
         for number, line in enumerate(lines):
             if "FATAL CONFIG FILE ERROR" in line:
                 quoted = [text for text in lines[number:] if text.startswith(">>> ")]
-                return ("refused", quoted[0] if quoted else "",
-                        lines[-1].replace(OUR_POLICY, "").split(": ")[-1])
+                return ("refused", quoted[0] if quoted else "", reason_in(lines[-1]))
         return ("refused", "", "\n".join(lines))
     with server.connect() as client:
         if name in SET_BY_TEST:

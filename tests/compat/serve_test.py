@@ -44,7 +44,8 @@ def case_dir(folder):
     put(folder + "/more.conf", b"dir /srv\n")
     for name, form in FORMS.items():
         expect("%s: none is named" % name, gives_dir(TEXT % "appendonly yes", form))
-        for line in ("dir /srv", 'DIR "/srv"', "include more.conf"):
+        for line in ("dir /srv", 'DIR "/srv"', "include more.conf", "dir=/srv",
+                     "include=more.conf"):
             expect("%s: %s" % (name, line), not gives_dir(TEXT % line, form))
         expect("%s: the first line" % name, not gives_dir("dir /srv\n", form))
 

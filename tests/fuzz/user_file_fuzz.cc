@@ -2,7 +2,7 @@
 // refused with a reason, and then all users are as before. What loaded is saved, and loads back to
 // the same users. Files under test: engine/acl/record_rules.cc engine/acl/selector.cc
 // engine/acl/user.cc engine/acl/user_lines.cc engine/acl/user_records.cc
-// engine/acl/yaml_document.cc
+// engine/acl/yaml_document.cc engine/acl/json_document.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>

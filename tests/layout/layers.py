@@ -279,6 +279,7 @@ THIRD_PARTY = (
     ),
     ThirdParty("OpenSSL libssl", r"openssl/(?!evp|rand).*", ("server/tls",), True),
     ThirdParty("libyaml", r"yaml\.h", ("engine/acl",), True),
+    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("engine/acl",), True),
     ThirdParty("Lua", r"lua5\.1/.*", ("engine/script", "engine/script/libraries"), True),
     ThirdParty("RocksDB", r"rocksdb/.*", ("snapshot",)),
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),

@@ -111,12 +111,15 @@ Status TakeOwnOptions(const VerbSyntax& syntax, std::vector<std::string_view>& r
         "'recover' can lose acknowledged writes and separates the node from all other members for "
         "good, so it needs --force-single");
   }
-  const auto node = std::ranges::find(rest, "--node");
+  constexpr std::string_view kJoined = "--node=";
+  const auto node = std::ranges::find_if(
+      rest, [&](std::string_view word) { return word == "--node" || word.starts_with(kJoined); });
   if (node == rest.end()) return {};
   if (!syntax.talks_to_node) return UsageError(fmt::format("'{}' takes no --node", syntax.name));
-  if (node + 1 == rest.end()) return UsageError("--node needs HOST:PORT");
-  command.address = HF_TRY(ParsePeerAddress(node[1]));
-  rest.erase(node, node + 2);
+  const bool is_joined = node->starts_with(kJoined);
+  if (!is_joined && node + 1 == rest.end()) return UsageError("--node needs HOST:PORT");
+  command.address = HF_TRY(ParsePeerAddress(is_joined ? node->substr(kJoined.size()) : node[1]));
+  rest.erase(node, node + (is_joined ? 1 : 2));
   return {};
 }
 

@@ -204,10 +204,12 @@ TEST_F(FileLimitsTest, NestingIsLimited) {
   const size_t most = YamlDocument::kMostLevels;
   EXPECT_TRUE(YamlDocument::Parse(Repeated("[", most) + Repeated("]", most)));
   EXPECT_FALSE(YamlDocument::Parse(Repeated("[", most + 1) + Repeated("]", most + 1)));
-  for (const char* level : {"[", "{", "{\"a\": ", "[\n", "- ", "? ", "[{a: "}) {
-    for (const char* path : {"/u.yaml", "/u.json"})
-      EXPECT_THAT(StartWith(Repeated(level, 100'000), path), HasSubstr("nested more than 16"));
-  }
+  for (const char* level : {"[", "{", "{\"a\": ", "[\n", "- ", "? ", "[{a: "})
+    EXPECT_THAT(StartWith(Repeated(level, 100'000)), HasSubstr("nested more than 16"));
+  for (const char* level : {"[", "{\"a\": ", "[\n", "- "})
+    EXPECT_THAT(StartWith(Repeated(level, 100'000), "/u.json"), HasSubstr("nested more than 16"));
+  for (const char* level : {"{", "? ", "[{a: "})
+    EXPECT_THAT(StartWith(Repeated(level, 100'000), "/u.json"), HasSubstr("line 1: invalid JSON"));
 }
 
 TEST_F(FileLimitsTest, TagsAreRefusedWhereverTheyStand) {

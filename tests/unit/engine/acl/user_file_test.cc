@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "engine/acl/conf_users.h"
+#include "engine/acl/user_records.h"
 #include "engine/config/conf_file.h"
 #include "tests/sim/simulated_file_system.h"
 
@@ -93,7 +94,8 @@ TEST_F(UserFileTest, APasswordBesideAnOpenDefaultUserCounts) {
 TEST_F(UserFileTest, WhatCannotBeKeptStopsTheStart) {
   Configure("user alice on >pw +nosuch");
   const std::string error = Start();
-  EXPECT_THAT(error, HasSubstr("'+nosuch' for the user named 'alice': Unknown command"));
+  EXPECT_THAT(error, StartsWith("t:1: Error loading ACL rule '+nosuch' for the user named 'alice': "
+                                "Unknown command"));
   Configure("aclfile /users.acl");
   EXPECT_THAT(Start(), HasSubstr("use only one of the two"));
 }
@@ -112,10 +114,29 @@ TEST_F(UserFileTest, RedissFileIsReadWholeOrNotAtAll) {
       "'users.acl:2: username 'a\tb' contains invalid characters. "
       "users.acl:3: Error in applying operation '+no': Unknown command or category name in "
       "ACL. users.acl:3: Error in applying operation '+nor': Unknown command or category name "
-      "in ACL. WARNING: Duplicate user 'bob' found on line 4. users.acl:5: Syntax error. "
+      "in ACL. WARNING: Duplicate user 'bob' found on line 4. users.acl:5: Error in applying "
+      "operation 'foo': Syntax error; a key pattern begins with ~, a channel with &, a command "
+      "with + or -, and a password with >. "
       "users.acl:6: Unmatched parenthesis in selector definition.WARNING: ACL errors "
       "detected, no change to the previously active ACL rules was performed");
   EXPECT_NE(Rules("alice"), "none");
+}
+
+TEST_F(UserFileTest, CommentsInAnAclFileAreSkipped) {
+  EXPECT_EQ(RulesOfFile("# users\n  #user alice\nuser alice on ~a#b +get\t# +set (", "/u.acl"),
+            "on sanitize-payload ~a#b resetchannels -@all +get");
+  EXPECT_THAT(RulesOfFile("user alice on #note", "/u.acl"), HasSubstr("not as a comment"));
+  EXPECT_THAT(RulesOfFile("user alice on # " + std::string(64, 'a'), "/u.acl"),
+              HasSubstr("/u.acl:1: Error in applying operation '#'"));
+}
+
+TEST_F(UserFileTest, ErrorsInRulesShowNoPasswords) {
+  for (const char* line : {"user alice on\t>sesame", "user alice\t>sesame", "user alice <sesame",
+                           "user alice #sesame", "user alice on\u00A0>sesame"}) {
+    const std::string error = RulesOfFile(line, "/u.acl");
+    EXPECT_THAT(error, HasSubstr("(redacted)"));
+    EXPECT_THAT(error, testing::Not(HasSubstr("sesame")));
+  }
 }
 
 // Such a password would let nobody in, and look right.
@@ -332,7 +353,64 @@ TEST_F(UserFileTest, PairsOfEscapesInJson) {
                   "/u.json"),
       HasSubstr(" ~\U0001f600 ~\u00e9 ~\\ud83d\\ude00 "));
   EXPECT_EQ(RulesOfFile("[{\"Username\": \"alice\",\n\"Rules\": \"~\\ud83d\"}]", "/u.json"),
-            "/u.json: line 2: found invalid Unicode character escape code");
+            "/u.json: line 2: invalid JSON: invalid string: surrogate U+D800..U+DBFF must be "
+            "followed by U+DC00..U+DFFF");
+}
+
+TEST_F(UserFileTest, JsonIsReadAsJson) {
+  const std::string text =
+      "\t[{\"Username\"\n: \"alice\", \"Enabled\": true,\n"
+      "\"Passwords\": [\"x\xc2\x85y\", \"a\u2028b\", \"\\/\", 1.50, -0,1e3]}]\n\t\n";
+  ASSERT_THAT(RulesOfFile(text, "/u.json"), StartsWith("on "));
+  for (const char* password : {"x\xc2\x85y", "a\u2028b", "/", "1.50", "-0", "1e3"})
+    EXPECT_TRUE(users_.Find("alice")->Accepts(password)) << password;
+}
+
+TEST_F(UserFileTest, ErrorsInJsonNameLineAndCause) {
+  const std::pair<std::string, std::string> cases[] = {
+      {"// users\n[\n{\"Name\": \"a\"}]", "1: invalid JSON: JSON has no comments"},
+      {"[\n{\"Name\": \"a\"}\n{\"Name\": \"b\"}]", "3: invalid JSON: unexpected '{'; expected ']'"},
+      {"[\n{\"Name\": \"secret\xfc\"}]",
+       "2: invalid JSON: a string is not UTF-8; save the file as UTF-8"},
+      {"[\n{\"Name\": \"secret", "2: invalid JSON: invalid string: missing closing quote"},
+      {std::string("[]\n\0[]", 6), "2: invalid JSON: the line contains a NUL character"},
+      {"[{\"Name\": \"a\",\n\"Enabled\": 1\n}]", "2: Enabled must be true or false"},
+      {"[{\"Name\": \"a\",\n\n\"Name\": \"b\"}]", "3: the field 'Name' is given twice"},
+      {"[\n{\"Name\": null}]", "2: Username has no value"},
+      {"7", "1: a list of users is expected"},
+  };
+  for (const auto& [text, error] : cases)
+    EXPECT_EQ(RulesOfFile(text, "/u.json"), "/u.json: line " + error) << text;
+}
+
+TEST_F(UserFileTest, RecordsThatGiveUnexpectedPermissionsGetAWarning) {
+  const auto warnings_of = [this](const std::string& text, LoadMode mode = LoadMode::kAll) {
+    std::vector<std::string> warnings;
+    EXPECT_TRUE(ParseUserRecords(table_, text, "u.yaml", mode, warnings)) << text;
+    return warnings;
+  };
+  const std::pair<std::string, std::string> surprising[] = {
+      {"", "may run every command on every key"},
+      {"IncludedReadKeys: [a]", "may write and delete every key"},
+      {"IncludedWriteKeys: [a]", "may read every key"},
+      {"IncludedCategories: [read]", "gets no command"},
+      {"IncludedCategories: ['@read', write]", "gets no command"},
+      {"IncludedReadKeys: ['~a'], IncludedWriteKeys: []", "has the pattern '~a'"},
+      {"NoKeys: yes, IncludedPubSubChannels: ['&a']", "has the pattern '&a'"}};
+  for (const auto& [fields, warning] : surprising) {
+    EXPECT_THAT(warnings_of("\n- {Name: r, " + fields + "}"),
+                testing::ElementsAre(StartsWith("u.yaml: line 2: user 'r' " + warning)));
+  }
+  for (const std::string fields :
+       {"Rules: +@all", "IncludedCategories: ['@all']", "IncludedCategories: [read, string, fast]",
+        "IncludedCategories: []", "IncludedReadKeys: [a], IncludedWriteKeys: []",
+        "IncludedReadKeys: [a], ExcludedCategories: [write, dangerous]"})
+    EXPECT_THAT(warnings_of("- {Name: r, " + fields + "}"), testing::IsEmpty()) << fields;
+  EXPECT_THAT(warnings_of("- {Name: r, IncludedReadKeys: [a]}", LoadMode::kMerge),
+              testing::IsEmpty());
+  std::string many;
+  for (int i = 0; i < 100; ++i) many += "- Name: u" + std::to_string(i) + '\n';
+  EXPECT_EQ(warnings_of(many).size(), 21u);
 }
 
 // Of categories a command needs all of its own, as it did there: no file allows more here.
@@ -412,10 +490,17 @@ TEST_F(UserFileTest, PasswordsAndNamesSaySomething) {
   for (const auto& [text, error] : passwords)
     EXPECT_EQ(RulesOfRecord("  Passwords:" + std::string(text)), "/u.yaml: line " + error) << text;
   EXPECT_EQ(RulesOfRecord("  IncludedReadKeys:\n    - #a\n"), "/u.yaml: line 4: " + nothing);
-  for (const char* name : {"", " null", " ~", " ''", " 'a b'", " [a]"}) {
+  const std::pair<const char*, std::string> names[] = {{"", "has no value"},
+                                                       {" null", "has no value"},
+                                                       {" ~", "has no value"},
+                                                       {" ''", "has no value"},
+                                                       {" 'a b'", "must not contain spaces"},
+                                                       {" [a]", "must be a string"}};
+  for (const auto& [name, error] : names) {
     EXPECT_EQ(RulesOfFile("- Enabled: true\n  Username:" + std::string(name) + "\n"),
-              "/u.yaml: line 2: a user needs a name without spaces");
+              "/u.yaml: line 2: Username " + error);
   }
+  EXPECT_EQ(RulesOfFile("- Enabled: true\n"), "/u.yaml: line 1: the field Username is missing");
   EXPECT_THAT(RulesOfRecord("  Passwords: ['null']\n"), StartsWith("on sanitize-payload #"));
   EXPECT_TRUE(users_.Find("alice")->Accepts("null"));
 }
@@ -423,7 +508,8 @@ TEST_F(UserFileTest, PasswordsAndNamesSaySomething) {
 TEST_F(UserFileTest, WrongRecordsAreNamed) {
   const std::pair<const char*, const char*> cases[] = {
       {"  Nonsense: 1\n", "/u.yaml: line 3: unknown field 'Nonsense'"},
-      {"  NoKeys: 1\n", "/u.yaml: line 3: the value must be true or false"},
+      {"  NoKeys: 1\n", "/u.yaml: line 3: NoKeys must be true or false"},
+      {"  Password: [a]\n", "/u.yaml: line 3: unknown field 'Password'; did you mean 'Passwords'?"},
       {"  Passwords: pw\n", "/u.yaml: line 3: a list is expected here"},
       {"  Passwords: [{PasswordValue: pw}]\n",
        "/u.yaml: line 3: a password needs a value, and its type must be plaintext or SHA256"},
@@ -443,7 +529,7 @@ TEST_F(UserFileTest, WrongRecordsAreNamed) {
       {"  Passwords: [{PasswordType: plaintext, PasswordValue: a, PasswordValue: b}]\n",
        "/u.yaml: line 3: the field 'PasswordValue' is given twice"},
       {"- Username: alice\n", "/u.yaml: line 3: Duplicate user 'alice' found"},
-      {"---\n- Username: bob\n", "/u.yaml: there is more than one document"},
+      {"---\n- Username: bob\n", "/u.yaml: line 3: there is more than one document"},
       {"  a: [\n", "/u.yaml: line 4: did not find expected node content"},
   };
   for (const auto& [fields, error] : cases) EXPECT_EQ(RulesOfRecord(fields), error) << fields;

@@ -125,6 +125,24 @@ TEST_F(ReplacedModuleTest, IsRefusedWhereTheOldOneCannotLeave) {
   EXPECT_THAT(ErrorOf(path_), HasSubstr("the file has changed"));
 }
 
+TEST_F(ReplacedModuleTest, IsRefusedIfTheOldOneWasFirstLoadedThroughALink) {
+  // The other test's module stays in memory under `path_`, so this one needs names of its own.
+  const std::string file = path_ + ".real";
+  const std::string link = path_ + ".link";
+  Put("staying.so", How::kMoved);
+  std::filesystem::rename(path_, file);
+  std::filesystem::create_symlink(file, link);
+  for (const std::string& name : {link, file}) {
+    EXPECT_EQ(ErrorOf(name), "");
+    EXPECT_TRUE(db().UnloadModule("staying"));
+  }
+  Put("shop.so", How::kMoved);
+  std::filesystem::rename(path_, file);
+  EXPECT_THAT(ErrorOf(file), HasSubstr("the file has changed"));
+  std::filesystem::remove(link);
+  std::filesystem::remove(file);
+}
+
 std::string InFile(std::string_view code) {
   const std::string path =
       testing::TempDir() + "/holdfast-module-" + std::to_string(getpid()) + ".lua";
@@ -134,7 +152,7 @@ std::string InFile(std::string_view code) {
 
 TEST_F(ModulesTest, WhatIsWrongInLuaIsNamed) {
   const std::pair<const char*, const char*> cases[] = {
-      {"", "ERR Missing library metadata"},
+      {"", "line 1: a Lua module must begin with '#!lua name=NAME'"},
       {"#!lua name=a\nredis.register_function('f', function() end)",
        "ERR Error registering functions: ERR user_function:2: Script attempted to access "
        "nonexistent "

@@ -146,7 +146,7 @@ TEST_F(ConfFile, ParametersOfLaterVersionsAreTaken) {
             "OK");
   EXPECT_THAT(Load("preload-file rdb:/restore/dump.rdb"),
               HasSubstr("use 'import' to load initial data"));
-  EXPECT_THAT(Load("hide-user-data-from-log"), HasSubstr("Bad directive"));
+  EXPECT_THAT(Load("hide-user-data-from-log"), HasSubstr("wrong number of arguments"));
 }
 
 TEST_F(ConfFile, SeveralWords) {
@@ -173,9 +173,17 @@ TEST_F(ConfFile, WrongLinesAreNamed) {
       {"timeout 1 2", "wrong number of arguments"},
       {"timeout \"7", "Unbalanced quotes in configuration line"},
       {"loglevel \"verbose\"x", "Unbalanced quotes in configuration line"},
-      {"foo bar", "Bad directive or wrong number of arguments"},
-      {"rename-command", "Bad directive or wrong number of arguments"},
-      {"user", "Bad directive or wrong number of arguments"},
+      {"foo bar", "unknown parameter"},
+      {"maxmemroy 1gb", "unknown parameter; did you mean 'maxmemory'?"},
+      {"maxmemory_policy x", "unknown parameter; did you mean 'maxmemory-policy'?"},
+      {"inlcude a.conf", "unknown parameter; did you mean 'include'?"},
+      {"[server]", "unknown parameter; a configuration file has no sections"},
+      {"; note", "unknown parameter; a comment begins with #"},
+      {"port = 1", "wrong number of arguments; remove the '=' between the name and the value"},
+      {"save 60 1 # often",
+       "Invalid save parameters; a comment must be on a line of its own that begins with #"},
+      {"rename-command", "wrong number of arguments; write 'rename-command NAME NEW-NAME'"},
+      {"user", "wrong number of arguments; write 'user NAME [RULE ...]'"},
       {"foo.bar", "Module config specified without value"},
       {"save \"5 6\" 7 8", "Invalid save parameters"},
       {"appendfilename \"\"", "appendfilename can't be empty"},
@@ -186,7 +194,9 @@ TEST_F(ConfFile, WrongLinesAreNamed) {
       {"unixsocketperm 8", "argument couldn't be parsed as an octal number"},
       {"unixsocketperm 1000", "argument must be between 0 and 777 inclusive"},
       {"io-threads 129", "argument must be between 0 and 128 inclusive"},
-      {"maxmemory 1tb", "argument must be a memory value"}};
+      {"maxmemory 1tb",
+       "argument must be a memory value; write a number of bytes, or a size such as 100kb, 1536mb, "
+       "1.5gb or 1GiB"}};
   for (const auto& [line, why] : wrong) {
     EXPECT_EQ(Load("# one\n" + std::string(line) + "\nport 1\n"),
               "test.conf:2: '" + std::string(line) + "': " + why);
@@ -196,10 +206,9 @@ TEST_F(ConfFile, WrongLinesAreNamed) {
 
 TEST_F(ConfFile, ErrorsShowNoPasswords) {
   const std::pair<const char*, const char*> wrong[] = {
-      {"requirepass my pw", "requirepass"},
-      {"RequirePass \"pw", "requirepass"},
-      {"\"masterauth\" a pw", "masterauth"},
-      {"tls-key-file-pass\tb pw", "tls-key-file-pass"},
+      {"requirepass my pw", "requirepass"},  {"RequirePass \"pw", "requirepass"},
+      {"requirepass=my pw", "requirepass"},  {"requirepas pw", "requirepas"},
+      {"\"masterauth\" a pw", "masterauth"}, {"tls-key-file-pass\tb pw", "tls-key-file-pass"},
       {"user alice on \">pw", "user"}};
   for (const auto& [line, name] : wrong) {
     const std::string error = Load(line);
@@ -244,8 +253,7 @@ TEST_F(ConfFile, Include) {
   EXPECT_EQ(Get("maxclients"), "22");
   EXPECT_EQ(Load("include /etc/d/*.conf\n"), "OK");
   EXPECT_EQ(Get("port"), "6379");
-  EXPECT_EQ(Load("\ninclude /etc/bad.conf"),
-            "/etc/bad.conf:2: 'nosuch 1': Bad directive or wrong number of arguments");
+  EXPECT_EQ(Load("\ninclude /etc/bad.conf"), "/etc/bad.conf:2: 'nosuch 1': unknown parameter");
   EXPECT_THAT(Load("include /etc/missing.conf"), HasSubstr("test.conf:1: "));
   EXPECT_THAT(Load("include /etc/missing.conf"), HasSubstr("/etc/missing.conf"));
   EXPECT_THAT(Load("include /etc/loop.conf"), HasSubstr("nested too deep"));
@@ -279,13 +287,40 @@ TEST_F(ConfFile, CommandLine) {
   EXPECT_EQ(Get("port"), "7");
   EXPECT_EQ(LoadCommandLine({"--timeout", "8", "--save", "60 1", "30 2"}),
             "command line:2: 'save \"60 1\" \"30 2\"': Invalid save parameters");
-  EXPECT_EQ(LoadCommandLine({"--nosuch", "1"}),
-            "command line:1: 'nosuch \"1\"': Bad directive or wrong number of arguments");
+  EXPECT_EQ(LoadCommandLine({"--nosuch", "1"}), "command line:1: 'nosuch \"1\"': unknown option");
   EXPECT_THAT(LoadCommandLine({"/missing.conf"}), HasSubstr("/missing.conf"));
   EXPECT_TRUE(ParseCommandLine(std::vector<std::string_view>{"-v"}).show_version);
   EXPECT_TRUE(ParseCommandLine(std::vector<std::string_view>{"--help"}).show_help);
   EXPECT_TRUE(ParseCommandLine({}).conf_path.empty());
   EXPECT_TRUE(ParseCommandLine(std::vector<std::string_view>{"-"}).read_stdin);
+}
+
+TEST_F(ConfFile, AnEqualsSignMayJoinNameAndValue) {
+  EXPECT_EQ(Load("timeout=5\nsave=60 1\nmasterauth=\"a b\"\nmasteruser =x=y"), "OK");
+  EXPECT_EQ(Get("timeout"), "5");
+  EXPECT_EQ(Get("save"), "60 1");
+  EXPECT_EQ(Get("masterauth"), "a b");
+  EXPECT_EQ(Get("masteruser"), "=x=y");
+  EXPECT_EQ(LoadCommandLine({"--port=7", "--save=", "--requirepass=a=\"b c", "--bind=::1", "-host",
+                             "--masterauth", "--x=y", "--masteruser u=v"}),
+            "OK");
+  EXPECT_EQ(Get("port"), "7");
+  EXPECT_EQ(Get("save"), "");
+  EXPECT_EQ(Get("requirepass"), "a=\"b c");
+  EXPECT_EQ(Get("bind"), "::1 -host");
+  EXPECT_EQ(Get("masterauth"), "--x=y");
+  EXPECT_EQ(Get("masteruser"), "u=v");
+}
+
+TEST_F(ConfFile, HelpIsFoundAnywhereExceptInAPassword) {
+  const auto shows_help = [](const std::vector<std::string_view>& arguments) {
+    return ParseCommandLine(arguments).show_help;
+  };
+  EXPECT_TRUE(shows_help({"--maxmemory", "1gb", "--help"}));
+  EXPECT_TRUE(shows_help({"--maxmemory", "--help"}));
+  EXPECT_TRUE(shows_help({"redis.conf", "-h", "--nosuch"}));
+  EXPECT_TRUE(shows_help({"--requirepass=x", "--help"}));
+  EXPECT_FALSE(shows_help({"--requirepass", "--help"}));
 }
 
 TEST_F(ConfFile, ErrorBlockHasRedisShape) {

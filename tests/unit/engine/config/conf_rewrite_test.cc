@@ -260,7 +260,8 @@ TEST_F(Rewrite, KeepsTheOldFileIfAStartWouldRefuseTheNewOne) {
   disk_.SetContents("/etc/x.conf", "maxmemroy 1gb\n");
   const Status status = RewriteConfFile(config_, disk_);
   ASSERT_FALSE(status);
-  EXPECT_THAT(status.error().message, HasSubstr("/etc/x.conf:1: 'maxmemroy 1gb': Bad directive"));
+  EXPECT_THAT(status.error().message,
+              HasSubstr("/etc/x.conf:1: 'maxmemroy 1gb': unknown parameter"));
   EXPECT_EQ(disk_.Contents("/etc/x.conf"), "maxmemroy 1gb\n");
 }
 

@@ -138,21 +138,34 @@ TEST(Config, Numbers) {
 TEST(Config, Memory) {
   Config config;
   const std::pair<const char*, const char*> good[] = {
-      {"1", "1"},         {"1k", "1000"},
-      {"1KB", "1024"},    {"5b", "5"},
-      {"2mb", "2097152"}, {"1g", "1000000000"},
-      {"007", "7"},       {"", "0"},
-      {"kb", "0"},        {"9223372036854775807", "9223372036854775807"}};
+      {"1", "1"},
+      {"1k", "1000"},
+      {"1KB", "1024"},
+      {"5b", "5"},
+      {"2mb", "2097152"},
+      {"1g", "1000000000"},
+      {"007", "7"},
+      {"", "0"},
+      {"1.5gb", "1610612736"},
+      {"1GiB", "1073741824"},
+      {"0.1k", "100"},
+      {"2.5MiB", "2621440"},
+      {"0.0gb", "0"},
+      {"1.99999999999999999999999kib", "2047"},
+      {"kb", "0"},
+      {"9223372036854775807", "9223372036854775807"}};
   for (const auto& [text, shown] : good) {
     EXPECT_EQ(SetText(config, {{"maxmemory", text}}), "OK") << text;
     EXPECT_EQ(Get(config, "maxmemory"), shown);
   }
-  for (const char* bad : {"1 kb", "+5", "-5", "1.5gb", "0x10", " 5", "1tb"}) {
+  for (const char* bad : {"1 kb", "+5", "-5", "1.5", "1.5b", "1.gb", ".5gb", "1,5gb", "1.2.3gb",
+                          "gib", "0.0001kb", "0x10", " 5", "1tb"}) {
     EXPECT_EQ(SetText(config, {{"maxmemory", bad}}),
               Failed("maxmemory", "argument must be a memory value"));
   }
   // Never wraps round to something small.
-  for (const char* huge : {"18446744073709551616", "9223372036854775808", "99999999999gb"}) {
+  for (const char* huge :
+       {"18446744073709551616", "9223372036854775808", "99999999999gb", "99999999999.5gb"}) {
     EXPECT_EQ(SetText(config, {{"repl-backlog-size", huge}}),
               Failed("repl-backlog-size",
                      "argument must be between 1 and 9223372036854775807 inclusive"));

@@ -36,10 +36,8 @@ std::string LikelyMistake(std::string_view rule, RuleError error) {
   if (error == RuleError::kBadHash && rule.starts_with('#'))
     return "a word that begins with # is read as a hash, not as a comment";
   if (rule.contains('\t')) return "separate rules with spaces, not with tabs";
-  for (size_t at = 0; at < rule.size(); ++at) {
-    const std::string_view slip = config::SlipAt(rule.substr(at), at == 0);
-    if (!slip.empty()) return "the rule contains " + std::string(slip);
-  }
+  if (const std::string_view slip = config::SlipInLine(rule); !slip.empty())
+    return "the rule contains " + std::string(slip);
   if (error != RuleError::kSyntax) return {};
   if (rule.find_first_of("~%&+-(") != 0)
     return "a key pattern begins with ~, a channel with &, a command with + or -, and a password "

@@ -39,6 +39,13 @@ std::string_view WithoutComment(std::string_view line) {
   return line;
 }
 
+// Explains a first word that looks like "user" but is not.
+std::string FirstWordAdvice(std::string_view word) {
+  if (word.starts_with("user\t")) return "; separate words with spaces, not tabs";
+  const std::string_view slip = config::SlipInLine(word);
+  return slip.empty() ? "" : fmt::format("; the line contains {}", slip);
+}
+
 class LineReader {
  public:
   LineReader(const Users& users, std::string_view path) : users_(users), path_(path) {}
@@ -46,10 +53,8 @@ class LineReader {
   void Read(std::string_view line, size_t number) {
     const std::vector<std::string_view> words = SplitAtEach(line, " ");
     if (words[0] != "user" || words.size() < 2) {
-      const bool has_tab = words[0].starts_with("user\t");
-      errors_ +=
-          fmt::format("{}:{} should start with user keyword followed by the username{}. ", path_,
-                      number, has_tab ? "; separate words with spaces, not tabs" : "");
+      errors_ += fmt::format("{}:{} should start with user keyword followed by the username{}. ",
+                             path_, number, FirstWordAdvice(words[0]));
     } else if (HasSpaces(words[1])) {
       errors_ += fmt::format("'{}:{}: username '{}' contains invalid characters. ", path_, number,
                              ShownRule(words[1]));

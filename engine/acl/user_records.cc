@@ -140,7 +140,7 @@ Outcome ReadRules(const Node& node, UserRecord& record) {
 Outcome ReadName(const Node& node, std::string& name) {
   if (node.kind() != Node::Kind::kScalar) return Wrong(node, "Username must be a string");
   if (node.IsNull() || node.text().empty()) return Wrong(node, "Username has no value");
-  if (HasSpaces(node.text())) return Wrong(node, "Username must not contain spaces");
+  if (HasSpaces(node.text())) return Wrong(node, "Username must not contain white space or NUL");
   name = node.text();
   return {};
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/config/plain_text.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
@@ -61,6 +62,11 @@ bool IsJson(std::string_view text) {
 
 size_t LineAt(std::string_view text, size_t offset) {
   return static_cast<size_t>(std::ranges::count(text.substr(0, offset), '\n')) + 1;
+}
+
+std::string_view TextOfLine(std::string_view text, size_t number) {
+  for (; number > 1 && text.contains('\n'); --number) text.remove_prefix(text.find('\n') + 1);
+  return number > 1 ? "" : text.substr(0, text.find('\n'));
 }
 
 // The offset of the first %TAG directive. libyaml compares each directive with all earlier ones
@@ -118,16 +124,24 @@ class Parser {
     const size_t line = parser_.error == YAML_READER_ERROR ? LineAt(text_, parser_.problem_offset)
                                                            : parser_.problem_mark.line + 1;
     return fmt::format("line {}: {}{}", line,
-                       parser_.problem != nullptr ? parser_.problem : "cannot be read", Advice());
+                       parser_.problem != nullptr ? parser_.problem : "cannot be read",
+                       Advice(line));
   }
 
  private:
-  std::string_view Advice() const {
+  std::string Advice(size_t line) const {
     if (parser_.error == YAML_READER_ERROR) return "; save the file as UTF-8 text";
-    if (parser_.error != YAML_SCANNER_ERROR) return {};
-    const char next = CharacterAt(text_, parser_.problem_mark.index);
-    if (next == '\t') return "; indent with spaces, not with tabs";
-    if (next == '@' || next == '%') return "; a value that begins with @ or % needs quotes";
+    if (parser_.error == YAML_SCANNER_ERROR) {
+      const char next = CharacterAt(text_, parser_.problem_mark.index);
+      if (next == '\t') return "; indent with spaces, not with tabs";
+      if (next == '@' || next == '%' || next == '`')
+        return fmt::format("; a value that begins with {} needs quotes", next);
+    }
+    // A no-break space after a colon is noticed only in the next line.
+    for (size_t number = std::max<size_t>(line - 1, 1); number <= line; ++number) {
+      const std::string_view slip = config::SlipInLine(TextOfLine(text_, number));
+      if (!slip.empty()) return fmt::format("; line {} contains {}", number, slip);
+    }
     return {};
   }
 

@@ -113,7 +113,10 @@ std::string ShownLine(std::string_view line) {
 // Names a common mistake among the values of a line that was refused. The result is empty, or it
 // begins with "; ".
 std::string_view ValueAdvice(std::span<const std::string> values, bool is_option) {
+  if (values.empty() || (is_option && values[0].starts_with("--"))) return "; the value is missing";
   if (values.size() < 2) return {};
+  if (!values[1].empty() && LowerCase(values[1][0]) >= 'a' && ParseMemory(values[1]))
+    return "; write a size without a space before its unit";
   const auto begins_comment = [](const std::string& word) {
     return word.starts_with('#') || word.starts_with(';') || word.starts_with("//");
   };
@@ -143,6 +146,8 @@ std::string WhyNoDirective(std::string_view name, bool is_option) {
   if (std::ranges::any_of(kLaterNames, is_named) || std::ranges::any_of(kDeprecated, is_named))
     return "wrong number of arguments";
   const std::string unknown = is_option ? "unknown option" : "unknown parameter";
+  if (const std::string_view slip = SlipInLine(name); !slip.empty())
+    return fmt::format("{}; the name contains {}", unknown, slip);
   const std::string_view bare = WithoutDashes(name);
   if (is_option && (bare == "c" || bare == "conf" || bare == "config"))
     return unknown + "; give the configuration file as the first argument, without an option";
@@ -221,6 +226,10 @@ class Loader {
 
   Outcome ApplyParameter(const ConfigRow& row, const Words& words) {
     const std::span<const std::string> values = std::span(words).subspan(1);
+    // Otherwise the words of a comment would be looked up as host names.
+    const auto is_comment = [](const std::string& word) { return word.starts_with('#'); };
+    if (row.rule == ConfigRule::kBind && std::ranges::any_of(values, is_comment))
+      return std::unexpected("Invalid bind address");
     if (!TakesManyArguments(row.kind)) {
       if (values.size() != 1) return std::unexpected("wrong number of arguments");
       return config_.SetAtStart(row.name, values);

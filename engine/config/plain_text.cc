@@ -93,4 +93,13 @@ std::string_view SlipAt(std::string_view text, bool at_start) {
   return {};
 }
 
+std::string_view SlipInLine(std::string_view line) {
+  for (size_t at = 0; at < line.size(); ++at) {
+    if (line[at] == '\x1B') return "a terminal escape code";
+    const std::string_view slip = SlipAt(line.substr(at), at == 0 || line[at - 1] == ' ');
+    if (!slip.empty()) return slip;
+  }
+  return {};
+}
+
 }  // namespace holdfast::config

@@ -17,4 +17,8 @@ std::optional<std::string> PlainText(std::string_view bytes);
 // o’clock.
 std::string_view SlipAt(std::string_view text, bool at_start);
 
+// For the error about a line that was refused: the name of the first such character in it, or of a
+// terminal's escape code. The result is empty if there is none.
+std::string_view SlipInLine(std::string_view line);
+
 }  // namespace holdfast::config

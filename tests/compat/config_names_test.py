@@ -26,7 +26,7 @@ OURS_ALONE = {
     "tls-extra-cert-files", "tls-extra-ca-certs", "module-directory",
     "cluster-election-timeout-ms", "cluster-leader-wait-ms", "cluster-log-retention",
     "cluster-redirect", "cluster-tls-ca-cert-file", "cluster-tls-cert-file", "cluster-tls-key-file",
-    "max-staleness-ms", "read-consistency",
+    "max-staleness-ms", "read-consistency", "cache-advice", "metrics-port", "metrics-tls",
     # Redis 7.2's.
     "cluster-announce-human-nodename", "locale-collate", "set-max-listpack-entries",
     "set-max-listpack-value",
@@ -189,6 +189,11 @@ def compare_names(found, ours, redis):
     return sorted(theirs_of(redis) - set(NOT_SET))
 
 
+def without_newer_names(error):
+    """Redis 7.0 lacks our policy, and the log level "nothing" that Redis 7.2 has added."""
+    return error.replace(OUR_POLICY, "").replace("warning, nothing", "warning")
+
+
 def theirs_of(redis):
     return set(pairs(redis.must("CONFIG", "GET", "*")))
 
@@ -207,7 +212,7 @@ def compare_set(found, ours, redis, names):
                 if client is redis and value in SIZE_FOR_REDIS and "must be a memory" in str(reply):
                     reply = client.command("CONFIG", "SET", name, SIZE_FOR_REDIS[value])
                 shown = pairs(client.must("CONFIG", "GET", name))[name]
-                answers.append((str(reply).replace(OUR_POLICY, ""),
+                answers.append((without_newer_names(str(reply)),
                                 shown if str(reply) == "OK" else None))
                 if str(reply) == "OK":
                     client.must("CONFIG", "SET", name, original[client])
@@ -240,15 +245,6 @@ def last_line_of_failure(binary, folder, conf):
         server.stop()
 
 
-def reason_in(line):
-    """The reason in Redis's words. Ours may add advice after a semicolon, and it tells an unknown
-    name from a directive with a wrong number of arguments."""
-    reason = line.replace(OUR_POLICY, "").split(": ")[-1]
-    if reason.startswith(("unknown parameter", "wrong number of arguments; write")):
-        return "Bad directive or wrong number of arguments"
-    return reason.split("; ")[0]
-
-
 def started_value(server, conf):
     name = conf.split("\n")[-1].split(" ")[0].strip("\"'") or "none"
     try:
@@ -258,7 +254,8 @@ def started_value(server, conf):
         for number, line in enumerate(lines):
             if "FATAL CONFIG FILE ERROR" in line:
                 quoted = [text for text in lines[number:] if text.startswith(">>> ")]
-                return ("refused", quoted[0] if quoted else "", reason_in(lines[-1]))
+                return ("refused", quoted[0] if quoted else "",
+                        without_newer_names(lines[-1]).split(": ")[-1])
         return ("refused", "", "\n".join(lines))
     with server.connect() as client:
         if name in SET_BY_TEST:
@@ -266,12 +263,22 @@ def started_value(server, conf):
         return ("started", sorted(pairs(client.must("CONFIG", "GET", name)).items()))
 
 
+def in_words_of_redis(outcome):
+    """Our reason for a refusal may add advice after a semicolon. It also tells an unknown name from
+    a directive with a wrong number of arguments."""
+    if outcome[0] != "refused":
+        return outcome
+    if outcome[2].startswith(("unknown parameter", "wrong number of arguments; write '")):
+        return (*outcome[:2], "Bad directive or wrong number of arguments")
+    return (*outcome[:2], outcome[2].split("; ")[0])
+
+
 def compare_conf_lines(found, binary):
     with tempfile.TemporaryDirectory() as folder:
         for conf in CONF_LINES:
             ours, redis = (last_line_of_failure(which, folder, conf)
                            for which in (binary, REDIS_SERVER))
-            found.check("conf file %r" % conf, ours, redis)
+            found.check("conf file %r" % conf, in_words_of_redis(ours), redis)
 
 
 def rewritten(binary):

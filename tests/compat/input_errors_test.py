@@ -82,6 +82,7 @@ def case_wrong_options(binary, folder):
             ("--timeout 1 -maxmemory 1gb", "did you mean '--maxmemory'?"),
             ("--config redis.conf", "as the first argument"),
             ("--timeout 1 redis.conf", "must be the first argument"),
+            ("--daemonize", "the value is missing"),
             ("--maxmemory 1,5gb", "1536mb"),
             ("--max-disk 50%", "takes no percentage")]:
         said = expect_refusal(binary, folder, arguments.split(), cause)
@@ -153,6 +154,9 @@ def case_wrong_users(binary, folder):
     for name, text, *causes in [
             ("u.acl", "\nuser shop on >secret shop:* +@all\n", "u.acl:2: ", "'shop:*'"),
             ("u.acl", "user\tshop\ton\n", "u.acl:1 ", "not tabs"),
+            ("u.acl", "user\u00a0shop on\n", "u.acl:1 ", "no-break space"),
+            ("u.acl", "\x1b[32muser shop on\n", "u.acl:1 ", "escape code"),
+            ("u.yaml", "- Name:\u00a0a\n  Enabled: true\n", "line 1 contains a no-break space"),
             ("u.json", "// The shop\n" + USER_FILES["users.json"], "line 1: ", "no comments"),
             ("u.json", USER_FILES["users.json"].encode("latin-1"), "line 2: ", "UTF-8"),
             ("u.yaml", USER_FILES["users.yaml"].encode("latin-1"), "line 4: ", "UTF-8"),

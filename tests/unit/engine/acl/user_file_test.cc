@@ -490,12 +490,13 @@ TEST_F(UserFileTest, PasswordsAndNamesSaySomething) {
   for (const auto& [text, error] : passwords)
     EXPECT_EQ(RulesOfRecord("  Passwords:" + std::string(text)), "/u.yaml: line " + error) << text;
   EXPECT_EQ(RulesOfRecord("  IncludedReadKeys:\n    - #a\n"), "/u.yaml: line 4: " + nothing);
-  const std::pair<const char*, std::string> names[] = {{"", "has no value"},
-                                                       {" null", "has no value"},
-                                                       {" ~", "has no value"},
-                                                       {" ''", "has no value"},
-                                                       {" 'a b'", "must not contain spaces"},
-                                                       {" [a]", "must be a string"}};
+  const std::pair<const char*, std::string> names[] = {
+      {"", "has no value"},
+      {" null", "has no value"},
+      {" ~", "has no value"},
+      {" ''", "has no value"},
+      {" 'a b'", "must not contain white space or NUL"},
+      {" [a]", "must be a string"}};
   for (const auto& [name, error] : names) {
     EXPECT_EQ(RulesOfFile("- Enabled: true\n  Username:" + std::string(name) + "\n"),
               "/u.yaml: line 2: Username " + error);

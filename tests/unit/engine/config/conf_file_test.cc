@@ -169,7 +169,10 @@ TEST_F(ConfFile, SeveralWords) {
 
 TEST_F(ConfFile, WrongLinesAreNamed) {
   const std::pair<const char*, const char*> wrong[] = {
-      {"timeout", "wrong number of arguments"},
+      {"timeout", "wrong number of arguments; the value is missing"},
+      {"maxmemory 1 GB", "wrong number of arguments; write a size without a space before its unit"},
+      {"bind ::1 # local",
+       "Invalid bind address; a comment must be on a line of its own that begins with #"},
       {"timeout 1 2", "wrong number of arguments"},
       {"timeout \"7", "Unbalanced quotes in configuration line"},
       {"loglevel \"verbose\"x", "Unbalanced quotes in configuration line"},

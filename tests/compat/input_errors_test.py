@@ -105,6 +105,12 @@ def case_accepted_forms(binary, folder):
            lines[0] == "timeout 0" and "maxmemory 512mb" in lines)
 
 
+def case_node_option_with_equals_sign(binary, folder):
+    joined = run(binary, folder, "cluster", "status", "--node=no-port").stderr
+    apart = run(binary, folder, "cluster", "status", "--node", "no-port").stderr
+    expect("%s and %s" % (joined, apart), joined == apart and "no-port" in joined)
+
+
 def case_help(binary, folder):
     """The help appears wherever it is asked for, and the defaults that it shows are true."""
     usage = run(binary, folder, "--help").stdout

@@ -1,4 +1,5 @@
 // MODULE and Db::LoadModule: commands in shared objects (tests/modules, holdfast/module.h).
+#include <dlfcn.h>
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <unistd.h>
@@ -129,13 +130,15 @@ TEST_F(ReplacedModuleTest, IsRefusedIfTheOldOneWasFirstLoadedThroughALink) {
   // The other test's module stays in memory under `path_`, so this one needs names of its own.
   const std::string file = path_ + ".real";
   const std::string link = path_ + ".link";
-  Put("staying.so", How::kMoved);
+  Put("shop.so", How::kMoved);
   std::filesystem::rename(path_, file);
   std::filesystem::create_symlink(file, link);
-  for (const std::string& name : {link, file}) {
-    EXPECT_EQ(ErrorOf(name), "");
-    EXPECT_TRUE(db().UnloadModule("staying"));
-  }
+  EXPECT_EQ(ErrorOf(link), "");
+  // From now on, the object cannot leave the process.
+  EXPECT_NE(::dlopen(link.c_str(), RTLD_NOW | RTLD_NOLOAD | RTLD_NODELETE), nullptr);
+  EXPECT_TRUE(db().UnloadModule("shop"));
+  EXPECT_EQ(ErrorOf(file), "");
+  EXPECT_TRUE(db().UnloadModule("shop"));
   Put("shop.so", How::kMoved);
   std::filesystem::rename(path_, file);
   EXPECT_THAT(ErrorOf(file), HasSubstr("the file has changed"));

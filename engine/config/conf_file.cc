@@ -226,10 +226,6 @@ class Loader {
 
   Outcome ApplyParameter(const ConfigRow& row, const Words& words) {
     const std::span<const std::string> values = std::span(words).subspan(1);
-    // Otherwise the words of a comment would be looked up as host names.
-    const auto is_comment = [](const std::string& word) { return word.starts_with('#'); };
-    if (row.rule == ConfigRule::kBind && std::ranges::any_of(values, is_comment))
-      return std::unexpected("Invalid bind address");
     if (!TakesManyArguments(row.kind)) {
       if (values.size() != 1) return std::unexpected("wrong number of arguments");
       return config_.SetAtStart(row.name, values);

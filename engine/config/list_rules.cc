@@ -142,7 +142,10 @@ bool IsAddress(std::string_view word) {
 ListText ParseBind(Words words) {
   constexpr size_t kMostAddresses = 16;
   if (words.size() > kMostAddresses) return Refuse("Too many bind addresses specified.");
-  if (!std::ranges::all_of(words, IsAddress)) return Refuse("Invalid bind address");
+  // The words of a comment must not be looked up as host names.
+  const auto begins_comment = [](const std::string& word) { return word.starts_with('#'); };
+  if (!std::ranges::all_of(words, IsAddress) || std::ranges::any_of(words, begins_comment))
+    return Refuse("Invalid bind address");
   return Join(words);
 }
 

@@ -26,7 +26,7 @@ OURS_ALONE = {
     "tls-extra-cert-files", "tls-extra-ca-certs", "module-directory",
     "cluster-election-timeout-ms", "cluster-leader-wait-ms", "cluster-log-retention",
     "cluster-redirect", "cluster-tls-ca-cert-file", "cluster-tls-cert-file", "cluster-tls-key-file",
-    "max-staleness-ms", "read-consistency",
+    "max-staleness-ms", "read-consistency", "cache-advice", "metrics-port", "metrics-tls",
     # Redis 7.2's.
     "cluster-announce-human-nodename", "locale-collate", "set-max-listpack-entries",
     "set-max-listpack-value",
@@ -72,7 +72,9 @@ INTEGER_VALUES = ["", "x", "0", "1", "2", "-1", "-2", "007", "+5", " 5", "5 ", "
                   "-2147483648", "-2147483649", "4294967295", "4294967296", "99999999999999999",
                   "9223372036854775807", "-7777777777777", "99999999999999999999999"]
 MEMORY_VALUES = ["1k", "1KB", "1Mb", "1g", "5b", "5B", "1 kb", "1.5gb", "5%", "101%", "-1%", "%",
-                 "5%%", "1tb", "kb"]
+                 "5%%", "1tb", "kb", "1GiB", "1.5", "1.gb", ".5gb", "gib"]
+# Only Holdfast takes these as sizes. It must answer as Redis does to the other spelling.
+SIZE_FOR_REDIS = {"1.5gb": "1536mb", "1GiB": "1gb"}
 WORD_VALUES = ["yes", "no", "YES", "true", "on", "default", "a/b", "a b", "{title}", "{", "local"]
 LIST_VALUES = {
     "save": ["", "100 1", "100 1 200", "100 1 200 2", "100 -1", "0 1", "a b", "  300   1  ",
@@ -207,6 +209,8 @@ def compare_set(found, ours, redis, names):
             answers = []
             for client in (ours, redis):
                 reply = client.command("CONFIG", "SET", name, value)
+                if client is redis and value in SIZE_FOR_REDIS and "must be a memory" in str(reply):
+                    reply = client.command("CONFIG", "SET", name, SIZE_FOR_REDIS[value])
                 shown = pairs(client.must("CONFIG", "GET", name))[name]
                 answers.append((without_newer_names(str(reply)),
                                 shown if str(reply) == "OK" else None))
@@ -259,12 +263,22 @@ def started_value(server, conf):
         return ("started", sorted(pairs(client.must("CONFIG", "GET", name)).items()))
 
 
+def in_words_of_redis(outcome):
+    """Our reason for a refusal may add advice after a semicolon. It also tells an unknown name from
+    a directive with a wrong number of arguments."""
+    if outcome[0] != "refused":
+        return outcome
+    if outcome[2].startswith(("unknown parameter", "wrong number of arguments; write '")):
+        return (*outcome[:2], "Bad directive or wrong number of arguments")
+    return (*outcome[:2], outcome[2].split("; ")[0])
+
+
 def compare_conf_lines(found, binary):
     with tempfile.TemporaryDirectory() as folder:
         for conf in CONF_LINES:
             ours, redis = (last_line_of_failure(which, folder, conf)
                            for which in (binary, REDIS_SERVER))
-            found.check("conf file %r" % conf, ours, redis)
+            found.check("conf file %r" % conf, in_words_of_redis(ours), redis)
 
 
 def rewritten(binary):

@@ -1,4 +1,5 @@
 // MODULE and Db::LoadModule: commands in shared objects (tests/modules, holdfast/module.h).
+#include <dlfcn.h>
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <unistd.h>
@@ -125,6 +126,26 @@ TEST_F(ReplacedModuleTest, IsRefusedWhereTheOldOneCannotLeave) {
   EXPECT_THAT(ErrorOf(path_), HasSubstr("the file has changed"));
 }
 
+TEST_F(ReplacedModuleTest, IsRefusedIfTheOldOneWasFirstLoadedThroughALink) {
+  // The other test's module stays in memory under `path_`, so this one needs names of its own.
+  const std::string file = path_ + ".real";
+  const std::string link = path_ + ".link";
+  Put("shop.so", How::kMoved);
+  std::filesystem::rename(path_, file);
+  std::filesystem::create_symlink(file, link);
+  EXPECT_EQ(ErrorOf(link), "");
+  // From now on, the object cannot leave the process.
+  EXPECT_NE(::dlopen(link.c_str(), RTLD_NOW | RTLD_NOLOAD | RTLD_NODELETE), nullptr);
+  EXPECT_TRUE(db().UnloadModule("shop"));
+  EXPECT_EQ(ErrorOf(file), "");
+  EXPECT_TRUE(db().UnloadModule("shop"));
+  Put("shop.so", How::kMoved);
+  std::filesystem::rename(path_, file);
+  EXPECT_THAT(ErrorOf(file), HasSubstr("the file has changed"));
+  std::filesystem::remove(link);
+  std::filesystem::remove(file);
+}
+
 std::string InFile(std::string_view code) {
   const std::string path =
       testing::TempDir() + "/holdfast-module-" + std::to_string(getpid()) + ".lua";
@@ -134,7 +155,7 @@ std::string InFile(std::string_view code) {
 
 TEST_F(ModulesTest, WhatIsWrongInLuaIsNamed) {
   const std::pair<const char*, const char*> cases[] = {
-      {"", "ERR Missing library metadata"},
+      {"", "line 1: a Lua module must begin with '#!lua name=NAME'"},
       {"#!lua name=a\nredis.register_function('f', function() end)",
        "ERR Error registering functions: ERR user_function:2: Script attempted to access "
        "nonexistent "

@@ -1,6 +1,6 @@
 # holdfast_net serves clients and leaves the process alone. holdfast_process controls the process:
 # signals, resource limits, the OOM score, the pid file and the server's log. holdfast_cluster runs
-# a node of a cluster.
+# a node of a cluster. holdfast_monitor serves `metrics-port`, and only the server links it.
 
 if(NOT HOLDFAST_LISTEN)
   # The shared library exports the same functions in every configuration.
@@ -86,12 +86,29 @@ holdfast_join(PROCESS_SOURCES process)
 add_library(holdfast_process STATIC ${PROCESS_SOURCES})
 target_link_libraries(holdfast_process PUBLIC holdfast holdfast_asio PRIVATE fmt::fmt)
 
+file(GLOB PAGE_FILES CONFIGURE_DEPENDS monitor/page/*)
+list(APPEND PAGE_FILES ${HOLDFAST_DYGRAPHS_DIR}/dygraph.min.js ${HOLDFAST_DYGRAPHS_DIR}/dygraph.min.css)
+set(embed_files ${PROJECT_SOURCE_DIR}/cmake/embed_files.cmake)
+add_custom_command(OUTPUT page_files.cc
+                   COMMAND ${CMAKE_COMMAND} -DOUTPUT=page_files.cc "-DFILES=${PAGE_FILES}" -P ${embed_files}
+                   DEPENDS ${PAGE_FILES} ${embed_files} VERBATIM)
+file(GLOB MONITOR_SOURCES CONFIGURE_DEPENDS monitor/*.cc)
+# Beast brings Boost's own copy of Asio, which must not meet ours in one source.
+list(FILTER MONITOR_SOURCES EXCLUDE REGEX "/http_message\\.cc$")
+holdfast_join(MONITOR_SOURCES monitor)
+add_library(holdfast_monitor STATIC ${MONITOR_SOURCES} monitor/http_message.cc
+                                    ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
+target_include_directories(holdfast_monitor SYSTEM PRIVATE ${HOLDFAST_BOOST_INCLUDE_DIR}
+                                                           ${HOLDFAST_JSON_INCLUDE_DIR})
+target_link_libraries(holdfast_monitor PUBLIC holdfast_net holdfast_process PRIVATE fmt::fmt)
+
 file(GLOB CLUSTER_CLI_SOURCES CONFIGURE_DEPENDS cluster/cli/*.cc)
 list(APPEND CLUSTER_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/node_service.cc)
 holdfast_join(CLUSTER_CLI_SOURCES cluster_cli)
 add_executable(holdfast-server main.cc allocator.cc backtrace.cc crash_report.cc
                                signal_stack.cc stderr_tail.cc ${CLUSTER_CLI_SOURCES})
-target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_process fmt::fmt)
+target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_monitor holdfast_process
+                                              fmt::fmt)
 # The server alone brings its own allocator; an embedder keeps the host program's malloc.
 if(NOT HOLDFAST_SANITIZE)
   target_link_libraries(holdfast-server PRIVATE ${JEMALLOC_LIBRARY} ${CMAKE_DL_LIBS})

@@ -38,6 +38,7 @@
 #include "server/cluster/cli/cluster_command.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/crash_report.h"
+#include "server/monitor/monitor.h"
 #include "server/net/server.h"
 #include "server/net/tls_dialer.h"
 #include "server/node_service.h"
@@ -212,6 +213,7 @@ class Service {
   // the backtrace of the place that threw it.
   int Run() {
     server_->Run();
+    monitor_.Stop();
     settings_.reset();
     store_->log().LetWaitersGo();  // The thread of the signals may be waiting for a snapshot.
     signals_.reset();
@@ -230,6 +232,7 @@ class Service {
 
  private:
   holdfast::Status StartParts() {
+    HF_TRY_STATUS(monitor_.Start(config_, log_));
     store_ = HF_TRY(holdfast::Store::Create(parts_));
     server_.emplace(
         *store_, config_, log_,
@@ -249,6 +252,7 @@ class Service {
       static_cast<void>(store_->log().RequestShutdown(request));
     });
     server_->StartThreads();
+    monitor_.Attach([this](const holdfast::monitor::StoreUse& use) { use(*store_); });
     holdfast::server::WritePidFileOrWarn(pid_file_, log_);
     recovery_.emplace(*store_, *server_, supervisor_, log_);
     return {};
@@ -261,6 +265,7 @@ class Service {
   std::string pid_file_;
   std::unique_ptr<holdfast::Store> store_;
   std::optional<holdfast::server::Server> server_;
+  holdfast::monitor::Monitor monitor_;
   std::optional<holdfast::server::ProcessSettings> settings_;
   std::optional<holdfast::server::StopSignals> signals_;
   std::optional<Recovery> recovery_;

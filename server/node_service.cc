@@ -16,6 +16,7 @@
 #include "engine/store.h"
 #include "server/cluster/node/served_node.h"
 #include "server/cluster/raft/libraft.h"
+#include "server/monitor/monitor.h"
 #include "server/process/file_limit.h"
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
@@ -46,11 +47,18 @@ class NodeService {
   Status Start(cluster::NodeIdentity identity) {
     HF_TRY_STATUS(cluster::CheckLibraft());
     HF_TRY_STATUS(PrepareProcess());
+    HF_TRY_STATUS(monitor_.Start(config_, log_));
     node_ = HF_TRY(cluster::ServedNode::Start(
         parts_, std::move(identity),
         {.server = {.io_threads = IoThreadCount(config_), .is_spare_file = IsSpareFile},
          .on_shutdown = [this](Shutdown::Ending ending) { OnShutdown(ending); },
          .on_failure = [this](const Error&) { context_->stop(); }}));
+    monitor_.Attach([this](const monitor::StoreUse& use) {
+      static_cast<void>(node_->WithStore({}, [&use](Store& store) -> Status {
+        use(store);
+        return {};
+      }));
+    });
     WritePidFileOrWarn(pid_file_, log_);
     log_.Write(LogLevel::kNotice, "Ready to accept connections");
     supervisor_.Ready();
@@ -62,6 +70,7 @@ class NodeService {
     supervisor_.Stopping();
     // The handlers stay in place until the node has stopped, so that another SIGTERM is ignored.
     std::signal(SIGINT, SIG_DFL);  // A second SIGINT ends the process at once.
+    monitor_.StopListening();
     const Status stopped = node_->Stop();
     if (!stopped) {
       log_.Write(LogLevel::kWarning, NodeAdvice(stopped.error(), config_));
@@ -117,6 +126,7 @@ class NodeService {
   std::optional<asio::io_context> context_;  // The main thread waits in it for a stop.
   std::optional<ProcessSettings> settings_;
   std::unique_ptr<cluster::ServedNode> node_;
+  monitor::Monitor monitor_;
   std::optional<StopSignals> signals_;
 };
 

@@ -103,6 +103,7 @@ target_link_libraries(engine_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(commands_test PRIVATE holdfast_net holdfast_asio)
 target_link_libraries(server_test PRIVATE holdfast_net holdfast_process OpenSSL::SSL)
 target_link_libraries(cluster_test PRIVATE holdfast_cluster holdfast_asio)
+target_link_libraries(monitor_test PRIVATE holdfast_monitor)
 # UBSan needs a free descriptor to check a virtual call on a type that it has not seen yet. Some of
 # these tests use up all descriptors, so it has to see their types in the tests' own code first.
 if(HOLDFAST_SANITIZE MATCHES undefined)

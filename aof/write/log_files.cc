@@ -181,9 +181,10 @@ Status LogFiles::Sync() {
     frames_lost = !listing_rotated_;
   }
   if (status && mark.position > synced()) {
+    const int64_t started_ns = environment_.clock->MonotonicNs();
     status = mark.segment->Sync();
     if (status) {
-      syncs_.fetch_add(1, std::memory_order_relaxed);
+      CountSync(started_ns);
       CommitSync(mark);
     }
   }
@@ -197,8 +198,9 @@ Status LogFiles::Sync() {
 }
 
 Status LogFiles::FinishSealing(const SyncMark& old) {
+  const int64_t started_ns = environment_.clock->MonotonicNs();
   HF_TRY_STATUS(old.segment->Seal(old.size));
-  syncs_.fetch_add(1, std::memory_order_relaxed);
+  CountSync(started_ns);
   CommitSync(old);
   listing_rotated_ = true;
   return ListRotated();
@@ -240,13 +242,25 @@ void LogFiles::CommitSync(const SyncMark& mark) {
   ring_.Release(mark.position);
 }
 
+void LogFiles::CountSync(int64_t started_ns) {
+  const int64_t duration_ns = environment_.clock->MonotonicNs() - started_ns;
+  const std::lock_guard lock(state_mutex_);
+  sync_times_.Add(duration_ns);
+}
+
+SyncTimes LogFiles::sync_times() const {
+  const std::lock_guard lock(state_mutex_);
+  return sync_times_;
+}
+
 Status LogFiles::Recover() {
   const std::lock_guard files_lock(files_mutex_);
   const FlushGuard flush_guard(flush_lock_);
   HF_CHECK(failing());
+  const int64_t started_ns = environment_.clock->MonotonicNs();
   auto status = Repair();
   if (!status) return Fail(std::move(status).error(), false);
-  syncs_.fetch_add(1, std::memory_order_relaxed);
+  CountSync(started_ns);
   recoveries_.fetch_add(1, std::memory_order_relaxed);
   return {};
 }

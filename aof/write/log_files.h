@@ -27,6 +27,7 @@
 #include "aof/write/place_claim.h"
 #include "aof/write/segment.h"
 #include "aof/write/segment_catalog.h"
+#include "aof/write/sync_times.h"
 #include "aof/write/wakeup.h"
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
@@ -128,7 +129,7 @@ class LogFiles {
     return wants_fill_.load(std::memory_order_relaxed) && !room_.exhausted();
   }
   uint64_t log_bytes() const { return log_bytes_.load(std::memory_order_relaxed); }
-  uint64_t syncs() const { return syncs_.load(std::memory_order_relaxed); }
+  SyncTimes sync_times() const;
   uint64_t errors() const { return errors_.load(std::memory_order_relaxed); }
   uint64_t frames() const { return frame_count_.load(std::memory_order_relaxed); }
   uint64_t recoveries() const { return recoveries_.load(std::memory_order_relaxed); }
@@ -168,6 +169,7 @@ class LogFiles {
   void SwitchSegment();
   Status FinishSealing(const SyncMark& old);
   void CommitSync(const SyncMark& mark);
+  void CountSync(int64_t started_ns);
   void AbortRotation();
   Result<std::shared_ptr<Segment>> WriteAgain(const std::string& name);
   bool CutMakesRoom();
@@ -218,6 +220,7 @@ class LogFiles {
   RotationPoint point_;
   std::optional<Result<RotationPoint>> rotation_result_;
   Error last_error_{ErrorCode::kIoError, ""};
+  SyncTimes sync_times_;
 
   std::atomic<LogPosition> rotate_at_{kNever};
   std::atomic<bool> rotation_pending_{false};
@@ -231,7 +234,6 @@ class LogFiles {
   std::atomic<int64_t> unsynced_since_ns_{0};
   std::atomic<int64_t> syncing_since_ns_{0};
   std::atomic<uint64_t> log_bytes_{0};
-  std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> errors_{0};
   std::atomic<uint64_t> frame_count_{0};
   std::atomic<uint64_t> recoveries_{0};

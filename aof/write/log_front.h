@@ -19,6 +19,7 @@
 
 #include "aof/write/log_ring.h"
 #include "aof/write/place_claim.h"
+#include "aof/write/sync_times.h"
 #include "aof/write/watermark.h"
 #include "holdfast/result.h"
 
@@ -39,6 +40,9 @@ struct LogStats {
   uint64_t retained_bytes = 0;  // appended, not synced
   uint64_t frames = 0;
   uint64_t syncs = 0;
+  SyncTimes sync_times;
+  // How long the oldest written byte has been waiting for a sync. It is 0 in a cluster.
+  int64_t unsynced_ns = 0;
   uint64_t delayed_syncs = 0;  // aof_delayed_fsync: times that writers had to wait for a sync
   uint64_t errors = 0;
   uint64_t recoveries = 0;    // failures that were repaired

@@ -349,7 +349,10 @@ LogStats LogWriter::Stats() const {
   stats.pending_bytes = PendingBytes();
   stats.retained_bytes = ring_.RetainedBytes();
   stats.frames = files_.frames();
-  stats.syncs = files_.syncs();
+  stats.sync_times = files_.sync_times();
+  stats.syncs = stats.sync_times.count;
+  if (const int64_t oldest = files_.OldestUnsyncedNs(); oldest != 0)
+    stats.unsynced_ns = std::max<int64_t>(Now() - oldest, 0);
   stats.delayed_syncs = delayed_syncs_.load(std::memory_order_relaxed);
   stats.errors = files_.errors();
   stats.recoveries = files_.recoveries();

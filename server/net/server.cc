@@ -118,13 +118,8 @@ void Server::FollowConfig() {
   subscriptions_.push_back(config_.OnChange({"bind"}, [this](const config::Config&) {
     return ListenAgain("Failed to bind to specified addresses.");
   }));
-  subscriptions_.push_back(config_.OnChange(
-      {"tls-cert-file", "tls-key-file", "tls-key-file-pass", "tls-extra-cert-files",
-       "tls-ca-cert-file", "tls-ca-cert-dir", "tls-extra-ca-certs", "tls-auth-clients",
-       "tls-auth-clients-user", "tls-protocols", "tls-ciphers", "tls-ciphersuites",
-       "tls-prefer-server-ciphers", "tls-dh-params-file", "tls-session-caching",
-       "tls-session-cache-size", "tls-session-cache-timeout"},
-      [this](const config::Config&) { return RefuseIfFailed(kNoTls, tls_->Load()); }));
+  subscriptions_.push_back(OnTlsChange(
+      config_, [this](const config::Config&) { return RefuseIfFailed(kNoTls, tls_->Load()); }));
 }
 
 // The reason goes to the log, as clients know these texts.

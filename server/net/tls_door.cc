@@ -9,10 +9,32 @@
 
 namespace holdfast::server {
 
+namespace {
+
+bool MetricsUseTls(const config::Config& config) {
+  return config.Integer("metrics-port") != 0 && config.Bool("metrics-tls");
+}
+
+}  // namespace
+
+config::Subscription OnTlsChange(config::Config& config, config::Config::Listener listener) {
+  return config.OnChange(
+      {"tls-cert-file", "tls-key-file", "tls-key-file-pass", "tls-extra-cert-files",
+       "tls-ca-cert-file", "tls-ca-cert-dir", "tls-extra-ca-certs", "tls-auth-clients",
+       "tls-auth-clients-user", "tls-protocols", "tls-ciphers", "tls-ciphersuites",
+       "tls-prefer-server-ciphers", "tls-dh-params-file", "tls-session-caching",
+       "tls-session-cache-size", "tls-session-cache-timeout"},
+      std::move(listener));
+}
+
+bool TlsDoor::IsWanted() const {
+  return port_ == Port::kMetrics ? MetricsUseTls(config_) : config_.Integer("tls-port") != 0;
+}
+
 Status TlsDoor::Load() {
   const std::lock_guard turn(loading_);
-  if (config_.Integer("tls-port") == 0) {
-    if (!config_.Text("tls-cert-file").empty()) {
+  if (!IsWanted()) {
+    if (!config_.Text("tls-cert-file").empty() && !MetricsUseTls(config_)) {
       logger_.Write(LogLevel::kWarning,
                     "tls-cert-file is set, but tls-port is 0: no connection uses TLS, and the "
                     "tls-* parameters have no effect");
@@ -44,7 +66,7 @@ void TlsDoor::Take(std::shared_ptr<const tls::Context> context) {
 Status TlsDoor::Prepare() {
   {
     const std::lock_guard lock(mutex_);
-    if ((context_ != nullptr) == (config_.Integer("tls-port") != 0)) return {};
+    if ((context_ != nullptr) == IsWanted()) return {};
   }
   return Load();
 }
@@ -77,7 +99,7 @@ void TlsDoor::WatchFiles() {
 // Certificate and key are replaced one after the other, or get their owner last: until all fits, it
 // is tried again.
 void TlsDoor::LoadIfReplaced() {
-  if (config_.Integer("tls-port") == 0) return;
+  if (!IsWanted()) return;
   {
     const std::lock_guard turn(loading_);
     if (tls::Settings::From(config_).FileStamp() == files_) return;

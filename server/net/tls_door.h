@@ -24,8 +24,12 @@ namespace holdfast::server {
 
 class TlsDoor {
  public:
-  TlsDoor(asio::io_context& context, const config::Config& config, Logger& logger)
-      : config_(config), logger_(logger), timer_(context) {}
+  // The port whose clients it meets. `metrics-port` may use TLS even if there is no `tls-port`.
+  enum class Port { kClients, kMetrics };
+
+  TlsDoor(asio::io_context& context, const config::Config& config, Logger& logger,
+          Port port = Port::kClients)
+      : config_(config), logger_(logger), port_(port), timer_(context) {}
   TlsDoor(const TlsDoor&) = delete;
   TlsDoor& operator=(const TlsDoor&) = delete;
 
@@ -39,11 +43,13 @@ class TlsDoor {
   void WatchFiles();
 
  private:
+  bool IsWanted() const;
   void Take(std::shared_ptr<const tls::Context> context);
   void LoadIfReplaced();
 
   const config::Config& config_;
   Logger& logger_;
+  const Port port_;
   asio::steady_timer timer_;
   std::string last_failure_;  // of LoadIfReplaced
   std::mutex loading_;        // what is read last is what stays; guards files_
@@ -52,5 +58,9 @@ class TlsDoor {
   std::shared_ptr<const tls::Context> context_;
   std::jthread reader_;  // the last member: it uses the others
 };
+
+// Registers `listener` for changes of the parameters that TlsDoor::Load reads.
+[[nodiscard]] config::Subscription OnTlsChange(config::Config& config,
+                                               config::Config::Listener listener);
 
 }  // namespace holdfast::server

@@ -9,7 +9,7 @@ import struct
 import subprocess
 
 CLONE_NEWNET = 0x40000000
-SIOCSIFFLAGS, IFF_UP = 0x8914, 1
+SIOCSIFFLAGS, SIOCSIFADDR, IFF_UP = 0x8914, 0x8916, 1
 
 
 class NotPermitted(Exception):
@@ -34,6 +34,13 @@ def private_network():
         finally:
             if libc.setns(original.fileno(), CLONE_NEWNET) != 0:
                 raise OSError(ctypes.get_errno(), "cannot return to the original network")
+
+
+def add_address(address):
+    """Gives the loopback device a second IPv4 address. Use it inside `private_network`."""
+    with socket.socket() as handle:
+        fcntl.ioctl(handle, SIOCSIFADDR, struct.pack("16sH2x4s16x", b"lo:1", socket.AF_INET,
+                                                     socket.inet_aton(address)))
 
 
 class Namespaces:

@@ -14,6 +14,7 @@ import time
 
 import nodes  # noqa: F401 (It extends the module path.)
 import feature_cases
+import monitoring_cases
 import operation_cases
 import peer_port_cases
 import primary_cases
@@ -25,7 +26,7 @@ from server_process import add_server_argument, server_under_test
 from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
-           primary_cases)
+           primary_cases, monitoring_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

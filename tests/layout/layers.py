@@ -195,6 +195,11 @@ LAYERS = (
     Layer("server/embed", (PUBLIC, "engine/*", "server/net")),
     # Knows sockets and parameters, neither commands nor the store.
     Layer("server/tls", (PUBLIC, "engine/config")),
+    # Serves metrics, health checks and the status page. Only the server program links it.
+    Layer(
+        "server/monitor",
+        (PUBLIC, "engine/*", "aof/write/log_front", "server/net", "server/tls", "server/process"),
+    ),
     # The replicated log of a node, which knows neither consensus nor sockets.
     Layer("server/cluster/log", (PUBLIC, "aof", "engine/commands/cluster_node")),
     # Consensus, and its connection to a store. It has no threads or sockets, so it can be simulated.
@@ -246,7 +251,15 @@ LAYERS = (
     # main() hands the machine's file system to the store.
     Layer(
         "server",
-        (PUBLIC, "engine/*", "aof/posix_file_system", "server/net", "server/process", "server/cluster/*"),
+        (
+            PUBLIC,
+            "engine/*",
+            "aof/posix_file_system",
+            "server/net",
+            "server/process",
+            "server/monitor",
+            "server/cluster/*",
+        ),
     ),
     Layer("tools", (PUBLIC, "aof", "snapshot", "engine/*")),
     # Programs as users write them.
@@ -271,6 +284,8 @@ class ThirdParty:
 # Tests and benchmarks may use everything; a library that no row names is refused.
 THIRD_PARTY = (
     ThirdParty("Asio", r"asio(\.hpp|/.*)", ("server/*",)),
+    ThirdParty("Boost.Beast", r"boost/beast/.*", ("server/monitor",), True),
+    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("server/monitor",), True),
     ThirdParty(
         "OpenSSL libcrypto",
         r"openssl/(evp|rand)\.h",

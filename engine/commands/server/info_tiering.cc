@@ -47,6 +47,8 @@ constexpr InfoFieldSpec kTiering[] = {
     {"coalesced_loads", kEventCounter, [](View v) { return v.counters.coalesced; }},
     {"disk_bytes", kBytesGauge, [](View v) { return v.log.disk_bytes; }},
     {"disk_full", kFlagGauge, [](View v) { return v.log.disk_full; }},
+    {"hot_hits", kEventCounter, [](View v) { return v.counters.hits - v.counters.cold_hits; }},
+    {"cold_hits", kEventCounter, [](View v) { return v.counters.cold_hits; }},
     {"hot_hit_ratio", kRatioGauge.WithDecimals(4), [](View v) { return HotHitRatio(v); }},
 };
 

@@ -94,9 +94,9 @@ class SegmentedRaftLog final : public RaftLog {
     const MutexLock lock(mutex_);
     return index_.BytesAfter(index);
   }
-  uint64_t syncs() const override {
+  aof::SyncTimes sync_times() const override {
     const MutexLock lock(mutex_);
-    return syncs_;
+    return sync_times_;
   }
 
   Result<std::vector<Entry>> Read(uint64_t first, uint64_t last,
@@ -127,6 +127,7 @@ class SegmentedRaftLog final : public RaftLog {
     // These are its results.
     std::optional<SegmentHead> new_segment;
     std::vector<uint64_t> frame_sizes;
+    int64_t write_ns = 0;
   };
 
   // The progress of one Read.
@@ -204,12 +205,16 @@ class SegmentedRaftLog final : public RaftLog {
       work.new_segment = HF_TRY(writer_->BeginSegment(*work.new_base, work.end_offset));
     }
     if (!work.entries.empty()) {
+      const int64_t started_ns = NowNs();
       work.frame_sizes = HF_TRY(writer_->Write(work.entries));
+      work.write_ns = NowNs() - started_ns;
     } else if (!removes && !work.new_base && writer_->WantsFill()) {
       return writer_->Fill();
     }
     return {};
   }
+
+  int64_t NowNs() const { return options_.clock == nullptr ? 0 : options_.clock->MonotonicNs(); }
 
   // Records what has become durable, as far as it was not truncated meanwhile. If it was, the files
   // are ahead of synced_index(), and the next Flush discards the rest.
@@ -225,7 +230,7 @@ class SegmentedRaftLog final : public RaftLog {
       index_.MarkSynced(size);
       ++next;
     }
-    if (!work.frame_sizes.empty()) ++syncs_;
+    if (!work.frame_sizes.empty()) sync_times_.Add(work.write_ns);
     index_on_disk_ = writer_->last_index();
     oldest_on_disk_ = writer_->oldest_sequence();
     wants_fill_ = writer_->WantsFill();
@@ -242,7 +247,7 @@ class SegmentedRaftLog final : public RaftLog {
   // No entry up to this index has been truncated since the current Flush began.
   uint64_t unchanged_up_to_ HF_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t removals_ HF_GUARDED_BY(mutex_) = 0;  // It counts truncations and drops.
-  uint64_t syncs_ HF_GUARDED_BY(mutex_) = 0;     // It counts the syncs of entries.
+  aof::SyncTimes sync_times_ HF_GUARDED_BY(mutex_);
   // These describe the writer as the last Flush left it.
   uint64_t index_on_disk_ HF_GUARDED_BY(mutex_);
   uint64_t oldest_on_disk_ HF_GUARDED_BY(mutex_) = 0;

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "aof/write/sync_times.h"
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
 #include "holdfast/random.h"
@@ -64,6 +65,7 @@ struct RaftLogOptions {
   // While entries are small, about this many zeros are kept ahead of the last one, so that a sync
   // does not have to update the size of the file. 0 turns this off.
   uint64_t fill_bytes = uint64_t{256} << 10;
+  Clock* clock = nullptr;  // It times the syncs. Without one, they count as taking no time.
 };
 
 class RaftLog {
@@ -111,7 +113,8 @@ class RaftLog {
   // The size in the files of the entries after `index`. With 0 it is the size of the whole log.
   // For entries that are not synced yet it is an estimate.
   virtual uint64_t BytesAfter(uint64_t index) const = 0;
-  virtual uint64_t syncs() const = 0;
+  // The time that it took to write and sync each batch of entries.
+  virtual aof::SyncTimes sync_times() const = 0;
 };
 
 }  // namespace holdfast::cluster

@@ -38,7 +38,7 @@ Replica::Replica(ReplicaOptions options, std::shared_ptr<RaftLog> log,
 
 Replica::~Replica() {
   if (store_ == nullptr) return;
-  store_->log().SetDurableIndex(0, log_->syncs());
+  store_->log().SetDurableIndex(0, log_->sync_times());
   store_->Publish({});
 }
 
@@ -269,7 +269,7 @@ void Replica::InformStore() {
     status.hands_over = leadership_->hands_over();
   }
   store_->Publish(status);
-  store_->log().SetDurableIndex(std::min(commit_index, log_->synced_index()), log_->syncs());
+  store_->log().SetDurableIndex(std::min(commit_index, log_->synced_index()), log_->sync_times());
   if (!leadership_) store_->log().UpdateAdmission(/*throttled=*/false);
   if (awaited_ && store_->log().reached_index() >= awaited_->index)
     store_->SetFreshAt(std::exchange(awaited_, std::nullopt)->time_ms);

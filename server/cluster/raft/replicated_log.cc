@@ -127,10 +127,10 @@ uint64_t ReplicatedLog::reached_index() const {
   return reached_.last_frame;
 }
 
-void ReplicatedLog::SetDurableIndex(uint64_t index, uint64_t syncs) {
+void ReplicatedLog::SetDurableIndex(uint64_t index, const aof::SyncTimes& sync_times) {
   const MutexLock lock(mutex_);
   durable_index_ = index;
-  syncs_ = syncs;
+  sync_times_ = sync_times;
   if (cut_) changed_.NotifyAll();
 }
 
@@ -214,7 +214,8 @@ aof::LogStats ReplicatedLog::Stats() const {
   stats.current_bytes = reached_.log_bytes - bytes_at_snapshot_;
   stats.pending_bytes = tail() - reached_.position;
   stats.frames = reached_.last_frame;
-  stats.syncs = syncs_;
+  stats.sync_times = sync_times_;
+  stats.syncs = sync_times_.count;
   return stats;
 }
 

@@ -74,7 +74,7 @@ class ReplicatedLog final : public aof::LogFront {
   // A snapshot is waiting for the script lock.
   bool CutIsWanted() const { return cut_wanted_.load(std::memory_order_acquire); }
   // The entries up to `index` are committed, and are durable on this node.
-  void SetDurableIndex(uint64_t index, uint64_t syncs);
+  void SetDurableIndex(uint64_t index, const aof::SyncTimes& sync_times);
   // The newest entry in the store's newest checkpoint, or 0 if it has none.
   uint64_t snapshot_index() const { return snapshot_index_.load(std::memory_order_acquire); }
   // Whether all that was appended or read has been covered.
@@ -109,7 +109,7 @@ class ReplicatedLog final : public aof::LogFront {
   std::optional<Cut> cut_ HF_GUARDED_BY(mutex_);
   uint64_t durable_index_ HF_GUARDED_BY(mutex_);
   uint64_t bytes_at_snapshot_ HF_GUARDED_BY(mutex_) = 0;
-  uint64_t syncs_ HF_GUARDED_BY(mutex_) = 0;
+  aof::SyncTimes sync_times_ HF_GUARDED_BY(mutex_);
   bool abandons_cuts_ HF_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,0 +1,129 @@
+# Alert rules for Prometheus. See monitoring.md. HoldfastDown expects a scrape job named "holdfast".
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastDown
+        expr: up{job="holdfast"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer, or refuses Prometheus's login."
+
+      - alert: HoldfastNotReady
+        expr: holdfast_ready == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve its data. /readyz gives the reason."
+
+      - alert: HoldfastLogCannotBeWritten
+        expr: holdfast_aof_last_write_status == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes, because it cannot write its log."
+
+      - alert: HoldfastColdTierCannotBeWritten
+        expr: holdfast_cold_last_landing_status == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot move keys from memory to disk."
+
+      - alert: HoldfastSnapshotFailed
+        expr: holdfast_rdb_last_bgsave_status == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The last snapshot of {{ $labels.instance }} failed."
+
+      - alert: HoldfastDiskLimitReached
+        expr: holdfast_disk_full == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The files of {{ $labels.instance }} take more space than max-disk allows."
+
+      - alert: HoldfastSnapshotOld
+        expr: >-
+          holdfast_snapshot_age_seconds > 86400
+          and holdfast_rdb_changes_since_last_save > 0
+          and on (job, instance) holdfast_durability_info{value=~"snapshots.*"}
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no log, and has saved no snapshot for a day."
+
+      - alert: HoldfastLogLagging
+        expr: >-
+          holdfast_aof_lag_seconds > 2
+          unless on (job, instance) holdfast_durability_info{value="log-no"}
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes wait for more than 2 seconds until {{ $labels.instance }} syncs them."
+
+      - alert: HoldfastSlowSyncs
+        expr: histogram_quantile(0.99, rate(holdfast_aof_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} needs more than 500 ms for some syncs."
+
+      - alert: HoldfastSlowCommands
+        expr: >-
+          histogram_quantile(0.99,
+            sum without (command) (rate(holdfast_command_duration_seconds_bucket[5m]))) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the commands on {{ $labels.instance }} take over 10 ms."
+
+      - alert: HoldfastOutOfMemory
+        expr: rate(holdfast_errors_total{code="OOM"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes, because it has reached maxmemory."
+
+      - alert: HoldfastMostHitsFromDisk
+        expr: >-
+          rate(holdfast_cold_hits_total[10m]) > rate(holdfast_hot_hits_total[10m])
+          and rate(holdfast_cold_hits_total[10m]) > 100
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reads most keys from disk, and may need more memory."
+
+      - alert: HoldfastTooManyClients
+        expr: holdfast_connected_clients > 0.9 * holdfast_maxclients
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has nearly reached maxclients."
+
+      - alert: HoldfastPrimaryLinkDown
+        expr: holdfast_master_link_status_info{value="down"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no link to its primary or leader."
+
+      - alert: HoldfastClusterUnavailable
+        expr: holdfast_cluster_state_info{value="fail"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader, or cannot take part in its cluster."
+
+      - alert: HoldfastClusterMemberMissing
+        expr: >-
+          holdfast_connected_slaves < holdfast_cluster_known_nodes - 1
+          and on (job, instance) holdfast_raft_role_info{value="leader"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} cannot reach all members of its cluster."
+
+      - alert: HoldfastClusterUnstable
+        expr: increase(holdfast_raft_leader_changes_total[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has seen more than 5 changes of leader in 15 minutes."

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "engine/acl/users.h"
-#include "engine/commands/arguments.h"
 #include "engine/store.h"
+#include "holdfast/text.h"
 #include "server/net/protected_mode.h"
 
 namespace holdfast::monitor {
@@ -90,7 +90,7 @@ bool MayRunUnrenamed(const acl::User& user, const commands::CommandTable& table,
 bool IsLiteralHost(std::string_view host) {
   if (host.starts_with('[')) return true;
   host = host.substr(0, host.find(':'));
-  return commands::EqualIgnoringCase(host, "localhost") ||
+  return EqualIgnoringCase(host, "localhost") ||
          std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
 }
 

@@ -285,7 +285,6 @@ class ThirdParty:
 THIRD_PARTY = (
     ThirdParty("Asio", r"asio(\.hpp|/.*)", ("server/*",)),
     ThirdParty("Boost.Beast", r"boost/beast/.*", ("server/monitor",), True),
-    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("server/monitor",), True),
     ThirdParty(
         "OpenSSL libcrypto",
         r"openssl/(evp|rand)\.h",
@@ -294,7 +293,7 @@ THIRD_PARTY = (
     ),
     ThirdParty("OpenSSL libssl", r"openssl/(?!evp|rand).*", ("server/tls",), True),
     ThirdParty("libyaml", r"yaml\.h", ("engine/acl",), True),
-    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("engine/acl",), True),
+    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("engine/acl", "server/monitor"), True),
     ThirdParty("Lua", r"lua5\.1/.*", ("engine/script", "engine/script/libraries"), True),
     ThirdParty("RocksDB", r"rocksdb/.*", ("snapshot",)),
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),

@@ -65,8 +65,7 @@ Result<std::unique_ptr<FileLock>> LockOutStores(const StoreParts& parts) {
 RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {
   return {.file_system = parts.file_system,
           .random = parts.random,
-          .directory = RaftDirectory(*parts.config),
-          .clock = parts.clock};
+          .directory = RaftDirectory(*parts.config)};
 }
 
 uint64_t DrawClusterId(RandomSource& random, uint64_t previous_id) {

@@ -93,7 +93,8 @@ Status RaftThread::OpenReplica() {
                                        .host = this,
                                        .log = {.file_system = parts.file_system,
                                                .random = parts.random,
-                                               .directory = RaftDirectory(*parts.config)}},
+                                               .directory = RaftDirectory(*parts.config),
+                                               .clock = parts.clock}},
                                       snapshot_index));
   HF_TRY_STATUS(WithThreads([&]() -> Status {
     flusher_.emplace(replica->log(), [this] { Wake(); });

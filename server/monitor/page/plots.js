@@ -4,7 +4,7 @@
 const PLOTS = [
   {title: "Commands per second", unit: format.count,
    series: {total_commands_processed: "commands", total_error_replies: "errors"}},
-  {title: "Command latency", unit: format.seconds,
+  {title: "Command latency", unit: format.seconds, logarithmic: true,
    series: {command_p50_seconds: "median", command_p99_seconds: "99th percentile"}},
   {title: "Lookups per second", unit: format.count,
    series: {hot_hits: "memory hits", cold_hits: "disk hits", keyspace_misses: "misses"}},
@@ -18,7 +18,7 @@ const PLOTS = [
   {title: "Snapshot age", unit: format.seconds,
    series: {snapshot_age_seconds: "since the last snapshot or the start"}},
   {title: "Log lag", unit: format.bytes, series: {aof_unsynced_bytes: "not yet synced"}},
-  {title: "Log sync latency", unit: format.seconds,
+  {title: "Log sync latency", unit: format.seconds, logarithmic: true,
    series: {sync_p50_seconds: "median", sync_p99_seconds: "99th percentile"}},
   {title: "Clients", unit: format.count,
    series: {connected_clients: "connected", blocked_clients: "blocked"}},
@@ -36,6 +36,15 @@ const SHORTEST_WINDOW_MS = 60 * 1000;
 // The library's own legend needs inline styles, which the Content-Security-Policy forbids.
 Dygraph.PLUGINS = Dygraph.PLUGINS.filter((plugin) => plugin !== Dygraph.Plugins.Legend);
 
+function powersOfTen(lowest, highest, pixels, option) {
+  const ticks = [];
+  for (let exponent = Math.round(Math.log10(lowest)); 10 ** exponent <= highest; ++exponent) {
+    const value = Number("1e" + exponent);
+    ticks.push({v: value, label: option("axisLabelFormatter")(value)});
+  }
+  return ticks;
+}
+
 class Plot {
   constructor(definition, parent) {
     this.definition = definition;
@@ -48,10 +57,9 @@ class Plot {
 
   update(history, nowMs) {
     this.rows = this.rowsOf(history, nowMs);
-    const highest = Math.max(0, ...this.rows.flatMap((row) => row.slice(1)));
     const options = {
       dateWindow: [Math.min(this.rows[0][0], nowMs - SHORTEST_WINDOW_MS), nowMs],
-      valueRange: [0, highest > 0 ? 1.15 * highest : 1],
+      valueRange: this.valueRange(),
     };
     if (this.graph) {
       this.graph.updateOptions({...options, file: this.rows});
@@ -59,6 +67,14 @@ class Plot {
       this.graph = new Dygraph(this.area, this.rows, {...this.fixedOptions(), ...options});
     }
     this.showValues();
+  }
+
+  valueRange() {
+    const values = this.rows.flatMap((row) => row.slice(1)).filter((value) => value > 0);
+    if (!this.definition.logarithmic) return [0, values.length > 0 ? 1.15 * Math.max(...values) : 1];
+    const exponents = values.length > 0 ? values.map(Math.log10) : [-3];
+    return [10 ** Math.floor(Math.min(...exponents)),
+            1.5 * 10 ** (Math.floor(Math.max(...exponents)) + 1)];
   }
 
   // A row without values breaks the lines where the server could take no samples.
@@ -79,7 +95,7 @@ class Plot {
   }
 
   fixedOptions() {
-    const {series, unit} = this.definition;
+    const {series, unit, logarithmic = false} = this.definition;
     return {
       labels: ["time", ...Object.values(series)],
       colors: COLORS,
@@ -90,7 +106,8 @@ class Plot {
       labelsKMG2: unit === format.bytes,
       axes: {
         x: {drawGrid: false, pixelsPerLabel: 70},
-        y: {axisLabelFormatter: (value) => unit(value), axisLabelWidth: 52, pixelsPerLabel: 28},
+        y: {axisLabelFormatter: (value) => unit(value), axisLabelWidth: 52, pixelsPerLabel: 28,
+            logscale: logarithmic, ticker: logarithmic ? powersOfTen : Dygraph.numericTicks},
       },
       highlightCallback: (event, x, points, row) => this.showValues(this.rows[row]),
       unhighlightCallback: () => this.showValues(),

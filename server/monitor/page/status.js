@@ -30,7 +30,7 @@ function showTable(id, note, columns = {}, rows = []) {
     table.replaceChildren(...lines);
 }
 
-function problemsOf({info, why_not_ready: whyNotReady}) {
+function problemsOf({info, members, why_not_ready: whyNotReady}) {
   return [
     whyNotReady,
     info.loading && `Loading is at ${format.percent(info.loading_loaded_perc / 100)}.`,
@@ -40,6 +40,7 @@ function problemsOf({info, why_not_ready: whyNotReady}) {
     info.disk_full && "The files take more space than max-disk allows.",
     info.master_link_status === "down" && !info.cluster_enabled && "The link to the primary is down.",
     info.raft_problem,
+    ...(members ?? []).map((member) => !member.connected && `There is no link to ${member.address}.`),
   ].filter(Boolean);
 }
 
@@ -61,7 +62,8 @@ function showHeader(status) {
 function showFigures({info}) {
   const lookups = info.keyspace_hits + info.keyspace_misses;
   const figures = [
-    ["Keys", format.whole(info.hot_keys + info.cold_keys),
+    // An unknown key may be counted both in memory and on disk.
+    ["Keys", (info.unknown_keys > 0 ? "≈ " : "") + format.whole(info.hot_keys + info.cold_keys),
      format.whole(info.hot_keys) + " in memory"],
     ["Commands per second", format.whole(info.instantaneous_ops_per_sec),
      format.count(info.total_commands_processed) + " in total"],

@@ -70,12 +70,20 @@ SampledUse CacheSimulation::Prepare(SampledUse use) {
     AddOtherPolicies(true);
   }
   use.bytes = std::min(use.bytes, largest_key_bytes_);
+  if (usual_key_bytes_ == 0) usual_key_bytes_ = use.bytes;
+  if (use.bytes != 0) usual_key_bytes_ += (use.bytes - usual_key_bytes_) / 64;
   return use;
 }
 
-void CacheSimulation::Read(const SampledUse& use, bool missed) {
+void CacheSimulation::Read(const SampledUse& use, bool missed, bool full) {
   if (use.id.number >= threshold_) return;
-  const SampledUse prepared = Prepare(use);
+  SampledUse prepared = Prepare(use);
+  // A store that cannot evict refuses the write that would put a missed key back. The simulated
+  // caches never see that write, so they take the key now, with a size like that of other keys.
+  const Policy& policy = settings_.current.policy;
+  const bool refused = full && (policy.rank == Rank::kNone || policy.expiring_only);
+  if (refused && missed && prepared.bytes == 0)
+    prepared.bytes = static_cast<uint32_t>(usual_key_bytes_);
   const double weight = 1 / sample_ratio();
   for (Scenario& scenario : scenarios_) {
     // The simulation may have started on a warm store. Until a cache has filled, it is therefore

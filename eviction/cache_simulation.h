@@ -27,8 +27,9 @@ class CacheSimulation {
   // The keys whose SampleId has a smaller number are sampled. Calls for other keys are ignored.
   uint64_t threshold() const { return threshold_; }
 
-  // `missed` says that the real store did not have the key in memory.
-  void Read(const SampledUse& use, bool missed);
+  // `missed` says that the real store did not have the key in memory, and `full` that the
+  // store has reached its limit.
+  void Read(const SampledUse& use, bool missed, bool full = false);
   void Write(const SampledUse& use);
   void Erase(SampleId id);
   void Flush(uint8_t database);
@@ -68,6 +69,7 @@ class CacheSimulation {
   uint64_t threshold_;
   MemoryOverhead overhead_;
   uint32_t largest_key_bytes_ = 1;
+  double usual_key_bytes_ = 0;  // It is a moving average.
   bool has_seen_expiry_ = false;
   std::deque<Scenario> scenarios_;
 

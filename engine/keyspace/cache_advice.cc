@@ -84,7 +84,8 @@ void CacheAdvice::NoteLookup(const KeyHandle& key, const memtable::Entry* entry,
   const LookupTally counted = std::exchange(tally, {});
   Apply([&](CacheSimulation& simulation) {
     simulation.CountLookups(counted.lookups, counted.misses);
-    if (sampled) simulation.Read(SampledUseOf(key, entry, touches, now_ms), missed);
+    if (sampled)
+      simulation.Read(SampledUseOf(key, entry, touches, now_ms), missed, budget_.AboveHigh(0));
   });
 }
 

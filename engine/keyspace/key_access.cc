@@ -97,6 +97,7 @@ Entry* KeyAccess::FindLive(const KeyHandle& key, ExpiredKeys* expired_keys) {
     ListIfDue(key, *entry);
   if (options_.replaying || !IsExpired(*entry)) [[likely]]
     return entry;
+  NoteDeleted(key);
   if (options_.keeps_expired || options_.due_keys != nullptr) [[unlikely]]
     return nullptr;
   if (expired_keys != nullptr && entry->ExpiredAt(options_.now_ms))
@@ -389,6 +390,7 @@ void KeyAccess::EraseExpired(const KeyHandle& key, Entry* existing) {
   const bool known = !by_fields && existing->expiry_ms() <= kLongAgoMs;
   TellOfChange(key, known ? Change::kKnownExpiry : Change::kDeletion);
   Remove(key, existing);
+  NoteDeleted(key);
   keyspace_.CountBytes(*key.shard, key.database);
   ++key.shard->counters.expired;
   if (by_fields) {

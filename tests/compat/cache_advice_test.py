@@ -9,6 +9,7 @@ import random
 import re
 import subprocess
 import sys
+import time
 
 from advice import figures, predictions, read_through, real_hit_ratio
 from cases import cases_in, expect, run_suite
@@ -55,6 +56,20 @@ def case_with_spill(binary, _):
         check_advice(client)
 
 
+def case_store_that_refuses_writes(binary, _):
+    flags = ["--cache-advice", "yes", "--maxmemory-policy", "noeviction"]
+    with start(binary, "drop", *flags) as server, server.connect() as client:
+        for first in range(0, KEYS, 1000):
+            client.pipeline([("SET", key, "v" * VALUE_BYTES) for key in range(first, first + 1000)])
+        client.must("MGET", *range(KEYS - 1, KEYS // 2, -1))
+        client.must("CONFIG", "RESETSTAT")
+        for _ in range(5):
+            client.must("MGET", *range(KEYS - 1, KEYS // 2, -1))
+        advised = predictions(client)
+        expect("only more memory holds the refused keys: %s" % advised,
+               advised["noeviction", 1] < 0.3 and advised["noeviction", 4] > 0.9)
+
+
 def case_states(binary, _):
     with start(binary, "drop") as server, server.connect() as client:
         expect("it is off by default", figures(client, "advice") == {"cache_advice_enabled": "0"})
@@ -86,6 +101,17 @@ def case_deleted_keys_miss_at_every_size(binary, _):
                 client.must("MGET", *range(KEYS))
             advised = predictions(client)
             expect("after %s: %s" % (deletion[0], advised), max(advised.values()) < 0.1)
+
+
+def case_expired_keys_miss_at_every_size(binary, _):
+    """The simulation keeps expiry times in whole seconds, so it must be told of real expiry."""
+    with start(binary, "drop", "--cache-advice", "yes") as server, server.connect() as client:
+        for _ in range(30):
+            client.pipeline([("SET", key, "v", "PX", 1) for key in range(2000)])
+            time.sleep(0.005)
+            expect("the keys have expired", not any(client.must("MGET", *range(2000))))
+        advised = predictions(client)
+        expect("the advice is %s" % advised, max(advised.values()) < 0.1)
 
 
 def case_hot_keys(binary, _):

@@ -46,6 +46,14 @@ std::string FirstWordAdvice(std::string_view word) {
   return slip.empty() ? "" : fmt::format("; the line contains {}", slip);
 }
 
+// A word that is no rule may be a password without its >, or the rest of a password with a space.
+// It is shown only if it looks like a rule or a key pattern, because errors reach the system log.
+bool MayBePassword(std::span<const std::string> rules, size_t index) {
+  const std::string& word = rules[index];
+  if (word.find_first_of("~%&+-(") == 0 || word.ends_with('*')) return false;
+  return !word.contains(':') || (index > 0 && rules[index - 1].find_first_of("><") == 0);
+}
+
 class LineReader {
  public:
   LineReader(const Users& users, std::string_view path) : users_(users), path_(path) {}
@@ -92,8 +100,9 @@ class LineReader {
     }
     User user = users_.NewUser(words[1]);
     bool wrong = false;
-    for (const std::string& rule : *rules) {
+    for (size_t i = 0; i < rules->size(); ++i) {
       if (HasEnoughErrors()) return;
+      const std::string& rule = (*rules)[i];
       if (const std::string_view slip = SlipInPassword(rule); !slip.empty()) {
         errors_ += fmt::format("{}:{}: A password contains {}: retype it, or give its hash. ",
                                path_, number, slip);
@@ -101,8 +110,10 @@ class LineReader {
       const RuleError error = user.Apply(rule);
       if (error == RuleError::kNone) continue;
       if (error != RuleError::kUnknownCommand && std::exchange(wrong, true)) continue;
-      errors_ += fmt::format("{}:{}: Error in applying operation '{}': {}. ", path_, number,
-                             ShownRule(rule), ExplainRule(rule, error));
+      const bool hidden = error == RuleError::kSyntax && MayBePassword(*rules, i);
+      errors_ += fmt::format("{}:{}: Error in applying operation {}: {}. ", path_, number,
+                             hidden ? fmt::format("number {}", i + 1) : "'" + ShownRule(rule) + "'",
+                             ExplainRule(rule, error));
     }
     names_.insert(words[1]);
     entries_.push_back({std::string(words[1]), *std::move(rules)});

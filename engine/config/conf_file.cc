@@ -100,14 +100,18 @@ std::string_view WithoutDashes(std::string_view name) {
 // The line as an error may show it: errors of a start end in the service's journal, which more
 // people read than the conf file. Only the first word is sure if the quotes do not match.
 std::string ShownLine(std::string_view line) {
-  const size_t end = std::min(line.find_first_of(" \t="), line.size());
-  std::string name = InLowerCase(std::string(line.substr(0, end)));
-  std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
-  const std::string_view meant =
-      FindRow(name) ? std::string_view(name) : SuggestName(WithoutDashes(name));
-  const bool secret = Config::IsSensitive(meant) || meant == "user";
-  if (!secret || end == line.size()) return std::string(line);
-  return name + " (redacted)";
+  // A wrong separator, such as a colon or a no-break space, joins the value to the name.
+  const size_t name_end =
+      InLowerCase(std::string(line)).find_first_not_of("abcdefghijklmnopqrstuvwxyz-_\"'");
+  for (const size_t end : {name_end, line.find_first_of(" \t=")}) {
+    if (end == std::string_view::npos) continue;
+    std::string name = InLowerCase(std::string(line.substr(0, end)));
+    std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
+    const std::string_view meant =
+        FindRow(name) ? std::string_view(name) : SuggestName(WithoutDashes(name));
+    if (Config::IsSensitive(meant) || meant == "user") return name + " (redacted)";
+  }
+  return std::string(line);
 }
 
 // Names a common mistake among the values of a line that was refused. The result is empty, or it
@@ -351,6 +355,11 @@ class OptionLines {
   // Whether the next argument is a password, which may be any text.
   bool AwaitsSecret() const { return value_is_due_ && Config::IsSensitive(name_); }
 
+  // Whether the argument belongs to a directive that is no parameter, as in `--loadmodule m.so -v`.
+  bool IsWordOfDirective(std::string_view argument) const {
+    return !name_.empty() && !argument.starts_with("--") && !FindRow(name_);
+  }
+
   void Add(std::string_view argument, bool value_follows) {
     if (!value_is_due_ && argument.starts_with("--")) {
       Begin(argument.substr(2), value_follows);
@@ -404,7 +413,7 @@ CommandLine ParseCommandLine(std::span<const std::string_view> arguments) {
   for (size_t at = 0; at < arguments.size(); ++at) {
     const std::string_view argument = arguments[at];
     const bool last = at + 1 == arguments.size();
-    if (!options.AwaitsSecret()) {
+    if (!options.AwaitsSecret() && !options.IsWordOfDirective(argument)) {
       line.show_version = argument == "-v" || argument == "--version";
       line.show_help = argument == "-h" || argument == "--help";
       if (line.show_version || line.show_help) return line;

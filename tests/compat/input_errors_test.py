@@ -62,6 +62,13 @@ def expect_refusal(binary, folder, arguments, *causes):
     return said
 
 
+def case_wrong_separator_shows_no_password(binary, folder):
+    for separator in (":", "\u00a0"):
+        path = write(folder, "redis.conf", "requirepass%ssesame\n" % separator)
+        said = expect_refusal(binary, folder, [path], "line 1")
+        expect("the password is hidden: " + said, "sesame" not in said.lower())
+
+
 def parameter(client, name):
     return client.must("CONFIG", "GET", name)[1].decode()
 

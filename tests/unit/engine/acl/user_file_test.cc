@@ -115,11 +115,17 @@ TEST_F(UserFileTest, RedissFileIsReadWholeOrNotAtAll) {
       "users.acl:3: Error in applying operation '+no': Unknown command or category name in "
       "ACL. users.acl:3: Error in applying operation '+nor': Unknown command or category name "
       "in ACL. WARNING: Duplicate user 'bob' found on line 4. users.acl:5: Error in applying "
-      "operation 'foo': Syntax error; a key pattern begins with ~, a channel with &, a command "
+      "operation number 1: Syntax error; a key pattern begins with ~, a channel with &, a command "
       "with + or -, and a password with >. "
       "users.acl:6: Unmatched parenthesis in selector definition.WARNING: ACL errors "
       "detected, no change to the previously active ACL rules was performed");
   EXPECT_NE(Rules("alice"), "none");
+}
+
+TEST_F(UserFileTest, AWordThatMayBeAPasswordIsNamedByItsPlace) {
+  EXPECT_THAT(RulesOfFile("user alice on hunter2", "/u.acl"), HasSubstr("operation number 2: "));
+  EXPECT_THAT(RulesOfFile("user alice on >a b:c", "/u.acl"), HasSubstr("operation number 3: "));
+  EXPECT_THAT(RulesOfFile("user alice on >a shop:*", "/u.acl"), HasSubstr("operation 'shop:*': "));
 }
 
 TEST_F(UserFileTest, CommentsInAnAclFileAreSkipped) {

@@ -324,6 +324,7 @@ TEST_F(ConfFile, HelpIsFoundAnywhereExceptInAPassword) {
   EXPECT_TRUE(shows_help({"redis.conf", "-h", "--nosuch"}));
   EXPECT_TRUE(shows_help({"--requirepass=x", "--help"}));
   EXPECT_FALSE(shows_help({"--requirepass", "--help"}));
+  EXPECT_FALSE(shows_help({"--loadmodule", "m.so", "-h"}));
 }
 
 TEST_F(ConfFile, ErrorBlockHasRedisShape) {

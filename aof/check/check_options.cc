@@ -1,5 +1,7 @@
 #include <fmt/core.h>
 
+#include <vector>
+
 #include "aof/check/checker.h"
 #include "holdfast/number.h"
 
@@ -66,14 +68,33 @@ Status ParseExportOption(std::string_view option, std::string_view value, CheckO
   return {};
 }
 
+// Turns `--name=value` into two arguments, for the options that take a value.
+std::vector<std::string_view> SplitValues(std::span<const std::string_view> given) {
+  std::vector<std::string_view> args;
+  bool only_paths = false;
+  for (std::string_view arg : given) {
+    only_paths |= arg == "--";
+    for (const std::string_view name :
+         {"--truncate-to-timestamp=", "--export=", "--export-rdb=", "--rdb-format="}) {
+      if (only_paths || !arg.starts_with(name)) continue;
+      args.push_back(name.substr(0, name.size() - 1));
+      arg.remove_prefix(name.size());
+      break;
+    }
+    args.push_back(arg);
+  }
+  return args;
+}
+
 }  // namespace
 
 Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args) {
+  const std::vector<std::string_view> words = SplitValues(args);
   CheckOptions options;
   bool has_rdb_format = false;
   bool only_paths = false;
-  for (size_t i = 0; i < args.size(); ++i) {
-    const std::string_view arg = args[i];
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string_view arg = words[i];
     if (only_paths || arg.empty() || arg[0] != '-' || arg == "-") {
       if (arg.empty()) return WrongUsage("the path is empty");
       if (!options.path.empty())
@@ -93,15 +114,15 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
     } else if (arg == "--help" || arg == "-h") {
       options.help = true;
     } else if (arg == "--truncate-to-timestamp") {
-      if (++i == args.size())
+      if (++i == words.size())
         return WrongUsage("--truncate-to-timestamp needs a Unix time in seconds");
-      const auto seconds = ParseInteger(args[i]);
+      const auto seconds = ParseInteger(words[i]);
       if (!seconds || *seconds <= 0 || *seconds > INT64_MAX / 1000 - 1) {
-        return WrongUsage(fmt::format("not a unix time in seconds: {}", args[i]));
+        return WrongUsage(fmt::format("not a unix time in seconds: {}", words[i]));
       }
       options.truncate_to_timestamp = *seconds;
     } else if (arg == "--export" || arg == "--export-rdb" || arg == "--rdb-format") {
-      HF_TRY_STATUS(ParseExportOption(arg, ++i < args.size() ? args[i] : "", options));
+      HF_TRY_STATUS(ParseExportOption(arg, ++i < words.size() ? words[i] : "", options));
       has_rdb_format |= arg == "--rdb-format";
     } else {
       return WrongUsage(fmt::format("unknown option: {}", arg));

@@ -167,7 +167,7 @@ def case_cost_of_a_cut(binary, folder):
     with open(path, "rb") as log:
         written = log.read()
 
-    code, said = check("--truncate-to-timestamp", int(time.time() * 1000), "--yes", folder)
+    code, said = check("--truncate-to-timestamp=%d" % (time.time() * 1000), "--yes", folder)
     expect("milliseconds are refused: " + said, code == 2)
     expect_in(said, "looks like milliseconds", "the log ends with a write at")
     code, said = check("--truncate-to-timestamp", int(time.time()) + 3600, "--yes", folder)

@@ -87,6 +87,9 @@ class ServerFailed(Exception):
 class ServerProcess:
     """One server. `folder` is kept if it was given, else removed by stop(remove=True)."""
 
+    serves_metrics = False  # If this is set, each start picks a new `metrics_port`.
+    metrics_port = None
+
     def __init__(self, binary, flags=(), folder=None, wrapper=(), start=True, ready_timeout_s=60,
                  password=None, tls=None, config_file=None):
         self.binary = binary
@@ -132,6 +135,9 @@ class ServerProcess:
     def _spawn(self):
         command = self.wrapper + [self.binary] + ([self.config_file] if self.config_file else [])
         command += ["--bind", "127.0.0.1", "--dir", self.folder] + self._port_flags() + self.flags
+        if self.serves_metrics:
+            self.metrics_port = next(port for port in iter(free_port, None) if port != self.port)
+            command += ["--metrics-port", str(self.metrics_port)]
         with open(self.log_path, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,

@@ -5,8 +5,12 @@ second half afterwards, unless the round ends in a kill. A round has at most one
 """
 
 import contextlib
+import json
 import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
+from metrics_client import get, parse_metrics
 from resp import ReplyError
 from swarm.configuration import MAIN, TUNING, Configuration
 from swarm.contents import DATABASES
@@ -153,6 +157,32 @@ def set_any_parameter(round_):
     settings = sorted(pair for pair in zip(flat[::2], flat[1::2]) if pair[0] != b"appendonly")
     round_.meanwhile(*(["CONFIG", "SET", *pair] for pair in rng.sample(settings, 60)))
     yield
+
+
+def _scrape(port, stop):
+    while True:
+        for path, parse in (("/metrics", parse_metrics), ("/status.json", json.loads)):
+            reply = get(port, path)
+            if reply.status == 200:
+                parse(reply.text)
+            elif "long command" not in reply.text:
+                raise Finding("reply", "%s was answered %s" % (path, short(reply.text)))
+        if stop.wait(0.1):
+            return
+
+
+@disturbance("monitoring")
+def scrape_metrics(round_):
+    """Only standalone servers have the port here. After a kill, the scraper's error is ignored."""
+    port, stop = getattr(round_.server.process, "metrics_port", None), threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        scraper = pool.submit(_scrape, port, stop) if port else None
+        try:
+            yield
+        finally:
+            stop.set()
+    if scraper:
+        scraper.result()
 
 
 @disturbance("pause")

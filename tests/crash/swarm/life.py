@@ -139,6 +139,7 @@ class Life:
         # The server opens the backups, which shows that it can read an embedded store's files.
         in_host = self.embedded and path is None
         self.servers.append(embedding.Host(self.routes, *args) if in_host else Server(*args))
+        self.servers[-1].process.serves_metrics = not in_host
         return self.servers[-1]
 
     def _first_start(self):

@@ -78,7 +78,10 @@ groups:
           summary: "More than 1% of the commands on {{ $labels.instance }} take over 10 ms."
 
       - alert: HoldfastOutOfMemory
-        expr: rate(holdfast_errors_total{code="OOM"}[5m]) > 0
+        # The series begins with the first such error, so its appearance counts too.
+        expr: >-
+          rate(holdfast_errors_total{code="OOM"}[5m]) > 0
+          or (holdfast_errors_total{code="OOM"} unless holdfast_errors_total{code="OOM"} offset 5m)
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses writes, because it has reached maxmemory."

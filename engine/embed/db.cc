@@ -38,7 +38,9 @@ constexpr std::string_view kOfServers[] = {"bind",
                                            "shutdown-on-sigint",
                                            "crash-log-enabled",
                                            "oom-score-adj",
-                                           "oom-score-adj-values"};
+                                           "oom-score-adj-values",
+                                           "metrics-port",
+                                           "metrics-tls"};
 
 // These parameters, and those of TLS, apply to the clients of a listener.
 constexpr std::string_view kOfListeners[] = {"tcp-backlog",     "unixsocket", "unixsocketperm",

@@ -152,7 +152,8 @@ void Statistics::CountError(std::string_view given) {
                        [](const auto& error, const auto& name) { return error.first < name; });
   if (at != errors_.end() && at->first == code) {
     ++at->second;
-  } else if (errors_.size() < kErrorKinds) {
+  } else if (errors_.size() < kErrorKinds || code == "OOM") {
+    // Alerts depend on OOM, so the codes that scripts invent must not crowd it out.
     errors_.emplace(at, std::move(code), 1);
   }
 }

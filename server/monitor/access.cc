@@ -73,16 +73,12 @@ UserRef UserOfCertificate(const acl::Users& users, const Peer& peer) {
   return nullptr;
 }
 
-bool MayRun(const acl::User& user, const commands::CommandEntry* command,
-            std::initializer_list<std::string_view> args) {
-  return command != nullptr && user.Check(*command, std::span(args)).allowed();
-}
-
 // An operator who has renamed or removed a command does not want every client to see its reply.
-bool MayRunUnrenamed(const acl::User& user, const commands::CommandTable& table,
-                     std::string_view name, std::initializer_list<std::string_view> args) {
+bool MayRun(const acl::User& user, const commands::CommandTable& table, std::string_view name,
+            std::initializer_list<std::string_view> args) {
   const commands::CommandEntry* command = table.FindOriginal(name);
-  return table.FindFull(name) == command && MayRun(user, command, args);
+  return command != nullptr && table.FindFull(name) == command &&
+         user.Check(*command, std::span(args)).allowed();
 }
 
 }  // namespace
@@ -109,7 +105,7 @@ std::expected<Permissions, Response> Authorize(Store& store, const Request& requ
   }
   if (user == nullptr) return LoginRequired();
   const commands::CommandTable& table = users.table();
-  if (!MayRun(*user, table.FindOriginal("info"), {"info", "everything"})) {
+  if (!MayRun(*user, table, "info", {"info", "everything"})) {
     // A browser asks for a password only after the status 401.
     if (is_anonymous) return LoginRequired();
     LogDenial(store, peer,
@@ -117,8 +113,8 @@ std::expected<Permissions, Response> Authorize(Store& store, const Request& requ
     return Refusal(HttpStatus::kForbidden, "This user has no permission to run INFO.\n");
   }
   return Permissions{
-      .slow_log = MayRunUnrenamed(*user, table, "slowlog|get", {"slowlog", "get"}),
-      .cluster_members = MayRunUnrenamed(*user, table, "cluster|status", {"cluster", "status"})};
+      .slow_log = MayRun(*user, table, "slowlog|get", {"slowlog", "get"}),
+      .cluster_members = MayRun(*user, table, "cluster|status", {"cluster", "status"})};
 }
 
 }  // namespace holdfast::monitor

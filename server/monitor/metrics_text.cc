@@ -69,6 +69,8 @@ void AddMeasurement(Exposition& out, std::string_view field_name, const InfoFiel
 }
 
 void AddField(Exposition& out, std::string_view section, const InfoField& field) {
+  // These fields describe the thread that reads them, which here is the monitor's own.
+  if (field.name().ends_with("_main_thread")) return;
   const std::string help = fmt::format("The field {} of INFO {}.", field.name(), section);
   if (IsMeasurement(field)) AddMeasurement(out, field.name(), field, "", help);
   if (!field.is_text()) return;

@@ -17,9 +17,10 @@ std::string_view WhyNotReady(Store& store) {
   if (services.replication == nullptr) return {};
   const commands::LinkFigures link = services.replication->Figures().link;
   if (link.incomplete) return "The server is loading its primary's data.";
-  if (services.cluster == nullptr && link.primary &&
-      link.state != commands::LinkState::kStreaming &&
-      !store.config().Bool("replica-serve-stale-data"))
+  if (services.cluster != nullptr || !link.primary || link.state == commands::LinkState::kStreaming)
+    return {};
+  if (link.id.empty()) return "The replica has not received its primary's data yet.";
+  if (!store.config().Bool("replica-serve-stale-data"))
     return "The link to the primary is down, and replica-serve-stale-data is off.";
   return {};
 }

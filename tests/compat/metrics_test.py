@@ -36,15 +36,11 @@ ALERTS = os.path.join(REPOSITORY, "docs", "alerts.yml")
 class Monitored(ServerProcess):
     """A server with a monitoring port."""
 
-    def __init__(self, binary, folder, flags, **options):
-        self.own_flags = ["--enable-debug-command", "yes", *map(str, flags)]
-        self.metrics_port = None
-        super().__init__(binary, folder=folder, tls=False, **options)
+    serves_metrics = True
 
-    def launch(self):
-        self.metrics_port = free_port()
-        self.flags = ["--metrics-port", str(self.metrics_port), *self.own_flags]
-        super().launch()
+    def __init__(self, binary, folder, flags, **options):
+        super().__init__(binary, ["--enable-debug-command", "yes", *flags], folder, tls=False,
+                         **options)
 
     def get(self, path, headers=None, **options):
         return get(self.metrics_port, path, headers, **options)
@@ -187,6 +183,16 @@ def case_logins(binary, folder):
 def case_renamed_command(binary, folder):
     with cache(binary, folder, "--rename-command", "slowlog", "hidden") as server:
         expect("a renamed SLOWLOG is not shown", server.status()["slow_log"] is None)
+    with cache(binary, folder, "--rename-command", "info", "") as server:
+        expect("there are no metrics without INFO", server.get("/metrics").status == 401)
+
+
+def case_scripts_do_not_crowd_out_oom(binary, folder):
+    with cache(binary, folder) as server, server.connect() as client:
+        client.pipeline([("EVAL", "return {err='E%d x'}" % i, 0) for i in range(130)])
+        client.must("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", 1)
+        client.command("SET", "a", "b")
+        expect("OOM is counted", server.metrics().get('holdfast_errors_total{code="OOM"}') == 1)
 
 
 def case_protected_mode(binary, folder):
@@ -318,6 +324,11 @@ def case_replica(binary, folder):
     with cache(binary, folder) as server, server.connect() as client, \
             socket.create_server(("127.0.0.1", 0)) as silent_primary:
         client.must("REPLICAOF", *silent_primary.getsockname())
+        expect("a replica without data is not ready", server.get("/readyz").status == 503)
+        with ServerProcess(binary, tls=False) as primary:
+            client.must("REPLICAOF", "127.0.0.1", primary.port)
+            eventually("it is ready after the sync", lambda: server.get("/readyz").status == 200)
+        eventually("the link is down", lambda: read_info(client)["master_link_status"] == "down")
         expect("a replica that serves stale data is ready", server.get("/readyz").status == 200)
         client.must("CONFIG", "SET", "replica-serve-stale-data", "no")
         expect("one that does not is not", server.get("/readyz").status == 503)

@@ -102,6 +102,12 @@ def case_metrics(binary, folder):
         age = time.time() - int(info["rdb_last_save_time"])
         expect("the snapshot's age", 0 <= metrics["holdfast_snapshot_age_seconds"] <= age)
 
+        with open(os.path.join(REPOSITORY, "docs", "monitoring.md"), encoding="utf-8") as page:
+            documented = set(re.findall(r"holdfast_\w+", page.read()))
+        unknown = {name for name in documented - set(re.findall(r"# TYPE (\S+)", reply.text))
+                   if not re.match("holdfast_(raft|cluster|replica|master_link|advice)", name)}
+        expect("the manual's metrics for a plain server exist: %s" % unknown, not unknown)
+
         exported = re.findall(r"# HELP \S+ The field (\w+) of INFO", reply.text)
         expect("each field has one metric", len(exported) == len(set(exported)))
         left_out = {name for name, value in info.items() if "." not in name and "=" not in value

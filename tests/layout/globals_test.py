@@ -14,7 +14,7 @@ from pathlib import Path
 
 WRITABLE = re.compile(r"\s\.(data|bss|tbss|tdata)(\.(?!rel\.ro)\S*)?\s")
 # Guards of local statics, the reference to the exception handler, what the libraries keep.
-NOT_OURS = re.compile(r"guard variable for |DW\.ref\.|std::|__gnu_cxx::|holdfast_asio::")
+NOT_OURS = re.compile(r"guard variable for |DW\.ref\.|std::|__gnu_cxx::|holdfast_asio::|boost::|nlohmann::")
 
 # Demangled name (regular expression) -> why it may be there.
 ALLOWED: dict[str, str] = {

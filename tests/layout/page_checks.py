@@ -26,6 +26,8 @@ SERVERS = ("serve", "holdfast-server")
 BUILT = {"aof-check": "aof/check/check_options.cc"}
 # These pages name code and examples of it.
 FOR_DEVELOPERS = ("CONTRIBUTING.md", "ARCHITECTURE.md", "docs/testing.md")
+# The names of metrics are computed, so tests/compat/metrics_test.py checks those of this page.
+METRICS_PAGE, METRIC_PREFIX = "docs/monitoring.md", "holdfast_"
 # Names in the other pages that no source has as they are, and why.
 NOT_IN_SOURCES = {
     "log-always": "made of `log-` and the policy",
@@ -135,6 +137,8 @@ def check_names(pages: Pages, sources: list[Source], files: set[str]) -> Iterato
                 continue
             for match in NAME.finditer(code[0]):
                 if match[0] not in known:
+                    if name == METRICS_PAGE and match[0].startswith(METRIC_PREFIX):
+                        continue
                     yield f"{at(name, text, code.start())}: no source has {match[0]}"
 
 

@@ -108,12 +108,13 @@ function showAdvice({info, advice}) {
   const note = info.advice_status === "collecting"
       ? `The estimates are not reliable yet, after ${sampled}.`
       : `The estimates are based on ${sampled}. The current setting is in bold.`;
-  showTable("advice", note, {"Policy": "", "Memory": "number", "Factor": "number", "Hit ratio": "number"},
+  showTable("advice", note, {"Policy": "", "Memory": "number", "Factor": "number", "Hit ratio": "number", "Note": ""},
             advice.map((row) => ({
               // The rows of the current policy come first.
               className: row.policy === advice[0].policy && Number(row.memory_factor) === 1 ? "current" : "",
               cells: [row.policy, format.bytes(row.maxmemory), Number(row.memory_factor) + "×",
-                      format.percent(row.hit_ratio)],
+                      format.percent(row.hit_ratio),
+                      row.refuses_writes ? "refuses writes" : row.filled === 0 ? "not full" : ""],
             })));
 }
 

@@ -155,7 +155,7 @@ def compare_with_info(server: ServerProcess, prometheus_port: int) -> None:
     expect("Prometheus evaluates the alert rules",
            {rule["health"] for rule in groups[0]["rules"]} == {"ok"})
     print("A scrape has %d samples. It took %.1f ms in the median, and %.1f ms at most." % tuple(
-        query(prometheus_port, expression) for expression in (
+        query(prometheus_port, expression) or 0 for expression in (
             "scrape_samples_scraped", "1000 * quantile_over_time(0.5, scrape_duration_seconds[1h])",
             "1000 * max_over_time(scrape_duration_seconds[1h])")))
 

@@ -36,6 +36,12 @@ groups:
         annotations:
           summary: "The last snapshot of {{ $labels.instance }} failed."
 
+      - alert: HoldfastBackupFailed
+        expr: holdfast_backup_last_status == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.instance }} failed."
+
       - alert: HoldfastDiskLimitReached
         expr: holdfast_disk_full == 1
         for: 5m

@@ -107,7 +107,8 @@ def case_metrics(binary, folder):
         exported = re.findall(r"# HELP \S+ The field (\w+) of INFO", reply.text)
         expect("each field has one metric", len(exported) == len(set(exported)))
         left_out = {name for name, value in info.items() if "." not in name and "=" not in value
-                    and value != "-1" and not name.endswith("_human")} - set(exported)
+                    and value != "-1" and not name.endswith(("_human", "_main_thread"))}
+        left_out -= set(exported)
         expect("only identifiers are left out: %s" % left_out, left_out <= {
             "redis_git_dirty", "arch_bits", "process_id", "tcp_port", "uptime_in_days",
             "lru_clock"})

@@ -9,7 +9,7 @@ namespace {
 
 constexpr uint64_t kSampleSpace = uint64_t{1} << SampleId::kBits;
 // The largest sample bounds the CPU time.
-constexpr uint64_t kFirstThreshold = kSampleSpace / 32;
+constexpr uint64_t kFirstThreshold = kSampleSpace / 128;
 constexpr uint64_t kLeastThreshold = kSampleSpace >> 24;
 // The caches may take this share of the memory limit. More memory would not improve the advice.
 constexpr double kBudgetShare = 0.0095;
@@ -21,7 +21,7 @@ constexpr double kUsedShare = 0.985;
 // One sampled key stands for many, so a very large key would otherwise empty the simulated caches.
 constexpr double kLargestKeyShare = 1.0 / 16;
 
-constexpr uint64_t kLeastLookups = 1000;
+constexpr uint64_t kLeastLookups = 500;
 // All counts are halved after so many sampled lookups, so that recent traffic counts the most.
 constexpr uint64_t kLookupsPerHalving = 250'000;
 // With fewer real misses in the sample than this, the nominal sample ratio is the better scale.

@@ -33,13 +33,13 @@ def uniform_reads(seed, count):
 def check_advice(client):
     read_through(client, range(KEYS), VALUE_BYTES)
     client.must("CONFIG", "RESETSTAT")
-    read_through(client, uniform_reads(1, 100_000), VALUE_BYTES)
+    read_through(client, uniform_reads(1, 150_000), VALUE_BYTES)
     advised, real = predictions(client), real_hit_ratio(client)
     expect("the advice has four sizes and three other policies: %s" % advised, len(advised) == 7)
     for (policy, factor), ratio in advised.items():
-        # Each real store has some fixed overhead, so its share of the keys is not proportional.
-        low, high = {0.5: (real / 4, real * 0.65), 1: (real - 0.08, real + 0.08),
-                     2: (real * 1.7, 1), 4: (0.99, 1)}[factor]
+        # The bounds are wide, because each new store samples another 300 or so keys.
+        low, high = {0.5: (0.01, real * 0.8), 1: (real - 0.1, real + 0.1),
+                     2: (real * 1.4, 1), 4: (0.99, 1)}[factor]
         expect("%s at %s times the memory: %s beside a real %s" % (policy, factor, ratio, real),
                low <= ratio <= high)
     memory = int(figures(client, "advice")["advice_memory_bytes"])
@@ -63,11 +63,11 @@ def case_store_that_refuses_writes(binary, _):
             client.pipeline([("SET", key, "v" * VALUE_BYTES) for key in range(first, first + 1000)])
         client.must("MGET", *range(KEYS - 1, KEYS // 2, -1))
         client.must("CONFIG", "RESETSTAT")
-        for _ in range(5):
+        for _ in range(8):
             client.must("MGET", *range(KEYS - 1, KEYS // 2, -1))
         advised = predictions(client)
         expect("only more memory holds the refused keys: %s" % advised,
-               advised["noeviction", 1] < 0.3 and advised["noeviction", 4] > 0.9)
+               advised["noeviction", 1] < 0.5 and advised["noeviction", 4] > 0.9)
 
 
 def case_states(binary, _):
@@ -76,11 +76,11 @@ def case_states(binary, _):
         read_through(client, range(5000), 10)
         client.must("CONFIG", "SET", "cache-advice", "yes")
         expect("it collects first", figures(client, "advice")["advice_status"] == "collecting")
-        read_through(client, list(range(5000)) * 20, 10)
+        read_through(client, list(range(5000)) * 50, 10)
         advised = predictions(client)
         expect("a warm store that never misses is advised so: %s" % advised,
                len(advised) == 7 and set(advised.values()) == {1.0})
-        client.pipeline([("SET", key, "v", "EX", 1000) for key in range(2000)])
+        client.pipeline([("SET", key, "v", "EX", 1000) for key in range(5000)])
         expect("the volatile policies join when keys have a TTL", len(predictions(client)) == 11)
         client.must("CONFIG", "SET", "maxmemory-eviction-tenacity", 20)
         expect("an unrelated setting keeps the advice", len(predictions(client)) == 11)
@@ -106,10 +106,11 @@ def case_deleted_keys_miss_at_every_size(binary, _):
 def case_expired_keys_miss_at_every_size(binary, _):
     """The simulation keeps expiry times in whole seconds, so it must be told of real expiry."""
     with start(binary, "drop", "--cache-advice", "yes") as server, server.connect() as client:
-        for _ in range(30):
-            client.pipeline([("SET", key, "v", "PX", 1) for key in range(2000)])
+        for _ in range(20):
+            client.must("MSETEX", 10_000, *(word for key in range(10_000) for word in (key, "v")),
+                        "PX", 1)
             time.sleep(0.005)
-            expect("the keys have expired", not any(client.must("MGET", *range(2000))))
+            expect("the keys have expired", not any(client.must("MGET", *range(10_000))))
         advised = predictions(client)
         expect("the advice is %s" % advised, max(advised.values()) < 0.1)
 

@@ -96,6 +96,7 @@ class CutScanner {
     const auto number = ParseInteger(text.substr(prefix.size(), line_end - prefix.size()));
     if (!number || *number < 0) return std::nullopt;
     at_ += line_end + 2;
+    HF_CHECK(at_ <= end_);
     return number;
   }
 
@@ -169,6 +170,7 @@ Result<CutCost> MeasureCut(FileSystem& fs, const LogReader& reader) {
   CutCost cost;
   uint64_t newest_frame = 0;
   for (size_t i = verdict.source; i < reader.sources().size(); ++i) {
+    HF_CHECK(i < reader.states().size());
     const LogSource& source = reader.sources()[i];
     auto file = fs.Open(source.path, {});
     if (!file) {

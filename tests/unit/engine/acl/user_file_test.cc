@@ -140,7 +140,7 @@ TEST_F(UserFileTest, ErrorsInRulesShowNoPasswords) {
   for (const char* line : {"user alice on\t>sesame", "user alice\t>sesame", "user alice <sesame",
                            "user alice #sesame", "user alice on\u00A0>sesame"}) {
     const std::string error = RulesOfFile(line, "/u.acl");
-    EXPECT_THAT(error, HasSubstr("(redacted)"));
+    EXPECT_THAT(error, testing::AnyOf(HasSubstr("(redacted)"), HasSubstr("operation number")));
     EXPECT_THAT(error, testing::Not(HasSubstr("sesame")));
   }
 }

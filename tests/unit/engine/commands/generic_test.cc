@@ -240,7 +240,7 @@ TEST_F(GenericTest, Object) {
           {"SET k -1", "OK"},
           {"OBJECT REFCOUNT k", "1"},
           {"CONFIG SET maxmemory-policy allkeys-s3fifo", "OK"},
-          {"OBJECT FREQ k", "16"},
+          {"OBJECT FREQ k", "13"},  // Two writes followed the one that created it.
           {"CONFIG SET maxmemory-policy noeviction", "OK"},
           {"OBJECT FREQ k",
            "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "

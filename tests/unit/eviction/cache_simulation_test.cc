@@ -100,7 +100,9 @@ TEST(CacheSimulation, PredictsAUniformWorkloadWithinItsBudget) {
   const SimulationReport report = simulation.Report();
   ASSERT_EQ(report.predictions.size(), 5);
   for (const Prediction& prediction : report.predictions)
-    EXPECT_NEAR(prediction.hit_ratio, 0.2 * prediction.memory_factor, 0.04) << prediction.policy;
+    EXPECT_NEAR(prediction.hit_ratio, 0.2 * prediction.memory_factor,
+                0.01 + 0.02 * prediction.memory_factor)
+        << prediction.policy;
   EXPECT_LE(report.allocated_bytes, kSimulatedLimit / 100);
 }
 

@@ -1,5 +1,6 @@
 // Limits of the readers of user files, and the promise that ACL SAVE and CONFIG REWRITE write only
 // what those readers load as the same users. Large files are in tests/compat/user_files_test.py.
+#include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -92,7 +93,8 @@ TEST_F(FileLimitsTest, ARuleForAnAbsentCommandIsOneWord) {
   for (const std::string blank : {" ", "\t", "\n", "\r", "\v", "\f"}) {
     for (const std::string rule : {"+vsim|x", "-cluster|x", "+cluster|x|y"}) {
       EXPECT_THAT(server.Set("a", {rule + blank + "+@all"}), HasSubstr("Syntax error"));
-      EXPECT_THAT(server.Set("a", {"(\"" + rule + blank + "+@all\")"}), HasSubstr("Syntax error"));
+      EXPECT_THAT(server.Set("a", {fmt::format("(\"{}{}+@all\")", rule, blank)}),
+                  HasSubstr("Syntax error"));
     }
   }
   EXPECT_EQ(server.Set("a", {"+cluster|nodes", "-vsim"}), "OK");
@@ -179,8 +181,9 @@ TEST_F(FileLimitsTest, AliasesCountAsWhatTheyRepeat) {
   const std::string text = "&k " + std::string(100'000, 'x');
   const std::string too_large = "larger than 32 MiB with its aliases expanded";
   for (const std::string field : {"IncludedReadKeys", "Passwords", "Rules"}) {
-    EXPECT_THAT(StartWith("- Name: a\n  " + field + ": [" + text + Repeated(", *k", 400) + "]\n"),
-                HasSubstr(too_large));
+    EXPECT_THAT(
+        StartWith(fmt::format("- Name: a\n  {}: [{}{}]\n", field, text, Repeated(", *k", 400))),
+        HasSubstr(too_large));
   }
   const std::string empty_texts = "- &l [" + Repeated("'', ", 3000) + "]\n";
   EXPECT_THAT(StartWith(empty_texts + Repeated("- *l\n", 3000)), HasSubstr(too_large));

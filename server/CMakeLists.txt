@@ -25,7 +25,7 @@ if(HOLDFAST_SANITIZE MATCHES thread)
   target_compile_definitions(holdfast_asio INTERFACE ASIO_DISABLE_FENCED_BLOCK)
 endif()
 
-file(GLOB NET_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc)
+file(GLOB_RECURSE NET_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc)
 file(GLOB LISTEN_SOURCES CONFIGURE_DEPENDS embed/*.cc)
 holdfast_join(NET_SOURCES server)
 holdfast_join(LISTEN_SOURCES listen)

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/persistence/start_advice.h"
 #include "engine/persistence/store_persistence.h"
-#include "engine/start_advice.h"
 #include "engine/store.h"
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/served_node.h"

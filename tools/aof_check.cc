@@ -10,9 +10,9 @@
 
 #include "aof/check/checker.h"
 #include "aof/posix_file_system.h"
-#include "engine/command_trial.h"
 #include "engine/commands/spec/version.h"
-#include "engine/rdb_file_export.h"
+#include "engine/scratch/command_trial.h"
+#include "engine/scratch/rdb_file_export.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/rdb/rdb_preamble.h"
 

@@ -14,8 +14,8 @@
 #include "engine/resp/stale_text.h"
 #include "holdfast/check.h"
 #include "server/net/connection_set.h"
-#include "server/net/leader_link.h"
-#include "server/net/twin_server.h"
+#include "server/net/forward/leader_link.h"
+#include "server/net/forward/twin_server.h"
 
 namespace holdfast::server {
 namespace {

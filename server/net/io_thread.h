@@ -14,8 +14,8 @@
 
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
+#include "server/net/forward/peer_tls_source.h"
 #include "server/net/host_program.h"
-#include "server/net/peer_tls_source.h"
 #include "server/net/poller.h"
 #include "server/net/thread_mailbox.h"
 #include "server/tls/channel.h"

@@ -7,7 +7,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/execution/deferred_command.h"
 #include "holdfast/check.h"
-#include "server/net/twin_server.h"
+#include "server/net/forward/twin_server.h"
 
 namespace holdfast::server {
 namespace {

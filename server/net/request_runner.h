@@ -14,7 +14,7 @@
 #include "engine/store.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
-#include "server/net/forwarder.h"
+#include "server/net/forward/forwarder.h"
 #include "server/net/parked_connections.h"
 #include "server/net/reminder.h"
 

@@ -175,7 +175,12 @@ LAYERS = (
     ),
     # The encoding of replies, and the queue in which they wait to be sent.
     Layer("engine/resp", (PUBLIC, "engine/mail", "engine/keyspace", "engine/session")),
-    Layer("engine", (PUBLIC, "memtable", "eviction", "aof", "snapshot", "engine/*")),
+    # The Store. Its part `scratch` has the temporary stores that check and convert logs.
+    Layer(
+        "engine",
+        (PUBLIC, "memtable", "eviction", "aof", "snapshot", "engine/*"),
+        parts=("scratch",),
+    ),
     # The C++ and C interfaces for programs that embed a store.
     Layer("engine/embed", (PUBLIC, "aof", "engine/*")),
     # Controls the process: signals, limits, the pid file and the server's log.
@@ -190,6 +195,7 @@ LAYERS = (
             "aof/write/watermark",
             "server/tls",
         ),
+        parts=("forward",),
     ),
     # Lets an embedded store listen.
     Layer("server/embed", (PUBLIC, "engine/*", "server/net")),

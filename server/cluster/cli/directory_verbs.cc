@@ -6,7 +6,7 @@
 #include <string>
 
 #include "engine/config/config.h"
-#include "engine/start_advice.h"
+#include "engine/persistence/start_advice.h"
 #include "server/cluster/cli/terminal_text.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/cluster/node/node_settings.h"

@@ -11,7 +11,7 @@
 
 #include "server/cluster/cli/terminal_text.h"
 #include "server/cluster/peers/hello_check.h"
-#include "server/net/peer_stream.h"
+#include "server/net/forward/peer_stream.h"
 
 namespace holdfast::cluster {
 namespace {

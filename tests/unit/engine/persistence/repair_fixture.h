@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "aof/check/checker.h"
-#include "engine/command_trial.h"
+#include "engine/scratch/command_trial.h"
 #include "snapshot/rdb/rdb_preamble.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/unit/engine/engine_fixture.h"

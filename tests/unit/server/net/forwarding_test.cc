@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "aof/format/request_parser.h"
-#include "server/net/dial_queue.h"
-#include "server/net/leader_search.h"
-#include "server/net/reply_scanner.h"
-#include "server/net/twin_protocol.h"
+#include "server/net/forward/dial_queue.h"
+#include "server/net/forward/leader_search.h"
+#include "server/net/forward/reply_scanner.h"
+#include "server/net/forward/twin_protocol.h"
 
 namespace holdfast::server {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "engine/execution/executor.h"
 #include "engine/store.h"
-#include "server/net/twin_protocol.h"
+#include "server/net/forward/twin_protocol.h"
 
 namespace holdfast::server {
 

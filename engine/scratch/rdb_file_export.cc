@@ -1,4 +1,4 @@
-#include "engine/rdb_file_export.h"
+#include "engine/scratch/rdb_file_export.h"
 
 #include <fmt/core.h>
 
@@ -6,7 +6,7 @@
 
 #include "aof/format/manifest.h"
 #include "engine/persistence/rdb_image_writer.h"
-#include "engine/scratch_store.h"
+#include "engine/scratch/scratch_store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"

@@ -1,4 +1,4 @@
-#include "server/net/leader_link.h"
+#include "server/net/forward/leader_link.h"
 
 #include <algorithm>
 #include <atomic>
@@ -8,7 +8,7 @@
 #include "holdfast/check.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
-#include "server/net/leader_refusals.h"
+#include "server/net/forward/leader_refusals.h"
 #include "server/net/parked_connections.h"
 
 namespace holdfast::server {

@@ -1,4 +1,4 @@
-#include "server/net/twin_protocol.h"
+#include "server/net/forward/twin_protocol.h"
 
 #include <array>
 #include <atomic>
@@ -10,7 +10,7 @@
 #include "engine/acl/sessions.h"
 #include "engine/execution/command_route.h"
 #include "engine/session/client_state.h"
-#include "server/net/reply_scanner.h"
+#include "server/net/forward/reply_scanner.h"
 
 namespace holdfast::server {
 namespace {

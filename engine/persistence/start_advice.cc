@@ -1,4 +1,4 @@
-#include "engine/start_advice.h"
+#include "engine/persistence/start_advice.h"
 
 #include <fmt/core.h>
 #include <unistd.h>

@@ -20,11 +20,11 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/execution/executor.h"
 #include "engine/store.h"
-#include "server/net/dial_queue.h"
-#include "server/net/forwarded_batch.h"
-#include "server/net/leader_search.h"
-#include "server/net/peer_tls_source.h"
-#include "server/net/twin.h"
+#include "server/net/forward/dial_queue.h"
+#include "server/net/forward/forwarded_batch.h"
+#include "server/net/forward/leader_search.h"
+#include "server/net/forward/peer_tls_source.h"
+#include "server/net/forward/twin.h"
 
 namespace holdfast::server {
 

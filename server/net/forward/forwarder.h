@@ -12,7 +12,7 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/execution/prepared_command.h"
 #include "server/net/connection.h"
-#include "server/net/leader_link.h"
+#include "server/net/forward/leader_link.h"
 
 namespace holdfast::server {
 

@@ -1,4 +1,4 @@
-#include "engine/scratch_store.h"
+#include "engine/scratch/scratch_store.h"
 
 #include <fmt/core.h>
 

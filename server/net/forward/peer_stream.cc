@@ -1,4 +1,4 @@
-#include "server/net/peer_stream.h"
+#include "server/net/forward/peer_stream.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,4 +1,4 @@
-#include "server/net/reply_scanner.h"
+#include "server/net/forward/reply_scanner.h"
 
 #include <charconv>
 #include <optional>

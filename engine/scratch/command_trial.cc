@@ -1,4 +1,4 @@
-#include "engine/command_trial.h"
+#include "engine/scratch/command_trial.h"
 
 #include <fmt/core.h>
 

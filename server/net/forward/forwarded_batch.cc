@@ -1,4 +1,4 @@
-#include "server/net/forwarded_batch.h"
+#include "server/net/forward/forwarded_batch.h"
 
 #include <array>
 #include <atomic>
@@ -13,7 +13,7 @@
 #include "engine/mail/mailbox.h"
 #include "holdfast/check.h"
 #include "server/net/connection.h"
-#include "server/net/leader_refusals.h"
+#include "server/net/forward/leader_refusals.h"
 
 namespace holdfast::server {
 namespace {

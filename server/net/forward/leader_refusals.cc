@@ -1,4 +1,4 @@
-#include "server/net/leader_refusals.h"
+#include "server/net/forward/leader_refusals.h"
 
 #include <fmt/core.h>
 

@@ -1,4 +1,4 @@
-#include "server/net/twin.h"
+#include "server/net/forward/twin.h"
 
 #include <optional>
 #include <utility>

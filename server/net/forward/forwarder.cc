@@ -1,4 +1,4 @@
-#include "server/net/forwarder.h"
+#include "server/net/forward/forwarder.h"
 
 #include <algorithm>
 #include <atomic>
@@ -13,7 +13,7 @@
 #include "engine/session/tracking.h"
 #include "holdfast/check.h"
 #include "server/net/connection_set.h"
-#include "server/net/leader_refusals.h"
+#include "server/net/forward/leader_refusals.h"
 #include "server/net/parked_connections.h"
 
 namespace holdfast::server {

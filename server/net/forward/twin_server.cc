@@ -1,4 +1,4 @@
-#include "server/net/twin_server.h"
+#include "server/net/forward/twin_server.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "engine/execution/reply_sinks.h"
 #include "engine/session/tracking.h"
 #include "server/net/connection.h"
-#include "server/net/leader_refusals.h"
+#include "server/net/forward/leader_refusals.h"
 
 namespace holdfast::server {
 

@@ -14,7 +14,7 @@
 #include "engine/execution/expire_cycle.h"
 #include "engine/execution/invalidations.h"
 #include "engine/execution/populate.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/keyspace/eviction_action.h"
 #include "engine/module/loaded_modules.h"
 #include "engine/persistence/data_directory.h"

@@ -21,7 +21,7 @@
 
 #include "engine/commands/replication.h"
 #include "engine/config/config.h"
-#include "engine/core/log_door.h"
+#include "engine/core/log_handle.h"
 #include "engine/mail/wake_signal.h"
 #include "engine/support/mutex.h"
 #include "holdfast/memory.h"

@@ -13,7 +13,7 @@
 #include "engine/commands/spec/command_table.h"
 #include "engine/config/config.h"
 #include "engine/core/eviction_rules.h"
-#include "engine/core/log_door.h"
+#include "engine/core/log_handle.h"
 #include "engine/core/write_verdict.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/pubsub/registry.h"

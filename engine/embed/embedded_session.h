@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "engine/embed/batch_run.h"
-#include "engine/embed/embedded_hearing.h"
+#include "engine/embed/embedded_subscriber.h"
 #include "engine/embed/session_door.h"
 #include "engine/embed/session_mailbox.h"
 #include "engine/session/session.h"

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <unordered_set>
 
-#include "engine/embed/embedded_hearing.h"
+#include "engine/embed/embedded_subscriber.h"
 #include "engine/embed/process_mark.h"
 #include "engine/embed/session_mailbox.h"
 #include "engine/execution/executor.h"

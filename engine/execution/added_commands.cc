@@ -11,7 +11,7 @@
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/reply_sinks.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/execution/whole_reply.h"
 #include "engine/script/host.h"
 #include "holdfast/check.h"

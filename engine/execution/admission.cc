@@ -11,7 +11,7 @@
 #include "engine/execution/long_arguments.h"
 #include "engine/execution/park.h"
 #include "engine/execution/reject.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/execution/serve_overdue.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"

@@ -8,7 +8,7 @@
 #include "engine/execution/invoke.h"
 #include "engine/execution/offload.h"
 #include "engine/execution/park.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/execution/serve_overdue.h"
 #include "engine/execution/timed_retry.h"
 #include "holdfast/check.h"

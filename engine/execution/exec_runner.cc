@@ -17,7 +17,7 @@
 #include "engine/execution/park.h"
 #include "engine/execution/reject.h"
 #include "engine/execution/script_run.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/execution/transaction_keys.h"
 #include "holdfast/check.h"
 

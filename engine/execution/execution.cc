@@ -9,7 +9,7 @@
 #include "engine/execution/expire_cycle.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/execution/offload.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/keyspace/eviction_action.h"
 
 namespace holdfast {

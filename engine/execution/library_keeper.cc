@@ -4,7 +4,7 @@
 
 #include "engine/core/core.h"
 #include "engine/execution/loading_host.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/script/machine.h"
 
 namespace holdfast {

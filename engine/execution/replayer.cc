@@ -6,7 +6,7 @@
 #include "engine/execution/invoke.h"
 #include "engine/execution/lock_loaded.h"
 #include "engine/execution/reply_sinks.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

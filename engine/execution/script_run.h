@@ -16,7 +16,7 @@
 #include "engine/execution/admission.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_runner.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/script/host.h"
 

@@ -11,7 +11,7 @@
 #include "engine/execution/long_arguments.h"
 #include "engine/execution/park.h"
 #include "engine/execution/script_run.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/keyspace/cold_key_flag.h"
 #include "holdfast/check.h"
 

@@ -11,7 +11,7 @@
 #include "engine/execution/added_commands.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/loading_host.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/module/lua_module.h"
 #include "engine/module/module_api.h"
 #include "holdfast/text.h"

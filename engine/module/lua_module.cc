@@ -9,7 +9,7 @@
 
 #include "engine/config/plain_text.h"
 #include "engine/execution/added_commands.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

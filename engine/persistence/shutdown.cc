@@ -3,7 +3,7 @@
 #include "aof/write/log_front.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/save_policy.h"
 #include "engine/persistence/save_scheduler.h"

@@ -15,7 +15,7 @@
 #include "engine/execution/library_keeper.h"
 #include "engine/execution/lock_loaded.h"
 #include "engine/execution/reply_sinks.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/keyspace/cold_key_flag.h"
 #include "engine/persistence/replay.h"
 #include "engine/persistence/replay_failures.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "aof/write/watermark.h"
-#include "engine/core/log_door.h"
+#include "engine/core/log_handle.h"
 #include "server/net/connection.h"
 #include "server/net/connection_set.h"
 

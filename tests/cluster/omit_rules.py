@@ -23,7 +23,7 @@ LEADERSHIP = "server/cluster/raft/leadership.cc"
 LOG = "server/cluster/raft/replicated_log.cc"
 ROLE = "server/cluster/raft/store_role.cc"
 GATE = "engine/execution/role_gate.cc"
-DOOR = "engine/core/log_door.cc"
+DOOR = "engine/core/log_handle.cc"
 
 OLD_READ = "misses a write"
 UNDONE = "undone"

@@ -7,7 +7,7 @@
 #include "aof/write/log_front.h"
 #include "aof/write/log_ring.h"
 #include "engine/commands/context.h"
-#include "engine/core/log_door.h"
+#include "engine/core/log_handle.h"
 #include "engine/execution/group_buffer.h"
 #include "engine/keyspace/change_log.h"
 #include "engine/keyspace/locked_shards.h"

@@ -16,7 +16,7 @@
 #include "holdfast/start_thread.h"
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/raft_thread.h"
-#include "server/cluster/node/store_heritage.h"
+#include "server/cluster/node/retained_state.h"
 #include "server/cluster/node/store_thread.h"
 #include "server/cluster/raft/libraft.h"
 

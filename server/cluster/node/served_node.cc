@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/execution/execution.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/support/mutex.h"

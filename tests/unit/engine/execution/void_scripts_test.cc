@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/execution/execution.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 #include "engine/session/clients.h"
 #include "tests/unit/aof/log_text.h"
 #include "tests/unit/engine/cold_store_fixture.h"

@@ -1,4 +1,4 @@
-#include "engine/core/log_door.h"
+#include "engine/core/log_handle.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 
 #include <openssl/evp.h>
 

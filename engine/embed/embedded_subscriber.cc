@@ -1,4 +1,4 @@
-#include "engine/embed/embedded_hearing.h"
+#include "engine/embed/embedded_subscriber.h"
 
 #include <iterator>
 #include <string>

@@ -1,10 +1,10 @@
-#include "server/cluster/node/store_heritage.h"
+#include "server/cluster/node/retained_state.h"
 
 #include <algorithm>
 
 #include "engine/acl/user_lines.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 
 namespace holdfast::cluster {
 

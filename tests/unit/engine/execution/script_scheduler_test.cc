@@ -1,5 +1,5 @@
 // Who may end what runs.
-#include "engine/execution/script_turns.h"
+#include "engine/execution/script_scheduler.h"
 
 #include <gtest/gtest.h>
 

@@ -292,7 +292,7 @@ void Store::LetWaitersOfKeysGo() {
 Store::~Store() { static_cast<void>(Close()); }
 
 void Store::EndScripts() {
-  if (execution_ != nullptr) execution_->script_turns().BeginStop();
+  if (execution_ != nullptr) execution_->script_scheduler().BeginStop();
 }
 
 Status Store::Close() {

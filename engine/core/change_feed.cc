@@ -38,7 +38,7 @@ uint8_t FeaturesOfCommand(std::span<const std::string_view> args) {
   return aof::HasDistantFieldTime(args) ? kAllStreamFeatures : kFieldExpiry;
 }
 
-ChangeFeed::ChangeFeed(const config::Config& config, LogDoor& log, RandomSource& random)
+ChangeFeed::ChangeFeed(const config::Config& config, LogHandle& log, RandomSource& random)
     : config_(config), log_(log), random_(random) {}
 
 void ChangeFeed::Append(const FeedGroup& group) {

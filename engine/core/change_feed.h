@@ -64,7 +64,7 @@ class ChangeFeed {
     uint64_t unread_bytes = 0;
   };
 
-  ChangeFeed(const config::Config& config, LogDoor& log, RandomSource& random);
+  ChangeFeed(const config::Config& config, LogHandle& log, RandomSource& random);
 
   void Append(const FeedGroup& group) HF_EXCLUDES(mutex_);
   // These two do nothing unless there is a reader.
@@ -107,7 +107,7 @@ class ChangeFeed {
   void WakeReaders() HF_REQUIRES(mutex_);
 
   const config::Config& config_;
-  LogDoor& log_;
+  LogHandle& log_;
   RandomSource& random_;
   mail::WakeSignal progress_;
 

@@ -74,8 +74,8 @@ class Core {
   bool in_memory() const { return parts_.in_memory; }
   ClusterRole* role() const { return parts_.role; }  // null in a standalone store
   pubsub::Registry& pubsub() { return pubsub_; }
-  LogDoor& log() { return log_; }
-  const LogDoor& log() const { return log_; }
+  LogHandle& log() { return log_; }
+  const LogHandle& log() const { return log_; }
   ChangeFeed& feed() { return *feed_; }
   PositionKeeper& position() { return *position_; }
   SharedEvictionRules& eviction_rules() { return eviction_rules_; }
@@ -126,7 +126,7 @@ class Core {
   commands::Clients clients_;
   pubsub::Registry pubsub_;
   std::unique_ptr<keyspace::Keyspace> keyspace_;
-  LogDoor log_;
+  LogHandle log_;
   std::unique_ptr<ChangeFeed> feed_;
   std::unique_ptr<PositionKeeper> position_;
   SharedEvictionRules eviction_rules_;

@@ -17,7 +17,7 @@ constexpr uint64_t kLargestConfiguredRingBytes = uint64_t{1} << 30;
 
 // Passes the writer's notifications on to the signal. It renews its request each time, under the
 // writer's lock for listeners, so it misses none.
-class LogDoor::ProgressRelay final : public aof::WatermarkListener {
+class LogHandle::ProgressRelay final : public aof::WatermarkListener {
  public:
   ProgressRelay(aof::LogFront& writer, mail::WakeSignal& signal)
       : writer_(writer), signal_(signal) {}
@@ -32,10 +32,10 @@ class LogDoor::ProgressRelay final : public aof::WatermarkListener {
   mail::WakeSignal& signal_;
 };
 
-LogDoor::LogDoor() = default;
-LogDoor::~LogDoor() = default;
+LogHandle::LogHandle() = default;
+LogHandle::~LogHandle() = default;
 
-void LogDoor::set_writer(aof::LogFront* writer) {
+void LogHandle::set_writer(aof::LogFront* writer) {
   if (writer != nullptr && writer != this->writer()) {
     HF_CHECK(relay_ == nullptr);  // A store has one writer for its whole life.
     relay_ = std::make_unique<ProgressRelay>(*writer, progress_);
@@ -45,12 +45,12 @@ void LogDoor::set_writer(aof::LogFront* writer) {
   writer_.store(writer, std::memory_order_release);
 }
 
-bool LogDoor::AdmitsAll() const {
+bool LogHandle::AdmitsAll() const {
   const aof::LogFront* log = active();
   return log == nullptr || (log->AdmitsAll() && !congested_.load(std::memory_order_relaxed));
 }
 
-aof::AdmissionState LogDoor::Admission(bool frees, uint64_t bytes, aof::PlaceClaim& claim) const {
+aof::AdmissionState LogHandle::Admission(bool frees, uint64_t bytes, aof::PlaceClaim& claim) const {
   aof::LogFront* log = active();
   if (log == nullptr) return aof::AdmissionState::kOpen;
   const aof::AdmissionState state = log->Admission(frees, bytes, claim);
@@ -58,78 +58,78 @@ aof::AdmissionState LogDoor::Admission(bool frees, uint64_t bytes, aof::PlaceCla
   return waits && state == aof::AdmissionState::kOpen ? aof::AdmissionState::kWait : state;
 }
 
-bool LogDoor::AdmitsDeletes() const {
+bool LogHandle::AdmitsDeletes() const {
   aof::PlaceClaim claim;
   return AdmitsAll() || Admission(true, 0, claim) == aof::AdmissionState::kOpen;
 }
 
-std::string LogDoor::RefusalText() const {
+std::string LogHandle::RefusalText() const {
   const aof::LogFront* log = writer();
   return log != nullptr ? log->RefusalReason() : std::string();
 }
 
-bool LogDoor::WriterIsBehind() const {
+bool LogHandle::WriterIsBehind() const {
   const aof::LogFront* log = active();
   return log != nullptr && !log->AdmitsAll();
 }
 
-void LogDoor::FlushTurn() {
+void LogHandle::FlushTurn() {
   if (aof::LogFront* log = writer()) log->FlushTurn();
 }
 
-Status LogDoor::WaitFor(uint64_t position) {
+Status LogHandle::WaitFor(uint64_t position) {
   aof::LogFront* log = writer();
   if (log == nullptr || log->covered() >= position) return {};
   return log->WaitFor(position);
 }
 
-uint64_t LogDoor::Covered() const {
+uint64_t LogHandle::Covered() const {
   const aof::LogFront* log = writer();
   return log != nullptr ? log->covered() : UINT64_MAX;
 }
 
-bool LogDoor::GivenUp() const {
+bool LogHandle::GivenUp() const {
   const aof::LogFront* log = writer();
   return log != nullptr && log->GivenUp();
 }
 
-bool LogDoor::KeepsUncoveredChanges() const {
+bool LogHandle::KeepsUncoveredChanges() const {
   const aof::LogFront* log = writer();
   return log == nullptr || log->KeepsUncoveredChanges();
 }
 
-std::string LogDoor::UnsavedText() const {
+std::string LogHandle::UnsavedText() const {
   const aof::LogFront* log = writer();
   return log != nullptr ? log->UnsavedReason() : std::string();
 }
 
-void LogDoor::AddListener(aof::WatermarkListener& listener) {
+void LogHandle::AddListener(aof::WatermarkListener& listener) {
   if (aof::LogFront* log = writer()) log->AddListener(listener);
 }
 
-void LogDoor::RemoveListener(aof::WatermarkListener& listener) {
+void LogHandle::RemoveListener(aof::WatermarkListener& listener) {
   if (aof::LogFront* log = writer()) log->RemoveListener(listener);
 }
 
-bool LogDoor::Park(aof::WatermarkListener& listener, uint64_t position) {
+bool LogHandle::Park(aof::WatermarkListener& listener, uint64_t position) {
   aof::LogFront* log = writer();
   HF_CHECK(log != nullptr);
   return log->Park(listener, position);
 }
 
-uint64_t LogDoor::RingBytes(const eviction::MemoryBudget& budget) const {
+uint64_t LogHandle::RingBytes(const eviction::MemoryBudget& budget) const {
   return aof::LogRing::RoundedCapacity(
       configured_ring_bytes_ != 0
           ? std::min(configured_ring_bytes_, kLargestConfiguredRingBytes)
           : std::min(budget.limit() / kRingShareOfLimit, kLargestDefaultRingBytes));
 }
 
-void LogDoor::SetTurnedOff(bool off, eviction::MemoryBudget& budget) {
+void LogHandle::SetTurnedOff(bool off, eviction::MemoryBudget& budget) {
   turned_off_.store(off);
   ReserveIn(budget);
 }
 
-void LogDoor::ReserveIn(eviction::MemoryBudget& budget) {
+void LogHandle::ReserveIn(eviction::MemoryBudget& budget) {
   const std::lock_guard lock(reserve_mutex_);
   aof::LogFront* log = writer();
   const uint64_t ring_bytes = turned_off_.load() ? aof::LogRing::kMinBytes : RingBytes(budget);

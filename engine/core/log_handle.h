@@ -25,10 +25,10 @@ namespace eviction {
 class MemoryBudget;
 }
 
-class LogDoor {
+class LogHandle {
  public:
-  LogDoor();
-  ~LogDoor();
+  LogHandle();
+  ~LogHandle();
 
   // Null until the log is on for the first time; stays when it is turned off.
   aof::LogFront* writer() const { return writer_.load(std::memory_order_acquire); }

@@ -16,7 +16,7 @@ constexpr std::string_view kStreamError =
 EmbeddedSession::EmbeddedSession(std::shared_ptr<SessionDoor> door)
     : door_(std::move(door)), session_(std::make_unique<commands::Session>()) {
   session_->SetProtocol(3);
-  if (!door_->InForkedChild()) door_->Enter(*session_, mailbox_, hearing_);
+  if (!door_->InForkedChild()) door_->Enter(*session_, mailbox_, subscriber_);
 }
 
 EmbeddedSession::~EmbeddedSession() {
@@ -24,7 +24,7 @@ EmbeddedSession::~EmbeddedSession() {
     // These parts belong to a store whose threads do not exist in this process.
     static_cast<void>(stream_.release());
     static_cast<void>(session_.release());
-    static_cast<void>(hearing_.release());
+    static_cast<void>(subscriber_.release());
   } else if (stream_ == nullptr) {
     door_->Leave(*session_);
   }
@@ -82,7 +82,7 @@ Result<int> EmbeddedSession::OpenDescriptor() {
 
 // A forked child shares the descriptor with its parent, and must leave it alone.
 void EmbeddedSession::UpdateDescriptor() {
-  if (!door_->InForkedChild() && hearing_ != nullptr) hearing_->UpdateDescriptor();
+  if (!door_->InForkedChild() && subscriber_ != nullptr) subscriber_->UpdateDescriptor();
 }
 
 void EmbeddedSession::SignalDescriptor() {

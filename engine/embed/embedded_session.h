@@ -58,7 +58,7 @@ class EmbeddedSession final : public DbSession {
  private:
   const std::shared_ptr<SessionDoor> door_;
   const std::shared_ptr<SessionMailbox> mailbox_ = std::make_shared<SessionMailbox>();
-  std::unique_ptr<EmbeddedHearing> hearing_;
+  std::unique_ptr<EmbeddedSubscriber> subscriber_;
   std::unique_ptr<commands::Session> session_;
   std::unique_ptr<RespStream> stream_;
   size_t last_executor_ = 0;

@@ -7,13 +7,13 @@
 
 namespace holdfast {
 
-void EmbeddedHearing::TakeLetters() {
+void EmbeddedSubscriber::TakeLetters() {
   std::vector<mail::Letter> letters;
   bell_->Take(letters);
   std::ranges::move(letters, std::back_inserter(letters_));
 }
 
-void EmbeddedHearing::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
+void EmbeddedSubscriber::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
   Message message;
   message.log_position = log_position;
   message.reply.type = Reply::Type::kPush;
@@ -25,12 +25,12 @@ void EmbeddedHearing::Hear(pubsub::JoinedText& messages, uint64_t log_position) 
   heard_.push_back(std::move(message));
 }
 
-void EmbeddedHearing::ForEachWaiting(const std::function<void(const mail::Letter&)>& visit) {
+void EmbeddedSubscriber::ForEachWaiting(const std::function<void(const mail::Letter&)>& visit) {
   TakeLetters();
   for (const mail::Letter& letter : letters_) visit(letter);
 }
 
-std::optional<EmbeddedHearing::Message> EmbeddedHearing::Next(
+std::optional<EmbeddedSubscriber::Message> EmbeddedSubscriber::Next(
     std::optional<std::chrono::steady_clock::time_point> until) {
   while (true) {
     {
@@ -57,7 +57,7 @@ std::optional<EmbeddedHearing::Message> EmbeddedHearing::Next(
   }
 }
 
-bool EmbeddedHearing::Lost() {
+bool EmbeddedSubscriber::Lost() {
   const std::lock_guard lock(mutex_);
   if (closed_ || !bell_->overflowed()) return false;
   Leave();
@@ -65,7 +65,7 @@ bool EmbeddedHearing::Lost() {
   return true;
 }
 
-void EmbeddedHearing::UpdateDescriptor() {
+void EmbeddedSubscriber::UpdateDescriptor() {
   const std::lock_guard lock(mutex_);
   if (!closed_ && heard_.empty() && letters_.empty()) {
     bell_->ClearDescriptor();
@@ -74,7 +74,7 @@ void EmbeddedHearing::UpdateDescriptor() {
   bell_->Wake();
 }
 
-void EmbeddedHearing::Close() {
+void EmbeddedSubscriber::Close() {
   {
     const std::lock_guard lock(mutex_);
     closed_ = true;

@@ -20,13 +20,13 @@
 
 namespace holdfast {
 
-class EmbeddedHearing final : private pubsub::Outlet, public pubsub::Subscriber {
+class EmbeddedSubscriber final : private pubsub::Outlet, public pubsub::Subscriber {
  public:
-  EmbeddedHearing(pubsub::Registry& registry, std::shared_ptr<SessionMailbox> bell)
+  EmbeddedSubscriber(pubsub::Registry& registry, std::shared_ptr<SessionMailbox> bell)
       : Outlet(registry, bell),
         Subscriber(static_cast<pubsub::Outlet&>(*this)),
         bell_(std::move(bell)) {}
-  ~EmbeddedHearing() override = default;
+  ~EmbeddedSubscriber() override = default;
 
   struct Message {
     Reply reply;  // a push: "message", channel, payload

@@ -85,11 +85,11 @@ bool SessionDoor::Pass::TryTake() {
 SessionDoor::SessionDoor(Store& store) : store_(store), executors_(store.execution()) {}
 
 void SessionDoor::Enter(Session& session, const std::shared_ptr<SessionMailbox>& mailbox,
-                        std::unique_ptr<EmbeddedHearing>& hearing) {
+                        std::unique_ptr<EmbeddedSubscriber>& subscriber) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
-  hearing = std::make_unique<EmbeddedHearing>(store_.core().pubsub(), mailbox);
-  session.subscriber = hearing.get();
+  subscriber = std::make_unique<EmbeddedSubscriber>(store_.core().pubsub(), mailbox);
+  session.subscriber = subscriber.get();
   store_.clients().Add(session, store_.clock().MonotonicMs());
 }
 
@@ -98,7 +98,7 @@ void SessionDoor::Detach(Session& session) {
   commands::EndTransaction(session);
   commands::ForgetWatches(session, store_.keyspace(), none);
   store_.clients().Remove(session);
-  static_cast<EmbeddedHearing*>(session.subscriber)->Close();
+  static_cast<EmbeddedSubscriber*>(session.subscriber)->Close();
 }
 
 void SessionDoor::Leave(Session& session) {
@@ -113,7 +113,7 @@ void SessionDoor::EnterStream(Session& session, Stream& stream,
   HF_CHECK(session.connection == nullptr && session.deferred == nullptr);
   streams_.insert(&stream);
   store_.clients().EndTracking(session);
-  static_cast<EmbeddedHearing*>(session.subscriber)->Close();
+  static_cast<EmbeddedSubscriber*>(session.subscriber)->Close();
   session.subscribed = false;
   HF_CHECK(store_.clients().Visit(session.id, [&attach](Session&) { attach(); }));
 }
@@ -180,7 +180,7 @@ bool SessionDoor::FinishParked(Session& session, size_t& last,
 }
 
 std::optional<SessionDoor::LogFailure> SessionDoor::AwaitLog(uint64_t position) noexcept {
-  LogDoor& log = store_.core().log();
+  LogHandle& log = store_.core().log();
   const Status waited = log.WaitFor(position);
   if (waited) return std::nullopt;
   const bool given_up = log.GivenUp();
@@ -193,9 +193,9 @@ std::optional<SessionDoor::LogFailure> SessionDoor::AwaitLog(uint64_t position) 
 std::optional<Reply> SessionDoor::NextMessage(Session& session, size_t& last, int64_t timeout_ms) {
   if (InForkedChild()) return MakeErrorReply(kForkedError);
   if (session.subscriber == nullptr) return MakeErrorReply(kClosedError);
-  auto& hearing = *static_cast<EmbeddedHearing*>(session.subscriber);
-  std::optional<EmbeddedHearing::Message> message = hearing.Next(DeadlineAfter(timeout_ms));
-  if (!message && hearing.Lost()) {
+  auto& subscriber = *static_cast<EmbeddedSubscriber*>(session.subscriber);
+  std::optional<EmbeddedSubscriber::Message> message = subscriber.Next(DeadlineAfter(timeout_ms));
+  if (!message && subscriber.Lost()) {
     session.subscribed = false;
     return MakeErrorReply("ERR messages were not fetched in time, so the subscriptions have ended");
   }

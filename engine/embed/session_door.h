@@ -128,7 +128,7 @@ class SessionDoor {
   // The session is the store's client from now on (unless that is closed) until it leaves.
   // What it hears of others is the caller's, and is to outlive it.
   void Enter(commands::Session& session, const std::shared_ptr<SessionMailbox>& mailbox,
-             std::unique_ptr<EmbeddedHearing>& hearing);
+             std::unique_ptr<EmbeddedSubscriber>& subscriber);
   void Leave(commands::Session& session);
   // Turns a session into a stream, which ends its subscriptions and its tracking. `attach` runs
   // while no other thread looks at the session. It does not run if the store is closed.

@@ -135,16 +135,16 @@ Status AddedCommands::Add(CommandDeclaration declaration, CommandHandler handler
   return Declare(std::move(command));
 }
 
-Result<ScriptTurns::Turn> AddedCommands::TakeTurn() {
+Result<ScriptScheduler::Turn> AddedCommands::TakeTurn() {
   if (runs_on_.load(std::memory_order_relaxed) == std::this_thread::get_id())
     return MakeError(ErrorCode::kBusy,
                      "a command's handler cannot remove commands, nor load modules");
-  return execution_.script_turns().Take();
+  return execution_.script_scheduler().Take();
 }
 
 Status AddedCommands::Remove(std::string_view name) {
   std::vector<CommandHandler> gone;
-  const ScriptTurns::Turn turn = HF_TRY(TakeTurn());
+  const ScriptScheduler::Turn turn = HF_TRY(TakeTurn());
   return RemoveInTurn(name, gone);
 }
 

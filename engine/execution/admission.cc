@@ -140,7 +140,7 @@ inline bool Admission::RejectIfInvalid(Session& session, const PreparedCommand& 
     return true;
   if (session.transaction.open && entry->Has(commands::kNoMulti)) [[unlikely]]
     return reject("ERR Command not allowed inside a transaction");
-  const ScriptTurns& scripts = thread_.execution.script_turns();
+  const ScriptScheduler& scripts = thread_.execution.script_scheduler();
   if (scripts.Busy() && !entry->Has(commands::kAllowBusy)) [[unlikely]]
     return reject(scripts.BusyText());
   return false;
@@ -150,7 +150,7 @@ inline bool Admission::RejectIfInvalid(Session& session, const PreparedCommand& 
 inline aof::AdmissionState Admission::AskLog(const Session& session,
                                              const PreparedCommand& command) {
   log_claim_.End();
-  LogDoor& log = thread_.core.log();
+  LogHandle& log = thread_.core.log();
   if (log.AdmitsAll() || !HasFlag(session, *command.entry, commands::kWrite)) [[likely]]
     return aof::AdmissionState::kOpen;
   return log.Admission(OnlyFrees(session, *command.entry), BytesToLog(session, command),
@@ -206,7 +206,7 @@ WaitReason Admission::ReasonToWaitForPublish(const Session& session,
                         : pubsub::Kind::kShardChannel;
   if (thread_.core.pubsub().MustWait(kind, command.args[1])) [[unlikely]]
     return WaitReason::kSubscribers;
-  LogDoor& log = thread_.core.log();
+  LogHandle& log = thread_.core.log();
   const bool stuck = !log.AdmitsAll() && log.Covered() < session.log_position && !log.GivenUp();
   return stuck ? WaitReason::kLogBacklog : WaitReason::kNone;
 }
@@ -261,7 +261,7 @@ WaitReason Admission::AdmitScript(const Session& session, const PreparedCommand&
   // EVAL_RO and similar commands wait neither for the log nor for memory.
   const bool only_reads =
       NeedsScriptLock(entry) && !entry.Has(commands::kMayReplicate) && !entry.Has(commands::kWrite);
-  if (LogDoor& log = thread_.core.log(); !only_reads && !log.AdmitsAll()) {
+  if (LogHandle& log = thread_.core.log(); !only_reads && !log.AdmitsAll()) {
     const uint64_t bytes = BytesToLog(session, command);
     aof::AdmissionState state = log.Admission(false, bytes, log_claim_);
     if (state == aof::AdmissionState::kRefused) {

@@ -30,7 +30,7 @@ Outcome CommandRunner::RunWithOtherLocking(Session& session, const PreparedComma
                                 command.entry->LockingFor(args) == commands::Locking::kEachShard;
   if (thread_.script.running() || !reads_each_shard) [[likely]]
     return LockAndRun(session, command, args, reply);
-  const ScriptTurns::Overview overview(thread_.execution.script_turns());
+  const ScriptScheduler::Overview overview(thread_.execution.script_scheduler());
   if (!overview) return Park(thread_.core, session, WaitReason::kScript);
   return LockAndRun(session, command, args, reply);
 }

@@ -209,8 +209,8 @@ Outcome ExecRunner::RunStepwise(Session& session, const CommandEntry& exec, Repl
     locks.Release();
     if (fetched != Fetched::kReady) return ParkOrFail(session, fetched);
   }
-  ScriptTurns& turns = thread_.execution.script_turns();
-  if (!lock.held()) lock.Hold(on_io_thread ? turns.TryTake() : turns.Take());
+  ScriptScheduler& scheduler = thread_.execution.script_scheduler();
+  if (!lock.held()) lock.Hold(on_io_thread ? scheduler.TryTake() : scheduler.Take());
   if (!lock.held()) return park(WaitReason::kScript);
   ScriptRun run(thread_, scripts_, session, admission, /*holds_clients=*/on_io_thread);
   for (const QueuedCommand& queued : session.transaction.queue) {
@@ -254,7 +254,7 @@ Outcome ExecRunner::HandOver(Session& session, const CommandEntry& exec, bool st
   locks.Release();
   if (stepwise) {
     session.deferred->MarkStepwise();
-    thread_.execution.script_turns().Submit(session.deferred);
+    thread_.execution.script_scheduler().Submit(session.deferred);
   } else {
     thread_.execution.offload().Submit(session.deferred);
   }
@@ -296,7 +296,7 @@ bool ExecRunner::CountsAreExact(LockedShards& gate) {
 WaitReason ExecRunner::ReasonToWaitForPause(const Session& session) const {
   if (!thread_.batch.paused()) [[likely]]
     return WaitReason::kNone;
-  const ScriptTurns::Turn turn = thread_.execution.script_turns().TryTake();
+  const ScriptScheduler::Turn turn = thread_.execution.script_scheduler().TryTake();
   if (!turn) return WaitReason::kScript;
   const bool held = std::ranges::any_of(session.transaction.queue, [&](const auto& queued) {
     return scripts_.IsPaused(*queued.entry, ArgumentsOf(queued));

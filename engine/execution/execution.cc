@@ -25,10 +25,10 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
       expire_cycle_(std::make_unique<ExpireCycle>(*this)),
       added_commands_(std::make_unique<AddedCommands>(*this)),
       offload_(std::make_unique<Offload>(*this)),
-      script_turns_(std::make_unique<ScriptTurns>(*this)),
-      libraries_(std::make_unique<LibraryKeeper>(core, *script_turns_)),
+      script_scheduler_(std::make_unique<ScriptScheduler>(*this)),
+      libraries_(std::make_unique<LibraryKeeper>(core, *script_scheduler_)),
       applier_(std::make_unique<Applier>(*this)) {
-  services_.script_control = script_turns_.get();
+  services_.script_control = script_scheduler_.get();
   services_.functions = libraries_.get();
 }
 
@@ -36,14 +36,14 @@ Execution::~Execution() = default;
 
 void Execution::Start(std::function<void()> look) {
   expire_cycle_->Start([this, look = std::move(look)] {
-    script_turns_->FollowMemoryLimit();
+    script_scheduler_->FollowMemoryLimit();
     look();
   });
   eviction_cycle_->Start();
 }
 
 void Execution::Stop() {
-  script_turns_->Stop();
+  script_scheduler_->Stop();
   offload_->Stop();
   applier_.reset();  // its executor gives back its place in the log, which closes next
   expire_cycle_->Stop();

@@ -25,7 +25,7 @@ class EvictionCycle;
 class ExpireCycle;
 class LibraryKeeper;
 class Offload;
-class ScriptTurns;
+class ScriptScheduler;
 
 class Execution {
  public:
@@ -45,7 +45,7 @@ class Execution {
   ColdTier* cold_tier() { return tier_; }
   commands::Services& services() { return services_; }
   Offload& offload() { return *offload_; }
-  ScriptTurns& script_turns() { return *script_turns_; }
+  ScriptScheduler& script_scheduler() { return *script_scheduler_; }
   LibraryKeeper& libraries() { return *libraries_; }
   AddedCommands& added_commands() { return *added_commands_; }
   Applier& applier() { return *applier_; }
@@ -71,7 +71,7 @@ class Execution {
   std::unique_ptr<ExpireCycle> expire_cycle_;
   std::unique_ptr<AddedCommands> added_commands_;
   std::unique_ptr<Offload> offload_;
-  std::unique_ptr<ScriptTurns> script_turns_;
+  std::unique_ptr<ScriptScheduler> script_scheduler_;
   std::unique_ptr<LibraryKeeper> libraries_;
   std::unique_ptr<Applier> applier_;
 };

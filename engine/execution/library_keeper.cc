@@ -24,12 +24,13 @@ script::Machine::Restoring Restoring(commands::Functions::Policy policy) {
 
 }  // namespace
 
-LibraryKeeper::LibraryKeeper(Core& core, ScriptTurns& turns) : core_(core), turns_(turns) {}
+LibraryKeeper::LibraryKeeper(Core& core, ScriptScheduler& scheduler)
+    : core_(core), scheduler_(scheduler) {}
 
 // Made when asked for: to make it at each change would take longer with each library.
 commands::FunctionLibraries LibraryKeeper::List() const {
   if (Counts().libraries == 0) return {};  // without a machine, if there is none yet
-  return turns_.machine().libraries().List();
+  return scheduler_.machine().libraries().List();
 }
 
 commands::FunctionCounts LibraryKeeper::Counts() const {
@@ -38,7 +39,7 @@ commands::FunctionCounts LibraryKeeper::Counts() const {
 }
 
 void LibraryKeeper::Recount() {
-  const script::LibrarySet& libraries = turns_.machine().libraries();
+  const script::LibrarySet& libraries = scheduler_.machine().libraries();
   const std::lock_guard lock(mutex_);
   counts_ = {.libraries = libraries.libraries(),
              .functions = libraries.functions(),
@@ -48,7 +49,7 @@ void LibraryKeeper::Recount() {
 std::expected<std::string, std::string> LibraryKeeper::Load(std::string_view code, bool replace,
                                                             Patience patience) {
   LoadingHost host(core_, patience);
-  auto loaded = turns_.machine().Load(code, replace, host);
+  auto loaded = scheduler_.machine().Load(code, replace, host);
   if (loaded) Recount();
   return loaded;
 }
@@ -57,20 +58,20 @@ std::expected<void, std::string> LibraryKeeper::Restore(std::span<const std::str
                                                         Policy policy, Patience patience) {
   LoadingHost host(core_, patience);
   const std::vector<std::string_view> views(codes.begin(), codes.end());
-  auto restored = turns_.machine().Restore(views, Restoring(policy), host);
+  auto restored = scheduler_.machine().Restore(views, Restoring(policy), host);
   if (restored) Recount();
   return restored;
 }
 
 bool LibraryKeeper::Delete(std::string_view library) {
-  const bool deleted = turns_.machine().Delete(library);
+  const bool deleted = scheduler_.machine().Delete(library);
   if (deleted) Recount();
   return deleted;
 }
 
 void LibraryKeeper::Flush() {
   if (Counts().libraries == 0) return;
-  turns_.machine().FlushFunctions();
+  scheduler_.machine().FlushFunctions();
   Recount();
 }
 
@@ -82,12 +83,12 @@ std::vector<std::shared_ptr<const std::string>> LibraryKeeper::Codes() const {
 
 Status LibraryKeeper::TakeOver(std::span<const std::string> codes) {
   if (codes.empty()) return {};
-  const ScriptTurns::Turn turn = turns_.Take();
+  const ScriptScheduler::Turn turn = scheduler_.Take();
   if (const auto restored = Restore(codes, Policy::kFlush, Patience::kEndless); !restored) {
     return MakeError(ErrorCode::kUnsupported,
                      fmt::format("a library of functions cannot be loaded: {}", restored.error()));
   }
-  core_.keyspace().budget().Add(turns_.NoteFigures());
+  core_.keyspace().budget().Add(scheduler_.NoteFigures());
   return {};
 }
 

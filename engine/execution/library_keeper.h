@@ -1,6 +1,6 @@
 // The libraries of functions that the store keeps. They are changed and read in turns
-// (ScriptTurns), as by a command of Locking::kScript; each of them never changes, and may be read
-// later.
+// (ScriptScheduler), as by a command of Locking::kScript; each of them never changes, and may be
+// read later.
 //
 // Owned by the Execution. Any thread, except where said.
 #pragma once
@@ -20,11 +20,11 @@
 namespace holdfast {
 
 class Core;
-class ScriptTurns;
+class ScriptScheduler;
 
 class LibraryKeeper final : public commands::Functions {
  public:
-  LibraryKeeper(Core& core, ScriptTurns& turns);
+  LibraryKeeper(Core& core, ScriptScheduler& scheduler);
   LibraryKeeper(const LibraryKeeper&) = delete;
   LibraryKeeper& operator=(const LibraryKeeper&) = delete;
 
@@ -51,7 +51,7 @@ class LibraryKeeper final : public commands::Functions {
   void Recount();
 
   Core& core_;
-  ScriptTurns& turns_;
+  ScriptScheduler& scheduler_;
   uint64_t log_position_ = 0;
   mutable std::mutex mutex_;  // guards the next
   commands::FunctionCounts counts_;

@@ -24,7 +24,7 @@ void Replayer::BeginFollowing() {
   HF_CHECK(!following_);
   following_ = true;
   writer_.thread.keyspace.LetOthersIn();
-  writer_.thread.script.Hold(writer_.thread.execution.script_turns().Take());
+  writer_.thread.script.Hold(writer_.thread.execution.script_scheduler().Take());
   writer_.thread.BeginTurn();
 }
 
@@ -82,11 +82,11 @@ Status Replayer::ReplayUnderGate(int database, const PreparedCommand& command, U
 // Scripts are logged by their effects, so only FUNCTION gets here.
 Status Replayer::ReplayLibraryCommand(int database, const PreparedCommand& command,
                                       UnixMs logged_ms) {
-  ScriptTurns& turns = writer_.thread.execution.script_turns();
-  const ScriptTurns::Turn turn = following_ ? ScriptTurns::Turn() : turns.Take();
+  ScriptScheduler& scheduler = writer_.thread.execution.script_scheduler();
+  const ScriptScheduler::Turn turn = following_ ? ScriptScheduler::Turn() : scheduler.Take();
   LockedShards none(writer_.thread.keyspace);
   Status replayed = ReplayLocked(database, command, logged_ms, {}, none);
-  writer_.thread.batch.CountBytes(turns.NoteFigures());
+  writer_.thread.batch.CountBytes(scheduler.NoteFigures());
   return replayed;
 }
 

@@ -98,22 +98,22 @@ std::string_view ScriptRun::RefusalForMemory(const CommandEntry& entry,
                                              std::span<const std::string_view> args) const {
   constexpr script::Flags kMayRun = script::kUndeclared | script::kNoWrites | script::kAllowOom;
   if (admission_.memory_full.empty()) return {};
-  const bool may_run = (DeclaredFlags(turns_.machine(), entry, args) & kMayRun) != 0;
+  const bool may_run = (DeclaredFlags(scheduler_.machine(), entry, args) & kMayRun) != 0;
   return may_run ? std::string_view() : admission_.memory_full;
 }
 
 std::optional<std::string_view> ScriptRun::Find(std::string_view name) const {
-  const script::Script* script = turns_.machine().Find(name);
+  const script::Script* script = scheduler_.machine().Find(name);
   if (script == nullptr) return std::nullopt;
   return script->body;
 }
 
 bool ScriptRun::HasFunction(std::string_view name) const {
-  return turns_.machine().libraries().FindFunction(name) != nullptr;
+  return scheduler_.machine().libraries().FindFunction(name) != nullptr;
 }
 
 void ScriptRun::Run(const commands::ScriptCall& call, ReplySink& reply) {
-  script::Machine& machine = turns_.machine();
+  script::Machine& machine = scheduler_.machine();
   if (call.kind == commands::ScriptKind::kFunction) {
     const script::Callee* function = machine.libraries().FindFunction(call.script);
     HF_CHECK(function != nullptr);
@@ -132,7 +132,7 @@ void ScriptRun::Run(const commands::ScriptCall& call, ReplySink& reply) {
 // thread.
 const script::Script* ScriptRun::Compile(std::string_view text, script::Retention retention,
                                          ReplySink& reply) {
-  script::Machine& machine = turns_.machine();
+  script::Machine& machine = scheduler_.machine();
   if (const script::Script* known = machine.cache().UseText(text, retention)) return known;
   if (LeaveToOthers()) return nullptr;
   constexpr size_t kLongTextBytes = 16 << 10;
@@ -145,13 +145,14 @@ const script::Script* ScriptRun::Compile(std::string_view text, script::Retentio
 // It counts as a running script, so that SCRIPT KILL and a shutdown can end it.
 std::expected<const script::Script*, std::string> ScriptRun::CompileLong(
     std::string_view text, script::Retention retention) {
-  const ScriptTurns::Subject shown{.name = {}, .command = {}};
-  turns_.Begin(shown);
+  const ScriptScheduler::Subject shown{.name = {}, .command = {}};
+  scheduler_.Begin(shown);
   compiles_ = true;
-  auto compiled = turns_.machine().Compile(text, retention, this);
+  auto compiled = scheduler_.machine().Compile(text, retention, this);
   compiles_ = false;
-  if (turns_.Killed()) compiled = std::unexpected(std::string(script::kKilledWhileCompilingText));
-  turns_.End();
+  if (scheduler_.Killed())
+    compiled = std::unexpected(std::string(script::kKilledWhileCompilingText));
+  scheduler_.End();
   return compiled;
 }
 
@@ -173,15 +174,15 @@ void ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& c
   commands::ActFor(session_, *inside_);
   inside_->in_script = true;
   inside_->SetProtocol(2);
-  const ScriptTurns::Subject shown{.is_function = call.kind == commands::ScriptKind::kFunction,
-                                   .name = NameOf(subject),
-                                   .command = call.command};
-  turns_.Begin(shown);
-  const script::Ending ending = turns_.machine().Run(
+  const ScriptScheduler::Subject shown{.is_function = call.kind == commands::ScriptKind::kFunction,
+                                       .name = NameOf(subject),
+                                       .command = call.command};
+  scheduler_.Begin(shown);
+  const script::Ending ending = scheduler_.machine().Run(
       subject, {.keys = call.keys, .args = call.arguments, .seed = thread_.batch.random().Next()},
       *this, reply);
-  const bool took_long = turns_.ElapsedNs() > kQuickNs;
-  turns_.End();
+  const bool took_long = scheduler_.ElapsedNs() > kQuickNs;
+  scheduler_.End();
   const bool writes_elsewhere =
       has_written_ && (may_repeat_ || (!must_move_ && runner_.MayMeetColdKeys()));
   subject.is_quick = !took_long && !must_move_ && !writes_elsewhere;
@@ -197,10 +198,11 @@ void ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& c
 
 bool ScriptRun::Tick() {
   // A compilation holds no keys, so other clients have no reason to get BUSY.
-  if (compiles_ && !holds_clients_) return !turns_.Killed() && !turns_.Stopping();
-  if (holds_clients_ && turns_.Busy()) turns_.KillAny();  // who would ask for it may be among them
-  must_move_ = thread_.script.abortable() && turns_.ElapsedNs() > kQuickNs;
-  return !must_move_ && turns_.GoesOn();
+  if (compiles_ && !holds_clients_) return !scheduler_.Killed() && !scheduler_.Stopping();
+  if (holds_clients_ && scheduler_.Busy())
+    scheduler_.KillAny();  // who would ask for it may be among them
+  must_move_ = thread_.script.abortable() && scheduler_.ElapsedNs() > kQuickNs;
+  return !must_move_ && scheduler_.GoesOn();
 }
 
 void ScriptRun::Log(LogLevel level, std::string_view line) {
@@ -261,7 +263,7 @@ std::string ScriptRun::RefusalOf(const CommandEntry* entry,
   }
   if (entry == nullptr || !entry->Runs() || !entry->ArityFits(args.size()))
     return "ERR Wrong number of args calling Redis command from script";
-  if (entry->Has(commands::kNoScript) && !(turns_.allows_denied() && IsHarmless(*entry, args)))
+  if (entry->Has(commands::kNoScript) && !(scheduler_.allows_denied() && IsHarmless(*entry, args)))
     return "ERR This Redis command is not allowed from script";
   if (HidesData() && !entry->Has(commands::kStale))
     return "ERR Can not execute the command on a stale replica";
@@ -279,8 +281,8 @@ std::string ScriptRun::RefusalOf(const CommandEntry* entry,
 }
 
 bool ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) noexcept {
-  if (turns_.Killed()) return false;
-  must_move_ = thread_.script.abortable() && turns_.MustVoid();
+  if (scheduler_.Killed()) return false;
+  must_move_ = thread_.script.abortable() && scheduler_.MustVoid();
   if (must_move_) return false;
   const CommandEntry* entry = thread_.core.table().Resolve(args);
   if (const std::string refusal = RefusalOf(entry, args); !refusal.empty()) {
@@ -304,8 +306,8 @@ bool ScriptRun::Call(std::span<const std::string_view> args, ReplySink& reply) n
       ReportLines();
     }
     has_written_ = true;
-    if (entry->Has(commands::kWrite)) turns_.HasWritten();
-    if (turns_.Killed()) return false;  // in that moment
+    if (entry->Has(commands::kWrite)) scheduler_.HasWritten();
+    if (scheduler_.Killed()) return false;  // in that moment
   }
   const uint64_t changes = thread_.stats.counters().changes.value();
   must_move_ = runner_.RunStep(*inside_, *entry, args, reply) == Outcome::kParked;
@@ -325,10 +327,10 @@ void ScriptRun::CallAdded(commands::CommandContext& ctx) {
   inside_.emplace();
   commands::ActFor(session_, *inside_);
   inside_->in_script = true;
-  const ScriptTurns::Subject shown{.name = ctx.entry.spec->name, .command = ctx.args};
-  turns_.Begin(shown);
+  const ScriptScheduler::Subject shown{.name = ctx.entry.spec->name, .command = ctx.args};
+  scheduler_.Begin(shown);
   added.Run(ctx, *this);
-  turns_.End();
+  scheduler_.End();
   session_.log_position = std::max(session_.log_position, inside_->log_position);
 }
 
@@ -343,13 +345,13 @@ Result<std::optional<std::string>> ScriptRun::Step(commands::Session& session,
 
 // It polls, because a leader that steps down needs the script lock before it ends other waits.
 bool ScriptRun::AwaitLog(int64_t timeout_ms) {
-  LogDoor& log = thread_.core.log();
+  LogHandle& log = thread_.core.log();
   if (log.active() == nullptr) return true;
   const uint64_t position = log.active()->tail();
   log.FlushTurn();
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
   while (log.Covered() < position) {
-    if (log.GivenUp() || turns_.Stopping() || std::chrono::steady_clock::now() >= deadline)
+    if (log.GivenUp() || scheduler_.Stopping() || std::chrono::steady_clock::now() >= deadline)
       return false;
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   }
@@ -374,7 +376,7 @@ bool ScriptRun::CallInside(const CommandEntry& entry, std::span<const std::strin
     read_only_ = was_read_only;
   }
   thread_.stats.EndNested(call, *inside_, command, reply);
-  return !turns_.Killed();
+  return !scheduler_.Killed();
 }
 
 }  // namespace holdfast

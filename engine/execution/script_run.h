@@ -1,7 +1,7 @@
 // What the scripts and functions of one command, or of one transaction, do to the store: each
 // command that they call is a step of the executor that runs them (script_runner.h).
 //
-// Lives for that execution, on its thread, which has the turn (ScriptTurns).
+// Lives for that execution, on its thread, which has the turn (ScriptScheduler).
 #pragma once
 
 #include <expected>
@@ -29,7 +29,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
             const ScriptAdmission& admission, bool holds_clients = false)
       : thread_(thread),
         runner_(runner),
-        turns_(thread.execution.script_turns()),
+        scheduler_(thread.execution.script_scheduler()),
         session_(session),
         admission_(admission),
         holds_clients_(holds_clients) {}
@@ -49,13 +49,13 @@ class ScriptRun final : public commands::Scripts, private script::Host {
   void Load(std::string_view text, ReplySink& reply) override;
   std::optional<std::string_view> Find(std::string_view name) const override;
   bool HasFunction(std::string_view name) const override;
-  void Flush() override { turns_.machine().FlushScripts(); }
+  void Flush() override { scheduler_.machine().FlushScripts(); }
   bool LeaveToOthers() override { return must_move_ = thread_.script.abortable(); }
   void CallAdded(commands::CommandContext& ctx) override;
   Result<std::optional<std::string>> Step(commands::Session& session,
                                           std::span<const std::string_view> args) override;
   bool AwaitLog(int64_t timeout_ms) override;
-  bool StoreIsClosing() const override { return turns_.Stopping(); }
+  bool StoreIsClosing() const override { return scheduler_.Stopping(); }
 
  private:
   // script::Host
@@ -95,7 +95,7 @@ class ScriptRun final : public commands::Scripts, private script::Host {
 
   ThreadState& thread_;
   ScriptRunner& runner_;
-  ScriptTurns& turns_;
+  ScriptScheduler& scheduler_;
   commands::Session& session_;
   const ScriptAdmission& admission_;
   const bool holds_clients_;

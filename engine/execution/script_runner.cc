@@ -29,16 +29,16 @@ Outcome ScriptRunner::Run(Session& session, const PreparedCommand& command, Repl
       reason != WaitReason::kNone)
     return Park(thread_.core, session, reason);
   ScriptLock& lock = thread_.script;
-  ScriptTurns& turns = thread_.execution.script_turns();
+  ScriptScheduler& scheduler = thread_.execution.script_scheduler();
   const bool on_io_thread = lock.MustPark(session);
   const bool takes_long = command.entry->Has(commands::kWrite);  // It may compile a library.
   if (on_io_thread && takes_long) {
     lock.Release();
   } else if (!lock.held() && !on_io_thread) {
     thread_.keyspace.LetOthersIn();
-    lock.Hold(turns.Take());
-  } else if (!lock.held() && !turns.RunsLong()) {
-    lock.Hold(turns.TryTake());
+    lock.Hold(scheduler.Take());
+  } else if (!lock.held() && !scheduler.RunsLong()) {
+    lock.Hold(scheduler.TryTake());
   }
   if (thread_.batch.paused() && !takes_long) [[unlikely]] {
     // The flags of a script can be read only under the script lock.
@@ -52,7 +52,7 @@ Outcome ScriptRunner::Run(Session& session, const PreparedCommand& command, Repl
   lock.Release();
   session.deferred =
       std::make_shared<DeferredCommand>(session, *command.entry, command.args, reply);
-  turns.Submit(session.deferred);
+  scheduler.Submit(session.deferred);
   return Park(thread_.core, session, WaitReason::kOtherThread);
 }
 
@@ -89,7 +89,7 @@ bool ScriptRunner::IsPaused(const CommandEntry& entry,
     return false;
   if (!NeedsScriptLock(entry) || !entry.Has(commands::kMayReplicate)) return false;
   const script::Flags flags =
-      ScriptRun::DeclaredFlags(thread_.execution.script_turns().machine(), entry, args);
+      ScriptRun::DeclaredFlags(thread_.execution.script_scheduler().machine(), entry, args);
   return (flags & script::kNoWrites) == 0;
 }
 
@@ -115,7 +115,7 @@ void ScriptRunner::CallHandler(Session& session, const PreparedCommand& command,
   }
   session.log_position =
       std::max(session.log_position, thread_.execution.libraries().log_position());
-  thread_.batch.CountBytes(thread_.execution.script_turns().NoteFigures());
+  thread_.batch.CountBytes(thread_.execution.script_scheduler().NoteFigures());
 }
 
 Outcome ScriptRunner::RunStep(Session& session, const CommandEntry& entry,
@@ -167,7 +167,7 @@ void ScriptRunner::Commit(Session& session) {
     thread_.script.Unmark();
   }
   thread_.stats.FlushMonitorLines(session);
-  thread_.batch.CountBytes(thread_.execution.script_turns().Trim());
+  thread_.batch.CountBytes(thread_.execution.script_scheduler().Trim());
 }
 
 bool ScriptRunner::MayMeetColdKeys() const {

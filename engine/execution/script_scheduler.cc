@@ -26,13 +26,13 @@ std::array<uint8_t, 20> Sha1(std::string_view bytes) {
 
 }  // namespace
 
-ScriptTurns::ScriptTurns(Execution& execution)
+ScriptScheduler::ScriptScheduler(Execution& execution)
     : core_(execution.core()),
       thread_(execution, 1),
       memory_limit_(core_.config().AfterChange(
           {"maxmemory"}, [this](const config::Config&) { FollowMemoryLimit(); })) {}
 
-size_t ScriptTurns::CacheShare() const {
+size_t ScriptScheduler::CacheShare() const {
   constexpr size_t kPartOfLimit = 10;
   constexpr size_t kLeastBytes = 128 << 10;
   constexpr size_t kMostBytes = 128 << 20;
@@ -41,13 +41,13 @@ size_t ScriptTurns::CacheShare() const {
   return limit == 0 ? kMostBytes : std::clamp(limit / kPartOfLimit, kLeastBytes, kMostBytes);
 }
 
-void ScriptTurns::FollowMemoryLimit() {
+void ScriptScheduler::FollowMemoryLimit() {
   if (CacheShare() >= applied_share_.load(std::memory_order_relaxed)) return;
   const Turn turn = core_.keyspace().TryTakeSteps();
   if (turn) core_.keyspace().budget().Add(Trim());
 }
 
-int64_t ScriptTurns::Trim() {
+int64_t ScriptScheduler::Trim() {
   if (machine_ == nullptr) return 0;
   const size_t share = CacheShare();
   applied_share_.store(share, std::memory_order_relaxed);
@@ -59,25 +59,25 @@ int64_t ScriptTurns::Trim() {
   return NoteFigures();
 }
 
-script::Options ScriptTurns::MachineOptions() {
+script::Options ScriptScheduler::MachineOptions() {
   return {.redis_version = commands::kCompatibleVersion, .sha1 = Sha1};
 }
 
-script::Machine& ScriptTurns::machine() {
+script::Machine& ScriptScheduler::machine() {
   if (machine_ == nullptr) {
     machine_ = std::make_unique<script::Machine>(MachineOptions());
   }
   return *machine_;
 }
 
-ScriptTurns::Turn ScriptTurns::Take() {
+ScriptScheduler::Turn ScriptScheduler::Take() {
   Turn turn = core_.keyspace().TakeSteps();
   while (overviews_.load(std::memory_order_acquire) != 0)
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   return turn;
 }
 
-ScriptTurns::Turn ScriptTurns::TryTake() {
+ScriptScheduler::Turn ScriptScheduler::TryTake() {
   // Taking the lock in vain would wake all who wait for it, including the caller.
   if (overviews_.load(std::memory_order_relaxed) != 0) return {};
   Turn turn = core_.keyspace().TryTakeSteps();
@@ -85,18 +85,18 @@ ScriptTurns::Turn ScriptTurns::TryTake() {
   return turn;
 }
 
-ScriptTurns::Overview::Overview(ScriptTurns& turns) : turns_(turns) {
-  const Turn turn = turns.core_.keyspace().TryTakeSteps();
+ScriptScheduler::Overview::Overview(ScriptScheduler& scheduler) : scheduler_(scheduler) {
+  const Turn turn = scheduler.core_.keyspace().TryTakeSteps();
   holds_ = turn.owns_lock();
-  if (holds_) turns.overviews_.fetch_add(1, std::memory_order_relaxed);
+  if (holds_) scheduler.overviews_.fetch_add(1, std::memory_order_relaxed);
 }
 
-ScriptTurns::Overview::~Overview() {
-  if (holds_ && turns_.overviews_.fetch_sub(1, std::memory_order_release) == 1)
-    turns_.core_.keyspace().steps_ended().Notify();
+ScriptScheduler::Overview::~Overview() {
+  if (holds_ && scheduler_.overviews_.fetch_sub(1, std::memory_order_release) == 1)
+    scheduler_.core_.keyspace().steps_ended().Notify();
 }
 
-void ScriptTurns::Begin(const Subject& subject) {
+void ScriptScheduler::Begin(const Subject& subject) {
   HF_CHECK(now_.load().state == State::kIdle);
   subject_ = &subject;
   started_ns_.store(core_.clock().MonotonicNs(), std::memory_order_relaxed);
@@ -104,16 +104,16 @@ void ScriptTurns::Begin(const Subject& subject) {
              std::memory_order_release);
 }
 
-void ScriptTurns::End() {
+void ScriptScheduler::End() {
   if (Busy()) ShowBusy(nullptr);
   const bool was_function = subject_->is_function;
   subject_ = nullptr;
   now_.store({.state = State::kIdle, .is_function = was_function}, std::memory_order_release);
 }
 
-int64_t ScriptTurns::ElapsedNs() const { return core_.clock().MonotonicNs() - started_ns_; }
+int64_t ScriptScheduler::ElapsedNs() const { return core_.clock().MonotonicNs() - started_ns_; }
 
-bool ScriptTurns::GoesOn() {
+bool ScriptScheduler::GoesOn() {
   constexpr int64_t kNsPerMs = 1'000'000;
   if (Killed()) return false;
   const int64_t elapsed_ms = ElapsedNs() / kNsPerMs;
@@ -137,24 +137,24 @@ bool ScriptTurns::GoesOn() {
 }
 
 // From what `now` says to another state. False: `now` was out of date, and is not any more.
-bool ScriptTurns::Change(Now& now, State state) {
+bool ScriptScheduler::Change(Now& now, State state) {
   return now_.compare_exchange_strong(now, {.state = state, .is_function = now.is_function});
 }
 
 // After it nobody can kill the script any more. (A kill that came first ends it at its next step.)
-void ScriptTurns::HasWritten() {
+void ScriptScheduler::HasWritten() {
   Now now = now_.load();
   if (now.state == State::kRuns) Change(now, State::kHasWritten);
 }
 
-std::string_view ScriptTurns::TextFor(bool function) {
+std::string_view ScriptScheduler::TextFor(bool function) {
   return function ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL or "
                     "SHUTDOWN NOSAVE."
                   : "BUSY Redis is busy running a script. You can only call SCRIPT KILL or "
                     "SHUTDOWN NOSAVE.";
 }
 
-std::string_view ScriptTurns::Kill(bool function) {
+std::string_view ScriptScheduler::Kill(bool function) {
   for (Now now = now_.load();;) {
     const bool can_be_killed = now.state == State::kRuns || now.state == State::kKilled;
     if (can_be_killed && now.is_function != function) return TextFor(now.is_function);
@@ -168,21 +168,21 @@ std::string_view ScriptTurns::Kill(bool function) {
   }
 }
 
-void ScriptTurns::KillAny() {
+void ScriptScheduler::KillAny() {
   Now now = now_.load();
   while (now.state == State::kRuns && !Change(now, State::kKilled)) {
   }
 }
 
 // Null: it is over.
-void ScriptTurns::ShowBusy(const Subject* subject) {
+void ScriptScheduler::ShowBusy(const Subject* subject) {
   const std::lock_guard lock(busy_mutex_);
   busy_subject_ = subject;
   busy_.store(subject != nullptr, std::memory_order_relaxed);
 }
 
 // Others that run are over before anybody could have asked, in Redis.
-std::optional<commands::BusyScript> ScriptTurns::WhatIsBusy() const {
+std::optional<commands::BusyScript> ScriptScheduler::WhatIsBusy() const {
   const std::lock_guard lock(busy_mutex_);
   if (busy_subject_ == nullptr) return std::nullopt;
   constexpr int64_t kNsPerMs = 1'000'000;
@@ -193,7 +193,7 @@ std::optional<commands::BusyScript> ScriptTurns::WhatIsBusy() const {
       .elapsed_ms = ElapsedNs() / kNsPerMs};
 }
 
-int64_t ScriptTurns::NoteFigures() {
+int64_t ScriptScheduler::NoteFigures() {
   if (machine_ != nullptr) {
     scripts_.store(machine_->scripts(), std::memory_order_relaxed);
     text_bytes_.store(machine_->cache().text_bytes(), std::memory_order_relaxed);
@@ -206,7 +206,7 @@ int64_t ScriptTurns::NoteFigures() {
   return bytes - std::exchange(noted_bytes_, bytes);
 }
 
-commands::ScriptFigures ScriptTurns::Figures() const {
+commands::ScriptFigures ScriptScheduler::Figures() const {
   return {.scripts = scripts_.load(std::memory_order_relaxed),
           .text_bytes = text_bytes_.load(std::memory_order_relaxed),
           .machine_bytes = machine_bytes_.load(std::memory_order_relaxed) +
@@ -214,12 +214,12 @@ commands::ScriptFigures ScriptTurns::Figures() const {
           .evicted_scripts = evicted_scripts_.load(std::memory_order_relaxed)};
 }
 
-bool ScriptTurns::RunsLong() const {
+bool ScriptScheduler::RunsLong() const {
   constexpr int64_t kLongNs = 1'000'000;
   return now_.load(std::memory_order_relaxed).state != State::kIdle && ElapsedNs() > kLongNs;
 }
 
-bool ScriptTurns::EndForStop() {
+bool ScriptScheduler::EndForStop() {
   constexpr std::chrono::seconds kPatience{2};
   const auto until = std::chrono::steady_clock::now() + kPatience;
   while (now_.load().state != State::kIdle) {
@@ -230,11 +230,11 @@ bool ScriptTurns::EndForStop() {
   return true;
 }
 
-void ScriptTurns::BeginStop() {
+void ScriptScheduler::BeginStop() {
   if (stopping_ns_.load() == 0) stopping_ns_.store(core_.clock().MonotonicNs());
 }
 
-void ScriptTurns::Stop() {
+void ScriptScheduler::Stop() {
   BeginStop();
   thread_.Stop();
 }

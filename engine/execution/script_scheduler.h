@@ -23,12 +23,12 @@ namespace holdfast {
 class Core;
 class Execution;
 
-class ScriptTurns final : public commands::ScriptControl {
+class ScriptScheduler final : public commands::ScriptControl {
  public:
-  explicit ScriptTurns(Execution& execution);
-  ~ScriptTurns() override = default;
-  ScriptTurns(const ScriptTurns&) = delete;
-  ScriptTurns& operator=(const ScriptTurns&) = delete;
+  explicit ScriptScheduler(Execution& execution);
+  ~ScriptScheduler() override = default;
+  ScriptScheduler(const ScriptScheduler&) = delete;
+  ScriptScheduler& operator=(const ScriptScheduler&) = delete;
 
   void Submit(std::shared_ptr<DeferredCommand> command) { thread_.Submit(std::move(command)); }
   // The store closes: a script that has changed nothing ends, another is given some seconds.
@@ -57,14 +57,14 @@ class ScriptTurns final : public commands::ScriptControl {
   // script begins meanwhile. False: one is under way.
   class Overview {
    public:
-    explicit Overview(ScriptTurns& turns);
+    explicit Overview(ScriptScheduler& scheduler);
     ~Overview();
     Overview(const Overview&) = delete;
     Overview& operator=(const Overview&) = delete;
     explicit operator bool() const { return holds_; }
 
    private:
-    ScriptTurns& turns_;
+    ScriptScheduler& scheduler_;
     bool holds_ = false;
   };
 

@@ -125,7 +125,7 @@ Result<std::shared_ptr<void>> LoadedModules::OpenObject(const std::string& path)
 Status LoadedModules::BeginLua(hf_module& module, const std::string& path) {
   if (!module.settings.empty() || !module.state.args.empty())
     return Wrong("a Lua module does not accept arguments or settings");
-  const auto lua = std::make_shared<LuaModule>(execution_.script_turns());
+  const auto lua = std::make_shared<LuaModule>(execution_.script_scheduler());
   LoadingHost host(execution_.core(), commands::Functions::Patience::kOfClients);
   HF_TRY_STATUS(lua->Load(path, host));
   HF_TRY_STATUS(module.take_name(lua->name()));
@@ -152,7 +152,7 @@ void LoadedModules::End(hf_module& module) {
 
 // What modules in Lua take. Here, as not only commands load modules.
 void LoadedModules::CountBytes() {
-  execution_.core().keyspace().budget().Add(execution_.script_turns().NoteFigures());
+  execution_.core().keyspace().budget().Add(execution_.script_scheduler().NoteFigures());
 }
 
 Status LoadedModules::Load(const ModuleRequest& request, bool by_client) {

@@ -16,7 +16,7 @@ namespace holdfast {
 namespace {
 
 script::Options OptionsForModule() {
-  script::Options options = ScriptTurns::MachineOptions();
+  script::Options options = ScriptScheduler::MachineOptions();
   options.for_module = true;
   return options;
 }
@@ -36,14 +36,15 @@ Result<std::string> Contents(const std::string& path) {
 
 }  // namespace
 
-LuaModule::LuaModule(ScriptTurns& turns) : turns_(turns), machine_(OptionsForModule()) {}
+LuaModule::LuaModule(ScriptScheduler& scheduler)
+    : scheduler_(scheduler), machine_(OptionsForModule()) {}
 
-LuaModule::~LuaModule() { turns_.CountModule(-counted_bytes_); }
+LuaModule::~LuaModule() { scheduler_.CountModule(-counted_bytes_); }
 
 void LuaModule::CountBytes() {
   const auto bytes =
       static_cast<int64_t>(machine_.used_bytes() + machine_.libraries().code_bytes());
-  turns_.CountModule(bytes - std::exchange(counted_bytes_, bytes));
+  scheduler_.CountModule(bytes - std::exchange(counted_bytes_, bytes));
 }
 
 Status LuaModule::Load(const std::string& path, script::Host& host) {
@@ -77,7 +78,7 @@ void LuaModule::Call(const std::string& command, CommandCall& call) {
   const script::Ending ending =
       machine_.Run(*callee, {.keys = call.args().subspan(words), .args = {}, .seed = call.Random()},
                    AddedCommands::HostOf(call), call.reply());
-  machine_.Trim(turns_.CacheShare());
+  machine_.Trim(scheduler_.CacheShare());
   CountBytes();
   if (ending.left)
     call.reply().Error("ERR Script killed by user with SCRIPT KILL... " + ending.place);

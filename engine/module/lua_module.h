@@ -2,8 +2,8 @@
 // commands by redis.register_command. It has a Lua state of its own, so that scripts may call its
 // commands while they run.
 //
-// Shared by the handlers of its commands, which go before the store's ScriptTurns; used by who has
-// their turn.
+// Shared by the handlers of its commands, which go before the store's ScriptScheduler; used by who
+// has their turn.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,11 @@
 
 namespace holdfast {
 
-class ScriptTurns;
+class ScriptScheduler;
 
 class LuaModule {
  public:
-  explicit LuaModule(ScriptTurns& turns);
+  explicit LuaModule(ScriptScheduler& scheduler);
   ~LuaModule();
   LuaModule(const LuaModule&) = delete;
   LuaModule& operator=(const LuaModule&) = delete;
@@ -34,7 +34,7 @@ class LuaModule {
  private:
   void CountBytes();
 
-  ScriptTurns& turns_;
+  ScriptScheduler& scheduler_;
   script::Machine machine_;
   int64_t counted_bytes_ = 0;
   std::string name_;

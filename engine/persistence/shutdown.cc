@@ -31,7 +31,7 @@ bool Shutdown::Request(const commands::ShutdownRequest& request) {
   }
   HF_CHECK(execution_ != nullptr);
   core_.Report(LogLevel::kWarning, "User requested shutdown...");
-  if (!execution_->script_turns().EndForStop() && AbandonScript(request)) {
+  if (!execution_->script_scheduler().EndForStop() && AbandonScript(request)) {
     handler_(Ending::kAtOnce);
     return true;
   }

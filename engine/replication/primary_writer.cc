@@ -206,7 +206,7 @@ Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
     std::string reason;
     if (IsAdmitted(bytes, reason)) {
       thread_.keyspace.LetOthersIn();
-      thread_.script.Hold(thread_.execution.script_turns().TryTake());
+      thread_.script.Hold(thread_.execution.script_scheduler().TryTake());
       if (thread_.script.held()) break;
     }
     claim_.End();
@@ -225,7 +225,7 @@ Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
 // error.
 bool PrimaryWriter::IsAdmitted(uint64_t bytes, std::string& reason) {
   constexpr uint64_t kNoteBytes = 512;
-  LogDoor& log = thread_.core.log();
+  LogHandle& log = thread_.core.log();
   const aof::AdmissionState state = log.AdmitsAll()
                                         ? aof::AdmissionState::kOpen
                                         : log.Admission(false, 2 * bytes + kNoteBytes, claim_);
@@ -308,7 +308,7 @@ void PrimaryWriter::Commit(const PrimaryPosition& position) {
   writer_.committer.Finish();
   if (std::exchange(libraries_changed_, false)) {
     thread_.execution.libraries().set_log_position(log_position_);
-    thread_.batch.CountBytes(thread_.execution.script_turns().NoteFigures());
+    thread_.batch.CountBytes(thread_.execution.script_scheduler().NoteFigures());
   }
   position_ = {position, thread_.core.position().Set(position)};
 }

@@ -15,7 +15,7 @@ namespace holdfast::server {
 
 class LogWaiters final : private aof::WatermarkListener {
  public:
-  LogWaiters(LogDoor& log, ConnectionSet& connections) : log_(log), connections_(connections) {}
+  LogWaiters(LogHandle& log, ConnectionSet& connections) : log_(log), connections_(connections) {}
   ~LogWaiters() override;
   LogWaiters(const LogWaiters&) = delete;
   LogWaiters& operator=(const LogWaiters&) = delete;
@@ -43,7 +43,7 @@ class LogWaiters final : private aof::WatermarkListener {
  private:
   void OnLogProgress() override;
 
-  LogDoor& log_;
+  LogHandle& log_;
   ConnectionSet& connections_;
   std::vector<Connection*> waiting_;
   bool listening_ = false;

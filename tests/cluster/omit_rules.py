@@ -23,7 +23,7 @@ LEADERSHIP = "server/cluster/raft/leadership.cc"
 LOG = "server/cluster/raft/replicated_log.cc"
 ROLE = "server/cluster/raft/store_role.cc"
 GATE = "engine/execution/role_gate.cc"
-DOOR = "engine/core/log_handle.cc"
+LOG_HANDLE = "engine/core/log_handle.cc"
 
 OLD_READ = "misses a write"
 UNDONE = "undone"
@@ -76,7 +76,7 @@ RULES = [
           (ROLE, "applied + 1, status.commit_index,", "applied + 1, last,"),
           (ROLE, "entries.size() <= status.commit_index", "entries.size() <= last")]),
     Rule("C9", "No reader is answered because the log has been given up", f"{OLD_READ}|{UNDONE}",
-         [(DOOR, "log == nullptr || log->KeepsUncoveredChanges()", "log == nullptr || true")]),
+         [(LOG_HANDLE, "log == nullptr || log->KeepsUncoveredChanges()", "log == nullptr || true")]),
     Rule("C10", "A read that finds a key expired waits for its deletion", "come back",
          [(GATE, "deleted = thread_.role.HasDueKeys()", "deleted = false")]),
 ]

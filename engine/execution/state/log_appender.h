@@ -17,7 +17,7 @@ namespace holdfast {
 
 class LogAppender {
  public:
-  LogAppender(LogDoor& log, ChangeFeed& feed) : log_(log), feed_(feed) {}
+  LogAppender(LogHandle& log, ChangeFeed& feed) : log_(log), feed_(feed) {}
   ~LogAppender();
   LogAppender(const LogAppender&) = delete;
   LogAppender& operator=(const LogAppender&) = delete;
@@ -79,7 +79,7 @@ class LogAppender {
     return position;
   }
 
-  LogDoor& log_;
+  LogHandle& log_;
   ChangeFeed& feed_;
   aof::LogSlot* slot_ = nullptr;
   bool appended_ = false;  // Something was appended in this turn.

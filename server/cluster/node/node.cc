@@ -141,8 +141,8 @@ class RunningNode final : public Node {
     std::unique_ptr<Store> store = HF_TRY(Store::Create(parts));
     HF_TRY_STATUS(store->Recover());
     if (prepare) HF_TRY_STATUS(prepare(*store));
-    HF_TRY_STATUS(heritage_.GiveModulesTo(*store));
-    HF_TRY_STATUS(heritage_.GiveUsersTo(*store));
+    HF_TRY_STATUS(retained_.GiveModulesTo(*store));
+    HF_TRY_STATUS(retained_.GiveUsersTo(*store));
     HF_TRY_STATUS(WithThreads([&]() -> Status {
       store_thread_.emplace(*store, *role, store_wakeup_, callbacks_,
                             [this] { return raft_->HasSnapshot(); });
@@ -165,7 +165,7 @@ class RunningNode final : public Node {
                        closing->log().Settled() && view.problem.empty();
     if (!saves) store_->log().SkipFinalSave();
     store_->EndScripts();
-    heritage_.TakeFrom(*store_);
+    retained_.TakeFrom(*store_);
     const Status closed = store_->Close();
     // The log notifies an object of the store, so the raft thread has to let go of it first.
     SetRole(nullptr);
@@ -265,7 +265,7 @@ class RunningNode final : public Node {
   mutable Mutex mutex_;
   std::shared_ptr<StoreRole> role_ HF_GUARDED_BY(mutex_);
   // Only the owner uses the next three.
-  StoreHeritage heritage_;
+  RetainedState retained_;
   std::unique_ptr<Store> store_;
   std::optional<StoreThread> store_thread_;
 };

@@ -10,15 +10,15 @@ namespace holdfast::cluster {
 
 using commands::ModuleState;
 
-void StoreHeritage::TakeFrom(Store& store) {
+void RetainedState::TakeFrom(Store& store) {
   users_ = acl::WriteUserLines(store.core().users().All());
-  const ScriptTurns::Turn turn = store.execution().script_turns().Take();
+  const ScriptScheduler::Turn turn = store.execution().script_scheduler().Take();
   modules_ = store.modules().List();
 }
 
-Status StoreHeritage::GiveModulesTo(Store& store) const {
+Status RetainedState::GiveModulesTo(Store& store) const {
   if (!users_) return {};
-  const ScriptTurns::Turn turn = store.execution().script_turns().Take();
+  const ScriptScheduler::Turn turn = store.execution().script_scheduler().Take();
   const std::vector<ModuleState> loaded = store.modules().List();
   for (const ModuleState& module : loaded) {
     if (std::ranges::find(modules_, module.name, &ModuleState::name) == modules_.end())
@@ -31,7 +31,7 @@ Status StoreHeritage::GiveModulesTo(Store& store) const {
   return {};
 }
 
-Status StoreHeritage::GiveUsersTo(Store& store) const {
+Status RetainedState::GiveUsersTo(Store& store) const {
   if (!users_) return {};
   acl::Users& users = store.core().users();
   const auto entries = acl::ParseUserLines(users, *users_, "the previous store");

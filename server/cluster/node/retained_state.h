@@ -13,7 +13,7 @@
 
 namespace holdfast::cluster {
 
-class StoreHeritage {
+class RetainedState {
  public:
   void TakeFrom(Store& store);
   // The modules come first, because the rules of users may name their commands.

@@ -375,7 +375,7 @@ class ReopeningNode final : public ServedNode {
   void EndScripts() {
     store_->EndScripts();
     const auto deadline = DeadlineIn(kScriptPatience);
-    while (!store_->execution().script_turns().EndForStop()) {
+    while (!store_->execution().script_scheduler().EndForStop()) {
       if (std::chrono::steady_clock::now() < deadline) continue;
       Fail({.code = ErrorCode::kBusy,
             .message = "the store cannot be closed, because a script does not end; restart the "

@@ -152,7 +152,7 @@ class ClientThread {
   }
 
   const ServedStoreOptions& options_;
-  LogDoor& log_;
+  LogHandle& log_;
   const StoreRole& role_;
   Executor executor_;
   Thread thread_;

@@ -14,24 +14,24 @@
 namespace holdfast::engine_test {
 namespace {
 
-TEST(ScriptTurnsTest, AKillOfFunctionsMeetsNoScriptThatComesNext) {
+TEST(ScriptSchedulerTest, AKillOfFunctionsMeetsNoScriptThatComesNext) {
   TestClock clock;
   TieredStore store(false, clock);
-  ScriptTurns& turns = store.store().execution().script_turns();
-  const ScriptTurns::Subject function{.is_function = true, .name = "f", .command = {}};
-  const ScriptTurns::Subject script{.is_function = false, .name = "s", .command = {}};
+  ScriptScheduler& scheduler = store.store().execution().script_scheduler();
+  const ScriptScheduler::Subject function{.is_function = true, .name = "f", .command = {}};
+  const ScriptScheduler::Subject script{.is_function = false, .name = "s", .command = {}};
   std::atomic<bool> ends{false};
   std::atomic<int> killed{0};
   std::thread killer([&] {
-    while (!ends) killed += turns.Kill(true).empty() ? 1 : 0;
+    while (!ends) killed += scheduler.Kill(true).empty() ? 1 : 0;
   });
   int wrongly = 0;
   for (int i = 0; i < 300'000 || killed == 0; ++i) {
-    turns.Begin(function);
-    turns.End();
-    turns.Begin(script);
-    wrongly += turns.Killed() ? 1 : 0;
-    turns.End();
+    scheduler.Begin(function);
+    scheduler.End();
+    scheduler.Begin(script);
+    wrongly += scheduler.Killed() ? 1 : 0;
+    scheduler.End();
   }
   ends = true;
   killer.join();
@@ -39,7 +39,7 @@ TEST(ScriptTurnsTest, AKillOfFunctionsMeetsNoScriptThatComesNext) {
 }
 
 // Another thread runs it, and the client looks its name up again when the reply is there.
-TEST(ScriptTurnsTest, WhoHasCalledACommandThatIsRemovedGetsItsReply) {
+TEST(ScriptSchedulerTest, WhoHasCalledACommandThatIsRemovedGetsItsReply) {
   TestClock clock;
   TieredStore store(false, clock);
   AddedCommands& added = store.store().execution().added_commands();

@@ -187,11 +187,11 @@ bool Play(const std::string& script, Kind kind, bool with_cold_keys, int voided,
     Executor executor(store.store().execution());
     ParkingClient client(executor);
     if (voided == 0) client.session.load_listener = nullptr;
-    ScriptTurns& turns = store.store().execution().script_turns();
-    turns.VoidAt(voided);
+    ScriptScheduler& scheduler = store.store().execution().script_scheduler();
+    scheduler.VoidAt(voided);
     traces.reply = client.Run(call);
     traces.counted = Counted(client);
-    was_voided = turns.commands_to_void() == 0;
+    was_voided = scheduler.commands_to_void() == 0;
     traces.after = client.Run("GET key:3");
     traces.after += " " + client.Run("DBSIZE");
     traces.digest = client.Run("DEBUG DIGEST");
@@ -298,7 +298,7 @@ TEST(FunctionWithState, RunsOnceForEachCall) {
   Executor executor(store.store().execution());
   ParkingClient client(executor);
   for (int call = 1; call <= 5; ++call) {
-    store.store().execution().script_turns().VoidAt(1);
+    store.store().execution().script_scheduler().VoidAt(1);
     EXPECT_EQ(client.Run({"FCALL", "f", "0"}), std::to_string(call));
   }
 }

@@ -55,7 +55,7 @@ class ChangeFeedTest : public testing::Test {
   }
 
   config::Config config_;
-  LogDoor log_;
+  LogHandle log_;
   SystemRandom random_;
   ChangeFeed feed_{config_, log_, random_};
   GroupBuffer group_;

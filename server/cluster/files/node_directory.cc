@@ -261,14 +261,6 @@ Status PrepareLogForSnapshot(const StoreParts& parts, uint64_t own_index, const 
 
 }  // namespace
 
-std::string RaftDirectory(const config::Config& config) {
-  return aof::JoinPath(ManifestDirectory(config), "raft");
-}
-
-std::string IncomingDirectory(const config::Config& config) {
-  return aof::JoinPath(ManifestDirectory(config), "raft.incoming");
-}
-
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
                                                      const config::Config& config) {
   const auto manifest = HF_TRY(ReadManifestOfNode(files, config));

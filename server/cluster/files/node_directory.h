@@ -8,31 +8,16 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
+#include "server/cluster/files/node_files.h"
 #include "server/cluster/log/members.h"
 #include "server/cluster/log/raft_log.h"
 
 namespace holdfast::cluster {
-
-// The contents of the file raft.node.
-struct NodeIdentity {
-  uint64_t cluster_id = 0;
-  uint32_t group_id = 0;
-  NodeId id = 0;
-  std::vector<NodeAddress> seeds = {};  // A node asks these nodes to let it join.
-  NodeId replaces = 0;                  // This member is removed once the node has joined.
-};
-
-// <dir>/<appenddirname>/raft, which has raft.node, raft.vote and the segments.
-std::string RaftDirectory(const config::Config& config);
-// The directory in which a checkpoint from another node is collected.
-std::string IncomingDirectory(const config::Config& config);
 
 // Returns nothing if the directory is empty or a standalone store's. It fails if it has only a part
 // of a node's files, or files of different clusters.

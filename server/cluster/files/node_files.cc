@@ -114,6 +114,14 @@ Status WriteNodeFile(FileSystem& files, const config::Config& config, const Node
   return files.SyncDirectory(RaftDirectory(config));
 }
 
+std::string RaftDirectory(const config::Config& config) {
+  return aof::JoinPath(ManifestDirectory(config), "raft");
+}
+
+std::string IncomingDirectory(const config::Config& config) {
+  return aof::JoinPath(ManifestDirectory(config), "raft.incoming");
+}
+
 std::string NodeFilePath(const config::Config& config) {
   return aof::JoinPath(RaftDirectory(config), "raft.node");
 }

@@ -9,17 +9,27 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "aof/format/manifest.h"
 #include "engine/config/config.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
-#include "server/cluster/files/node_directory.h"
+#include "server/cluster/log/members.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast::cluster {
 
 inline constexpr uint64_t kMostMetadataBytes = uint64_t{256} << 20;
+
+// The contents of the file raft.node.
+struct NodeIdentity {
+  uint64_t cluster_id = 0;
+  uint32_t group_id = 0;
+  NodeId id = 0;
+  std::vector<NodeAddress> seeds = {};  // A node asks these nodes to let it join.
+  NodeId replaces = 0;                  // This member is removed once the node has joined.
+};
 
 struct NodeFile {
   NodeIdentity identity;
@@ -35,6 +45,10 @@ Result<NodeFile> ReadNodeFile(FileSystem& files, const config::Config& config);
 // Replaces the file atomically and durably.
 Status WriteNodeFile(FileSystem& files, const config::Config& config, const NodeFile& node);
 
+// <dir>/<appenddirname>/raft, which has raft.node, raft.vote and the segments.
+std::string RaftDirectory(const config::Config& config);
+// The directory in which a checkpoint from another node is collected.
+std::string IncomingDirectory(const config::Config& config);
 std::string NodeFilePath(const config::Config& config);
 // <dir>/<appenddirname>, which has the manifest and the checkpoints.
 std::string ManifestDirectory(const config::Config& config);

@@ -70,7 +70,8 @@ void Fill(PageTree& expiries, const PageOrder& order, std::string_view item) {
   filler.Finish();
 }
 
-void Insert(PageTree& expiries, const PageOrder& order, std::string_view field, UnixMs expiry_ms) {
+void InsertExpiry(PageTree& expiries, const PageOrder& order, std::string_view field,
+                  UnixMs expiry_ms) {
   const std::string item = TimedName(expiry_ms, field);
   if (expiries.empty()) return Fill(expiries, order, item);
   SortedSpot spot = FindExpiry(expiries, field, expiry_ms);
@@ -180,12 +181,12 @@ void FillExpiries(Collection& hash, const PageOrder& order) {
   filler.Finish();
 }
 
-void NoteExpiry(Collection& hash, const HashSeed& seed, std::string_view field, UnixMs before_ms,
-                UnixMs now_ms) {
+void NoteFieldExpiry(Collection& hash, const HashSeed& seed, std::string_view field,
+                     UnixMs before_ms, UnixMs now_ms) {
   if (before_ms == now_ms) return;
   const PageOrder order = OrderOfExpiries(seed);
   if (before_ms != kNoExpiry) Remove(hash.second, order, field, before_ms);
-  if (now_ms != kNoExpiry) Insert(hash.second, order, field, now_ms);
+  if (now_ms != kNoExpiry) InsertExpiry(hash.second, order, field, now_ms);
 }
 
 }  // namespace holdfast::memtable

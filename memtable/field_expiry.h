@@ -66,7 +66,7 @@ std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, si
 SortedSpot FindExpiry(const PageTree& expiries, std::string_view field, UnixMs expiry_ms);
 void FillExpiries(Collection& hash, const PageOrder& order);
 // After a field was changed in the first: what it had before, and has now.
-void NoteExpiry(Collection& hash, const HashSeed& seed, std::string_view field, UnixMs before_ms,
-                UnixMs now_ms);
+void NoteFieldExpiry(Collection& hash, const HashSeed& seed, std::string_view field,
+                     UnixMs before_ms, UnixMs now_ms);
 
 }  // namespace holdfast::memtable

@@ -119,7 +119,7 @@ bool PutField(CollectionEditor& hash, std::string_view field, std::string_view v
     value_code.CopyTo(PutExpiry(out, expiry_ms));
   }
   hash.Settle(found.place, at);
-  if (large != nullptr) NoteExpiry(*large, hash.order().seed, field, before_ms, expiry_ms);
+  if (large != nullptr) NoteFieldExpiry(*large, hash.order().seed, field, before_ms, expiry_ms);
   return is_new;
 }
 
@@ -135,7 +135,7 @@ void SetFieldExpiry(CollectionEditor& hash, std::string_view field, UnixMs expir
                         BytesOfExpiry(expiry_ms), 0),
             expiry_ms);
   hash.Settle(found.place, at);
-  if (large != nullptr) NoteExpiry(*large, hash.order().seed, field, before_ms, expiry_ms);
+  if (large != nullptr) NoteFieldExpiry(*large, hash.order().seed, field, before_ms, expiry_ms);
 }
 
 bool AddMember(CollectionEditor& set, std::string_view member) {
@@ -162,7 +162,7 @@ bool EraseName(CollectionEditor& items, std::string_view name) {
   items.Splice(found.place, at, bytes, 0, -1);
   items.Settle(found.place, at);
   if (Collection* large = items.object())
-    NoteExpiry(*large, items.order().seed, name, expiry_ms, kNoExpiry);
+    NoteFieldExpiry(*large, items.order().seed, name, expiry_ms, kNoExpiry);
   return true;
 }
 

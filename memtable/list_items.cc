@@ -10,7 +10,7 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr ItemKind kKind = KindOf(ValueType::kList);
+constexpr ItemKind kListKind = KindOf(ValueType::kList);
 
 // The run that has the element, without looking for it there.
 ListSpot RunAt(const CollectionView& list, uint64_t index) {
@@ -37,7 +37,7 @@ void ShortenLastPage(PageTree& pages) {
   if (ItemsOfRun(run) <= kMostItems) return;
   const int cut_items = ItemsOfRun(run) - static_cast<int>(kItemsLeft);
   const auto cut =
-      static_cast<size_t>(ItemAt(run, kKind, static_cast<size_t>(cut_items)) - run.data());
+      static_cast<size_t>(ItemAt(run, kListKind, static_cast<size_t>(cut_items)) - run.data());
   HF_CHECK(cut > kRunHeaderBytes && cut < run.size());
   const size_t cut_bytes = cut - kRunHeaderBytes;
   PageTree::Place before = last;
@@ -71,7 +71,7 @@ void PushPage(CollectionEditor& list, PageTree::Place place, ListEnd end, const 
 uint64_t EraseEqualInRun(CollectionEditor& list, ListSpot& spot, const ElementCode& code,
                          uint64_t most, ListEnd from) {
   std::vector<const char*> equal;
-  for (const char* item : ItemsIn(spot.run, kKind)) {
+  for (const char* item : ItemsIn(spot.run, kListKind)) {
     if (from == ListEnd::kLeft && equal.size() == most) break;
     if (code.IsAt(item)) equal.push_back(item);
   }
@@ -91,7 +91,7 @@ uint64_t EraseEqualInRun(CollectionEditor& list, ListSpot& spot, const ElementCo
 
 ListSpot SpotAt(const CollectionView& list, uint64_t index) {
   ListSpot spot = RunAt(list, index);
-  spot.at = static_cast<size_t>(ItemAt(spot.run, kKind, spot.index) - spot.run.data());
+  spot.at = static_cast<size_t>(ItemAt(spot.run, kListKind, spot.index) - spot.run.data());
   return spot;
 }
 
@@ -209,7 +209,7 @@ ListWalk::ListWalk(const CollectionView& list, uint64_t index, ListEnd towards)
 
 void ListWalk::Enter(std::string_view run, size_t index) {
   if (towards_ == ListEnd::kRight) {
-    item_ = ItemAt(run, kKind, index);
+    item_ = ItemAt(run, kListKind, index);
     end_ = run.data() + run.size();
     return;
   }

@@ -11,7 +11,7 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr ItemKind kSorted = KindOf(ValueType::kSortedSet);
+constexpr ItemKind kSortedSetKind = KindOf(ValueType::kSortedSet);
 
 // Tells on which side of a cut an item stands.
 class CutOrder {
@@ -25,7 +25,7 @@ class CutOrder {
       if (score != *cut_.score) return score < *cut_.score;
     }
     if (!cut_.member) return cut_.behind;
-    const ElementText text(ReadElement(NameOfItem(item, kSorted)));
+    const ElementText text(ReadElement(NameOfItem(item, kSortedSetKind)));
     const int order = text.view().compare(*cut_.member);
     return order < 0 || (order == 0 && cut_.behind);
   }
@@ -76,7 +76,7 @@ void FindIn(SortedSpot& spot, const CutOrder& order) {
   }
   for (; next != end && order.Before(next); ++before) {
     last = next;
-    next = NextItem(next, kSorted);
+    next = NextItem(next, kSortedSetKind);
   }
   spot.next = next;
   spot.last = last;

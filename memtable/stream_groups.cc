@@ -13,8 +13,8 @@ namespace {
 
 // Of a group's record.
 constexpr size_t kNumberAt = 1;
-constexpr size_t kLastIdAt = kNumberAt + sizeof(uint32_t);
-constexpr size_t kReadAt = kLastIdAt + sizeof(StreamId);
+constexpr size_t kGroupLastIdAt = kNumberAt + sizeof(uint32_t);
+constexpr size_t kReadAt = kGroupLastIdAt + sizeof(StreamId);
 constexpr size_t kGroupPendingAt = kReadAt + sizeof(int64_t);
 constexpr size_t kConsumersAt = kGroupPendingAt + sizeof(uint64_t);
 static_assert(kConsumersAt + sizeof(uint32_t) == kGroupBytes);
@@ -45,7 +45,7 @@ constexpr uint32_t kMostNumber = UINT32_MAX - 1;  // one more is where the next 
 // But for the name.
 void PutGroupFields(char* record, const StreamGroup& group) {
   PutNumber(record, kNumberAt, group.number);
-  PutId(record, kLastIdAt, group.last_id);
+  PutId(record, kGroupLastIdAt, group.last_id);
   PutField(record, kReadAt, group.entries_read);
   PutField(record, kGroupPendingAt, group.pending);
   PutField(record, kConsumersAt, group.consumers);
@@ -177,7 +177,7 @@ uint32_t FreeNumber(std::vector<Numbered> taken) {
 StreamGroup StreamGroup::Of(std::string_view record) {
   HF_DCHECK(TagOf(record) == RecordTag::kGroup);
   return {.number = NumberAt(record, kNumberAt),
-          .last_id = IdAt(record, kLastIdAt),
+          .last_id = IdAt(record, kGroupLastIdAt),
           .entries_read = FieldAt<int64_t>(record, kReadAt),
           .pending = FieldAt<uint64_t>(record, kGroupPendingAt),
           .consumers = FieldAt<uint32_t>(record, kConsumersAt),

@@ -13,7 +13,7 @@ namespace {
 
 static_assert(std::endian::native == std::endian::little, "fields are little-endian");
 
-constexpr ItemKind kKind = KindOf(ValueType::kStream);
+constexpr ItemKind kStreamKind = KindOf(ValueType::kStream);
 constexpr size_t kPendingItemBytes = 1 + kPendingBytes;
 
 // Of what follows the tag.
@@ -71,7 +71,7 @@ int CompareWords(std::string_view one, std::string_view other, size_t at) {
   return NameIn(record).compare(name);
 }
 
-bool StandsBefore(const char* item, const RecordKey& key, bool behind) {
+bool StandsBeforeRecord(const char* item, const RecordKey& key, bool behind) {
   const int order = key.Compare(RecordOf(item));
   return order < 0 || (order == 0 && behind);
 }
@@ -100,7 +100,7 @@ bool PassPending(RecordCut& cut, const RecordKey& key, bool behind) {
   size_t low = 0;
   for (size_t high = count; low < high;) {
     const size_t middle = (low + high) / 2;
-    if (StandsBefore(cut.next + middle * kPendingItemBytes, key, behind)) {
+    if (StandsBeforeRecord(cut.next + middle * kPendingItemBytes, key, behind)) {
       low = middle + 1;
     } else {
       high = middle;
@@ -112,11 +112,11 @@ bool PassPending(RecordCut& cut, const RecordKey& key, bool behind) {
   return low == count;
 }
 
-void FindIn(RecordCut& cut, const RecordKey& key, bool behind) {
+void FindRecordCut(RecordCut& cut, const RecordKey& key, bool behind) {
   if (cut.run.empty()) return;
   cut.next = cut.run.data() + kRunHeaderBytes;
   const char* end = cut.run.data() + cut.run.size();
-  while (cut.next != end && StandsBefore(cut.next, key, behind)) {
+  while (cut.next != end && StandsBeforeRecord(cut.next, key, behind)) {
     const std::string_view record = RecordOf(cut.next);
     if (IsPendingEntry(record)) {
       if (!PassPending(cut, key, behind)) return;
@@ -237,7 +237,8 @@ uint64_t RecordKey::number() const {
 // ---- finding
 
 bool BeginsBeforeCut::BreakTie(const PageTree::Child& child, uint8_t level) const {
-  return StandsBefore(PageTree::FirstPage(child, level).data() + kRunHeaderBytes, key_, behind_);
+  return StandsBeforeRecord(PageTree::FirstPage(child, level).data() + kRunHeaderBytes, key_,
+                            behind_);
 }
 
 RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind) {
@@ -246,7 +247,7 @@ RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind)
     cut.place = large->pages.Find(BeginsBeforeCut(key, behind));
     if (cut.place) cut.run = large->pages.page(cut.place);
   }
-  FindIn(cut, key, behind);
+  FindRecordCut(cut, key, behind);
   return cut;
 }
 
@@ -428,7 +429,7 @@ bool CheckRecord(std::string_view record) {
 
 bool CheckRecords(std::string_view run) {
   std::string_view before;
-  for (const char* item : ItemsIn(run, kKind)) {
+  for (const char* item : ItemsIn(run, kStreamKind)) {
     const auto first = static_cast<uint8_t>(*item);
     if (first < kShortString || first > kLongString || !CheckRecord(RecordOf(item))) return false;
     if (!before.empty() && RecordKey::Of(RecordOf(item)).Compare(before) >= 0) return false;
@@ -449,7 +450,7 @@ bool CheckFenceOfRecord(std::string_view fence) {
 
 uint64_t EntriesInRun(std::string_view run) {
   uint64_t entries = 0;
-  for (const char* item : ItemsIn(run, kKind)) {
+  for (const char* item : ItemsIn(run, kStreamKind)) {
     const std::string_view record = RecordOf(item);
     if (TagOf(record) == RecordTag::kEntries) entries += BlockHeader::Of(record).entries;
   }

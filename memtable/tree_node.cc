@@ -35,7 +35,7 @@ CountedBlock* StubOf(const TreeChild& cold) {
 }
 
 // Returns the page or the stub, or null if the child is a node or a bare number.
-CountedBlock* BlockOf(const TreeChild& child, uint8_t height) {
+CountedBlock* BlockOfChild(const TreeChild& child, uint8_t height) {
   if (child.cold()) return StubOf(child);
   return height == 0 ? static_cast<CountedBlock*>(child.below) : nullptr;
 }
@@ -58,7 +58,7 @@ TreeTotals& TreeTotals::operator-=(const TreeTotals& other) {
 }
 
 TreeTotals TotalsOf(const TreeChild& child, uint8_t height) {
-  const CountedBlock* block = BlockOf(child, height);
+  const CountedBlock* block = BlockOfChild(child, height);
   if (child.cold()) return {.bytes = block != nullptr ? block->AllocatedBytes() : 0, .cold = 1};
   if (block != nullptr) return {.bytes = block->AllocatedBytes(), .pages = 1};
   const auto& node = *static_cast<const TreeNode*>(child.below);
@@ -84,7 +84,7 @@ size_t AllocatedBytesOf(const TreeNode& node) {
 void FreeTreeNode(TreeNode* node) { Free(node, NodeBytes(node->capacity)); }
 
 void ShareChild(const TreeChild& child, uint8_t height) {
-  if (CountedBlock* block = BlockOf(child, height)) {
+  if (CountedBlock* block = BlockOfChild(child, height)) {
     block->references.fetch_add(1, std::memory_order_relaxed);
   } else if (!child.cold()) {
     static_cast<TreeNode*>(child.below)->references.fetch_add(1, std::memory_order_relaxed);
@@ -92,7 +92,7 @@ void ShareChild(const TreeChild& child, uint8_t height) {
 }
 
 void ReleaseChild(const TreeChild& child, uint8_t height) {
-  if (child.cold() || height == 0) return BlockRef::Adopt(BlockOf(child, height)).Reset();
+  if (child.cold() || height == 0) return BlockRef::Adopt(BlockOfChild(child, height)).Reset();
   auto* node = static_cast<TreeNode*>(child.below);
   const uint32_t before = node->references.fetch_sub(1, std::memory_order_acq_rel);
   HF_CHECK(before > 0);
@@ -103,7 +103,7 @@ void ReleaseChild(const TreeChild& child, uint8_t height) {
 
 PieceRef RefOf(const TreeChild& child, uint8_t height, TreeKind kind) {
   PieceRef piece{.key = child.key, .items = child.items, .height = height};
-  const CountedBlock* block = BlockOf(child, height);
+  const CountedBlock* block = BlockOfChild(child, height);
   if (child.cold()) {
     piece.bytes = child.stored_bytes;
     piece.number = block != nullptr ? PieceMark(*block).number()

@@ -25,10 +25,10 @@ using keyspace::LockedShards;
 
 namespace {
 
-constexpr int kKeysPerLook = 16;  // The clock is read once for so many keys, as in Redis.
+constexpr int kKeysPerClockRead = 16;  // The clock is read once for so many keys, as in Redis.
 // After so many tries in a row without a victim, the keys that may be evicted are rare or gone.
-constexpr int kFruitless = 16;
-constexpr int kMostFruitless = 16 * kFruitless;
+constexpr int kMostFruitlessTries = 16;
+constexpr int kMostFruitless = 16 * kMostFruitlessTries;
 
 constexpr size_t kFieldsPerStep = 128;  // They take about 100 us under the lock.
 
@@ -80,7 +80,7 @@ EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool
       end = EvictionEnd::kHeld;
       break;
     }
-    if (victim != Victim::kPassed && fruitless != 0 && fruitless % kFruitless == 0) {
+    if (victim != Victim::kPassed && fruitless != 0 && fruitless % kMostFruitlessTries == 0) {
       // The keys may be elsewhere by now, unless it is only the queue of cold writes that is full.
       if (victim == Victim::kNone || budget.leaving() == 0) picker_.Forget();
       // They may also be on their way to the tier, wait for a snapshot, or be in use by a script.
@@ -89,7 +89,7 @@ EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool
         break;
       }
     }
-    if (tried % kKeysPerLook != 0) continue;
+    if (tried % kKeysPerClockRead != 0) continue;
     if (!MayEvict()) {
       end = EvictionEnd::kHeld;
       break;

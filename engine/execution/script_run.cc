@@ -51,8 +51,8 @@ bool MayRepeat(const script::Script& script) { return script.may_repeat; }
 bool MayRepeat(const script::Callee& function) { return function.function().may_repeat; }
 bool KeepsState(const script::Script& /*script*/) { return false; }
 bool KeepsState(const script::Callee& function) { return function.function().keeps_state; }
-std::string_view NameOf(const script::Script& script) { return script.sha; }
-std::string_view NameOf(const script::Callee& function) { return function.function().name; }
+std::string_view ScriptName(const script::Script& script) { return script.sha; }
+std::string_view ScriptName(const script::Callee& function) { return function.function().name; }
 
 }  // namespace
 
@@ -175,7 +175,7 @@ void ScriptRun::RunSubject(const Subject& subject, const commands::ScriptCall& c
   inside_->in_script = true;
   inside_->SetProtocol(2);
   const ScriptScheduler::Subject shown{.is_function = call.kind == commands::ScriptKind::kFunction,
-                                       .name = NameOf(subject),
+                                       .name = ScriptName(subject),
                                        .command = call.command};
   scheduler_.Begin(shown);
   const script::Ending ending = scheduler_.machine().Run(

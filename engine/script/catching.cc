@@ -117,7 +117,7 @@ int Wrap(lua_State* lua) {
 constexpr Replacement kCoroutines[] = {{"resume", Resume}, {"wrap", Wrap}};
 
 // Of an error that is no table.
-void PushText(lua_State* lua) {
+void PushErrorText(lua_State* lua) {
   if (lua_isstring(lua, 1) != 0) {
     lua_pushfstring(lua, "ERR %s", lua_tostring(lua, 1));
   } else if (lua_isboolean(lua, 1)) {
@@ -129,7 +129,7 @@ void PushText(lua_State* lua) {
   }
 }
 
-constexpr luaL_Reg kFunctions[] = {
+constexpr luaL_Reg kCatchingFunctions[] = {
     {"pcall", ProtectedCall},
     {"xpcall", ProtectedCallWithHandler},
     {"__redis__err__handler", NotePlace},
@@ -139,7 +139,7 @@ constexpr luaL_Reg kFunctions[] = {
 }  // namespace
 
 void PutCatchingFunctions(lua_State* lua) {
-  for (const luaL_Reg& function : kFunctions) {
+  for (const luaL_Reg& function : kCatchingFunctions) {
     lua_pushcfunction(lua, function.func);
     lua_setfield(lua, -2, function.name);
   }
@@ -163,7 +163,7 @@ int NotePlace(lua_State* lua) {
     known = lua_getstack(lua, 2, &place) == 1 && lua_getinfo(lua, "Sl", &place) != 0;
   }
   if (!lua_istable(lua, 1)) {
-    PushText(lua);
+    PushErrorText(lua);
     lua_newtable(lua);
     lua_replace(lua, 1);
     lua_setfield(lua, 1, "err");

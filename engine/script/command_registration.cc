@@ -31,7 +31,7 @@ constexpr ListField kLists[] = {{"flags", &CommandDeclaration::flags},
                                 {"categories", &CommandDeclaration::categories}};
 
 // Of the value on the top of the stack.
-bool ReadText(lua_State* lua, std::string& text) {
+bool ReadTextField(lua_State* lua, std::string& text) {
   if (lua_type(lua, -1) != LUA_TSTRING) return false;
   size_t size = 0;
   const char* bytes = lua_tolstring(lua, -1, &size);
@@ -87,16 +87,17 @@ bool ReadField(lua_State* lua, std::string_view name, CommandDeclaration& comman
     return ReadList(lua, [&] { return ReadKeys(lua, command.keys.emplace_back()); });
   }
   for (const TextField& field : kTexts)
-    if (field.name == name) return ReadText(lua, command.*field.member);
+    if (field.name == name) return ReadTextField(lua, command.*field.member);
   for (const ListField& field : kLists) {
     if (field.name != name) continue;
-    return ReadList(lua, [&] { return ReadText(lua, (command.*field.member).emplace_back()); });
+    return ReadList(lua,
+                    [&] { return ReadTextField(lua, (command.*field.member).emplace_back()); });
   }
   return false;
 }
 
 // The error's text, or nothing.
-std::string Register(lua_State* lua) {
+std::string RegisterOneCommand(lua_State* lua) {
   const RunState* const run = Interpreter::Of(lua).run();
   if (run == nullptr || run->registration == nullptr)
     return "redis.register_command can only be called while its module is being loaded";
@@ -120,7 +121,7 @@ std::string Register(lua_State* lua) {
 }  // namespace
 
 int RegisterCommand(lua_State* lua) {
-  const std::string error = Register(lua);
+  const std::string error = RegisterOneCommand(lua);
   return error.empty() ? 0 : RaiseError(lua, error);
 }
 

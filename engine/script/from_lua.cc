@@ -37,7 +37,7 @@ int64_t WholeNumber(double value) {
   return std::numeric_limits<int64_t>::min();
 }
 
-std::string WithoutBreaks(std::string_view text) {
+std::string CopyWithoutBreaks(std::string_view text) {
   std::string line(text);
   std::ranges::replace_if(line, [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return line;
@@ -148,7 +148,7 @@ class ValueReplier {
   }
 
   bool ReplyStatus() {
-    reply_.SimpleString(WithoutBreaks(UntilNul(TextAt(lua_, -1))));
+    reply_.SimpleString(CopyWithoutBreaks(UntilNul(TextAt(lua_, -1))));
     return true;
   }
 
@@ -158,7 +158,7 @@ class ValueReplier {
   }
 
   bool ReplyBigNumber() {
-    reply_.BigNumber(WithoutBreaks(TextAt(lua_, -1)));
+    reply_.BigNumber(CopyWithoutBreaks(TextAt(lua_, -1)));
     return true;
   }
 

@@ -79,7 +79,7 @@ constexpr Replacement kOfGlobals[] = {
     {"rawset", WriteIfNotFrozen},
     {"setmetatable", WriteIfNotFrozen},
 };
-constexpr Replacement kOfTable[] = {
+constexpr Replacement kTableWriters[] = {
     {"foreach", ReadBehind},
     {"insert", WriteIfNotFrozen},
 };
@@ -93,7 +93,7 @@ void MakeFrozenAware(lua_State* lua) {
   lua_getfield(lua, -1, "next");
   lua_setfield(lua, LUA_REGISTRYINDEX, kNextBehind);
   lua_getfield(lua, -1, "table");
-  Replace(lua, kOfTable);
+  Replace(lua, kTableWriters);
   lua_pop(lua, 1);
 }
 

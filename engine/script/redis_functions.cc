@@ -94,7 +94,7 @@ bool CallCommand(lua_State* lua) {
 
 int Call(lua_State* lua) { return CallCommand(lua) ? lua_error(lua) : 1; }
 
-int ProtectedCall(lua_State* lua) {
+int ProtectedRedisCall(lua_State* lua) {
   CallCommand(lua);
   return 1;
 }
@@ -218,9 +218,9 @@ int SeedRandom(lua_State* lua) {
   return 0;
 }
 
-constexpr luaL_Reg kFunctions[] = {
+constexpr luaL_Reg kRedisFunctions[] = {
     {"call", Guarded<Call>},
-    {"pcall", Guarded<ProtectedCall>},
+    {"pcall", Guarded<ProtectedRedisCall>},
     {"sha1hex", Guarded<Sha1>},
     {"error_reply", Guarded<ErrorReply>},
     {"status_reply", Guarded<StatusReply>},
@@ -300,7 +300,7 @@ void PushRedisOfLoading(lua_State* lua) {
 
 void PushRedis(lua_State* lua) {
   PushRedisOfLoading(lua);
-  Put(lua, kFunctions);
+  Put(lua, kRedisFunctions);
   Put(lua, kReplication);
 }
 

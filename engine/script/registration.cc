@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kUnknownArgument = "unknown argument given to redis.register_function";
 
-std::optional<std::string> TextAt(lua_State* lua, int index) {
+std::optional<std::string> CopyTextAt(lua_State* lua, int index) {
   if (lua_isstring(lua, index) == 0) return std::nullopt;
   size_t size = 0;
   const char* text = lua_tolstring(lua, index, &size);
@@ -22,12 +22,12 @@ std::optional<std::string> TextAt(lua_State* lua, int index) {
 }
 
 // Of the list on the top of the stack.
-std::optional<Flags> ReadFlags(lua_State* lua) {
+std::optional<Flags> ReadFlagTable(lua_State* lua) {
   Flags flags = 0;
   for (int i = 1;; ++i) {
     lua_rawgeti(lua, -1, i);
     const bool end = lua_isnil(lua, -1);
-    const std::optional<std::string> name = TextAt(lua, -1);
+    const std::optional<std::string> name = CopyTextAt(lua, -1);
     lua_pop(lua, 1);
     if (end) return flags;
     const auto* const known = std::ranges::find_if(kFlagNames, [&](const FlagName& flag) {
@@ -65,10 +65,10 @@ class NamedArguments {
  private:
   std::string_view ReadOne(std::string_view key) {
     if (EqualIgnoringCase(key, "function_name")) {
-      name_ = TextAt(lua_, 4);
+      name_ = CopyTextAt(lua_, 4);
       if (!name_) return "function_name argument given to redis.register_function must be a string";
     } else if (EqualIgnoringCase(key, "description")) {
-      function_.description = TextAt(lua_, 4);
+      function_.description = CopyTextAt(lua_, 4);
       if (!function_.description) {
         return "description argument given to redis.register_function must be a string";
       }
@@ -83,7 +83,7 @@ class NamedArguments {
         return "flags argument to redis.register_function must be a table representing function "
                "flags";
       }
-      const std::optional<Flags> flags = ReadFlags(lua_);
+      const std::optional<Flags> flags = ReadFlagTable(lua_);
       if (!flags) return "unknown flag given";
       function_.flags = *flags;
     } else {
@@ -108,7 +108,7 @@ std::string_view RegisterNamed(lua_State* lua, Registration& registration) {
 }
 
 std::string_view RegisterPositional(lua_State* lua, Registration& registration) {
-  const std::optional<std::string> name = TextAt(lua, 1);
+  const std::optional<std::string> name = CopyTextAt(lua, 1);
   if (!name) return "first argument to redis.register_function must be a string";
   if (!lua_isfunction(lua, 2)) {
     return "second argument to redis.register_function must be a function";

@@ -16,10 +16,10 @@ constexpr uint8_t kRunEnd = 0xff;
 // length of both, to be read backwards.
 constexpr size_t kListpackHeadBytes = 6;
 constexpr uint64_t kListpackCountUnknown = 0xffff;
-constexpr uint8_t kShortString = 0x80;   // over 6 bits of length
-constexpr uint8_t kInteger13 = 0xc0;     // over the 5 upper bits
-constexpr uint8_t kMiddleString = 0xe0;  // over the 4 upper bits of the length
-constexpr uint8_t kLongString = 0xf0;
+constexpr uint8_t kShortStringMark = 0x80;  // over 6 bits of length
+constexpr uint8_t kInteger13 = 0xc0;        // over the 5 upper bits
+constexpr uint8_t kMiddleString = 0xe0;     // over the 4 upper bits of the length
+constexpr uint8_t kLongStringMark = 0xf0;
 constexpr uint8_t kInteger16 = 0xf1;
 constexpr uint8_t kInteger24 = 0xf2;
 constexpr uint8_t kInteger32 = 0xf3;
@@ -190,7 +190,7 @@ Result<bool> PackedReader::NextOfListpack(PackedElement& element) {
 }
 
 Status PackedReader::ReadListpackElement(uint8_t first, PackedElement& element) {
-  if (first < kShortString) {
+  if (first < kShortStringMark) {
     element.Set(int64_t{first});
     return {};
   }
@@ -200,10 +200,10 @@ Status PackedReader::ReadListpackElement(uint8_t first, PackedElement& element) 
     element.Set(SignExtended(uint64_t{first & 0x1fU} << 8 | low, 13));
     return {};
   }
-  if (first < kLongString)
+  if (first < kLongStringMark)
     return SetString(uint64_t{first & 0x0fU} << 8 | HF_TRY(TakeByte()), element);
   switch (first) {
-    case kLongString:
+    case kLongStringMark:
       return SetString(HF_TRY(TakeLittleEndian(4)), element);
     case kInteger16:
       return SetInteger(2, element);
@@ -360,12 +360,12 @@ void ListpackWriter::Append(std::string_view element) {
   HF_CHECK(element.size() <= std::numeric_limits<uint32_t>::max());
   const size_t start = run_.size();
   if (element.size() < kMiddleText) {
-    PutByte(kShortString | element.size());
+    PutByte(kShortStringMark | element.size());
   } else if (element.size() < kLongText) {
     PutByte(kMiddleString | element.size() >> 8);
     PutByte(element.size());
   } else {
-    PutByte(kLongString);
+    PutByte(kLongStringMark);
     RdbEncoder(run_).PutLittleEndian(element.size(), 4);
   }
   run_ += element;

@@ -12,7 +12,7 @@
 namespace holdfast::server {
 namespace {
 
-Status Refuse(ErrorCode code, const std::string& path, const std::string& why) {
+Status RefuseSocketPath(ErrorCode code, const std::string& path, const std::string& why) {
   return MakeError(code, fmt::format("could not listen on {}: {}", path, why));
 }
 
@@ -35,29 +35,30 @@ int Connect(const std::string& path) {
 Status UnixSocketFile::MakeRoom(const std::string& path) {
   constexpr size_t kRoom = sizeof(sockaddr_un::sun_path);
   if (path.size() >= kRoom) {
-    return Refuse(
+    return RefuseSocketPath(
         ErrorCode::kInvalidArgument, path,
         fmt::format("unix socket path too long ({}), must be under {}", path.size(), kRoom));
   }
   struct stat there{};
   if (::lstat(path.c_str(), &there) != 0) return {};  // bind says what else is wrong
   if (!S_ISSOCK(there.st_mode))
-    return Refuse(ErrorCode::kBusy, path, "the file exists and is not a socket");
+    return RefuseSocketPath(ErrorCode::kBusy, path, "the file exists and is not a socket");
   switch (const int error = Connect(path)) {
     case 0:
-      return Refuse(ErrorCode::kBusy, path, "another server answers there");
+      return RefuseSocketPath(ErrorCode::kBusy, path, "another server answers there");
     case ENOENT:
       return {};
     case ECONNREFUSED:
       break;
     default:
-      return Refuse(ErrorCode::kBusy, path,
-                    fmt::format("it is not known whether another server uses it ({}); remove it if "
-                                "none does",
-                                std::strerror(error)));
+      return RefuseSocketPath(
+          ErrorCode::kBusy, path,
+          fmt::format("it is not known whether another server uses it ({}); remove it if "
+                      "none does",
+                      std::strerror(error)));
   }
   if (::unlink(path.c_str()) != 0 && errno != ENOENT)
-    return Refuse(ErrorCode::kIoError, path, std::strerror(errno));
+    return RefuseSocketPath(ErrorCode::kIoError, path, std::strerror(errno));
   return {};
 }
 

@@ -30,7 +30,7 @@ Bio Reader(const std::string& text) {
   return Bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-std::unexpected<Error> Refuse(const std::string& path, std::string_view why) {
+std::unexpected<Error> RefuseFile(const std::string& path, std::string_view why) {
   return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", path, why));
 }
 
@@ -80,14 +80,14 @@ std::string CommonNameOf(const x509_st* certificate) {
 Result<std::string> ReadPem(const std::string& path) {
   std::error_code failed;
   const bool regular = std::filesystem::is_regular_file(path, failed);
-  if (failed) return Refuse(path, failed.message());
-  if (!regular) return Refuse(path, "is not a file");
+  if (failed) return RefuseFile(path, failed.message());
+  if (!regular) return RefuseFile(path, "is not a file");
   const auto size = std::filesystem::file_size(path, failed);
-  if (failed || size > kMostBytes) return Refuse(path, "the file is larger than 16 MB");
+  if (failed || size > kMostBytes) return RefuseFile(path, "the file is larger than 16 MB");
   std::string text(static_cast<size_t>(size), '\0');
   // The "e" means close-on-exec: no program that the host starts may inherit a private key.
   std::FILE* file = std::fopen(path.c_str(), "rbe");
-  if (file == nullptr) return Refuse(path, std::strerror(errno));
+  if (file == nullptr) return RefuseFile(path, std::strerror(errno));
   text.resize(std::fread(text.data(), 1, text.size(), file));
   static_cast<void>(std::fclose(file));
   return AsAscii(text);
@@ -111,9 +111,9 @@ Result<std::vector<Certificate>> CertificatesIn(const std::string& pem, const st
     found.emplace_back(certificate);
   const bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   const std::string reason = LastReason();
-  if (!at_end) return Refuse(path, "a certificate is damaged: " + reason);
+  if (!at_end) return RefuseFile(path, "a certificate is damaged: " + reason);
   if (found.empty())
-    return Refuse(path, "the file contains no certificate in PEM format (BEGIN CERTIFICATE)");
+    return RefuseFile(path, "the file contains no certificate in PEM format (BEGIN CERTIFICATE)");
   return found;
 }
 
@@ -125,13 +125,13 @@ Result<Key> KeyIn(const std::string& pem, const std::string& path, const std::st
   if (key != nullptr) return key;
   const std::string reason = LastReason();
   if (pem.find("ENCRYPTED") != std::string::npos) {
-    return Refuse(path, password.empty()
-                            ? "the key is encrypted, and tls-key-file-pass is not set"
-                            : "the key cannot be decrypted with tls-key-file-pass: " + reason);
+    return RefuseFile(path, password.empty()
+                                ? "the key is encrypted, and tls-key-file-pass is not set"
+                                : "the key cannot be decrypted with tls-key-file-pass: " + reason);
   }
   if (pem.find("PRIVATE KEY") == std::string::npos)
-    return Refuse(path, "the file contains no private key in PEM format (BEGIN PRIVATE KEY)");
-  return Refuse(path, "the private key is damaged: " + reason);
+    return RefuseFile(path, "the file contains no private key in PEM format (BEGIN PRIVATE KEY)");
+  return RefuseFile(path, "the private key is damaged: " + reason);
 }
 
 Result<Key> ParametersIn(const std::string& pem, const std::string& path) {
@@ -140,7 +140,7 @@ Result<Key> ParametersIn(const std::string& pem, const std::string& path) {
   Key parameters(PEM_read_bio_Parameters(reader.get(), nullptr));
   const int kind = parameters == nullptr ? 0 : EVP_PKEY_get_base_id(parameters.get());
   if (kind == EVP_PKEY_DH || kind == EVP_PKEY_DHX) return parameters;
-  return Refuse(path, "the file contains no Diffie-Hellman parameters in PEM format");
+  return RefuseFile(path, "the file contains no Diffie-Hellman parameters in PEM format");
 }
 
 }  // namespace holdfast::server::tls

@@ -24,7 +24,7 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-constexpr size_t kPieceBytes = size_t{1} << 20;  // of a file that is copied
+constexpr size_t kCopyChunkBytes = size_t{1} << 20;  // of a file that is copied
 
 // A quota that is used up is a full disk. To RocksDB it is one of many errors.
 IOStatus WithQuota(IOStatus status) {
@@ -189,7 +189,7 @@ class TierFileSystem : public rocksdb::FileSystemWrapper {
     const IOOptions options;
     IOStatus status = NewSequentialFile(from, {}, &source, context);
     if (status.ok()) status = Create(to, {}, &copy, context);
-    std::string buffer(kPieceBytes, '\0');
+    std::string buffer(kCopyChunkBytes, '\0');
     while (status.ok()) {
       rocksdb::Slice piece;
       status = source->Read(buffer.size(), options, &piece, buffer.data(), context);

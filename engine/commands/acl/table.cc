@@ -26,7 +26,7 @@ constexpr ArgumentSpec kLoadModes[] = {
     {.name = "merge", .type = ArgumentType::kPureToken, .token = "MERGE"},
     {.name = "replace", .type = ArgumentType::kPureToken, .token = "REPLACE"}};
 
-constexpr ArgumentSpec kLoadArguments[] = {
+constexpr ArgumentSpec kAclLoadArguments[] = {
     {.name = "mode", .type = ArgumentType::kOneOf, .flags = kOptional, .arguments = kLoadModes}};
 
 constexpr ArgumentSpec kLogOperations[] = {
@@ -127,7 +127,7 @@ constexpr CommandSpec kAclSubcommands[] = {
      .summary = "Loads the users from the ACL file.",
      .since = "6.0.0",
      .complexity = "O(N), where N is the number of users.",
-     .arguments = kLoadArguments},
+     .arguments = kAclLoadArguments},
     {.name = "acl|log",
      .arity = -2,
      .flags = kAdmin | kNoScript | kLoading | kStale,
@@ -176,7 +176,7 @@ constexpr CommandSpec kAclSubcommands[] = {
      .since = "6.0.0",
      .complexity = "O(1)"}};
 
-constexpr CommandSpec kRows[] = {
+constexpr CommandSpec kAclCommands[] = {
     {.name = "acl",
      .arity = -2,
      .group = Group::kServer,
@@ -187,6 +187,6 @@ constexpr CommandSpec kRows[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> AclCommands() { return kRows; }
+std::span<const CommandSpec> AclCommands() { return kAclCommands; }
 
 }  // namespace holdfast::commands

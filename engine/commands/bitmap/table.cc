@@ -7,8 +7,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = bitmap_arguments;
-
 constexpr HistoryNote kBitcountHistory[] = {
     {"7.0.0", "Added the `BIT` option for offsets in bits."},
 };
@@ -25,7 +23,7 @@ constexpr KeySpec kBitopKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 3, .last = -1},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kBitmapCommands[] = {
     {.name = "bitcount",
      .arity = -2,
      .flags = kReadonly,
@@ -38,7 +36,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.6.0",
      .complexity = "O(N), where N is the length of the range.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kBitcountArguments,
+     .arguments = bitmap_arguments::kBitcountArguments,
      .history = kBitcountHistory},
     {.name = "bitfield",
      .arity = -2,
@@ -53,7 +51,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.0",
      .complexity = "O(1) for each subcommand specified.",
      .keys = kBitfieldKeys,
-     .arguments = arguments::kBitfieldArguments},
+     .arguments = bitmap_arguments::kBitfieldArguments},
     {.name = "bitfield_ro",
      .arity = -2,
      .flags = kReadonly | kFast,
@@ -66,7 +64,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.0.0",
      .complexity = "O(1) for each subcommand specified.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kBitfieldRoArguments},
+     .arguments = bitmap_arguments::kBitfieldRoArguments},
     {.name = "bitop",
      .arity = -4,
      .flags = kWrite | kDenyOom,
@@ -80,7 +78,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.6.0",
      .complexity = "O(N), where N is the total length of the strings.",
      .keys = kBitopKeys,
-     .arguments = arguments::kBitopArguments},
+     .arguments = bitmap_arguments::kBitopArguments},
     {.name = "bitpos",
      .arity = -3,
      .flags = kReadonly,
@@ -93,7 +91,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.8.7",
      .complexity = "O(N), where N is the length of the range.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kBitposArguments,
+     .arguments = bitmap_arguments::kBitposArguments,
      .history = kBitcountHistory},
     {.name = "getbit",
      .arity = 3,
@@ -107,7 +105,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGetbitArguments},
+     .arguments = bitmap_arguments::kGetbitArguments},
     {.name = "setbit",
      .arity = 4,
      .flags = kWrite | kDenyOom,
@@ -122,11 +120,11 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReadsAndUpdates,
-     .arguments = arguments::kSetbitArguments},
+     .arguments = bitmap_arguments::kSetbitArguments},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> BitmapCommands() { return kCommands; }
+std::span<const CommandSpec> BitmapCommands() { return kBitmapCommands; }
 
 }  // namespace holdfast::commands

@@ -238,7 +238,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
      .arguments = kOptionalNodeIdArguments},
 };
 
-constexpr CommandSpec kRows[] = {
+constexpr CommandSpec kClusterCommands[] = {
     {.name = "asking",
      .arity = 1,
      .flags = kFast,
@@ -286,6 +286,6 @@ constexpr CommandSpec kRows[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> ClusterCommands() { return kRows; }
+std::span<const CommandSpec> ClusterCommands() { return kClusterCommands; }
 
 }  // namespace holdfast::commands

@@ -8,8 +8,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = geo_arguments;
-
 constexpr HistoryNote kGeoaddHistory[] = {
     {"6.2.0", "Added the options `CH`, `NX` and `XX`."},
 };
@@ -60,7 +58,7 @@ constexpr KeySpec kGeosearchstoreKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kGeoCommands[] = {
     {.name = "geoadd",
      .arity = -5,
      .flags = kWrite | kDenyOom,
@@ -74,7 +72,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.0",
      .complexity = "O(log(N)) for each member, where N is the size of the sorted set.",
      .keys = row_parts::kUpdates,
-     .arguments = arguments::kGeoaddArguments,
+     .arguments = geo_arguments::kGeoaddArguments,
      .history = kGeoaddHistory},
     {.name = "geodist",
      .arity = -4,
@@ -88,7 +86,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeodistArguments},
+     .arguments = geo_arguments::kGeodistArguments},
     {.name = "geohash",
      .arity = -2,
      .flags = kReadonly,
@@ -101,7 +99,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeohashArguments},
+     .arguments = geo_arguments::kGeohashArguments},
     {.name = "geopos",
      .arity = -2,
      .flags = kReadonly,
@@ -114,7 +112,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.0",
      .complexity = "O(1) for each member given.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeohashArguments},
+     .arguments = geo_arguments::kGeohashArguments},
     {.name = "georadius",
      .arity = -6,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -129,7 +127,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = kGeoradiusKeys,
-     .arguments = arguments::kGeoradiusArguments,
+     .arguments = geo_arguments::kGeoradiusArguments,
      .history = kGeoradiusHistory,
      .deprecated_since = "6.2.0",
      .replaced_by = "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument"},
@@ -146,7 +144,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeoradiusRoArguments,
+     .arguments = geo_arguments::kGeoradiusRoArguments,
      .history = kGeoradiusRoHistory,
      .deprecated_since = "6.2.0",
      .replaced_by = "`GEOSEARCH` with the `BYRADIUS` argument"},
@@ -164,7 +162,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = kGeoradiusbymemberKeys,
-     .arguments = arguments::kGeoradiusbymemberArguments,
+     .arguments = geo_arguments::kGeoradiusbymemberArguments,
      .history = kGeoradiusbymemberHistory,
      .deprecated_since = "6.2.0",
      .replaced_by =
@@ -182,7 +180,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeoradiusbymemberRoArguments,
+     .arguments = geo_arguments::kGeoradiusbymemberRoArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments"},
     {.name = "geosearch",
@@ -198,7 +196,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kGeosearchArguments,
+     .arguments = geo_arguments::kGeosearchArguments,
      .history = kGeoradiusbymemberHistory},
     {.name = "geosearchstore",
      .arity = -8,
@@ -214,12 +212,12 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
      .keys = kGeosearchstoreKeys,
-     .arguments = arguments::kGeosearchstoreArguments,
+     .arguments = geo_arguments::kGeosearchstoreArguments,
      .history = kGeoradiusbymemberHistory},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> GeoCommands() { return kCommands; }
+std::span<const CommandSpec> GeoCommands() { return kGeoCommands; }
 
 }  // namespace holdfast::commands

@@ -57,7 +57,7 @@ void ReadAndExpire(CommandContext& ctx, Entry* entry, Names names, UnixMs expiry
   expirer.Tell();
 }
 
-struct SetOptions {
+struct HsetexOptions {
   bool no_key = false;      // NX
   bool key = false;         // XX
   bool no_field = false;    // FNX
@@ -81,7 +81,7 @@ struct SetOptions {
 };
 
 // What FNX and FXX ask of the fields, every second of `pairs`.
-bool FieldsFit(const CollectionChange& hash, Names pairs, const SetOptions& options) {
+bool FieldsFit(const CollectionChange& hash, Names pairs, const HsetexOptions& options) {
   if (!options.no_field && !options.all_fields) return true;
   for (size_t i = 0; i < pairs.size(); i += 2) {
     if (FieldOf(hash, pairs[i]).has_value() != options.all_fields) return false;
@@ -89,8 +89,8 @@ bool FieldsFit(const CollectionChange& hash, Names pairs, const SetOptions& opti
   return true;
 }
 
-void SetFields(CommandContext& ctx, CollectionChange& hash, Names pairs, UnixMs expiry_ms,
-               bool keep) {
+void SetExpiringFields(CommandContext& ctx, CollectionChange& hash, Names pairs, UnixMs expiry_ms,
+                       bool keep) {
   struct Kept {
     std::string_view name;
     UnixMs expiry_ms;
@@ -139,7 +139,7 @@ void HSetEx(CommandContext& ctx) {
   const OptionsFirst reordered(ctx.args, 2, 2);
   const auto word = FindFieldsWord(ctx, 2);
   if (!word) return;
-  SetOptions options;
+  HsetexOptions options;
   for (size_t i = 2; i < *word; ++i) {
     if (!options.Take(ctx.args.first(*word), i)) return ctx.reply.Error(errors::kSyntax);
   }
@@ -155,7 +155,8 @@ void HSetEx(CommandContext& ctx) {
   ctx.reply.Integer(1);
   FieldExpirer expirer(ctx, hash, *expiry_ms);
   if (!expirer.past())
-    return SetFields(ctx, hash, *pairs, *expiry_ms, options.expiration.kind == Expiration::kKeep);
+    return SetExpiringFields(ctx, hash, *pairs, *expiry_ms,
+                             options.expiration.kind == Expiration::kKeep);
   for (size_t i = 0; i < pairs->size(); i += 2) {
     if (FieldOf(hash, (*pairs)[i])) expirer.Expire((*pairs)[i]);
   }

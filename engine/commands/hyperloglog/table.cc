@@ -7,8 +7,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = hyperloglog_arguments;
-
 constexpr KeySpec kPfcountKeys[] = {
     {.flags = kKeyRW | kKeyAccess,
      .need = Need::kValue,
@@ -25,7 +23,7 @@ constexpr KeySpec kPfmergeKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2, .last = -1},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kHyperLogLogCommands[] = {
     {.name = "pfadd",
      .arity = -2,
      .flags = kWrite | kDenyOom | kFast,
@@ -39,7 +37,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.8.9",
      .complexity = "O(1) to add every element.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kPfaddArguments},
+     .arguments = hyperloglog_arguments::kPfaddArguments},
     {.name = "pfcount",
      .arity = -2,
      .flags = kReadonly | kMayReplicate,
@@ -64,7 +62,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Shows how a HyperLogLog is stored.",
      .since = "2.8.9",
      .keys = kPfdebugKeys,
-     .arguments = arguments::kPfdebugArguments,
+     .arguments = hyperloglog_arguments::kPfdebugArguments,
      .syscmd = true},
     {.name = "pfmerge",
      .arity = -2,
@@ -78,7 +76,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.8.9",
      .complexity = "O(N), where N is the number of HyperLogLogs.",
      .keys = kPfmergeKeys,
-     .arguments = arguments::kPfmergeArguments},
+     .arguments = hyperloglog_arguments::kPfmergeArguments},
     {.name = "pfselftest",
      .arity = 1,
      .flags = kAdmin,
@@ -92,6 +90,6 @@ constexpr CommandSpec kCommands[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> HyperLogLogCommands() { return kCommands; }
+std::span<const CommandSpec> HyperLogLogCommands() { return kHyperLogLogCommands; }
 
 }  // namespace holdfast::commands

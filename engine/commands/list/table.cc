@@ -8,8 +8,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = list_arguments;
-
 constexpr KeySpec kLmoveKeys[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue},
     {.flags = kKeyRW | kKeyInsert, .need = Need::kValue, .begin_position = 2},
@@ -27,7 +25,7 @@ constexpr HistoryNote kLpushxHistory[] = {
     {"4.0.0", "Accepts multiple elements."},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kListCommands[] = {
     {.name = "blmove",
      .arity = 6,
      .flags = kWrite | kDenyOom | kBlocking,
@@ -41,7 +39,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
-     .arguments = arguments::kBlmoveArguments},
+     .arguments = list_arguments::kBlmoveArguments},
     {.name = "blmpop",
      .arity = -5,
      .flags = kWrite | kBlocking | kMovableKeys | kFrees,
@@ -57,7 +55,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(N+M), where N is the number of keys given and M is the number of elements popped.",
      .keys = row_parts::kTimeoutThenTakesFromOneOf,
-     .arguments = arguments::kBlmpopArguments},
+     .arguments = list_arguments::kBlmpopArguments},
     {.name = "blpop",
      .arity = -3,
      .flags = kWrite | kBlocking | kFrees,
@@ -104,7 +102,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
-     .arguments = arguments::kBrpoplpushArguments,
+     .arguments = list_arguments::kBrpoplpushArguments,
      .history = row_parts::kTimeoutHistory,
      .deprecated_since = "6.2.0",
      .replaced_by = "`BLMOVE` with the `RIGHT` and `LEFT` arguments"},
@@ -120,7 +118,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(log N), where N is the length of the list.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kLindexArguments},
+     .arguments = list_arguments::kLindexArguments},
     {.name = "linsert",
      .arity = 5,
      .flags = kWrite | kDenyOom,
@@ -134,7 +132,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(N), where N is the number of elements up to the pivot.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kLinsertArguments},
+     .arguments = list_arguments::kLinsertArguments},
     {.name = "llen",
      .arity = 2,
      .flags = kReadonly | kFast,
@@ -160,7 +158,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
-     .arguments = arguments::kLmoveArguments},
+     .arguments = list_arguments::kLmoveArguments},
     {.name = "lmpop",
      .arity = -4,
      .flags = kWrite | kMovableKeys | kFrees,
@@ -175,7 +173,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(N+M), where N is the number of keys given and M is the number of elements popped.",
      .keys = row_parts::kTakesFromOneOf,
-     .arguments = arguments::kLmpopArguments},
+     .arguments = list_arguments::kLmpopArguments},
     {.name = "lpop",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -190,7 +188,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements popped.",
      .keys = row_parts::kTakesFrom,
-     .arguments = arguments::kLpopArguments,
+     .arguments = list_arguments::kLpopArguments,
      .history = kLpopHistory},
     {.name = "lpos",
      .arity = -3,
@@ -204,7 +202,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.0.6",
      .complexity = "O(N), where N is the number of elements examined.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kLposArguments},
+     .arguments = list_arguments::kLposArguments},
     {.name = "lpush",
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
@@ -218,7 +216,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kLpushArguments,
+     .arguments = list_arguments::kLpushArguments,
      .history = kLpushHistory},
     {.name = "lpushx",
      .arity = -3,
@@ -233,7 +231,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kLpushArguments,
+     .arguments = list_arguments::kLpushArguments,
      .history = kLpushxHistory},
     {.name = "lrange",
      .arity = 4,
@@ -248,7 +246,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log N + M), where N is the length of the list and M is the number of "
                    "elements returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kLrangeArguments},
+     .arguments = list_arguments::kLrangeArguments},
     {.name = "lrem",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -262,7 +260,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the length of the list.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kLremArguments},
+     .arguments = list_arguments::kLremArguments},
     {.name = "lset",
      .arity = 4,
      .flags = kWrite | kDenyOom,
@@ -276,7 +274,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(log N), where N is the length of the list.",
      .keys = row_parts::kUpdates,
-     .arguments = arguments::kLsetArguments},
+     .arguments = list_arguments::kLsetArguments},
     {.name = "ltrim",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -290,7 +288,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kLrangeArguments},
+     .arguments = list_arguments::kLrangeArguments},
     {.name = "rpop",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -305,7 +303,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements popped.",
      .keys = row_parts::kTakesFrom,
-     .arguments = arguments::kLpopArguments,
+     .arguments = list_arguments::kLpopArguments,
      .history = kLpopHistory},
     {.name = "rpoplpush",
      .arity = 3,
@@ -320,7 +318,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = kLmoveKeys,
-     .arguments = arguments::kRpoplpushArguments,
+     .arguments = list_arguments::kRpoplpushArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`LMOVE` with the `RIGHT` and `LEFT` arguments"},
     {.name = "rpush",
@@ -336,7 +334,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kLpushArguments,
+     .arguments = list_arguments::kLpushArguments,
      .history = kLpushHistory},
     {.name = "rpushx",
      .arity = -3,
@@ -351,12 +349,12 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(N), where N is the number of elements given.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kLpushArguments,
+     .arguments = list_arguments::kLpushArguments,
      .history = kLpushxHistory},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> ListCommands() { return kCommands; }
+std::span<const CommandSpec> ListCommands() { return kListCommands; }
 
 }  // namespace holdfast::commands

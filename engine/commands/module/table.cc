@@ -7,7 +7,7 @@ namespace {
 
 constexpr uint32_t kChanges = kAdmin | kNoScript | kNoAsyncLoading;
 
-constexpr ArgumentSpec kLoadArguments[] = {
+constexpr ArgumentSpec kModuleLoadArguments[] = {
     {.name = "path", .type = ArgumentType::kString},
     {.name = "arg", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 constexpr ArgumentSpec kSetting[] = {{.name = "name", .type = ArgumentType::kString},
@@ -53,7 +53,7 @@ constexpr CommandSpec kModuleSubcommands[] = {
      .summary = "Loads a module from `module-directory`.",
      .since = "4.0.0",
      .complexity = "O(1)",
-     .arguments = kLoadArguments},
+     .arguments = kModuleLoadArguments},
     {.name = "module|loadex",
      .arity = -3,
      .flags = kChanges,
@@ -76,7 +76,7 @@ constexpr CommandSpec kModuleSubcommands[] = {
      .arguments = kName},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kModuleCommands[] = {
     {.name = "module",
      .arity = -2,
      .group = Group::kServer,
@@ -88,6 +88,6 @@ constexpr CommandSpec kCommands[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> ModuleCommands() { return kCommands; }
+std::span<const CommandSpec> ModuleCommands() { return kModuleCommands; }
 
 }  // namespace holdfast::commands

@@ -100,7 +100,7 @@ constexpr CommandSpec kPubSubSubcommands[] = {
      .complexity = "O(N), where N is the number of shard channels given.",
      .arguments = kOptionalShardChannelsArguments}};
 
-constexpr CommandSpec kRows[] = {
+constexpr CommandSpec kPubsubCommands[] = {
     {.name = "psubscribe",
      .arity = -2,
      .flags = kHearingFlags,
@@ -193,6 +193,6 @@ constexpr CommandSpec kRows[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> PubSubCommands() { return kRows; }
+std::span<const CommandSpec> PubSubCommands() { return kPubsubCommands; }
 
 }  // namespace holdfast::commands

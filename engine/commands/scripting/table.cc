@@ -310,7 +310,7 @@ constexpr CommandSpec kFunctionSubcommands[] = {
      .tips = kOfEachShard},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kScriptingCommands[] = {
     {.name = "eval",
      .arity = -3,
      .flags = kRunFlags,
@@ -401,6 +401,6 @@ constexpr CommandSpec kCommands[] = {
 
 }  // namespace
 
-std::span<const CommandSpec> ScriptingCommands() { return kCommands; }
+std::span<const CommandSpec> ScriptingCommands() { return kScriptingCommands; }
 
 }  // namespace holdfast::commands

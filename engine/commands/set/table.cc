@@ -9,8 +9,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = set_arguments;
-
 constexpr HistoryNote kSaddHistory[] = {
     {"2.4.0", "Accepts multiple members."},
 };
@@ -59,7 +57,7 @@ constexpr HistoryNote kSrandmemberHistory[] = {
     {"2.6.0", "Added the `count` argument."},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kSetCommands[] = {
     {.name = "sadd",
      .arity = -3,
      .flags = kWrite | kDenyOom | kFast,
@@ -73,7 +71,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kAddsTo,
-     .arguments = arguments::kSaddArguments,
+     .arguments = set_arguments::kSaddArguments,
      .history = kSaddHistory},
     {.name = "scard",
      .arity = 2,
@@ -112,7 +110,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffstoreKeys,
-     .arguments = arguments::kSdiffstoreArguments},
+     .arguments = set_arguments::kSdiffstoreArguments},
     {.name = "sinter",
      .arity = -2,
      .flags = kReadonly,
@@ -137,7 +135,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "7.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
      .keys = kSintercardKeys,
-     .arguments = arguments::kSintercardArguments},
+     .arguments = set_arguments::kSintercardArguments},
     {.name = "sinterstore",
      .arity = -3,
      .flags = kWrite | kDenyOom,
@@ -150,7 +148,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
      .keys = kSinterstoreKeys,
-     .arguments = arguments::kSdiffstoreArguments},
+     .arguments = set_arguments::kSdiffstoreArguments},
     {.name = "sismember",
      .arity = 3,
      .flags = kReadonly | kFast,
@@ -163,7 +161,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kAsks,
-     .arguments = arguments::kSismemberArguments},
+     .arguments = set_arguments::kSismemberArguments},
     {.name = "smembers",
      .arity = 2,
      .flags = kReadonly,
@@ -190,7 +188,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kSaddArguments},
+     .arguments = set_arguments::kSaddArguments},
     {.name = "smove",
      .arity = 4,
      .flags = kWrite | kFast,
@@ -204,7 +202,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kSmoveKeys,
-     .arguments = arguments::kSmoveArguments},
+     .arguments = set_arguments::kSmoveArguments},
     {.name = "spop",
      .arity = -2,
      .flags = kWrite | kFast,
@@ -219,7 +217,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(1) without a count; otherwise O(N), where N is the count.",
      .keys = row_parts::kTakesFrom,
-     .arguments = arguments::kSpopArguments,
+     .arguments = set_arguments::kSpopArguments,
      .tips = kSpopTips,
      .history = kSpopHistory},
     {.name = "srandmember",
@@ -235,7 +233,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(1) without a count; otherwise O(N), where N is the number of members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kSrandmemberArguments,
+     .arguments = set_arguments::kSrandmemberArguments,
      .tips = kSpopTips,
      .history = kSrandmemberHistory},
     {.name = "srem",
@@ -251,7 +249,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kSaddArguments,
+     .arguments = set_arguments::kSaddArguments,
      .history = kSaddHistory},
     {.name = "sscan",
      .arity = -3,
@@ -292,11 +290,11 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
      .keys = kSdiffstoreKeys,
-     .arguments = arguments::kSdiffstoreArguments},
+     .arguments = set_arguments::kSdiffstoreArguments},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> SetCommands() { return kCommands; }
+std::span<const CommandSpec> SetCommands() { return kSetCommands; }
 
 }  // namespace holdfast::commands

@@ -167,7 +167,7 @@ void Reply(CommandContext& ctx, const Sorter& sorted) {
 }
 
 // Replaces the target by a list; without elements it is gone.
-void Store(CommandContext& ctx, const Sorter& sorted) {
+void StoreSorted(CommandContext& ctx, const Sorter& sorted) {
   const keyspace::KeyHandle& target = ctx.keys[1];
   NewCollection list(ctx, ValueType::kList);
   sorted.ForEach([&](const Element* element) {
@@ -214,7 +214,7 @@ void SortKey(CommandContext& ctx, bool may_store) {
   if (alone) ctx.ReleaseLocks();
   Sorter sorter(ctx, *request, items);
   if (!sorter.Sort()) return;
-  request->stores ? Store(ctx, sorter) : Reply(ctx, sorter);
+  request->stores ? StoreSorted(ctx, sorter) : Reply(ctx, sorter);
 }
 
 }  // namespace

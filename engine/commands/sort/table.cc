@@ -6,8 +6,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = sort_arguments;
-
 constexpr KeySpec kSortKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue},
     {.flags = kKeyRO | kKeyAccess,
@@ -32,7 +30,7 @@ constexpr KeySpec kSortRoKeys[] = {
      .notes = "For BY and GET, whose key names are derived from the elements."},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kSortCommands[] = {
     {.name = "sort",
      .arity = -2,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -48,7 +46,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+M*log(M)), where N is the size of the collection and M is the number of "
                    "elements returned. O(N) if they are not sorted.",
      .keys = kSortKeys,
-     .arguments = arguments::kSortArguments},
+     .arguments = sort_arguments::kSortArguments},
     {.name = "sort_ro",
      .arity = -2,
      .flags = kReadonly | kMovableKeys,
@@ -63,11 +61,11 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N+M*log(M)), where N is the size of the collection and M is the number of "
                    "elements returned. O(N) if they are not sorted.",
      .keys = kSortRoKeys,
-     .arguments = arguments::kSortRoArguments},
+     .arguments = sort_arguments::kSortRoArguments},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> SortCommands() { return kCommands; }
+std::span<const CommandSpec> SortCommands() { return kSortCommands; }
 
 }  // namespace holdfast::commands

@@ -8,8 +8,6 @@
 namespace holdfast::commands {
 namespace {
 
-namespace arguments = sorted_set_arguments;
-
 constexpr HistoryNote kZaddHistory[] = {
     {"2.4.0", "Accepts multiple members."},
     {"3.0.2", "Added the options `XX`, `NX`, `CH` and `INCR`."},
@@ -65,7 +63,7 @@ constexpr HistoryNote kZrevrangebyscoreHistory[] = {
     {"2.1.6", "Added the option `WITHSCORES`."},
 };
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kSortedSetCommands[] = {
     {.name = "bzmpop",
      .arity = -5,
      .flags = kWrite | kBlocking | kMovableKeys | kFrees,
@@ -81,7 +79,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(K) + O(M*log(N)), where K is the number of keys given, N is the size of the "
                    "sorted set and M is the number of members removed.",
      .keys = row_parts::kTimeoutThenTakesFromOneOf,
-     .arguments = arguments::kBzmpopArguments},
+     .arguments = sorted_set_arguments::kBzmpopArguments},
     {.name = "bzpopmax",
      .arity = -3,
      .flags = kWrite | kFast | kBlocking | kFrees,
@@ -127,7 +125,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.2.0",
      .complexity = "O(log(N)) for each member, where N is the size of the sorted set.",
      .keys = row_parts::kUpdates,
-     .arguments = arguments::kZaddArguments,
+     .arguments = sorted_set_arguments::kZaddArguments,
      .history = kZaddHistory},
     {.name = "zcard",
      .arity = 2,
@@ -153,7 +151,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZcountArguments},
+     .arguments = sorted_set_arguments::kZcountArguments},
     {.name = "zdiff",
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
@@ -166,7 +164,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
                    "N is the size of the first and K is the size of the result.",
      .keys = kZdiffKeys,
-     .arguments = arguments::kZdiffArguments},
+     .arguments = sorted_set_arguments::kZdiffArguments},
     {.name = "zdiffstore",
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -180,7 +178,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
                    "N is the size of the first and K is the size of the result.",
      .keys = kZdiffstoreKeys,
-     .arguments = arguments::kZdiffstoreArguments},
+     .arguments = sorted_set_arguments::kZdiffstoreArguments},
     {.name = "zincrby",
      .arity = 4,
      .flags = kWrite | kDenyOom | kFast,
@@ -194,7 +192,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.2.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReadsAndUpdates,
-     .arguments = arguments::kZincrbyArguments},
+     .arguments = sorted_set_arguments::kZincrbyArguments},
     {.name = "zinter",
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
@@ -207,7 +205,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
                    "number of sources and M is the size of the result.",
      .keys = kZdiffKeys,
-     .arguments = arguments::kZinterArguments},
+     .arguments = sorted_set_arguments::kZinterArguments},
     {.name = "zintercard",
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
@@ -220,7 +218,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(N*K), where N is the size of the smallest source and K is the number of sources.",
      .keys = kZdiffKeys,
-     .arguments = arguments::kZintercardArguments},
+     .arguments = sorted_set_arguments::kZintercardArguments},
     {.name = "zinterstore",
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -234,7 +232,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
                    "number of sources and M is the size of the result.",
      .keys = kZdiffstoreKeys,
-     .arguments = arguments::kZinterstoreArguments},
+     .arguments = sorted_set_arguments::kZinterstoreArguments},
     {.name = "zlexcount",
      .arity = 4,
      .flags = kReadonly | kFast,
@@ -248,7 +246,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.8.9",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZlexcountArguments},
+     .arguments = sorted_set_arguments::kZlexcountArguments},
     {.name = "zmpop",
      .arity = -4,
      .flags = kWrite | kMovableKeys | kFrees,
@@ -264,7 +262,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(K) + O(M*log(N)), where K is the number of keys given, N is the size of the "
                    "sorted set and M is the number of members removed.",
      .keys = row_parts::kTakesFromOneOf,
-     .arguments = arguments::kZmpopArguments},
+     .arguments = sorted_set_arguments::kZmpopArguments},
     {.name = "zmscore",
      .arity = -3,
      .flags = kReadonly | kFast,
@@ -277,7 +275,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZmscoreArguments},
+     .arguments = sorted_set_arguments::kZmscoreArguments},
     {.name = "zpopmax",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -292,7 +290,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N)*M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kTakesFrom,
-     .arguments = arguments::kZpopmaxArguments},
+     .arguments = sorted_set_arguments::kZpopmaxArguments},
     {.name = "zpopmin",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -307,7 +305,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N)*M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kTakesFrom,
-     .arguments = arguments::kZpopmaxArguments},
+     .arguments = sorted_set_arguments::kZpopmaxArguments},
     {.name = "zrandmember",
      .arity = -2,
      .flags = kReadonly,
@@ -320,7 +318,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrandmemberArguments,
+     .arguments = sorted_set_arguments::kZrandmemberArguments,
      .tips = kZrandmemberTips},
     {.name = "zrange",
      .arity = -4,
@@ -335,7 +333,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrangeArguments,
+     .arguments = sorted_set_arguments::kZrangeArguments,
      .history = kZrangeHistory},
     {.name = "zrangebylex",
      .arity = -4,
@@ -351,7 +349,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrangebylexArguments,
+     .arguments = sorted_set_arguments::kZrangebylexArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `BYLEX` argument"},
     {.name = "zrangebyscore",
@@ -367,7 +365,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrangebyscoreArguments,
+     .arguments = sorted_set_arguments::kZrangebyscoreArguments,
      .history = kZrangebyscoreHistory,
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `BYSCORE` argument"},
@@ -385,7 +383,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members stored.",
      .keys = kZrangestoreKeys,
-     .arguments = arguments::kZrangestoreArguments},
+     .arguments = sorted_set_arguments::kZrangestoreArguments},
     {.name = "zrank",
      .arity = -3,
      .flags = kReadonly | kFast,
@@ -398,7 +396,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrankArguments,
+     .arguments = sorted_set_arguments::kZrankArguments,
      .history = kZrankHistory},
     {.name = "zrem",
      .arity = -3,
@@ -414,7 +412,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(M*log(N)), where N is the size of the sorted set and M is the number of members given.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kZmscoreArguments,
+     .arguments = sorted_set_arguments::kZmscoreArguments,
      .history = kZremHistory},
     {.name = "zremrangebylex",
      .arity = 4,
@@ -431,7 +429,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kZlexcountArguments},
+     .arguments = sorted_set_arguments::kZlexcountArguments},
     {.name = "zremrangebyrank",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -446,7 +444,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kZremrangebyrankArguments},
+     .arguments = sorted_set_arguments::kZremrangebyrankArguments},
     {.name = "zremrangebyscore",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -461,7 +459,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = arguments::kZcountArguments},
+     .arguments = sorted_set_arguments::kZcountArguments},
     {.name = "zrevrange",
      .arity = -4,
      .flags = kReadonly,
@@ -475,7 +473,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrevrangeArguments,
+     .arguments = sorted_set_arguments::kZrevrangeArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` argument"},
     {.name = "zrevrangebylex",
@@ -492,7 +490,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrevrangebylexArguments,
+     .arguments = sorted_set_arguments::kZrevrangebylexArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` and `BYLEX` arguments"},
     {.name = "zrevrangebyscore",
@@ -509,7 +507,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members returned.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrevrangebyscoreArguments,
+     .arguments = sorted_set_arguments::kZrevrangebyscoreArguments,
      .history = kZrevrangebyscoreHistory,
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` and `BYSCORE` arguments"},
@@ -525,7 +523,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.0.0",
      .complexity = "O(log(N)), where N is the size of the sorted set.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZrankArguments,
+     .arguments = sorted_set_arguments::kZrankArguments,
      .history = kZrankHistory},
     {.name = "zscan",
      .arity = -3,
@@ -539,7 +537,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.8.0",
      .complexity = "O(1) for each call with a fixed COUNT, O(N) for a complete iteration.",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZscanArguments,
+     .arguments = sorted_set_arguments::kZscanArguments,
      .tips = kZrandmemberTips},
     {.name = "zscore",
      .arity = 3,
@@ -553,7 +551,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
-     .arguments = arguments::kZscoreArguments},
+     .arguments = sorted_set_arguments::kZscoreArguments},
     {.name = "zunion",
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
@@ -566,7 +564,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N)+O(M*log(M)), where N is the number of members in all sources and M is the "
                    "size of the result.",
      .keys = kZdiffKeys,
-     .arguments = arguments::kZinterArguments},
+     .arguments = sorted_set_arguments::kZinterArguments},
     {.name = "zunionstore",
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -580,11 +578,11 @@ constexpr CommandSpec kCommands[] = {
      .complexity = "O(N)+O(M log(M)), where N is the number of members in all sources and M is the "
                    "size of the result.",
      .keys = kZdiffstoreKeys,
-     .arguments = arguments::kZinterstoreArguments},
+     .arguments = sorted_set_arguments::kZinterstoreArguments},
 };
 
 }  // namespace
 
-std::span<const CommandSpec> SortedSetCommands() { return kCommands; }
+std::span<const CommandSpec> SortedSetCommands() { return kSortedSetCommands; }
 
 }  // namespace holdfast::commands

@@ -59,7 +59,7 @@ class Additions {
   int64_t changed_ = 0;
 };
 
-void AddMembers(CommandContext& ctx, const AddOptions& named) {
+void AddScoredMembers(CommandContext& ctx, const AddOptions& named) {
   const auto options = ParseAddOptions(ctx, named);
   if (!options) return;
   const auto scores = sorted_set::ParseScores(ctx, options->first);
@@ -81,8 +81,8 @@ void AddMembers(CommandContext& ctx, const AddOptions& named) {
 
 }  // namespace
 
-void ZAdd(CommandContext& ctx) { AddMembers(ctx, {}); }
-void ZIncrBy(CommandContext& ctx) { AddMembers(ctx, {.increments = true}); }
+void ZAdd(CommandContext& ctx) { AddScoredMembers(ctx, {}); }
+void ZIncrBy(CommandContext& ctx) { AddScoredMembers(ctx, {.increments = true}); }
 
 void ZRem(CommandContext& ctx) {
   Entry* entry = ctx.access.ForWrite(ctx.keys[0]);

@@ -20,7 +20,7 @@ using memtable::ValueType;
 namespace {
 
 constexpr size_t kKey = 2;
-constexpr size_t kGroup = 3;
+constexpr size_t kGroupAfterSubcommand = 3;
 
 struct GroupOptions {
   bool makes_stream = false;
@@ -65,13 +65,14 @@ Entry* ExistingStream(CommandContext& ctx) {
 
 // The group must be there, too.
 std::optional<StreamGroup> ExistingGroup(CommandContext& ctx, const Entry* entry) {
-  auto group = memtable::FindGroup(CollectionView(entry), ctx.args[kGroup]);
+  auto group = memtable::FindGroup(CollectionView(entry), ctx.args[kGroupAfterSubcommand]);
   if (!group) {
     ctx.reply.Error(fmt::format("NOGROUP No such consumer group '{}' for key name '{}'",
-                                UntilNul(ctx.args[kGroup]), UntilNul(ctx.args[kKey])));
+                                UntilNul(ctx.args[kGroupAfterSubcommand]),
+                                UntilNul(ctx.args[kKey])));
     return std::nullopt;
   }
-  group->name = ctx.args[kGroup];
+  group->name = ctx.args[kGroupAfterSubcommand];
   return group;
 }
 
@@ -99,12 +100,12 @@ void XGroupCreate(CommandContext& ctx) {
   if (ctx.args.size() > kMostArguments) return ReplySubcommandSyntax(ctx);
   const auto id = GroupIdArgument(ctx, entry, IdForm::kPlain);
   if (!id) return;
-  if (memtable::FindGroup(CollectionView(entry), ctx.args[kGroup]))
+  if (memtable::FindGroup(CollectionView(entry), ctx.args[kGroupAfterSubcommand]))
     return ctx.reply.Error("BUSYGROUP Consumer Group name already exists");
   const keyspace::Change kind =
       entry == nullptr ? keyspace::Change::kOfCommand : keyspace::Change::kOfGroups;
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream, kind);
-  memtable::AddGroup(change.Edit(), ctx.args[kGroup], *id, options->entries_read);
+  memtable::AddGroup(change.Edit(), ctx.args[kGroupAfterSubcommand], *id, options->entries_read);
   ctx.Notify(EventClass::kStream, "xgroup-create", ctx.keys[0]);
   ctx.reply.Ok();
 }
@@ -132,9 +133,9 @@ void XGroupSetId(CommandContext& ctx) {
 void XGroupDestroy(CommandContext& ctx) {
   Entry* entry = ExistingStream(ctx);
   if (entry == nullptr) return;
-  auto group = memtable::FindGroup(CollectionView(entry), ctx.args[kGroup]);
+  auto group = memtable::FindGroup(CollectionView(entry), ctx.args[kGroupAfterSubcommand]);
   if (!group) return ctx.reply.Integer(0);
-  group->name = ctx.args[kGroup];
+  group->name = ctx.args[kGroupAfterSubcommand];
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kForWaiters);
   memtable::EraseGroup(change.Edit(), *group);

@@ -97,8 +97,8 @@ std::vector<PendingEntry> FindInRange(Walk walk, uint64_t left, const PendingRan
   return found;
 }
 
-void ReplyRange(CommandContext& ctx, const CollectionView& stream, const StreamGroup& group,
-                const PendingRange& range) {
+void ReplyPendingRange(CommandContext& ctx, const CollectionView& stream, const StreamGroup& group,
+                       const PendingRange& range) {
   std::vector<PendingEntry> found;
   const uint32_t released = range.least_idle_ms != 0 ? memtable::ReleasedOwner(stream, group.number)
                                                      : memtable::kNoNumber;
@@ -136,7 +136,7 @@ void XPending(CommandContext& ctx) {
   const auto group = memtable::FindGroup(stream, ctx.args[2]);
   if (!group) return ReplyNoGroup(ctx, ctx.args[1], ctx.args[2]);
   if (summary) return ReplySummary(ctx.reply, stream, *group);
-  ReplyRange(ctx, stream, *group, *range);
+  ReplyPendingRange(ctx, stream, *group, *range);
 }
 
 }  // namespace holdfast::commands

@@ -182,7 +182,7 @@ class Unpacker {
   int results_ = 0;
 };
 
-int Unpack(lua_State* lua) {
+int UnpackStruct(lua_State* lua) {
   StructFormat format(lua, luaL_checkstring(lua, 1));
   size_t size = 0;
   const char* data = luaL_checklstring(lua, 2, &size);
@@ -218,7 +218,7 @@ int Size(lua_State* lua) {
 }
 
 constexpr luaL_Reg kStructFunctions[] = {
-    {"pack", Guarded<Pack>}, {"unpack", Unpack}, {"size", Size}, {nullptr, nullptr}};
+    {"pack", Guarded<Pack>}, {"unpack", UnpackStruct}, {"size", Size}, {nullptr, nullptr}};
 
 }  // namespace
 

@@ -14,7 +14,7 @@ namespace {
 constexpr int kMaxIntegerSize = 32;
 constexpr int kNaturalAlignment = alignof(double);
 
-constexpr bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+constexpr bool IsSizeDigit(char c) { return c >= '0' && c <= '9'; }
 
 }  // namespace
 
@@ -59,9 +59,9 @@ size_t StructFormat::ReadSize() {
 }
 
 int StructFormat::ReadNumber(int otherwise) {
-  if (!IsDigit(*rest_)) return otherwise;
+  if (!IsSizeDigit(*rest_)) return otherwise;
   int number = 0;
-  for (; IsDigit(*rest_); ++rest_) {
+  for (; IsSizeDigit(*rest_); ++rest_) {
     const auto tenfold = CheckedMul(number, 10);
     const auto sum = tenfold ? CheckedAdd(*tenfold, *rest_ - '0') : std::nullopt;
     if (!sum) luaL_error(lua_, "integral size overflow");

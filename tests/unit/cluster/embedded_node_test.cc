@@ -121,8 +121,7 @@ void ExpectSubscriptionWorks(Db& listener, DbSession& publisher) {
     EXPECT_EQ(publisher.Execute({"PUBLISH", channel, "x"}).integer, 1);
   for (const char* channel : {"b", "p1"}) {
     ASSERT_EQ(::poll(&watched, 1, 60'000), 1);
-    EXPECT_EQ(subscription->Next(std::chrono::minutes(1)).value().value_or(Message()).channel,
-              channel);
+    EXPECT_EQ(subscription->Next(std::chrono::minutes(1)).value().value().channel, channel);
   }
 }
 

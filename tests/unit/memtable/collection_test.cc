@@ -16,9 +16,9 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr HashSeed kSeed{1, 2};
+constexpr HashSeed kCollectionSeed{1, 2};
 
-std::string Encoded(const ElementCode& code) {
+std::string EncodedElement(const ElementCode& code) {
   std::string bytes(code.size(), '\0');
   EXPECT_EQ(code.CopyTo(bytes.data()), bytes.data() + bytes.size());
   return bytes;
@@ -52,7 +52,7 @@ TEST(Element, IsReadAsItWasWrittenInTheShortestForm) {
   std::set<std::string> codes;
   for (const std::string& text : texts) {
     const ElementCode code(text);
-    const std::string bytes = Encoded(code);
+    const std::string bytes = EncodedElement(code);
     EXPECT_EQ(ElementText(ReadElement(bytes.data())).view(), text);
     EXPECT_EQ(ElementBytes(bytes.data()), bytes.size());
     EXPECT_EQ(CheckElement(bytes), bytes.size()) << text;
@@ -62,9 +62,9 @@ TEST(Element, IsReadAsItWasWrittenInTheShortestForm) {
     codes.insert(bytes);
   }
   EXPECT_EQ(codes.size(), std::set<std::string>(texts.begin(), texts.end()).size());
-  EXPECT_EQ(Encoded(ElementCode("63")).size(), 1u);
-  EXPECT_EQ(Encoded(ElementCode("-128")).size(), 2u);
-  EXPECT_EQ(Encoded(ElementCode("128")).size(), 3u);
+  EXPECT_EQ(EncodedElement(ElementCode("63")).size(), 1u);
+  EXPECT_EQ(EncodedElement(ElementCode("-128")).size(), 2u);
+  EXPECT_EQ(EncodedElement(ElementCode("128")).size(), 3u);
 }
 
 TEST(Element, OtherWaysToWriteItAreRefused) {
@@ -87,11 +87,11 @@ TEST(Element, ScoresKeepEveryBit) {
   const double inf = std::numeric_limits<double>::infinity();
   for (const double score : {0.0, 1.0, -1.0, 0.1, 1e300, -1e-300, inf, -inf, 9007199254740992.0,
                              9007199254740994.0, 3.5, 1e15, -5e-324}) {
-    const std::string bytes = Encoded(ElementCode::OfScore(score));
+    const std::string bytes = EncodedElement(ElementCode::OfScore(score));
     EXPECT_EQ(ReadScore(bytes.data()), score);
     EXPECT_EQ(CheckScore(bytes), bytes.size()) << score;
   }
-  EXPECT_FALSE(std::signbit(ReadScore(Encoded(ElementCode::OfScore(-0.0)).data())));
+  EXPECT_FALSE(std::signbit(ReadScore(EncodedElement(ElementCode::OfScore(-0.0)).data())));
   EXPECT_EQ(CheckScore(std::string_view("\xe9\0\0\0\0\0\0\xf8\x7f", 9)), 0u);  // NaN
   EXPECT_EQ(CheckScore(std::string_view("\xe9\0\0\0\0\0\0\xf0\x3f", 9)), 0u);  // 1, which is whole
   std::vector<double> sorted = {-inf, -1e300, -1, -5e-324, 0, 5e-324, 0.5, 1, 1e300, inf};
@@ -102,15 +102,16 @@ TEST(Element, ScoresKeepEveryBit) {
 using Model = std::map<std::string, std::string>;
 
 // A key whose collection is changed as commands would.
-struct Holder {
-  explicit Holder(ValueType of_type) : type(of_type), key(MakeKeyRef(kSeed, "k")) {
+struct CollectionHolder {
+  explicit CollectionHolder(ValueType of_type)
+      : type(of_type), key(MakeKeyRef(kCollectionSeed, "k")) {
     table.SetCollection(key, nullptr, type, CollectionValue(EmptyRun()), kNoExpiry);
   }
   Entry* entry() const { return table.Find(key); }
   CollectionView view() const { return CollectionView(entry()); }
   template <typename Change>
   auto Edit(const Change& change) {
-    CollectionEditor editor(table, key, entry(), kSeed);
+    CollectionEditor editor(table, key, entry(), kCollectionSeed);
     const auto result = change(editor);
     editor.Finish();
     EXPECT_EQ(table.allocated_bytes() - table.index_bytes(), entry()->AllocatedBytes());
@@ -122,9 +123,9 @@ struct Holder {
   KeyRef key;
 };
 
-Model Contents(const Holder& holder) {
+Model Contents(const CollectionHolder& holder) {
   Model model;
-  const PageOrder order = PageOrder::Of(holder.type, kSeed);
+  const PageOrder order = PageOrder::Of(holder.type, kCollectionSeed);
   holder.view().ForEachItem(order, [&](const char* item) {
     std::string value;
     if (order.kind.elements == 2)
@@ -142,7 +143,7 @@ std::string RandomText(SeededRandom& random, uint64_t names) {
   return "name:" + std::to_string(i);
 }
 
-void ChangeAsTheModel(Holder& holder, Model& model, SeededRandom& random, uint64_t names,
+void ChangeAsTheModel(CollectionHolder& holder, Model& model, SeededRandom& random, uint64_t names,
                       uint64_t adds) {
   const std::string name = RandomText(random, names);
   if (random.Below(10) < adds) {
@@ -163,7 +164,7 @@ void ChangeAsTheModel(Holder& holder, Model& model, SeededRandom& random, uint64
 TEST(HashedItems, AreThoseOfAModelInBothForms) {
   for (const ValueType type : {ValueType::kHash, ValueType::kSet}) {
     SeededRandom random(11);
-    Holder holder(type);
+    CollectionHolder holder(type);
     Model model;
     for (const uint64_t names : {20, 700, 20'000, 700, 3}) {
       for (const uint64_t adds : {7, 2}) {
@@ -172,7 +173,8 @@ TEST(HashedItems, AreThoseOfAModelInBothForms) {
         ASSERT_EQ(holder.view().size(), model.size());
         for (int i = 0; i < 200; ++i) {
           const std::string name = RandomText(random, names);
-          ASSERT_EQ(HasName(holder.view(), PageOrder::Of(type, kSeed), name), model.contains(name));
+          ASSERT_EQ(HasName(holder.view(), PageOrder::Of(type, kCollectionSeed), name),
+                    model.contains(name));
         }
       }
     }
@@ -181,7 +183,7 @@ TEST(HashedItems, AreThoseOfAModelInBothForms) {
 }
 
 TEST(HashedItems, ASmallHashShowsItsFieldsInTheOrderTheyCame) {
-  Holder holder(ValueType::kHash);
+  CollectionHolder holder(ValueType::kHash);
   std::string wanted;
   for (const std::string name : {"z", "a", "17", "m"}) {
     holder.Edit([&](CollectionEditor& editor) { return PutField(editor, name, "1"); });
@@ -189,19 +191,20 @@ TEST(HashedItems, ASmallHashShowsItsFieldsInTheOrderTheyCame) {
   }
   holder.Edit([&](CollectionEditor& editor) { return PutField(editor, "a", "22222222222"); });
   std::string shown;
-  holder.view().ForEachItem(PageOrder::Of(ValueType::kHash, kSeed), [&](const char* item) {
-    shown += ElementText(ReadElement(item)).view();
-  });
+  holder.view().ForEachItem(
+      PageOrder::Of(ValueType::kHash, kCollectionSeed),
+      [&](const char* item) { shown += ElementText(ReadElement(item)).view(); });
   EXPECT_EQ(shown, wanted);
 }
 
 TEST(HashedItems, ASetOfIntegersAscendsUntilSomethingElseComes) {
-  Holder holder(ValueType::kSet);
+  CollectionHolder holder(ValueType::kSet);
   const auto shown = [&] {
     std::string text;
-    holder.view().ForEachItem(PageOrder::Of(ValueType::kSet, kSeed), [&](const char* item) {
-      text += std::string(ElementText(ReadElement(item)).view()) + " ";
-    });
+    holder.view().ForEachItem(PageOrder::Of(ValueType::kSet, kCollectionSeed),
+                              [&](const char* item) {
+                                text += std::string(ElementText(ReadElement(item)).view()) + " ";
+                              });
     return text;
   };
   for (const std::string name : {"5", "-3", "1000", "70"})
@@ -215,10 +218,10 @@ TEST(HashedItems, ASetOfIntegersAscendsUntilSomethingElseComes) {
 }
 
 TEST(HashedItems, RanksAndScansAreTheSameInBothForms) {
-  const PageOrder order = PageOrder::Of(ValueType::kSet, kSeed);
-  Holder pack(ValueType::kSet);
-  Holder tree(ValueType::kSet);
-  const auto add = [](Holder& holder, int i) {
+  const PageOrder order = PageOrder::Of(ValueType::kSet, kCollectionSeed);
+  CollectionHolder pack(ValueType::kSet);
+  CollectionHolder tree(ValueType::kSet);
+  const auto add = [](CollectionHolder& holder, int i) {
     holder.Edit(
         [&](CollectionEditor& editor) { return AddMember(editor, "m" + std::to_string(i)); });
   };
@@ -250,7 +253,7 @@ TEST(HashedItems, RanksAndScansAreTheSameInBothForms) {
 }
 
 TEST(HashedItems, LongValuesLieInPagesOfTheirOwn) {
-  Holder holder(ValueType::kHash);
+  CollectionHolder holder(ValueType::kHash);
   const std::string megabyte(1 << 20, 'v');
   for (int i = 0; i < 40; ++i) {
     holder.Edit([&](CollectionEditor& editor) {
@@ -264,13 +267,13 @@ TEST(HashedItems, LongValuesLieInPagesOfTheirOwn) {
     ++long_pages;
   });
   EXPECT_EQ(long_pages, 4u);
-  EXPECT_EQ(ValueOfField(holder.view(), kSeed, "f10", kNoExpiry)->bytes, megabyte);
+  EXPECT_EQ(ValueOfField(holder.view(), kCollectionSeed, "f10", kNoExpiry)->bytes, megabyte);
 }
 
 // Or each of them costs as much as the long one. The first may, as it makes room for others of its
 // length.
 TEST(HashedItems, WhatComesAndGoesBesideALongItemDoesNotCopyIt) {
-  Holder holder(ValueType::kSet);
+  CollectionHolder holder(ValueType::kSet);
   const std::string long_member(100'000, 'l');
   const auto add = [&](const std::string& member) {
     holder.Edit([&](CollectionEditor& editor) { return AddMember(editor, member); });
@@ -296,24 +299,24 @@ TEST(HashedItems, WhatComesAndGoesBesideALongItemDoesNotCopyIt) {
 }
 
 TEST(Collection, ACopySharesUntilOneOfThemChanges) {
-  Holder holder(ValueType::kHash);
+  CollectionHolder holder(ValueType::kHash);
   for (int i = 0; i < 2000; ++i) {
     holder.Edit(
         [&](CollectionEditor& editor) { return PutField(editor, std::to_string(i), "old"); });
   }
-  const KeyRef other = MakeKeyRef(kSeed, "other");
+  const KeyRef other = MakeKeyRef(kCollectionSeed, "other");
   holder.table.CopyValue(other, nullptr, *holder.entry(), 77);
   const CollectionView copy(holder.table.Find(other));
   EXPECT_EQ(copy.object()->pages.Block(copy.object()->pages.First()),
             holder.view().object()->pages.Block(holder.view().object()->pages.First()));
   {
-    CollectionEditor editor(holder.table, holder.key, holder.entry(), kSeed);
+    CollectionEditor editor(holder.table, holder.key, holder.entry(), kCollectionSeed);
     for (int i = 0; i < 2000; i += 7) PutField(editor, std::to_string(i), "new");
     editor.Finish();
   }
   for (int i = 0; i < 2000; ++i) {
-    EXPECT_EQ(ValueOfField(copy, kSeed, std::to_string(i), kNoExpiry)->bytes, "old");
-    EXPECT_EQ(ValueOfField(holder.view(), kSeed, std::to_string(i), kNoExpiry)->bytes,
+    EXPECT_EQ(ValueOfField(copy, kCollectionSeed, std::to_string(i), kNoExpiry)->bytes, "old");
+    EXPECT_EQ(ValueOfField(holder.view(), kCollectionSeed, std::to_string(i), kNoExpiry)->bytes,
               i % 7 == 0 ? "new" : "old");
   }
   EXPECT_EQ(holder.table.Find(other)->expiry_ms(), 77);

@@ -16,7 +16,7 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr HashSeed kSeed{1, 2};
+constexpr HashSeed kExpirySeed{1, 2};
 constexpr ItemKind kKind = KindOf(ValueType::kHash);
 
 struct Field {
@@ -24,17 +24,17 @@ struct Field {
   UnixMs expiry_ms = kNoExpiry;
   bool operator==(const Field&) const = default;
 };
-using Model = std::map<std::string, Field>;
+using FieldModel = std::map<std::string, Field>;
 
 class FieldExpiryTest : public testing::Test {
  protected:
-  FieldExpiryTest() : key_(MakeKeyRef(kSeed, "h")) {
+  FieldExpiryTest() : key_(MakeKeyRef(kExpirySeed, "h")) {
     table_.SetCollection(key_, nullptr, ValueType::kHash, CollectionValue(EmptyRun()), kNoExpiry);
   }
   CollectionView view() const { return CollectionView(table_.Find(key_)); }
   template <typename Change>
   void Edit(const Change& change) {
-    CollectionEditor editor(table_, key_, table_.Find(key_), kSeed);
+    CollectionEditor editor(table_, key_, table_.Find(key_), kExpirySeed);
     change(editor);
     editor.Finish();
   }
@@ -47,7 +47,7 @@ class FieldExpiryTest : public testing::Test {
   void Check(UnixMs due_ms) {
     ASSERT_NO_FATAL_FAILURE(Check(view(), due_ms));
     if (view().object() == nullptr || model_.empty()) return;
-    const auto order = PageOrder::Of(ValueType::kHash, kSeed);
+    const auto order = PageOrder::Of(ValueType::kHash, kExpirySeed);
     const auto loaded = Collection::Of(view().object()->pages, view().shape(), order);
     ASSERT_NO_FATAL_FAILURE(Check(CollectionView(*loaded), due_ms));
   }
@@ -59,7 +59,7 @@ class FieldExpiryTest : public testing::Test {
       if (is_due) due.push_back(name);
       if (field.expiry_ms != kNoExpiry && (first_ms == kNoExpiry || field.expiry_ms < first_ms))
         first_ms = field.expiry_ms;
-      const auto found = FindField(hash, kSeed, name, due_ms);
+      const auto found = FindField(hash, kExpirySeed, name, due_ms);
       ASSERT_EQ(found.has_value(), !is_due) << name;
       if (!found) continue;
       EXPECT_EQ(ElementText(found->value).view(), field.value);
@@ -74,7 +74,7 @@ class FieldExpiryTest : public testing::Test {
     std::ranges::sort(found);
     EXPECT_EQ(found, due);
     EXPECT_EQ(DueFields(hash, due_ms, 3).size(), std::min<size_t>(due.size(), 3));
-    const PageOrder order = PageOrder::Of(ValueType::kHash, kSeed);
+    const PageOrder order = PageOrder::Of(ValueType::kHash, kExpirySeed);
     RankedItems items(hash, order);
     std::vector<std::string> ranked;
     for (const uint64_t rank : RanksDue(hash, order, due_ms))
@@ -85,7 +85,7 @@ class FieldExpiryTest : public testing::Test {
 
   Table table_{{0, nullptr}};
   const KeyRef key_;
-  Model model_;
+  FieldModel model_;
 };
 
 // Names and times meet again and again, integers among them; at last nothing is left.
@@ -130,7 +130,7 @@ TEST_F(FieldExpiryTest, IsWhatItWasGivenInBothForms) {
 TEST_F(FieldExpiryTest, TimesPastWhatADoubleHoldsAreKept) {
   for (int i = 0; i < 600; ++i) Put("f" + std::to_string(i), {"v", INT64_MAX - i});
   ASSERT_NE(view().object(), nullptr);
-  EXPECT_EQ(FindField(view(), kSeed, "f7", 0)->expiry_ms, INT64_MAX - 7);
+  EXPECT_EQ(FindField(view(), kExpirySeed, "f7", 0)->expiry_ms, INT64_MAX - 7);
   for (int i = 0; i < 600; ++i) Put("f" + std::to_string(i), {"v", kNoExpiry});
   ASSERT_NO_FATAL_FAILURE(Check(INT64_MAX));
 }
@@ -167,7 +167,7 @@ TEST_F(FieldExpiryTest, TheTableTellsWhichHashIsDue) {
   EXPECT_EQ(table_.expiring(), 0u) << "the key itself does not";
   for (int i = 0; i < 5000; ++i) {
     const std::string name = "k" + std::to_string(i);
-    table_.SetString(MakeKeyRef(kSeed, name), nullptr, {.bytes = "v"});
+    table_.SetString(MakeKeyRef(kExpirySeed, name), nullptr, {.bytes = "v"});
   }
   EXPECT_EQ(due(4999), std::vector<std::string>{});
   EXPECT_EQ(due(7000), std::vector<std::string>{"h"});

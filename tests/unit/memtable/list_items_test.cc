@@ -50,7 +50,7 @@ struct ListHolder {
   std::deque<std::string> model;
 };
 
-std::deque<std::string> Walked(const CollectionView& list, ListEnd towards) {
+std::deque<std::string> WalkedList(const CollectionView& list, ListEnd towards) {
   std::deque<std::string> elements;
   const bool right = towards == ListEnd::kRight;
   ListWalk walk(list, right ? 0 : list.size() - 1, towards);
@@ -64,8 +64,8 @@ std::deque<std::string> Walked(const CollectionView& list, ListEnd towards) {
 void ExpectModel(const ListHolder& holder) {
   const CollectionView view = holder.view();
   ASSERT_EQ(view.size(), holder.model.size());
-  ASSERT_EQ(Walked(view, ListEnd::kRight), holder.model);
-  ASSERT_EQ(Walked(view, ListEnd::kLeft), holder.model);
+  ASSERT_EQ(WalkedList(view, ListEnd::kRight), holder.model);
+  ASSERT_EQ(WalkedList(view, ListEnd::kLeft), holder.model);
   ListpackWriter listpack;
   for (const std::string& element : holder.model) listpack.Append(element);
   for (const int64_t more : {-1, 0, 1, 300}) {
@@ -231,7 +231,7 @@ TEST(ListItems, ACopyKeepsWhatItWas) {
   SetElement(list, 800, "changed");
   list.EraseItems(100, 500);
   list.Finish();
-  EXPECT_EQ(Walked(CollectionView(holder.table.Find(other)), ListEnd::kRight), before);
+  EXPECT_EQ(WalkedList(CollectionView(holder.table.Find(other)), ListEnd::kRight), before);
   EXPECT_EQ(holder.view().size(), 1100u);
 }
 

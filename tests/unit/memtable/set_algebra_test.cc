@@ -18,8 +18,8 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr HashSeed kSeed{3, 4};
-const PageOrder kOrder = PageOrder::Of(ValueType::kSet, kSeed);
+constexpr HashSeed kSetSeed{3, 4};
+const PageOrder kSetOrder = PageOrder::Of(ValueType::kSet, kSetSeed);
 
 using Names = std::set<std::string>;
 
@@ -42,8 +42,8 @@ class Holder {
   CollectionView view() const { return CollectionView(table_.Find(key_)); }
   std::vector<std::string> Shown() const {
     std::vector<std::string> names;
-    view().ForEachRun([](std::string_view run) { EXPECT_TRUE(CheckRun(run, kOrder.kind)); });
-    view().ForEachItem(kOrder, [&](const char* item) {
+    view().ForEachRun([](std::string_view run) { EXPECT_TRUE(CheckRun(run, kSetOrder.kind)); });
+    view().ForEachItem(kSetOrder, [&](const char* item) {
       names.emplace_back(ElementText(ReadElement(item)).view());
     });
     return names;
@@ -52,14 +52,14 @@ class Holder {
  private:
   template <typename Change>
   bool Edit(const Change& change) {
-    CollectionEditor editor(table_, key_, table_.Find(key_), kSeed);
+    CollectionEditor editor(table_, key_, table_.Find(key_), kSetSeed);
     const bool result = change(editor);
     editor.Finish();
     return result;
   }
 
   Table table_{{0, nullptr}};
-  KeyRef key_ = MakeKeyRef(kSeed, "k");
+  KeyRef key_ = MakeKeyRef(kSetSeed, "k");
 };
 
 std::string RandomName(SeededRandom& random, uint64_t names) {
@@ -97,13 +97,13 @@ Names ByModel(Combination combination, const std::vector<Names>& sets) {
 void ExpectAsTheModel(const std::vector<Names>& model, const std::vector<CollectionView>& sets) {
   for (const Combination combination : {TakeIntersection, TakeUnion, TakeDifference}) {
     const Names wanted = ByModel(combination, model);
-    const auto members = MemberList::Of(sets, kOrder, combination);
+    const auto members = MemberList::Of(sets, kSetOrder, combination);
     const auto texts = Texts(members);
     ASSERT_EQ(texts.size(), wanted.size());
     ASSERT_EQ(Names(texts.begin(), texts.end()), wanted);
     if (members.size() == 0) continue;
     Holder made;
-    made.Hold(members.MakeSet(kOrder, members.all_integers() ? kAllIntegers : 0));
+    made.Hold(members.MakeSet(kSetOrder, members.all_integers() ? kAllIntegers : 0));
     const auto shown = made.Shown();
     ASSERT_EQ(Names(shown.begin(), shown.end()), wanted);
     for (const std::string& name : wanted) ASSERT_FALSE(made.Add(name)) << "found again";
@@ -139,7 +139,7 @@ TEST(SetAlgebra, EndsWhenNoMoreIsWanted) {
   const std::vector<CollectionView> sets = {one.view(), one.view()};
   for (const Combination combination : {TakeIntersection, TakeUnion}) {
     int taken = 0;
-    combination(sets, kOrder, [&](size_t, const char*) { return ++taken < 3; });
+    combination(sets, kSetOrder, [&](size_t, const char*) { return ++taken < 3; });
     EXPECT_EQ(taken, 3);
   }
 }
@@ -147,7 +147,7 @@ TEST(SetAlgebra, EndsWhenNoMoreIsWanted) {
 TEST(MemberList, ShowsFewMembersAsASetThatGotThemOneByOne) {
   const auto arranged = [](const Holder& one, const Holder& other) {
     const std::vector<CollectionView> sets = {one.view(), other.view()};
-    return Texts(MemberList::Of(sets, kOrder, TakeUnion));
+    return Texts(MemberList::Of(sets, kSetOrder, TakeUnion));
   };
   Holder one;
   for (const std::string name : {"zebra", "7", "ant"}) one.Add(name);

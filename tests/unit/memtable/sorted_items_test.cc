@@ -17,7 +17,7 @@
 namespace holdfast::memtable {
 namespace {
 
-constexpr HashSeed kSeed{3, 4};
+constexpr HashSeed kSortedSetSeed{3, 4};
 constexpr double kInfinity = std::numeric_limits<double>::infinity();
 
 using Member = std::pair<double, std::string>;
@@ -32,7 +32,7 @@ class Pair {
   bool IsTree() const { return view().object() != nullptr; }
 
   void Put(const std::string& member, double score) {
-    const auto old = ScoreOf(view(), kSeed, member);
+    const auto old = ScoreOf(view(), kSortedSetSeed, member);
     const auto known = scores_.find(member);
     ASSERT_EQ(old.has_value(), known != scores_.end());
     if (old) {
@@ -46,7 +46,7 @@ class Pair {
     members_.emplace(score, member);
   }
   void Erase(const std::string& member) {
-    const auto old = ScoreOf(view(), kSeed, member);
+    const auto old = ScoreOf(view(), kSortedSetSeed, member);
     ASSERT_EQ(old.has_value(), scores_.contains(member));
     if (!old) return;
     // A key never stays without members.
@@ -114,14 +114,14 @@ class Pair {
   }
   template <typename Change>
   void Edit(const Change& change) {
-    CollectionEditor editor(table_, key_, table_.Find(key_), kSeed);
+    CollectionEditor editor(table_, key_, table_.Find(key_), kSortedSetSeed);
     change(editor);
     editor.Finish();
     ASSERT_EQ(table_.allocated_bytes() - table_.index_bytes(), table_.Find(key_)->AllocatedBytes());
   }
 
   Table table_{{0, nullptr}};
-  const KeyRef key_ = MakeKeyRef(kSeed, "z");
+  const KeyRef key_ = MakeKeyRef(kSortedSetSeed, "z");
   std::set<Member> members_;
   std::map<std::string, double> scores_;
 };
@@ -241,14 +241,15 @@ TEST(SortedItems, AreMadeAtOnce) {
       members.push_back({score_of(i), codes.back().data()});
     }
     Table table{{0, nullptr}};
-    const KeyRef key = MakeKeyRef(kSeed, "z");
+    const KeyRef key = MakeKeyRef(kSortedSetSeed, "z");
     Entry* entry = table.SetCollection(key, nullptr, ValueType::kSortedSet,
-                                       MakeSorted(members, kSeed, 0), kNoExpiry);
+                                       MakeSorted(members, kSortedSetSeed, 0), kNoExpiry);
     const CollectionView view(entry);
     ASSERT_EQ(view.size(), static_cast<uint64_t>(count));
-    EXPECT_EQ(ScoreOf(view, kSeed, "m100000"), 0);
-    EXPECT_EQ(ScoreOf(view, kSeed, "m" + std::to_string(100'000 + count - 1)), score_of(count - 1));
-    EXPECT_EQ(ScoreOf(view, kSeed, "m"), std::nullopt);
+    EXPECT_EQ(ScoreOf(view, kSortedSetSeed, "m100000"), 0);
+    EXPECT_EQ(ScoreOf(view, kSortedSetSeed, "m" + std::to_string(100'000 + count - 1)),
+              score_of(count - 1));
+    EXPECT_EQ(ScoreOf(view, kSortedSetSeed, "m"), std::nullopt);
   }
 }
 

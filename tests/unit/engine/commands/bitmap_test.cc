@@ -4,6 +4,7 @@
 
 #include "engine/commands/bitmap/bits.h"
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -11,8 +12,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
-constexpr char kNotInteger[] = "ERR value is not an integer or out of range";
 constexpr char kBadOffset[] = "ERR bit offset is not an integer or out of range";
 constexpr char kBadType[] =
     "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 "
@@ -169,7 +168,7 @@ TEST_F(BitmapTest, CountsInBytesAndBits) {
           {"BITCOUNT k 0", "ERR syntax error"},
           {"BITCOUNT k 0 1 nonsense", "ERR syntax error"},
           {"BITCOUNT k 0 1 bit x", "ERR syntax error"},
-          {"BITCOUNT k x 1", kNotInteger},
+          {"BITCOUNT k x 1", kNotIntegerText},
           {"BITCOUNT absent x", "0"}});
 }
 
@@ -191,10 +190,10 @@ TEST_F(BitmapTest, FindsOnesAndZeros) {
           {"BITPOS absent 0 nonsense", "0"},
           {"BITPOS absent 1", "-1"},
           {"BITPOS absent 2", "ERR The bit argument must be 1 or 0."},
-          {"BITPOS absent x", kNotInteger},
-          {"BITPOS k 0 x 1 nonsense", kNotInteger},
+          {"BITPOS absent x", kNotIntegerText},
+          {"BITPOS k 0 x 1 nonsense", kNotIntegerText},
           {"BITPOS k 0 0 x nonsense", "ERR syntax error"},
-          {"BITPOS k 0 0 x bit", kNotInteger},
+          {"BITPOS k 0 0 x bit", kNotIntegerText},
           {"BITPOS k 0 0 1 bit x", "ERR syntax error"}});
 }
 
@@ -240,7 +239,7 @@ TEST_F(BitmapTest, FieldErrorsComeBeforeAnyStep) {
           {"BITFIELD k SET u8 0 1 GET u0 0", kBadType},
           {"BITFIELD k SET u8 0 1 GET u8 -1", kBadOffset},
           {"BITFIELD k SET u8 #4611686018427387904 1", kBadOffset},
-          {"BITFIELD k SET u8 0 x", kNotInteger},
+          {"BITFIELD k SET u8 0 x", kNotIntegerText},
           {"BITFIELD k SET u8 0", "ERR syntax error"},
           {"BITFIELD k SET u8 0 1 OVERFLOW no", "ERR Invalid OVERFLOW type specified"},
           {"BITFIELD_RO k SET u8 0 1", "ERR BITFIELD_RO only supports the GET subcommand"},
@@ -249,14 +248,14 @@ TEST_F(BitmapTest, FieldErrorsComeBeforeAnyStep) {
 
 TEST_F(BitmapTest, OtherTypesAreRefused) {
   Run("HSET h a 1");
-  Expect({{"SETBIT h 0 1", kWrongType},
-          {"GETBIT h 0", kWrongType},
-          {"BITCOUNT h x", kWrongType},
-          {"BITPOS h 1 x", kWrongType},
-          {"BITOP AND r absent h", kWrongType},
-          {"BITFIELD h GET u8 0", kWrongType},
-          {"BITFIELD h SET u8 0 1", kWrongType},
-          {"BITFIELD_RO h GET u8 0", kWrongType},
+  Expect({{"SETBIT h 0 1", kWrongTypeText},
+          {"GETBIT h 0", kWrongTypeText},
+          {"BITCOUNT h x", kWrongTypeText},
+          {"BITPOS h 1 x", kWrongTypeText},
+          {"BITOP AND r absent h", kWrongTypeText},
+          {"BITFIELD h GET u8 0", kWrongTypeText},
+          {"BITFIELD h SET u8 0 1", kWrongTypeText},
+          {"BITFIELD_RO h GET u8 0", kWrongTypeText},
           {"BITOP OR h absent", "0"},
           {"EXISTS h", "0"}});
 }

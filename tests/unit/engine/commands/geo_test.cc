@@ -3,14 +3,13 @@
 #include <string>
 
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
-
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 using GeoTest = CommandTest;
 
@@ -69,17 +68,17 @@ TEST_F(GeoTest, ErrorsComeInRedissOrder) {
        {"GEOADD s 200 10 a", "ERR invalid longitude,latitude pair 200.000000,10.000000"},
        {"GEOADD s 10 85.1 a", "ERR invalid longitude,latitude pair 10.000000,85.100000"},
        {"GEOADD s nan 1 a", "ERR value is not a valid float"},
-       {"GEOADD s 1 1 a", kWrongType},
+       {"GEOADD s 1 1 a", kWrongTypeText},
        {"GEOADD k 1 1 a 181 1 b", "ERR invalid longitude,latitude pair 181.000000,1.000000"},
        {"EXISTS k", "0"},
-       {"GEOPOS s a", kWrongType},
-       {"GEOHASH s a", kWrongType},
+       {"GEOPOS s a", kWrongTypeText},
+       {"GEOHASH s a", kWrongTypeText},
        {"GEODIST s a b x", "ERR unsupported unit provided. please use M, KM, FT, MI"},
        {"GEODIST s a b m x", "ERR syntax error"},
-       {"GEODIST s a b", kWrongType},
+       {"GEODIST s a b", kWrongTypeText},
        {"GEODIST absent a b x", "ERR unsupported unit provided. please use M, KM, FT, MI"},
-       {"GEOSEARCH s nonsense 1 2 3 4", kWrongType},
-       {"GEORADIUS s x 1 1 km", kWrongType},
+       {"GEOSEARCH s nonsense 1 2 3 4", kWrongTypeText},
+       {"GEORADIUS s x 1 1 km", kWrongTypeText},
        {"GEORADIUS absent x 1 1 km", "ERR value is not a valid float"},
        {"GEORADIUS absent 1 200 1 km", "ERR invalid longitude,latitude pair 1.000000,200.000000"},
        {"GEORADIUS absent 1 1 x km", "ERR need numeric radius"},

@@ -4,6 +4,7 @@
 
 #include "memtable/rdb/payload.h"
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -11,11 +12,8 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 constexpr char kWrongNumber[] =
     "ERR numfields should be greater than 0 and match the provided number of fields";
-constexpr char kNotInteger[] = "ERR value is not an integer or out of range";
-constexpr char kSyntax[] = "ERR syntax error";
 
 class HashExpiryTest : public CommandTest {
  protected:
@@ -93,35 +91,35 @@ TEST_F(HashExpiryTest, AWrongArgumentIsNamedInValkeysOrder) {
           {"HSET h a 1", "1"},
           {"HEXPIRE h 10 FIELDS 2 a", kWrongNumber},
           {"HEXPIRE h 10 FIELDS 0 a", kWrongNumber},
-          {"HEXPIRE h 10 FIELDS x a", kNotInteger},
+          {"HEXPIRE h 10 FIELDS x a", kNotIntegerText},
           {"HEXPIRE h 10 nonsense and more", kWrongNumber},
           {"HEXPIRE h x FIELDS 2 a", kWrongNumber},
-          {"HEXPIRE s x FIELDS 1 a", kNotInteger},
+          {"HEXPIRE s x FIELDS 1 a", kNotIntegerText},
           {"HEXPIRE s -1 FIELDS 1 a", "ERR invalid expire time in 'hexpire' command"},
           {"HPEXPIRE h 9223372036854775807 FIELDS 1 a",
            "ERR invalid expire time in 'hpexpire' command"},
           {"HPEXPIREAT h 9223372036854775807 FIELDS 1 a", "[1]"},
-          {"HEXPIRE s 10 FIELDS 1 a", kWrongType},
-          {"HTTL s FIELDS 2 a", kSyntax},
-          {"HTTL s nonsense 1 a", kSyntax},
-          {"HTTL s FIELDS 1 a", kWrongType},
+          {"HEXPIRE s 10 FIELDS 1 a", kWrongTypeText},
+          {"HTTL s FIELDS 2 a", kSyntaxText},
+          {"HTTL s nonsense 1 a", kSyntaxText},
+          {"HTTL s FIELDS 1 a", kWrongTypeText},
           {"HPERSIST s FIELDS 2 a", kWrongNumber},
-          {"HPERSIST s nonsense 1 a", kSyntax},
-          {"HPERSIST s FIELDS 1 a", kWrongType},
+          {"HPERSIST s nonsense 1 a", kSyntaxText},
+          {"HPERSIST s FIELDS 1 a", kWrongTypeText},
           {"HGETDEL s FIELDS 2 a", kWrongNumber},
-          {"HGETDEL s FIELDS 1 a", kWrongType},
-          {"HGETEX s EX FIELDS 1 a", kSyntax},
-          {"HGETEX s EX 10 PX 10 FIELDS 1 a", kSyntax},
-          {"HGETEX s KEEPTTL FIELDS 1 a", kSyntax},
-          {"HGETEX s EX x FIELDS 1 a", kWrongType},
-          {"HGETEX absent EX x FIELDS 1 a", kNotInteger},
-          {"HSETEX s PERSIST FIELDS 1 a 1", kSyntax},
-          {"HSETEX s NX XX FIELDS 1 a 1", kSyntax},
-          {"HSETEX s FNX FXX FIELDS 1 a 1", kSyntax},
-          {"HSETEX s EX x FIELDS 1 a 1", kWrongType},
+          {"HGETDEL s FIELDS 1 a", kWrongTypeText},
+          {"HGETEX s EX FIELDS 1 a", kSyntaxText},
+          {"HGETEX s EX 10 PX 10 FIELDS 1 a", kSyntaxText},
+          {"HGETEX s KEEPTTL FIELDS 1 a", kSyntaxText},
+          {"HGETEX s EX x FIELDS 1 a", kWrongTypeText},
+          {"HGETEX absent EX x FIELDS 1 a", kNotIntegerText},
+          {"HSETEX s PERSIST FIELDS 1 a 1", kSyntaxText},
+          {"HSETEX s NX XX FIELDS 1 a 1", kSyntaxText},
+          {"HSETEX s FNX FXX FIELDS 1 a 1", kSyntaxText},
+          {"HSETEX s EX x FIELDS 1 a 1", kWrongTypeText},
           {"HSETEX h FIELDS 1 a 1 b", kWrongNumber},
           {"HSETEX absent XX EX x FIELDS 1 a 1", "0"},
-          {"HSETEX absent FXX EX x FIELDS 1 a 1", kNotInteger}});
+          {"HSETEX absent FXX EX x FIELDS 1 a 1", kNotIntegerText}});
 }
 
 TEST_F(HashExpiryTest, APastTimeDeletesAtOnce) {

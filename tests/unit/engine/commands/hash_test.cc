@@ -1,14 +1,13 @@
 // The hash family: replies, errors and their order, encodings and log effects, as redis-server 7.2
 // gives them.
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
-
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 class HashTest : public CommandTest {
  protected:
@@ -60,24 +59,24 @@ TEST_F(HashTest, ErrorsComeInRedissOrder) {
           {"HSET s a", "ERR wrong number of arguments for 'hset' command"},
           {"HSET s a 1 b", "ERR wrong number of arguments for 'hset' command"},
           {"HMSET s a 1 b", "ERR wrong number of arguments for 'hmset' command"},
-          {"HSET s a 1", kWrongType},
-          {"HGET s a", kWrongType},
-          {"HLEN s", kWrongType},
-          {"HDEL s a", kWrongType},
+          {"HSET s a 1", kWrongTypeText},
+          {"HGET s a", kWrongTypeText},
+          {"HLEN s", kWrongTypeText},
+          {"HDEL s a", kWrongTypeText},
           {"HINCRBY s a x", "ERR value is not an integer or out of range"},
-          {"HINCRBY s a 1", kWrongType},
+          {"HINCRBY s a 1", kWrongTypeText},
           {"HINCRBYFLOAT s a x", "ERR value is not a valid float"},
           {"HINCRBYFLOAT s a inf", "ERR value is NaN or Infinity"},
           {"HSCAN s x", "ERR invalid cursor"},
-          {"HSCAN s 0", kWrongType},
+          {"HSCAN s 0", kWrongTypeText},
           {"HSCAN absent 0 nonsense", "[\"0\", []]"},
           {"HRANDFIELD s x", "ERR value is not an integer or out of range"},
           {"HRANDFIELD s 1 nonsense", "ERR syntax error"},
-          {"HRANDFIELD s", kWrongType},
+          {"HRANDFIELD s", kWrongTypeText},
           {"GET h", "nil"},
           {"HSET h a 1", "1"},
-          {"GET h", kWrongType},
-          {"INCR h", kWrongType},
+          {"GET h", kWrongTypeText},
+          {"INCR h", kWrongTypeText},
           {"HSCAN h 0 COUNT 0", "ERR syntax error"},
           {"HSCAN h 0 TYPE hash", "ERR syntax error"}});
 }

@@ -4,6 +4,7 @@
 #include "engine/core/core.h"
 #include "engine/store.h"
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -11,7 +12,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 constexpr char kNoSketch[] = "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr char kDamaged[] = "INVALIDOBJ Corrupted HLL object detected";
 
@@ -198,11 +198,11 @@ TEST_F(HyperLogLogTest, WhatIsNoneIsRefused) {
   Run("HSET h a 1");
   Expect({{"SET s text", "OK"},
           {"SET n 12", "OK"},
-          {"PFADD h x", kWrongType},
+          {"PFADD h x", kWrongTypeText},
           {"PFADD s x", kNoSketch},
           {"PFADD n x", kNoSketch},
           {"PFCOUNT s", kNoSketch},
-          {"PFCOUNT absent h", kWrongType},
+          {"PFCOUNT absent h", kWrongTypeText},
           {"PFMERGE new s", kNoSketch},
           {"PFMERGE s new", kNoSketch},
           {"EXISTS new", "0"},

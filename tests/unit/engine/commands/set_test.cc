@@ -4,6 +4,7 @@
 #include <set>
 
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -11,8 +12,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
-
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 class SetTest : public CommandTest {
  protected:
@@ -57,38 +56,38 @@ TEST_F(SetTest, AddsRemovesAndAnswersMembers) {
 
 TEST_F(SetTest, ErrorsComeInRedissOrder) {
   Expect({{"SET x 1", "OK"},
-          {"SADD x a", kWrongType},
-          {"SREM x a", kWrongType},
-          {"SISMEMBER x a", kWrongType},
-          {"SMISMEMBER x a", kWrongType},
-          {"SMEMBERS x", kWrongType},
-          {"SCARD x", kWrongType},
+          {"SADD x a", kWrongTypeText},
+          {"SREM x a", kWrongTypeText},
+          {"SISMEMBER x a", kWrongTypeText},
+          {"SMISMEMBER x a", kWrongTypeText},
+          {"SMEMBERS x", kWrongTypeText},
+          {"SCARD x", kWrongTypeText},
           {"SPOP x 1 2", "ERR syntax error"},
           {"SPOP x -1", "ERR value is out of range, must be positive"},
           {"SPOP x a", "ERR value is out of range, must be positive"},
-          {"SPOP x 0", kWrongType},
-          {"SPOP x", kWrongType},
+          {"SPOP x 0", kWrongTypeText},
+          {"SPOP x", kWrongTypeText},
           {"SRANDMEMBER x 1 2", "ERR syntax error"},
           {"SRANDMEMBER x a", "ERR value is not an integer or out of range"},
-          {"SRANDMEMBER x", kWrongType},
+          {"SRANDMEMBER x", kWrongTypeText},
           {"SSCAN x a", "ERR invalid cursor"},
-          {"SSCAN x 0", kWrongType},
+          {"SSCAN x 0", kWrongTypeText},
           {"SSCAN absent 0 nonsense", "[\"0\", []]"},
-          {"SINTER absent x", kWrongType},
-          {"SUNION absent x", kWrongType},
-          {"SDIFF absent x", kWrongType},
-          {"SINTERSTORE t absent x", kWrongType},
+          {"SINTER absent x", kWrongTypeText},
+          {"SUNION absent x", kWrongTypeText},
+          {"SDIFF absent x", kWrongTypeText},
+          {"SINTERSTORE t absent x", kWrongTypeText},
           {"SMOVE absent x a", "0"},
-          {"SMOVE x absent a", kWrongType},
+          {"SMOVE x absent a", kWrongTypeText},
           {"SADD s a", "1"},
-          {"SMOVE s x b", kWrongType},
+          {"SMOVE s x b", kWrongTypeText},
           {"SINTERCARD 0 x", "ERR numkeys should be greater than 0"},
           {"SINTERCARD a x", "ERR numkeys should be greater than 0"},
           {"SINTERCARD 2 x", "ERR Number of keys can't be greater than number of args"},
           {"SINTERCARD 1 x y", "ERR syntax error"},
           {"SINTERCARD 1 x LIMIT", "ERR syntax error"},
           {"SINTERCARD 1 x LIMIT -1", "ERR LIMIT can't be negative"},
-          {"SINTERCARD 1 x LIMIT 1", kWrongType}});
+          {"SINTERCARD 1 x LIMIT 1", kWrongTypeText}});
 }
 
 TEST_F(SetTest, CombinesSets) {

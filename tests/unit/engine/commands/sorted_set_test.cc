@@ -5,16 +5,13 @@
 #include "memtable/hashed_items.h"
 #include "memtable/rdb/payload.h"
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
-
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
-constexpr char kNotFloat[] = "ERR value is not a valid float";
-constexpr char kSyntax[] = "ERR syntax error";
 
 class SortedSetTest : public CommandTest {
  protected:
@@ -93,8 +90,8 @@ TEST_F(SortedSetTest, ScoresAtTheEnds) {
   Expect({{"ZADD z inf a -inf b", "2"},
           {"ZINCRBY z -inf a", "ERR resulting score is not a number (NaN)"},
           {"ZINCRBY z inf a", "inf"},
-          {"ZADD z nan c", kNotFloat},
-          {"ZADD z 1 c nan d", kNotFloat},
+          {"ZADD z nan c", kNotFloatText},
+          {"ZADD z 1 c nan d", kNotFloatText},
           {"ZADD z -0 zero", "1"},
           {"ZSCORE z zero", "0"},
           {"ZRANGEBYSCORE z (-0 +inf", "[\"a\"]"},
@@ -119,51 +116,51 @@ TEST_F(SortedSetTest, TheLastMemberTakesTheKeyAlong) {
 TEST_F(SortedSetTest, ErrorsComeInRedissOrder) {
   Expect({{"SET s x", "OK"},
           {"ZADD s 1", "ERR wrong number of arguments for 'zadd' command"},
-          {"ZADD s NX 1", kSyntax},
-          {"ZADD s x a", kNotFloat},
-          {"ZADD s 1 a", kWrongType},
-          {"ZINCRBY s nx a", kSyntax},
-          {"ZINCRBY s x a", kNotFloat},
-          {"ZINCRBY s 1 a", kWrongType},
-          {"ZSCORE s a", kWrongType},
-          {"ZCARD s", kWrongType},
-          {"ZRANK s a x", kSyntax},
+          {"ZADD s NX 1", kSyntaxText},
+          {"ZADD s x a", kNotFloatText},
+          {"ZADD s 1 a", kWrongTypeText},
+          {"ZINCRBY s nx a", kSyntaxText},
+          {"ZINCRBY s x a", kNotFloatText},
+          {"ZINCRBY s 1 a", kWrongTypeText},
+          {"ZSCORE s a", kWrongTypeText},
+          {"ZCARD s", kWrongTypeText},
+          {"ZRANK s a x", kSyntaxText},
           {"ZRANK s a WITHSCORE x", "ERR wrong number of arguments for 'zrank' command"},
           {"ZRANGE s 0 x", "ERR value is not an integer or out of range"},
-          {"ZRANGE s 0 1 x", kSyntax},
+          {"ZRANGE s 0 1 x", kSyntaxText},
           {"ZRANGE s 0 1 LIMIT 0 1",
            "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"},
           {"ZRANGE s - + BYLEX WITHSCORES",
            "ERR syntax error, WITHSCORES not supported in combination with BYLEX"},
           {"ZRANGE s x 1 BYSCORE", "ERR min or max is not a float"},
           {"ZRANGE s a [b BYLEX", "ERR min or max not valid string range item"},
-          {"ZRANGE s 0 1", kWrongType},
-          {"ZRANGESTORE d s 0 1 WITHSCORES", kSyntax},
-          {"ZRANGESTORE d s 0 1", kWrongType},
+          {"ZRANGE s 0 1", kWrongTypeText},
+          {"ZRANGESTORE d s 0 1 WITHSCORES", kSyntaxText},
+          {"ZRANGESTORE d s 0 1", kWrongTypeText},
           {"ZCOUNT s 1 x", "ERR min or max is not a float"},
           {"ZREMRANGEBYRANK s 1 x", "ERR value is not an integer or out of range"},
-          {"ZREMRANGEBYLEX s + -", kWrongType},
+          {"ZREMRANGEBYLEX s + -", kWrongTypeText},
           {"ZPOPMIN s -1", "ERR value is out of range, must be positive"},
-          {"ZPOPMIN s 0", kWrongType},
-          {"ZPOPMIN absent 0 1", kSyntax},
+          {"ZPOPMIN s 0", kWrongTypeText},
+          {"ZPOPMIN absent 0 1", kSyntaxText},
           {"ZMPOP 0 s MIN", "ERR numkeys should be greater than 0"},
           {"ZMPOP 1 s", "ERR wrong number of arguments for 'zmpop' command"},
-          {"ZMPOP 1 s MIDDLE", kSyntax},
+          {"ZMPOP 1 s MIDDLE", kSyntaxText},
           {"ZMPOP 1 s MIN COUNT 0", "ERR count should be greater than 0"},
-          {"ZMPOP 1 s MIN", kWrongType},
+          {"ZMPOP 1 s MIN", kWrongTypeText},
           {"ZUNION 0 s", "ERR at least 1 input key is needed for 'zunion' command"},
-          {"ZUNION 2 s", kSyntax},
-          {"ZUNION 1 s nonsense", kWrongType},
-          {"ZUNION 1 absent nonsense", kSyntax},
+          {"ZUNION 2 s", kSyntaxText},
+          {"ZUNION 1 s nonsense", kWrongTypeText},
+          {"ZUNION 1 absent nonsense", kSyntaxText},
           {"ZUNION 1 absent WEIGHTS x", "ERR weight value is not a float"},
-          {"ZUNIONSTORE d 1 absent WITHSCORES", kSyntax},
-          {"ZDIFF 1 absent WEIGHTS 1", kSyntax},
+          {"ZUNIONSTORE d 1 absent WITHSCORES", kSyntaxText},
+          {"ZDIFF 1 absent WEIGHTS 1", kSyntaxText},
           {"ZINTERCARD 1 absent LIMIT -1", "ERR LIMIT can't be negative"},
           {"ZSCAN s x", "ERR invalid cursor"},
-          {"ZSCAN s 0", kWrongType},
+          {"ZSCAN s 0", kWrongTypeText},
           {"ZSCAN absent 0 nonsense", "[\"0\", []]"},
           {"ZRANDMEMBER s x", "ERR value is not an integer or out of range"},
-          {"ZRANDMEMBER s", kWrongType}});
+          {"ZRANDMEMBER s", kWrongTypeText}});
 }
 
 TEST_F(SortedSetTest, RangesOfPositionsScoresAndTexts) {
@@ -320,7 +317,7 @@ TEST_F(SortedSetTest, ScansAndPicksWhatIsThere) {
   Expect({{"ZADD z 1.5 a 2 b", "2"},
           {"ZSCAN z 0", "[\"0\", [\"a\", \"1.5\", \"b\", \"2\"]]"},
           {"ZSCAN z 0 MATCH a* COUNT 1", "[\"0\", [\"a\", \"1.5\"]]"},
-          {"ZSCAN z 0 COUNT 0", kSyntax},
+          {"ZSCAN z 0 COUNT 0", kSyntaxText},
           {"ZRANDMEMBER absent", "nil"},
           {"ZRANDMEMBER absent 5", "[]"},
           {"ZREM z a", "1"},

@@ -4,6 +4,7 @@
 
 #include "memtable/rdb/payload.h"
 #include "tests/unit/engine/commands/command_fixture.h"
+#include "tests/unit/engine/commands/error_texts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -12,9 +13,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-constexpr char kWrongType[] = "WRONGTYPE Operation against a key holding the wrong kind of value";
 constexpr char kInvalidId[] = "ERR Invalid stream ID specified as stream command argument";
-constexpr char kSyntax[] = "ERR syntax error";
 
 class StreamTest : public CommandTest {
  protected:
@@ -50,7 +49,7 @@ TEST_F(StreamTest, WhatXaddRefuses) {
           {"XADD s * a", "ERR wrong number of arguments for 'xadd' command"},
           {"XADD s * a 1 b", "ERR wrong number of arguments for 'xadd' command"},
           {"XADD s 5-x a 1", kInvalidId},
-          {"XADD string * a 1", kWrongType},
+          {"XADD string * a 1", kWrongTypeText},
           {"EXISTS s", "0"},
           {"XADD s 5-5 a 1", "\"5-5\""},
           {"XADD s 5-5 a 1",
@@ -70,7 +69,7 @@ TEST_F(StreamTest, WhatXaddRefuses) {
           {"XADD s MAXLEN -1 * a 1", "ERR The MAXLEN argument must be >= 0."},
           {"XTRIM s LIMIT 5",
            "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"},
-          {"XTRIM s NOSUCH 5", kSyntax}});
+          {"XTRIM s NOSUCH 5", kSyntaxText}});
 }
 
 TEST_F(StreamTest, TrimsExactlyOrByNodes) {
@@ -132,7 +131,7 @@ TEST_F(StreamTest, SetsWhatItRemembers) {
         "ERR The entries_added specified in XSETID is smaller than the target stream length"},
        {"XSETID s 9 MAXDELETEDID 10",
         "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id"},
-       {"XSETID s 9 NOSUCH 1", kSyntax},
+       {"XSETID s 9 NOSUCH 1", kSyntaxText},
        {"XADD s 9-* a 1", "\"9-2\""}});
   EXPECT_THAT(Run("XINFO STREAM s"), HasSubstr("\"entries-added\": 8"));
 }
@@ -147,13 +146,13 @@ TEST_F(StreamTest, ReadsSeveralStreams) {
           {"XREAD STREAMS one $", "nil-array"},
           {"XREAD BLOCK x STREAMS one $", "ERR timeout is not an integer or out of range"},
           {"XREAD BLOCK -1 STREAMS one $", "ERR timeout is negative"},
-          {"XREAD STREAMS one string 0 0", kWrongType},
+          {"XREAD STREAMS one string 0 0", kWrongTypeText},
           {"XREAD STREAMS one two 0",
            "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be "
            "specified."},
           {"XREAD GROUP g c STREAMS one 0",
            "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."},
-          {"XREAD COUNT 1 one 0", kSyntax}});
+          {"XREAD COUNT 1 one 0", kSyntaxText}});
 }
 
 TEST_F(StreamTest, AGroupReadsAndAcknowledges) {

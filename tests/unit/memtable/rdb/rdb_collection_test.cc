@@ -500,7 +500,7 @@ TEST(RdbCollection, NoCountIsBelieved) {
 
 // ---- random collections
 
-std::string RandomText(SeededRandom& random) {
+std::string RandomRdbText(SeededRandom& random) {
   switch (random.Below(4)) {
     case 0:
       return std::to_string(static_cast<int64_t>(random.Next()) >> random.Below(64));
@@ -515,7 +515,7 @@ std::string RandomText(SeededRandom& random) {
   }
 }
 
-double RandomScore(SeededRandom& random) {
+double RandomRdbScore(SeededRandom& random) {
   if (random.Below(2) == 0)
     return static_cast<double>(static_cast<int64_t>(random.Next()) >> random.Below(64));
   const auto score = std::bit_cast<double>(random.Next());
@@ -536,9 +536,9 @@ RandomCollection MakeRandom(SeededRandom& random) {
   Items items;
   auto integer = static_cast<int64_t>(random.Next()) >> random.Below(64);
   for (uint64_t i = 0; i < form.items; ++i) {
-    OwnedItem item{form.integers ? std::to_string(integer) : RandomText(random)};
-    if (form.type == ValueType::kHash) item.value = RandomText(random);
-    if (form.type == ValueType::kSortedSet) item.score = RandomScore(random);
+    OwnedItem item{form.integers ? std::to_string(integer) : RandomRdbText(random)};
+    if (form.type == ValueType::kHash) item.value = RandomRdbText(random);
+    if (form.type == ValueType::kSortedSet) item.score = RandomRdbScore(random);
     items.push_back(std::move(item));
     const auto next = CheckedAdd<int64_t>(integer, 1 + static_cast<int64_t>(random.Below(9000)));
     if (form.integers && !next) form.items = i + 1;

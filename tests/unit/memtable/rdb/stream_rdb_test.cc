@@ -50,7 +50,7 @@ std::string Encoded(const Collection& stream, RdbType form = RdbType::kStreamLis
   return bytes;
 }
 
-Status Decode(std::string_view bytes, Collection& stream) {
+Status DecodeStream(std::string_view bytes, Collection& stream) {
   CollectionEditor editor(stream, kOrder);
   RdbDecoder decoder(bytes.substr(1));
   return DecodeStream(static_cast<uint8_t>(bytes[0]), decoder, editor);
@@ -64,12 +64,12 @@ int64_t ActiveMs(const Collection& stream) {
 TEST(StreamRdbTest, ComesBack) {
   const std::string bytes = Encoded(*SampleStream());
   auto read = NewStream();
-  ASSERT_TRUE(Decode(bytes, *read));
+  ASSERT_TRUE(DecodeStream(bytes, *read));
   EXPECT_EQ(Encoded(*read), bytes);
   EXPECT_EQ(ActiveMs(*read), 900);
   // An older form does not say when a consumer was active.
   auto older = NewStream();
-  ASSERT_TRUE(Decode(Encoded(*read, RdbType::kStreamListpacks2), *older));
+  ASSERT_TRUE(DecodeStream(Encoded(*read, RdbType::kStreamListpacks2), *older));
   EXPECT_EQ(ActiveMs(*older), 1000);
 }
 
@@ -106,7 +106,7 @@ TEST(StreamRdbTest, DamageIsRefusedOrHarmless) {
     damaged[at] = static_cast<char>(damaged[at] ^ (1 + random.Below(255)));
     if (round % 3 == 0) damaged.resize(at);
     auto read = NewStream();
-    if (!Decode(damaged, *read)) {
+    if (!DecodeStream(damaged, *read)) {
       ++refused;
       continue;
     }

@@ -28,7 +28,7 @@ constexpr const char* kFirst = "127.0.0.1";
 constexpr const char* kSecond = "127.0.0.2";
 constexpr const char* kNotHere = "192.0.2.1";  // of documentation: no machine has it
 
-class Lines final : public Logger {
+class ListenerLog final : public Logger {
  public:
   void Write(LogLevel, std::string_view line) override { lines.emplace_back(line); }
   std::vector<std::string> lines;
@@ -72,7 +72,7 @@ class ListenerTest : public testing::Test {
 
   const uint16_t port_;
   asio::io_context context_{1};
-  Lines log_;
+  ListenerLog log_;
   std::vector<ConnectionAddresses> accepted_;
   std::vector<int> open_;
   Listener listener_{context_, log_, [this](int fd, ConnectionAddresses addresses) {

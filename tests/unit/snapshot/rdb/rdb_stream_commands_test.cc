@@ -18,7 +18,7 @@ using Ids = std::vector<uint64_t>;
 using Lines = std::vector<std::string>;
 
 // The entries 3-0 and 5-0, without the number of groups. The first entry makes the stream large.
-RdbText Entries() {
+RdbText StreamEntries() {
   const auto order = memtable::PageOrder::Of(memtable::ValueType::kStream, {});
   const auto object = memtable::Collection::Of(memtable::EmptyStreamRun(), order);
   memtable::CollectionEditor stream(*object, order);
@@ -56,7 +56,7 @@ void AddGroup(RdbText& text, const Ids& pending, const std::vector<Consumer>& co
 }
 
 std::string FileOf(const Ids& pending, const std::vector<Consumer>& consumers, int groups = 1) {
-  RdbText text = Entries();
+  RdbText text = StreamEntries();
   text.Length(groups);
   for (int i = 0; i < groups; ++i) AddGroup(text, pending, consumers);
   return text.End();

@@ -36,7 +36,7 @@ using memtable::KeyOrder;
 constexpr uint64_t kTableBytes = uint64_t{32} << 10;
 
 // Nothing compresses.
-std::string Bytes(uint64_t seed, size_t size) {
+std::string SeededBytes(uint64_t seed, size_t size) {
   SeededRandom random(seed);
   std::string bytes(size, '\0');
   for (char& byte : bytes) byte = static_cast<char>(random.Next() >> 56);
@@ -86,7 +86,7 @@ class LiveTierDiskTest : public testing::Test {
     std::vector<std::string> values;
     for (int i = landed_; i < landed_ + rows; ++i) {
       names.push_back(NameOf(i));
-      values.push_back(Bytes(static_cast<uint64_t>(i), 200));
+      values.push_back(SeededBytes(static_cast<uint64_t>(i), 200));
     }
     std::vector<ColdWrite> writes;
     for (size_t i = 0; i < names.size(); ++i)
@@ -103,7 +103,7 @@ class LiveTierDiskTest : public testing::Test {
       const auto read = tier_->Read({&key, 1}, ReadDepth::kValue);
       ASSERT_TRUE(read) << read.error().message;
       ASSERT_TRUE((*read)[0]) << name;
-      ASSERT_EQ((*read)[0]->payload, Bytes(static_cast<uint64_t>(i), 200));
+      ASSERT_EQ((*read)[0]->payload, SeededBytes(static_cast<uint64_t>(i), 200));
     }
   }
   Result<size_t> Listed(SpaceId space = 1) {
@@ -209,7 +209,7 @@ TEST_F(LiveTierDiskTest, WhatWasJustWrittenNeedNotBeRead) {
 
 TEST_F(LiveTierDiskTest, AFileThatCannotBeReadIsNotTakenIn) {
   std::vector<std::string> names;  // so long that blocks are, too
-  for (uint64_t i = 0; i < 10; ++i) names.push_back(Bytes(i, 300'000));
+  for (uint64_t i = 0; i < 10; ++i) names.push_back(SeededBytes(i, 300'000));
   std::vector<ColdWrite> writes;
   for (const std::string& name : names)
     writes.push_back({.key = KeyOf(name), .header = {.size = 1}, .payload = "x"});
@@ -381,7 +381,7 @@ TEST_F(LiveTierDiskTest, AValueWhoseNamesCannotBeReadStays) {
   const std::string value(200'000, 'x');
   std::vector<std::string> names;
   for (int i = 0; i < kNames; ++i)
-    names.push_back(NameOf(i) + Bytes(static_cast<uint64_t>(i), 200));
+    names.push_back(NameOf(i) + SeededBytes(static_cast<uint64_t>(i), 200));
   std::ranges::sort(names, {}, [](const std::string& name) { return EncodeColdKey(KeyOf(name)); });
   const ColdKey last = KeyOf(names.back());
   const ColdWrite first{.key = last, .header = {.size = value.size()}, .payload = value};
@@ -408,7 +408,7 @@ TEST_F(LiveTierDiskTest, AValueWhoseNamesCannotBeReadStays) {
 
 TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
   const std::string name = NameOf(1);
-  const std::string value = Bytes(1, 1'000'000);
+  const std::string value = SeededBytes(1, 1'000'000);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
   ASSERT_TRUE(tier_->Land({&write, 1}));
   ASSERT_TRUE(tier_->Compact());
@@ -434,7 +434,7 @@ TEST_F(LiveTierDiskTest, TheSweepGoesOnBehindWhatItCannotRead) {
   std::vector<ColdHeader> headers;
   for (int i = 0; i < kValues; ++i) {
     const std::string name = NameOf(i);
-    const std::string value = Bytes(static_cast<uint64_t>(i), 100'000);
+    const std::string value = SeededBytes(static_cast<uint64_t>(i), 100'000);
     const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
     ASSERT_TRUE(tier_->Land({&write, 1}));
     headers.push_back(header_of(name));
@@ -459,11 +459,11 @@ TEST_F(LiveTierDiskTest, TheSweepGoesOnBehindWhatItCannotRead) {
 
 // Nobody else would come for it.
 TEST_F(LiveTierDiskTest, WhatIsDeadLeavesTheDiskThoughACompactionFailed) {
-  const std::string value = Bytes(1, 5'000'000);
+  const std::string value = SeededBytes(1, 5'000'000);
   const std::string name = NameOf(1);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
   ASSERT_TRUE(tier_->Land({&write, 1}));
-  const std::string small = Bytes(2, 100'000);
+  const std::string small = SeededBytes(2, 100'000);
   const std::string other = NameOf(2);
   const ColdWrite stays{.key = KeyOf(other), .header = {.size = small.size()}, .payload = small};
   ASSERT_TRUE(tier_->Land({&stays, 1}));

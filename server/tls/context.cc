@@ -67,9 +67,10 @@ Result<size_t> Trust(X509_STORE* store, const std::string& path,
   size_t valid = 0;
   for (const std::string& file : files.trusted) {
     const auto pem = ReadPem(file);
-    auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
+    const auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
     if (!found && folder) continue;  // a key, or somebody's notes
-    for (const Certificate& authority : HF_TRY(std::move(found))) {
+    if (!found) return std::unexpected(found.error());
+    for (const Certificate& authority : *found) {
       if (X509_STORE_add_cert(store, authority.get()) != 1)
         return Refuse(fmt::format("{}: {}", file, LastReason()));
       if (CheckTime(authority, file)) ++valid;

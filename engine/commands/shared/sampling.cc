@@ -161,7 +161,8 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
 // The cursor may lie anywhere in its page, and the item behind the last one gives the next cursor.
 void WantScanStep(PlanContext& ctx, memtable::WhichTree which) {
   const auto cursor = ParseCursor(ctx.args[2]);
-  const auto hash = cursor ? memtable::HashAtCursor(*cursor) : std::nullopt;
+  if (!cursor) return;
+  const auto hash = memtable::HashAtCursor(*cursor);
   const ScanOf subject =
       which == memtable::WhichTree::kSecond ? ScanOf::kSortedSet : ScanOfHashed(ctx.order);
   const auto options = ReadScanOptions(ctx.args.subspan(3), subject);

@@ -10,7 +10,7 @@ endif()
 
 # The parent's include directories are inherited, and may have headers with the same paths as ours.
 include_directories(BEFORE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine/include)
-set(CMAKE_UNITY_BUILD OFF)  # cmake/join.cmake knows which sources can be compiled together.
+set(CMAKE_UNITY_BUILD OFF)  # cmake/units.cmake knows which sources can be compiled together.
 
 # CMake's default is no optimization, which makes the store several times slower. A build type or an
 # -O option of the parent's is the user's choice, and is respected.

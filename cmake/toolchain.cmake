@@ -1,4 +1,4 @@
-# Compiler options shared by every target: warnings as errors, sanitizers, coverage, ccache.
+# Compiler options shared by every target: warnings, sanitizers, coverage, ccache.
 set(tests_by_default OFF)
 if(PROJECT_IS_TOP_LEVEL AND HOLDFAST_PROGRAMS)
   set(tests_by_default ON)
@@ -7,8 +7,8 @@ option(HOLDFAST_TESTS "build the tests" ${tests_by_default})
 if(HOLDFAST_TESTS AND NOT HOLDFAST_PROGRAMS)
   message(FATAL_ERROR "HOLDFAST_TESTS needs HOLDFAST_PROGRAMS.")
 endif()
-# An embedder may have a newer compiler, which has more warnings.
-option(HOLDFAST_WERROR "treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+# Another compiler has other warnings, and they must not stop a user's build.
+option(HOLDFAST_WERROR "treat warnings as errors" OFF)
 option(HOLDFAST_BENCH "build the benchmarks" OFF)
 option(HOLDFAST_FUZZ "build libFuzzer targets (needs clang)" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "value of -fsanitize=, empty for none")
@@ -19,15 +19,12 @@ if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE_PROGRAM ccache)
 endif()
 if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM)
-  # Paths below the root count as relative: another clone finds what this one has compiled.
-  set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} ${CCACHE_PROGRAM})
+  # Paths below the root count as relative, and the build folder is not hashed. Another clone, and
+  # another preset with the same options, therefore find what this build has compiled.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
+                                  CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
 endif()
-include(cmake/join.cmake)
-if(HOLDFAST_JOIN GREATER 1)
-  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/compile-joined)
-  add_compile_options(-Wno-subobject-linkage)  # takes a source that is included for a header
-endif()
+include(cmake/units.cmake)
 
 set(warnings_stop -Werror)
 if(NOT HOLDFAST_WERROR)
@@ -38,15 +35,18 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wno-gnu-statement-expression -Wsha
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # HF_TRY is a statement expression; g++ has no narrower switch for it than -Wpedantic itself.
   add_compile_options(-Wno-pedantic)
+  # g++ takes the sources of a unit for headers, whose types must not be in unnamed namespaces.
+  add_compile_options(-Wno-subobject-linkage)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     # What each command clears on its stack takes some hundred bytes: `rep stos`, which g++ takes for
     # that, needs longer to begin than a loop needs for all of it.
     add_compile_options(-mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign)
   endif()
+elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  add_compile_options(-Wthread-safety)  # It checks the annotations of engine/support/mutex.h.
 endif()
 if(HOLDFAST_SANITIZE)
-  # Warnings about instrumented code are often wrong; the other presets stop at them.
-  add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-sanitize-recover=all -Wno-error)
+  add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HOLDFAST_SANITIZE})
 endif()
 if(HOLDFAST_FUZZ)

@@ -14,18 +14,8 @@ set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparis
 # So is the JSON parser, which needs no streams here.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc PROPERTIES
                             COMPILE_DEFINITIONS JSON_NO_IO)
-# Each of these folders is joined separately, so that a new file in one leaves the groups of the
-# others, and ccache's copies of them, as they are.
-set(JOINED_SOURCES)
-foreach(folder aof memtable snapshot engine/commands engine/embed)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.cc)
-  list(REMOVE_ITEM HOLDFAST_SOURCES ${sources})
-  cmake_path(GET folder FILENAME name)
-  holdfast_join(sources ${name})
-  list(APPEND JOINED_SOURCES ${sources})
-endforeach()
-holdfast_join(HOLDFAST_SOURCES engine)
-add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES} ${JOINED_SOURCES})
+add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES})
+holdfast_join(holdfast_objects)
 set_target_properties(holdfast_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
                                             PRIVATE ${PROJECT_SOURCE_DIR})

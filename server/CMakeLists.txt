@@ -25,11 +25,9 @@ if(HOLDFAST_SANITIZE MATCHES thread)
   target_compile_definitions(holdfast_asio INTERFACE ASIO_DISABLE_FENCED_BLOCK)
 endif()
 
-file(GLOB_RECURSE NET_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc)
-file(GLOB LISTEN_SOURCES CONFIGURE_DEPENDS embed/*.cc)
-holdfast_join(NET_SOURCES server)
-holdfast_join(LISTEN_SOURCES listen)
-add_library(holdfast_net_objects OBJECT ${NET_SOURCES} ${LISTEN_SOURCES})
+file(GLOB_RECURSE NET_SOURCES CONFIGURE_DEPENDS net/*.cc tls/*.cc embed/*.cc)
+add_library(holdfast_net_objects OBJECT ${NET_SOURCES})
+holdfast_join(holdfast_net_objects)
 set_target_properties(holdfast_net_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_net_objects PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
 target_link_libraries(holdfast_net_objects PRIVATE holdfast_asio fmt::fmt OpenSSL::SSL)
@@ -48,13 +46,11 @@ if(HOLDFAST_CLUSTER)
   set_source_files_properties(cluster/raft/libraft.cc PROPERTIES
     COMPILE_DEFINITIONS HF_WITH_LIBRAFT COMPILE_OPTIONS "-idirafter;${HOLDFAST_RAFT_INCLUDE_DIR}")
 endif()
-set(CLUSTER_SOURCES "")
-foreach(folder embed files log node peers raft)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS cluster/${folder}/*.cc)
-  holdfast_join(sources cluster_${folder})
-  list(APPEND CLUSTER_SOURCES ${sources})
-endforeach()
+file(GLOB_RECURSE CLUSTER_SOURCES CONFIGURE_DEPENDS cluster/*.cc)
+file(GLOB CLUSTER_CLI_SOURCES CONFIGURE_DEPENDS cluster/cli/*.cc)
+list(REMOVE_ITEM CLUSTER_SOURCES ${CLUSTER_CLI_SOURCES})
 add_library(holdfast_cluster_objects OBJECT ${CLUSTER_SOURCES})
+holdfast_join(holdfast_cluster_objects)
 set_target_properties(holdfast_cluster_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_cluster_objects PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
 target_link_libraries(holdfast_cluster_objects PRIVATE holdfast_asio fmt::fmt)
@@ -82,8 +78,8 @@ if(NOT HOLDFAST_PROGRAMS)
 endif()
 
 file(GLOB PROCESS_SOURCES CONFIGURE_DEPENDS process/*.cc)
-holdfast_join(PROCESS_SOURCES process)
 add_library(holdfast_process STATIC ${PROCESS_SOURCES})
+holdfast_join(holdfast_process)
 target_link_libraries(holdfast_process PUBLIC holdfast holdfast_asio PRIVATE fmt::fmt)
 
 file(GLOB PAGE_FILES CONFIGURE_DEPENDS monitor/page/*)
@@ -94,19 +90,16 @@ add_custom_command(OUTPUT page_files.cc
                    DEPENDS ${PAGE_FILES} ${embed_files} VERBATIM)
 file(GLOB MONITOR_SOURCES CONFIGURE_DEPENDS monitor/*.cc)
 # Beast brings Boost's own copy of Asio, which must not meet ours in one source.
-list(FILTER MONITOR_SOURCES EXCLUDE REGEX "/http_message\\.cc$")
-holdfast_join(MONITOR_SOURCES monitor)
-add_library(holdfast_monitor STATIC ${MONITOR_SOURCES} monitor/http_message.cc
-                                    ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
+set_source_files_properties(monitor/http_message.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+add_library(holdfast_monitor STATIC ${MONITOR_SOURCES} ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
+holdfast_join(holdfast_monitor)
 target_include_directories(holdfast_monitor SYSTEM PRIVATE ${HOLDFAST_BOOST_INCLUDE_DIR}
                                                            ${HOLDFAST_JSON_INCLUDE_DIR})
 target_link_libraries(holdfast_monitor PUBLIC holdfast_net holdfast_process PRIVATE fmt::fmt)
 
-file(GLOB CLUSTER_CLI_SOURCES CONFIGURE_DEPENDS cluster/cli/*.cc)
-list(APPEND CLUSTER_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/node_service.cc)
-holdfast_join(CLUSTER_CLI_SOURCES cluster_cli)
-add_executable(holdfast-server main.cc allocator.cc backtrace.cc crash_report.cc
+add_executable(holdfast-server main.cc allocator.cc backtrace.cc crash_report.cc node_service.cc
                                signal_stack.cc stderr_tail.cc ${CLUSTER_CLI_SOURCES})
+holdfast_join(holdfast-server)
 target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_monitor holdfast_process
                                               fmt::fmt)
 # The server alone brings its own allocator; an embedder keeps the host program's malloc.

@@ -2,16 +2,36 @@
 # tests/model, tests/sim/*_test.cc and the folders in SEPARATE_FOLDERS.
 # The label `sources` marks checks that read sources and run nothing.
 
-# With sanitizers, optimizing a test takes longer than the time that it saves when the test runs.
+# Optimizing a test takes longer than the time that it saves when the test runs. The exceptions are
+# programs that spend their time in their own code, and only without sanitizers.
+if(NOT HOLDFAST_FUZZ)
+  add_compile_options($<$<NOT:$<BOOL:$<TARGET_PROPERTY:HOLDFAST_OPTIMIZED>>>:-O0>)
+endif()
+function(keep_optimized target)
+  if(NOT HOLDFAST_SANITIZE)
+    set_target_properties(${target} PROPERTIES HOLDFAST_OPTIMIZED ON)
+  endif()
+endfunction()
 if(HOLDFAST_SANITIZE AND NOT HOLDFAST_FUZZ)
   # UBSan's checks in the tests' own code would take another two thirds of the time to compile it.
-  add_compile_options(-O0 -fno-sanitize=undefined)
+  add_compile_options(-fno-sanitize=undefined)
+endif()
+
+# There are some sixty test programs, and mold links each in a third of the time.
+include(CheckLinkerFlag)
+find_program(HOLDFAST_MOLD_PROGRAM mold)
+if(HOLDFAST_MOLD_PROGRAM)
+  check_linker_flag(CXX -fuse-ld=mold HOLDFAST_MOLD_WORKS)
+  if(HOLDFAST_MOLD_WORKS)
+    add_link_options(-fuse-ld=mold)
+  endif()
 endif()
 
 # The simulated disk is a library of its own: the tests of every layer may stand on it.
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
 list(FILTER SIM_SOURCES EXCLUDE REGEX "_test\\.cc$")
 add_library(holdfast_sim STATIC ${SIM_SOURCES})
+keep_optimized(holdfast_sim)
 target_include_directories(holdfast_sim PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(holdfast_sim PUBLIC holdfast PRIVATE fmt::fmt)
 
@@ -43,8 +63,6 @@ set(NO_TEST_RAN "Running 0 tests from")
 # What takes minutes in one process is several tests, each with every n-th case.
 set(PARTS_engine 4)
 
-include(unit/engine/embed/typed_tests.cmake)
-
 set(SEPARATE_FOLDERS acl commands config embed pubsub replication script)
 list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
@@ -58,8 +76,8 @@ if(NOT HOLDFAST_CLUSTER)
   list(APPEND assigned ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/consensus_test.cc
                        ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/embedded_node_test.cc)
 endif()
-holdfast_join(FIXTURE_SOURCES fixtures)
 add_library(engine_fixtures OBJECT ${FIXTURE_SOURCES})
+holdfast_join(engine_fixtures)
 target_link_libraries(engine_fixtures PRIVATE holdfast_sim fmt::fmt GTest::gtest GTest::gmock)
 foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
@@ -69,8 +87,8 @@ foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
     continue()
   endif()
   cmake_path(GET folder FILENAME name)
-  holdfast_join(sources ${name}_test)
   add_executable(${name}_test ${sources})
+  holdfast_join(${name}_test)
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name}_test PRIVATE holdfast holdfast_sim fmt::fmt GTest::gtest GTest::gmock
                                              GTest::gtest_main)
@@ -95,6 +113,7 @@ endforeach()
 foreach(name cluster embed engine server)
   target_link_libraries(${name}_test PRIVATE engine_fixtures)
 endforeach()
+keep_optimized(model_test)
 target_sources(cluster_test PRIVATE unit/engine/commands/command_fixture.cc)
 target_sources(embed_test PRIVATE unit/engine/thread_limit.cc)
 target_sources(server_test PRIVATE unit/engine/thread_limit.cc)
@@ -115,7 +134,7 @@ foreach(module shop foreign careless staying)
   set(object ${CMAKE_CURRENT_BINARY_DIR}/modules/${module}.so)
   add_custom_command(OUTPUT ${object}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_CURRENT_BINARY_DIR}/modules
-    COMMAND ${CMAKE_CXX_COMPILER} -x c -std=c99 -pedantic -Wall -Wextra -Werror -shared -fPIC
+    COMMAND ${CMAKE_CXX_COMPILER} -x c -std=c99 -pedantic -Wall -Wextra ${warnings_stop} -shared -fPIC
             -I${PROJECT_SOURCE_DIR}/engine/include -o ${object}
             ${CMAKE_CURRENT_SOURCE_DIR}/modules/${module}.c
     DEPENDS modules/${module}.c ${PROJECT_SOURCE_DIR}/engine/include/holdfast/module.h

@@ -5,10 +5,6 @@
 
 #include <cstdint>
 
-#if defined(__x86_64__)
-#include <x86intrin.h>
-#endif
-
 #include "holdfast/clock.h"
 
 namespace holdfast {
@@ -21,7 +17,7 @@ class CycleClock {
 
   uint64_t Ticks() const {
 #if defined(__x86_64__)
-    return __rdtsc();
+    return __builtin_ia32_rdtsc();  // <x86intrin.h> would add 0.7 s to each compilation.
 #else
     return static_cast<uint64_t>(clock_.MonotonicNs());
 #endif

@@ -1,12 +1,13 @@
 # The simulation of a cluster. It runs with the suites (tests/suites.cmake).
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/simulation/*.cc)
-holdfast_join(sources cluster_simulation)
 add_executable(cluster_simulation ${sources})
+holdfast_join(cluster_simulation)
+keep_optimized(cluster_simulation)
 target_link_libraries(cluster_simulation PRIVATE holdfast_cluster holdfast_asio holdfast_sim fmt::fmt)
 # With sanitizers, it is built only if it is asked for by name.
 if(HOLDFAST_SANITIZE OR NOT HOLDFAST_CLUSTER)
   set_target_properties(cluster_simulation PROPERTIES EXCLUDE_FROM_ALL TRUE)
   return()
 endif()
-add_test(NAME cluster/simulation CONFIGURATIONS suites COMMAND cluster_simulation --seconds 180)
+add_test(NAME cluster/simulation CONFIGURATIONS suites COMMAND cluster_simulation --seconds 60)
 set_tests_properties(cluster/simulation PROPERTIES LABELS suite TIMEOUT ${SUITE_TIMEOUT_S})

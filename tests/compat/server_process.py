@@ -29,7 +29,7 @@ def build_folders():
     """$HOLDFAST_BUILD alone, else those of the presets, the one to prefer first."""
     given = os.environ.get("HOLDFAST_BUILD")
     return [given] if given else [os.path.join(REPOSITORY, "build", preset) for preset in
-                                  ("release", "bench", "debug", "asan-ubsan", "tsan")]
+                                  ("release", "test", "bench", "debug", "asan-ubsan", "tsan")]
 
 
 def first_program(paths):

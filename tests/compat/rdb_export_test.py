@@ -176,9 +176,12 @@ def case_released_fixtures(binary, folder):
             packed.extractall(unpacked)
         for description in sorted(glob.glob(os.path.join(unpacked, "*.json"))):
             with open(description, encoding="ascii") as file:
-                if json.load(file).get("aof_check", True):
-                    check_fixture(binary, description.removesuffix(".json"), folder)
-                    checked += 1
+                case = json.load(file)
+            # A standalone server cannot open a node's directory, or a replica's incomplete data.
+            opens = "cluster" not in case and case.get("primary") != {}
+            if opens and case.get("aof_check", True):
+                check_fixture(binary, description.removesuffix(".json"), folder)
+                checked += 1
     expect("the archives hold data directories", checked > 0)
 
 

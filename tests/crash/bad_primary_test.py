@@ -27,10 +27,10 @@ HANG = object()  # The connection stays open, and nothing more is sent.
 class ScriptedPrimary:
     """Answers each PSYNC with the next script, an iterable of bytes. Later ones get LOADING."""
 
-    def __init__(self, *scripts):
+    def __init__(self, *scripts, port=0):
         self.scripts = list(scripts)
         self.requests = []
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener = socket.create_server(("127.0.0.1", port))
         self.port = self.listener.getsockname()[1]
         self.thread = threading.Thread(target=self._accept, daemon=True)
 

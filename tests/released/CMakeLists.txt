@@ -1,25 +1,57 @@
-# What earlier versions wrote and had (see released_test.py).
+# These tests check the files, names and programs of the released versions.
+function(add_released_test name script)
+  cmake_parse_arguments(PARSE_ARGV 2 test ON_DEMAND "" "")
+  set(command ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+              ${test_UNPARSED_ARGUMENTS})
+  if(test_ON_DEMAND)
+    add_test(NAME released.${name} CONFIGURATIONS suites COMMAND ${command})
+    set_tests_properties(released.${name} PROPERTIES LABELS suite)
+  else()
+    add_test(NAME released.${name} COMMAND ${command})
+  endif()
+  set_tests_properties(released.${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S})
+endfunction()
+
+set(server --server $<TARGET_FILE:holdfast-server>)
+set(compiler --compiler ${CMAKE_CXX_COMPILER})
 set(library)
 if(TARGET holdfast_shared AND NOT HOLDFAST_COVERAGE)
   set(library --library $<TARGET_FILE:holdfast_shared>)
 endif()
-foreach(check data surface)
-  add_test(NAME released.${check}
-           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py
-                   --server $<TARGET_FILE:holdfast-server> ${library} ${check})
-  set_tests_properties(released.${check} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S})
+
+file(GLOB archives CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.tar.xz)
+list(TRANSFORM archives REPLACE "\\.tar\\.xz$" "" OUTPUT_VARIABLE versions)
+foreach(version ${versions})
+  add_released_test(data_${version} released_test.py ${server} ${version})
+  if(HOLDFAST_CLUSTER AND version VERSION_GREATER_EQUAL 0.3.0)
+    add_released_test(data_${version}_cluster released_test.py ${server} --clusters ${version})
+  endif()
 endforeach()
 
-add_test(NAME released.headers
-         COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed_headers_test.py
-                 ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER} ${PROJECT_BINARY_DIR})
-set_tests_properties(released.headers PROPERTIES TIMEOUT ${TEST_TIMEOUT_S})
-
-# The programs link both libraries as an embedder does, so the presets with sanitizers or coverage
-# cannot run them. CI runs them in its optimized build.
-if(library)
-  add_test(NAME released.programs
-           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/programs_test.py
-                   ${CMAKE_CXX_COMPILER} $<TARGET_FILE:holdfast> $<TARGET_FILE:holdfast_shared>)
-  set_tests_properties(released.programs PROPERTIES TIMEOUT ${TEST_TIMEOUT_S})
+add_released_test(surface surface_test.py ${server} ${compiler} ${library})
+add_released_test(headers installed_headers_test.py
+                  ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER} ${PROJECT_BINARY_DIR})
+if(HOLDFAST_CLUSTER)
+  add_released_test(surface_cluster surface_test.py ${server} --clusters)
+else()
+  message(STATUS "Holdfast: the tests of released clusters are left out, because they need libraft")
 endif()
+
+# The programs link the libraries as an embedder does, so the presets with sanitizers or coverage
+# cannot run them.
+if(library)
+  set(programs programs_test.py ${compiler} ${PROJECT_BINARY_DIR})
+  add_released_test(programs_0.2.0 ${programs} 0.2.0)
+  add_released_test(programs_0.3.0 ${programs} 0.3.0)
+  if(HOLDFAST_CLUSTER)
+    add_released_test(programs_0.3.0_cluster ${programs} 0.3.0_cluster)
+  endif()
+  # tools/test does not install Go.
+  add_released_test(programs_0.3.0_go ${programs} 0.3.0_go ON_DEMAND)
+endif()
+
+# The version is written in the top CMakeLists.txt and in engine/commands/spec/version.h.
+add_test(NAME released.version COMMAND holdfast-server --version)
+string(REPLACE . "\\." version_pattern ${PROJECT_VERSION})
+set_tests_properties(released.version PROPERTIES TIMEOUT ${TEST_TIMEOUT_S}
+                     PASS_REGULAR_EXPRESSION "Holdfast ${version_pattern}[^.0-9]")

@@ -10,6 +10,10 @@
   probes     [[database, command, reply]]; "!CODE" stands for an error with that code
   logins     [[user, password, command, reply]], each on a new connection
   admin      [user, password] for everything except the logins
+  undone     commands that change database 0 and change it back, while its pages are still on disk
+  final      probes that change the data, and therefore run at the end of the second start
+  primary    marks the directory of a replica, see replica_case.py
+  cluster    marks the directories of a cluster, see cluster_case.py
 
 The server is started twice. After the first start every collection is changed and changed back, so
 that the second start reads what the current code wrote on top of the old files.
@@ -19,7 +23,7 @@ import json
 import os
 import tempfile
 
-from cases import PROBLEMS, eventually, expect
+from cases import PROBLEMS, Failed, eventually, expect
 from key_contents import as_json, as_map, describe_all, describe_key, run_all
 from resp import ReplyError
 from server_process import ServerProcess
@@ -54,24 +58,43 @@ def restore_payloads(client, path):
         client.must("RESTORE", bytes.fromhex(key), expiry, bytes.fromhex(payload), "ABSTTL")
 
 
-def check_keys(client, wanted):
-    found = describe_all(client)
+def differing_keys(client, wanted):
+    """(database, key, found, wanted) for each key that is missing, surplus or different."""
+    found, differing = describe_all(client), []
     for database in sorted(found.keys() | wanted.keys()):
         present, expected = found.get(database, {}), wanted.get(database, {})
-        for key in sorted(present.keys() | expected.keys()):
-            expect_equal("key %.60r in database %s" % (bytes.fromhex(key), database),
-                         present.get(key), expected.get(key))
+        differing += [(int(database), bytes.fromhex(key), present.get(key), expected.get(key))
+                      for key in sorted(present.keys() | expected.keys())
+                      if present.get(key) != expected.get(key)]
+    return differing
 
 
-def check_replies(server, client, wanted):
+def expect_planted_key(client, wanted, database):
+    """Proves that the comparison notices the surplus key ITEM, and finds no other difference."""
+    expect_equal("the keys that differ after one was planted",
+                 [difference[:2] for difference in differing_keys(client, wanted["keys"])],
+                 [(database, ITEM.encode())])
+
+
+def run_probes(client, probes):
+    for database, command, reply in probes:
+        client.must("SELECT", database)
+        expect_equal(command, answer(client, command), reply)
+
+
+def check_contents(client, wanted):
+    """The probes run first, so that they have to read their pages from disk."""
+    run_probes(client, wanted.get("probes", []))
+    for database, key, found, expected in differing_keys(client, wanted["keys"]):
+        expect_equal("key %.60r in database %d" % (key, database), found, expected)
     libraries = map(as_map, as_json(client.must("FUNCTION", "LIST", "WITHCODE")))
     expect_equal("functions", sorted([library["library_name"], library["library_code"]]
                                      for library in libraries), wanted["functions"])
+
+
+def check_settings(server, client, wanted):
     for parameter, value in wanted.get("config", {}).items():
         expect_equal(parameter, answer(client, ["CONFIG", "GET", parameter]), [parameter, value])
-    for database, command, reply in wanted.get("probes", []):
-        client.must("SELECT", database)
-        expect_equal(command, answer(client, command), reply)
     for user, password, command, reply in wanted.get("logins", []):
         with server.connect() as guest:
             login = answer(guest, ["AUTH", user, password]) if user else "OK"
@@ -105,19 +128,26 @@ def start_and_check(binary, files, data, wanted, first_start):
         eventually("the end of loading", lambda: answer(client, ["DBSIZE"]) != "!LOADING", 60)
         if first_start and "restore" in wanted:
             restore_payloads(client, os.path.join(files, wanted["restore"]))
-        check_keys(client, wanted["keys"])
-        check_replies(server, client, wanted)
+        if first_start and "undone" in wanted:
+            run_all(client, [("SELECT", 0), *wanted["undone"]])
+        check_contents(client, wanted)
+        check_settings(server, client, wanted)
         if first_start:
             change_and_undo(client, wanted["keys"])
+        else:
+            run_probes(client, wanted.get("final", []))
+
+
+def start_twice(start):
+    """Calls `start(first_start)` twice, and says in a failure which start it was."""
+    for ordinal in ("first", "second"):
+        try:
+            start(ordinal == "first")
+        except PROBLEMS as problem:
+            raise Failed("after the %s start: %s" % (ordinal, problem)) from problem
 
 
 def check(binary, files, wanted):
-    """None, or what is wrong."""
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as empty:
         data = files if wanted["dir"] == "files" else empty
-        for start in ("first", "second"):
-            try:
-                start_and_check(binary, files, data, wanted, start == "first")
-            except PROBLEMS as problem:
-                return "after the %s start: %s" % (start, problem)
-    return None
+        start_twice(lambda first_start: start_and_check(binary, files, data, wanted, first_start))

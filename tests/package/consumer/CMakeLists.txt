@@ -10,6 +10,7 @@ if(REPOSITORY)
   FetchContent_Declare(holdfast GIT_REPOSITORY ${REPOSITORY} GIT_TAG ${REVISION})
   FetchContent_MakeAvailable(holdfast)
 else()
+  # A project that asks for a released version must also accept a later one.
   find_package(holdfast 0.3 REQUIRED ${COMPONENTS})
 endif()
 

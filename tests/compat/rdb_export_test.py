@@ -35,6 +35,7 @@ FAR_FUTURE = 4_000_000_000_000
 HEADERS = {"redis": b"REDIS0012", "valkey": b"VALKEY080", None: b"REDIS0010"}
 # All servers compute DEBUG DIGEST-VALUE alike for these types, which is faster than reading them.
 DIGESTED = ("string", "list", "set")
+RELEASED_CONSUMER = b"holdfast:released"
 
 
 def read_hash(client, key, has_field_expiry):
@@ -80,6 +81,18 @@ def capped_for_redis(data):
             for key, (kind, when, value) in data.items()}
 
 
+def hide_released_consumer(data):
+    """Other servers show the entries that XNACK has released under a reserved consumer. Holdfast
+    shows them without a consumer and a delivery time (docs/streams.md)."""
+    groups = [group for kind, _, value in data.values() if kind == "stream" for group in value[2]]
+    for *_, pending, consumers in groups:
+        consumers[:] = [consumer for consumer in consumers if consumer[0] != RELEASED_CONSUMER]
+        for entry in pending:
+            if entry[1] == RELEASED_CONSUMER:
+                entry[1:3] = [b"", 0]
+    return data
+
+
 def expect_equal(what, found, wanted):
     for key in found.keys() | wanted.keys():
         if found.get(key) != wanted.get(key):
@@ -122,7 +135,8 @@ def check_peer(server, path, wanted, flags=()):
     expect("the checker of %s accepts the file" % server, checker_accepts(server, path))
     flags = memory_only(server, DEBUG + ["--sanitize-dump-payload", "yes", *flags])
     with ServerProcess(server, flags, folder=os.path.dirname(path)) as peer:
-        expect_equal(server, contents(peer, server != REDIS_SERVER), wanted)
+        found = hide_released_consumer(contents(peer, server != REDIS_SERVER))
+        expect_equal(server, found, wanted)
         peer.kill()
 
 

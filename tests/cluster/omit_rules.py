@@ -99,14 +99,14 @@ class Build:
         self.directory = directory
         self.commands = json.loads((directory / "compile_commands.json").read_text())
 
-    def compiler_for(self, path: str) -> list[str]:
-        """The build may have compiled the source as part of a file that includes several."""
+    def unit_of(self, path: str) -> tuple[Path, list[str]]:
+        """Returns the file that the build compiles for this source, and the command for it."""
         for entry in self.commands:
             compiled = Path(entry["directory"], entry["file"])
             if compiled == ROOT / path or (
-                    "joined" in compiled.parts and f'"{path}"' in compiled.read_text()):
+                    "Unity" in compiled.parts and f'"{ROOT / path}"' in compiled.read_text()):
                 words = shlex.split(entry["command"])
-                return words[:words.index("-o")]
+                return compiled, words[:words.index("-o")]
         sys.exit(f"the build in {self.directory} does not compile {path}")
 
     def linker(self) -> list[str]:
@@ -118,18 +118,27 @@ class Build:
         sys.exit(f"the build in {self.directory} does not link cluster_simulation")
 
     def simulation_with(self, texts: dict[str, str], scratch: Path) -> Path:
-        objects = []
+        # A whole unit is compiled again, because its other sources may inline the changed code.
+        units: dict[Path, tuple[str, list[str]]] = {}
         for path, text in texts.items():
-            source = scratch / Path(path).name
-            source.write_text(text)
+            changed = scratch / Path(path).name
+            changed.write_text(text)
+            unit, compiler = self.unit_of(path)
+            original = f'#include "{unit}"\n' if unit == ROOT / path else unit.read_text()
+            includes = units[unit][0] if unit in units else original
+            units[unit] = includes.replace(f'"{ROOT / path}"', f'"{changed}"'), compiler
+        objects = []
+        for number, (includes, compiler) in enumerate(units.values()):
+            source = scratch / f"unit_{number}.cc"
+            source.write_text(includes)
             objects.append(f"{source}.o")
-            self.run([*self.compiler_for(path), "-w", "-c", str(source), "-o", objects[-1]])
+            self.run([*compiler, "-w", "-c", str(source), "-o", objects[-1]])
         program = scratch / "cluster_simulation"
         words = self.linker()
         words[words.index("-o") + 1] = str(program)
         first = next(i for i, word in enumerate(words) if word.endswith(".o"))
-        # A library's object may have the original together with other sources. The first wins.
-        self.run([*words[:first], "-Wl,--allow-multiple-definition", *objects, *words[first:]])
+        # These objects define all that the originals do, so the libraries' copies are not linked.
+        self.run([*words[:first], *objects, *words[first:]])
         return program
 
     def run(self, words: list[str]) -> None:

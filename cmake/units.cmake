@@ -20,7 +20,7 @@ holdfast_unit(apart_1 aof/check/checker.cc aof/check/moving_log.cc aof/format/ma
               engine/config/list_rules.cc engine/tier/hot_listing.cc
               snapshot/checkpoint/hot_list.cc snapshot/rocks/live_tier_orders.cc)
 holdfast_unit(apart_2 aof/read/log_reader.cc aof/read/log_verdict.cc engine/config/value_text.cc
-              snapshot/rdb/rdb_reader.cc)
+              engine/execution/populate.cc snapshot/rdb/rdb_reader.cc)
 holdfast_unit(apart_1_tests
               "tests/unit/aof/(format/manifest|read/checkpoint_log|read/log_reader)_test"
               "tests/unit/aof/write/log_writer_(crash|threads)_test"

@@ -1,6 +1,6 @@
 # tests/unit mirrors the source folders. Each of its top folders is one GoogleTest program, and so are
 # tests/model, tests/sim/*_test.cc and the folders in SEPARATE_FOLDERS.
-# The label `sources` marks checks that read sources and run nothing.
+# These have the label `unit`. The label `sources` marks checks that read sources and run nothing.
 
 # Optimizing a test takes longer than the time that it saves when the test runs. The exceptions are
 # programs that spend their time in their own code, and only without sanitizers.
@@ -15,6 +15,7 @@ endfunction()
 if(HOLDFAST_SANITIZE AND NOT HOLDFAST_FUZZ)
   # UBSan's checks in the tests' own code would take another two thirds of the time to compile it.
   add_compile_options(-fno-sanitize=undefined)
+  add_compile_definitions(HF_SANITIZED)  # for sim/test_size.h
 endif()
 
 # There are some sixty test programs, and mold links each in a third of the time.
@@ -63,6 +64,36 @@ set(NO_TEST_RAN "Running 0 tests from")
 # What takes minutes in one process is several tests, each with every n-th case.
 set(PARTS_engine 4)
 
+set(TIMED ${CMAKE_CURRENT_SOURCE_DIR}/timed)
+
+# Registers the program NAME_test with ctest, as a whole or in its parts.
+function(add_unit_tests name)
+  set(environment "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_SOURCE=${PROJECT_SOURCE_DIR}")
+  if(NOT PARTS_${name})
+    add_test(NAME ${name} COMMAND ${TIMED} ${name} $<TARGET_FILE:${name}_test>)
+    set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} LABELS unit
+      ENVIRONMENT "${environment}" FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED};${NO_TEST_RAN}")
+    return()
+  endif()
+  foreach(part RANGE 1 ${PARTS_${name}})
+    math(EXPR index "${part} - 1")
+    add_test(NAME ${name}.${part} COMMAND ${TIMED} ${name}.${part} $<TARGET_FILE:${name}_test>)
+    set_tests_properties(${name}.${part} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} LABELS unit ENVIRONMENT
+      "${environment};GTEST_TOTAL_SHARDS=${PARTS_${name}};GTEST_SHARD_INDEX=${index}"
+      FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED}")
+  endforeach()
+  # A narrow filter may leave the other parts empty, but never the first.
+  set_property(TEST ${name}.1 APPEND PROPERTY FAIL_REGULAR_EXPRESSION "${NO_TEST_RAN}")
+endfunction()
+
+# What the programs link besides the library. Some tests of the engine run an I/O thread.
+set(LIBRARIES_cluster engine_fixtures holdfast_cluster holdfast_asio)
+set(LIBRARIES_commands holdfast_net holdfast_asio)
+set(LIBRARIES_embed engine_fixtures)
+set(LIBRARIES_engine engine_fixtures holdfast_net holdfast_asio)
+set(LIBRARIES_monitor holdfast_monitor)
+set(LIBRARIES_server engine_fixtures holdfast_net holdfast_process OpenSSL::SSL)
+
 set(SEPARATE_FOLDERS acl commands config embed pubsub replication script)
 list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
@@ -76,6 +107,13 @@ if(NOT HOLDFAST_CLUSTER)
   list(APPEND assigned ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/consensus_test.cc
                        ${CMAKE_CURRENT_SOURCE_DIR}/unit/cluster/embedded_node_test.cc)
 endif()
+include(threaded_tests.cmake)
+if(HOLDFAST_THREADED_TESTS_ONLY)
+  find_single_threaded_tests(left_out)
+  list(APPEND assigned ${left_out})
+  add_custom_target(threaded_tests)
+  add_dependencies(threaded_tests holdfast_programs)
+endif()
 add_library(engine_fixtures OBJECT ${FIXTURE_SOURCES})
 holdfast_join(engine_fixtures)
 target_link_libraries(engine_fixtures PRIVATE holdfast_sim fmt::fmt GTest::gtest GTest::gmock)
@@ -83,46 +121,32 @@ foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
   list(REMOVE_ITEM sources ${assigned})
   list(APPEND assigned ${sources})
-  if(NOT sources)
+  if(NOT sources MATCHES "_test\\.cc")
     continue()
   endif()
   cmake_path(GET folder FILENAME name)
   add_executable(${name}_test ${sources})
   holdfast_join(${name}_test)
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name}_test PRIVATE holdfast holdfast_sim fmt::fmt GTest::gtest GTest::gmock
-                                             GTest::gtest_main)
-  set(environment "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_SOURCE=${PROJECT_SOURCE_DIR}")
-  if(NOT PARTS_${name})
-    add_test(NAME ${name} COMMAND ${name}_test)
-    set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} ENVIRONMENT "${environment}"
-                         FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED};${NO_TEST_RAN}")
-    continue()
+  target_link_libraries(${name}_test PRIVATE holdfast holdfast_sim ${LIBRARIES_${name}} fmt::fmt
+                                             GTest::gtest GTest::gmock GTest::gtest_main)
+  add_unit_tests(${name})
+  if(HOLDFAST_THREADED_TESTS_ONLY)
+    add_dependencies(threaded_tests ${name}_test)
   endif()
-  foreach(part RANGE 1 ${PARTS_${name}})
-    math(EXPR index "${part} - 1")
-    add_test(NAME ${name}.${part} COMMAND ${name}_test)
-    set_tests_properties(${name}.${part} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} ENVIRONMENT
-      "${environment};GTEST_TOTAL_SHARDS=${PARTS_${name}};GTEST_SHARD_INDEX=${index}"
-      FAIL_REGULAR_EXPRESSION "${TEST_SKIPPED}")
-  endforeach()
-  # A narrow filter may leave the other parts empty, but never the first.
-  set_property(TEST ${name}.1 APPEND PROPERTY FAIL_REGULAR_EXPRESSION "${NO_TEST_RAN}")
+  list(TRANSFORM sources PREPEND "${name}_test ")
+  list(APPEND sources_of_programs ${sources})
 endforeach()
+# tools/dev/check reads here which program a test file belongs to.
+list(JOIN sources_of_programs "\n" sources_of_programs)
+file(CONFIGURE OUTPUT unit_test_sources.txt CONTENT "${sources_of_programs}\n" @ONLY)
 
-foreach(name cluster embed engine server)
-  target_link_libraries(${name}_test PRIVATE engine_fixtures)
-endforeach()
-keep_optimized(model_test)
+if(TARGET model_test)
+  keep_optimized(model_test)
+endif()
 target_sources(cluster_test PRIVATE unit/engine/commands/command_fixture.cc)
 target_sources(embed_test PRIVATE unit/engine/thread_limit.cc)
 target_sources(server_test PRIVATE unit/engine/thread_limit.cc)
-# Some tests of the engine run an I/O thread.
-target_link_libraries(engine_test PRIVATE holdfast_net holdfast_asio)
-target_link_libraries(commands_test PRIVATE holdfast_net holdfast_asio)
-target_link_libraries(server_test PRIVATE holdfast_net holdfast_process OpenSSL::SSL)
-target_link_libraries(cluster_test PRIVATE holdfast_cluster holdfast_asio)
-target_link_libraries(monitor_test PRIVATE holdfast_monitor)
 # UBSan needs a free descriptor to check a virtual call on a type that it has not seen yet. Some of
 # these tests use up all descriptors, so it has to see their types in the tests' own code first.
 if(HOLDFAST_SANITIZE MATCHES undefined)
@@ -186,19 +210,19 @@ function(add_page_example name page)
 endfunction()
 add_page_example(readme README.md)
 add_page_example(guide docs/embed.md)
-add_dependencies(readme_example guide_example)  # .ci/run builds both by the first name.
 
 # The rules of ARCHITECTURE.md and CONTRIBUTING.md, enforced on the sources.
 function(add_source_check name script)
   add_test(NAME layout.${name}
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/layout/${script} ${ARGN})
-  # Like the bound above: `headers` compiles up to 60 files, which takes minutes on a busy machine.
-  set_tests_properties(layout.${name} PROPERTIES TIMEOUT 1800 LABELS sources)
+  set_tests_properties(layout.${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT_S} LABELS sources)
 endfunction()
 add_source_check(planted planted_test.py)
 add_source_check(rules layout_test.py)
 add_source_check(changed_files changed_files_test.py)
-add_source_check(headers headers_test.py ${PROJECT_SOURCE_DIR}/build/headers)
+if(NOT HOLDFAST_JOIN STREQUAL "1")
+  add_source_check(units units_test.py ${PROJECT_BINARY_DIR})
+endif()
 if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_COVERAGE)  # those add data of their own to each file
   add_source_check(globals globals_test.py ${PROJECT_BINARY_DIR}/engine ${PROJECT_BINARY_DIR}/server)
 endif()

@@ -1,7 +1,7 @@
 # The suites of tests/crash and tests/compat as tests of ctest, which runs them side by side, goes on
 # after a failure and lists what failed. They start servers and take minutes, so they run on demand:
 #
-#   ctest --test-dir build/bench -C suites -L suite --no-tests=error [-R crash/kill9]
+#   ctest --test-dir build/test -C suites -L suite --no-tests=error [-R crash/kill9]
 #
 # A suite that cannot run all of its parts here exits with 77 and is listed as skipped
 # (compat/skips.py). CI fails on every skip that .ci/check-skips does not expect.
@@ -22,7 +22,7 @@ endforeach()
 
 function(add_suite name script)
   add_test(NAME ${name} CONFIGURATIONS suites
-           COMMAND timeout --kill-after=20 ${SUITE_TIMEOUT_S}
+           COMMAND ${TIMED} ${name} timeout --kill-after=20 ${SUITE_TIMEOUT_S}
                    ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
   # The bound above ends the servers too, which are of the same process group.
   math(EXPR timeout_s "${SUITE_TIMEOUT_S} + 60")

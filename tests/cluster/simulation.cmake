@@ -9,5 +9,6 @@ if(HOLDFAST_SANITIZE OR NOT HOLDFAST_CLUSTER)
   set_target_properties(cluster_simulation PROPERTIES EXCLUDE_FROM_ALL TRUE)
   return()
 endif()
-add_test(NAME cluster/simulation CONFIGURATIONS suites COMMAND cluster_simulation --seconds 60)
+add_test(NAME cluster/simulation CONFIGURATIONS suites
+         COMMAND ${TIMED} cluster/simulation $<TARGET_FILE:cluster_simulation> --seconds 60)
 set_tests_properties(cluster/simulation PROPERTIES LABELS suite TIMEOUT ${SUITE_TIMEOUT_S})

@@ -1,8 +1,8 @@
 # The programs in docs/examples, and the Go package. They take a minute to compile, and Go is not
 # among the packages that tools/test installs, so they run on demand in the optimized build:
 #
-#   tools/build bench examples
-#   ctest --test-dir build/bench -C suites -R '^embed\.(example_|go)'
+#   tools/build test examples
+#   ctest --test-dir build/test -C suites -R '^embed\.(example_|go)'
 add_custom_target(examples)
 file(GLOB example_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/examples/*.cc)
 if(NOT HOLDFAST_CLUSTER)
@@ -16,6 +16,7 @@ foreach(source ${example_sources})
   add_test(NAME embed.example_${name} CONFIGURATIONS suites
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_LIST_DIR}/example_test.py ${source}
                    $<TARGET_FILE:example_${name}>)
+  set_tests_properties(embed.example_${name} PROPERTIES LABELS suite)
 endforeach()
 target_link_libraries(example_sessions PRIVATE holdfast_net)
 if(HOLDFAST_CLUSTER)
@@ -25,4 +26,4 @@ endif()
 add_dependencies(examples holdfast_shared)
 add_test(NAME embed.go CONFIGURATIONS suites
          COMMAND ${CMAKE_CURRENT_LIST_DIR}/go/run $<TARGET_FILE:holdfast_shared>)
-set_tests_properties(embed.go PROPERTIES TIMEOUT 900)
+set_tests_properties(embed.go PROPERTIES LABELS suite TIMEOUT 900)

@@ -520,7 +520,7 @@ TEST(LogReaderTest, ARepetitionThatIsNotCompleteTakesNothingAway) {
 
 // Each byte in turn: reported, or (in what is not covered by a checksum: nothing) without effect.
 // Sanitizers look at the code, not at every byte: some of them are enough there.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HF_SANITIZED
 constexpr size_t kByteStep = 11;
 #else
 constexpr size_t kByteStep = 1;

@@ -1,0 +1,33 @@
+# Selects the unit tests in which ThreadSanitizer can find something, for the preset tsan-threaded.
+option(HOLDFAST_THREADED_TESTS_ONLY "build only the unit tests that have threads" OFF)
+
+function(test_suites_in source result)
+  file(STRINGS ${source} suites REGEX "^TEST(_F|_P)?\\(")
+  list(TRANSFORM suites REPLACE "^[A-Z_]+\\(([A-Za-z0-9_]+).*" "\\1")
+  set(${result} ${suites} PARENT_SCOPE)
+endfunction()
+
+# Sets `result` to the test files that have no threaded suite. A suite is threaded if one of its files
+# includes <thread> or <future>, or if it tests the cluster, whose code has threads of its own.
+function(find_single_threaded_tests result)
+  file(GLOB_RECURSE sources ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
+  set(threaded_suites "")
+  foreach(source ${sources})
+    file(STRINGS ${source} includes REGEX "^#include <(thread|future)>")
+    if(includes OR source MATCHES "/tests/unit/cluster/")
+      test_suites_in(${source} suites)
+      list(APPEND threaded_suites ${suites})
+    endif()
+  endforeach()
+  list(REMOVE_DUPLICATES threaded_suites)
+  set(single_threaded "")
+  foreach(source ${sources})
+    test_suites_in(${source} suites)
+    set(others ${suites})
+    list(REMOVE_ITEM others ${threaded_suites})
+    if("${others}" STREQUAL "${suites}")
+      list(APPEND single_threaded ${source})
+    endif()
+  endforeach()
+  set(${result} ${single_threaded} PARENT_SCOPE)
+endfunction()

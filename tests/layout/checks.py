@@ -3,10 +3,11 @@
 import re
 from collections import defaultdict
 from fnmatch import fnmatchcase
+from functools import cache
 from pathlib import PurePosixPath
 
 import layers
-from source_tree import Source, only_comments
+from source_tree import Source
 
 BY_NAME = {layer.name: layer for layer in layers.LAYERS}
 TEST_FOLDERS = layers.CHECKING
@@ -28,6 +29,7 @@ STANDARD = frozenset(
 )
 
 
+@cache
 def layer_of(path: str) -> str | None:
     """The layer a file (or an include) belongs to: the deepest folder that has a row."""
     if path.startswith(layers.PUBLIC_ROOT + "/") or path.startswith(layers.PUBLIC + "/"):
@@ -59,6 +61,7 @@ def names_layer(entries: tuple[str, ...], layer: str) -> bool:
     return layer in entries or f"{layer}/".startswith(below)
 
 
+@cache
 def allowed(source_layer: str, include: str) -> bool:
     row = row_of(source_layer)
     target = layer_of(include)
@@ -78,7 +81,7 @@ def check_layers(sources: list[Source]):
         if layer is None:
             yield f"{source.path}:1: lies in a folder that has no row in the layer table"
             continue
-        for include in source.includes():
+        for include in source.includes:
             if include.angled:
                 continue
             where = f"{source.path}:{include.line}"
@@ -93,7 +96,7 @@ def check_folder_pairs(sources: list[Source]):
     edges = defaultdict(list)
     for source in sources:
         layer = layer_of(source.path)
-        for include in source.includes():
+        for include in source.includes:
             target = None if include.angled else layer_of(include.path)
             if target is not None and target != layer:
                 edges[layer, target].append(f"{source.path}:{include.line}")
@@ -106,7 +109,7 @@ def check_third_party(sources: list[Source]):
     """Every library is used by its folders only, and no library comes in that the table lacks."""
     for source in sources:
         layer = layer_of(source.path)
-        for include in source.includes():
+        for include in source.includes:
             if not include.angled or include.path in STANDARD:
                 continue
             where = f"{source.path}:{include.line}"
@@ -122,6 +125,11 @@ def check_third_party(sources: list[Source]):
                 yield f"{where}: {row.name} may be included in .cc files only"
 
 
+def has_any(text: str, words: tuple[str, ...]) -> bool:
+    """A quick test that saves a slow search with a pattern in most files."""
+    return any(word in text for word in words)
+
+
 def check_disk_calls(sources: list[Source]):
     """Calls that change files stand behind the FileSystem interface."""
     call = re.compile(
@@ -130,7 +138,7 @@ def check_disk_calls(sources: list[Source]):
     for source in sources:
         if layer_of(source.path) in layers.DISK_CALL_USERS:
             continue
-        if source.path in layers.DISK_CALL_FILES:
+        if source.path in layers.DISK_CALL_FILES or not has_any(source.code, layers.DISK_CALLS):
             continue
         for number, line in enumerate(source.code.splitlines(), 1):
             match = call.search(line)
@@ -149,7 +157,7 @@ def check_file_sizes(sources: list[Source]):
 def check_functions(sources: list[Source]):
     for source in sources:
         try:
-            functions = source.functions()
+            functions = source.functions
         except ValueError as problem:
             yield f"{source.path}:1: {problem}"
             continue
@@ -188,6 +196,8 @@ def check_marks(sources: list[Source]):
     """Unfinished work is done or filed, not marked; tests are not switched off."""
     mark = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\bDISABLED_|\bGTEST_SKIP\b")
     for source in sources:
+        if not has_any(source.text, ("TODO", "FIXME", "XXX", "HACK", "DISABLED_", "GTEST_SKIP")):
+            continue
         for match in mark.finditer(source.text):
             yield f"{place(source, match)}: {match.group(0)}"
 
@@ -203,6 +213,8 @@ def check_names(sources: list[Source]):
             words = part.split("_")
             if any(word in layers.EMPTY_WORDS for word in words) or words[-1] in layers.EMPTY_TAILS:
                 yield f"{source.path}:1: '{part}' says nothing about what is in it"
+        if not has_any(source.code.lower(), layers.EMPTY_TAILS):
+            continue
         for match in declared.finditer(source.code):
             words = [
                 word.lower()
@@ -280,7 +292,7 @@ def check_cited_pages(sources: list[Source], pages: dict[str, str]):
     rules = set(re.findall(r"^- \*\*([RS]\d+)\*\*", pages.get(RULES_PAGE, ""), re.MULTILINE))
     headings = {name: headings_of(text) for name, text in pages.items()}
     for source in sources:
-        comments = only_comments(source.text)
+        comments = source.comments
         for match in CITED_RULE.finditer(comments):
             if match.group() not in rules:
                 yield f"{place(source, match)}: {RULES_PAGE} has no {match.group()}"
@@ -304,7 +316,7 @@ def check_cited_sources(sources: list[Source], pages: dict[str, str]):
     """The source files that comments and pages name, by path or by name alone, are there."""
     known = {source.path for source in sources}
     known |= {PurePosixPath(path).name for path in known}
-    texts = {source.path: only_comments(source.text) for source in sources}
+    texts = {source.path: source.comments for source in sources}
     texts |= {name: without_examples(page) for name, page in pages.items()}
     for path, text in texts.items():
         for match in CITED_SOURCE.finditer(text):

@@ -16,7 +16,7 @@ ANNOTATION = re.compile(r"\[\[.*?\]\]|\b(?:alignas|decltype|__attribute__|HF_\w+
 OPERATOR = re.compile(r"\boperator\b\s*(?:\(\)|[^(]+)")
 NAMESPACE = re.compile(r"\bnamespace\b\s*([\w:]*)")
 CLASS = re.compile(r"\b(?:class|struct|union)\b\s*((?:\w+::)*\w+)?")
-FUNCTION = re.compile(r"[^=(]*?((?:\w+::)*~?\w+)\s*\(\)")
+FUNCTION = re.compile(r"[^=(]*?((?:\b\w+::)*~?\b\w+)\s*\(\)")
 NOT_A_MEMBER = re.compile(
     r"(?:using|typedef|friend|static_assert|enum)\b|(?:class|struct|union) \w+$|.*= delete$"
 )
@@ -37,9 +37,13 @@ class Class:
 
 def outline(declaration: str) -> str:
     """The declaration without labels, attributes, template arguments and bracketed contents."""
-    text = without_template_lists(ACCESS_LABEL.sub(" ", " ".join(declaration.split())))
-    text = without_groups(without_groups(text, "(", ")"), "{", "}")
-    text = OPERATOR.sub("operator_", ANNOTATION.sub(" ", text))
+    text = " ".join(declaration.split())
+    if "public" in text or "private" in text or "protected" in text:
+        text = ACCESS_LABEL.sub(" ", text)
+    text = without_groups(without_groups(without_template_lists(text), "(", ")"), "{", "}")
+    text = ANNOTATION.sub(" ", text)
+    if "operator" in text:
+        text = OPERATOR.sub("operator_", text)
     return without_groups(text.replace("->", " "), "<", ">").replace("<>", "").strip()
 
 
@@ -67,6 +71,9 @@ class ClassScanner(FunctionScanner):
             self.enclosing.pop()
         super().close(at)
 
+    def record(self, start: int, end: int) -> None:
+        """The lengths of functions are not needed here."""
+
     def end_declaration(self, at: int) -> None:
         text = outline(self.code[self.head_start : at])
         self.add_declaration(text, has_body=text.endswith("= default"))
@@ -84,7 +91,7 @@ class ClassScanner(FunctionScanner):
 
     def add_declaration(self, text: str, has_body: bool) -> None:
         scope, owner = self.enclosing[-1]
-        function = FUNCTION.match(text)
+        function = FUNCTION.match(text) if "()" in text else None
         if owner is None:
             if function and has_body and "::" in function[1]:
                 self.definitions.add((scope, tuple(function[1].split("::")[:-1])))

@@ -33,7 +33,7 @@ def reached(header: Source, by_path: dict[str, Source]) -> list[Source]:
         if path in found or path not in by_path:
             continue
         found[path] = by_path[path]
-        open_paths += [repository_path(i.path) for i in by_path[path].includes() if not i.angled]
+        open_paths += [repository_path(i.path) for i in by_path[path].includes if not i.angled]
     return [found[path] for path in sorted(found)]
 
 
@@ -70,7 +70,7 @@ def what_changed(root: Path, sources: list[Source]) -> list[str]:
         source.path
         for source in sources
         if source.is_header and source.path not in headers
-        and any(repository_path(i.path) in headers for i in source.includes() if not i.angled)
+        and any(repository_path(i.path) in headers for i in source.includes if not i.angled)
     ]  # fmt: skip
     return (changed + users)[:MOST]
 

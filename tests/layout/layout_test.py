@@ -24,7 +24,7 @@ def report(sources: list[Source]):
     functions = []
     for source in sources:
         try:
-            functions += [function.lines for function in source.functions()]
+            functions += [function.lines for function in source.functions]
         except ValueError:
             continue  # named as a violation by check_functions
     print(

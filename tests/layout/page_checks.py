@@ -80,12 +80,13 @@ def check_links(pages: Pages, files: set[str]) -> Iterator[str]:
 def check_paths(pages: Pages, files: set[str]) -> Iterator[str]:
     """Files and folders of the repository; what begins with none of its folders is the reader's."""
     folders = {str(parent) for name in files for parent in PurePosixPath(name).parents}
+    known = files | folders
     for name, text in pages.items():
         for match in PATH.finditer(text):
             path = match[0]
             if path.split("/")[0] not in folders or re.search(r"[A-Z]{2}|\*", path):
                 continue
-            if path not in files | folders and f"{path}.h" not in files:
+            if path not in known and f"{path}.h" not in files:
                 yield f"{at(name, text, match.start())}: there is no {path}"
 
 
@@ -128,9 +129,8 @@ def check_options(pages: Pages, scripts: dict[str, str], parameters: set[str]) -
 def check_names(pages: Pages, sources: list[Source], files: set[str]) -> Iterator[str]:
     """Parameters, fields of INFO and the like: each stands in a source that is no test."""
     known = {PurePosixPath(path).name for path in files} | set(NOT_IN_SOURCES)
-    for source in sources:
-        if not source.path.startswith("tests/"):
-            known.update(re.findall(r"[a-z][a-z0-9]*(?:[-_][a-z0-9]+)+", source.text))
+    words = {word for s in sources if not s.path.startswith("tests/") for word in s.text.split()}
+    known.update(re.findall(r"[a-z][a-z0-9]*(?:[-_][a-z0-9]+)+", " ".join(words)))
     for name, text in pages.items():
         for code in CODE.finditer(text):
             if name in FOR_DEVELOPERS or code[0].startswith("```"):

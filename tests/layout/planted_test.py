@@ -194,7 +194,7 @@ class Sizes(unittest.TestCase):
             with self.subTest(head):
                 limit = layers.FUNCTION_LINES_MAX
                 at_limit = function_of(limit, head)
-                self.assertEqual([limit], [f.lines for f in Source("a.cc", at_limit).functions()])
+                self.assertEqual([limit], [f.lines for f in Source("a.cc", at_limit).functions])
                 self.assertFalse(found(checks.check_functions, ("aof/a.cc", at_limit)))
                 longer = "namespace a {\nint x{3};\n" + function_of(limit + 1, head) + "}\n"
                 self.assertTrue(found(checks.check_functions, ("aof/a.cc", longer)))
@@ -210,14 +210,14 @@ class Sizes(unittest.TestCase):
             + "void Outer() {\n  auto f = [](int) {\n" + BODY * 70 + "  };\n}\n"
             "}  // namespace a::b\n"
         )  # fmt: skip
-        functions = {f.name: f.lines for f in Source("a.cc", text).functions()}
+        functions = {f.name: f.lines for f in Source("a.cc", text).functions}
         self.assertEqual({"Long": 71, "Outer": 74}, functions)
 
     def test_braces_in_literals_and_comments(self):
         body = '  // {\n  B(\'{\', "{\\"{", R"x({)" {)x", 1\'000);  /* { */\n'
         text = "void A() {\n" + body + "}\nvoid C() {}\n"
         self.assertEqual(
-            [(4, "A"), (1, "C")], [(f.lines, f.name) for f in Source("a.cc", text).functions()]
+            [(4, "A"), (1, "C")], [(f.lines, f.name) for f in Source("a.cc", text).functions]
         )
 
     def test_blanking_keeps_every_position(self):

@@ -49,7 +49,7 @@ def check_std_mutexes(sources: list[Source], exceptions: list[str]) -> Iterator[
     """New code uses the annotated Mutex, whose use Clang can check."""
     needed: set[str] = set()
     for source in sources:
-        match = STD_MUTEX.search(source.code)
+        match = STD_MUTEX.search(source.code) if "std::mutex" in source.code else None
         if not match or source.path == MUTEX_WRAPPER:
             continue
         needed.add(source.path)

@@ -3,12 +3,24 @@
 import re
 import subprocess
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 
 CXX_SUFFIXES = (".cc", ".h")
-INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
-RAW_STRING = re.compile(r'R"([^()\\\s]{0,16})\(')
+# A search is many times quicker if every alternative of its pattern begins with a fixed character.
+# For that reason a pattern for a whole line begins with the newline before it.
+INCLUDE = re.compile(r'\n[ \t]*#[ \t]*include[ \t]*([<"])([^>"\n]+)[>"]')
+DIRECTIVE = re.compile(r"\n[ \t]*#(?:.*\\[ \t]*\n)*.*")
+COMMENT_OR_LITERAL = re.compile(
+    r"//[^\n]*|/\*.*?(?:\*/|\Z)"
+    r'|R"([^()\\\s]{0,16})\(.*?(?:\)\1"|\Z)'
+    r'|"[^"\\\n]*(?:\\.[^"\\\n]*)*"'
+    r"|'[^'\\\n]*(?:\\.[^'\\\n]*)*'",
+    re.DOTALL,
+)
+PUNCTUATION = re.compile(r"[{};]")
+BRACE = re.compile(r"[{}]")
+LABELS = re.compile(r"\s*(?:(?:public|private|protected)\s*:(?!:)\s*)*")
 
 
 @dataclass(frozen=True)
@@ -20,9 +32,13 @@ class Include:
 
 @dataclass(frozen=True)
 class Function:
-    name: str
+    head: str  # The text before the body.
     first_line: int
     last_line: int
+
+    @property
+    def name(self) -> str:
+        return function_name(self.head)
 
     @property
     def lines(self) -> int:
@@ -37,8 +53,22 @@ class Source:
     text: str
 
     @cached_property
+    def pieces(self) -> list[tuple[int, int]]:
+        return find_pieces(self.text)
+
+    @cached_property
     def code(self) -> str:
-        return blank_preprocessor(blank_comments_and_literals(self.text))
+        return blank_preprocessor(blank_comments_and_literals(self.text, self.pieces))
+
+    @cached_property
+    def comments(self) -> str:
+        """Only the comments, each on the line on which it stands in the file."""
+        out, done = [], 0
+        for start, end in self.pieces:
+            if self.text[start] == "/":
+                out += ["\n" * self.text.count("\n", done, start) or " ", self.text[start:end]]
+                done = end
+        return "".join(out)
 
     @property
     def lines(self) -> int:
@@ -48,14 +78,14 @@ class Source:
     def is_header(self) -> bool:
         return self.path.endswith(".h")
 
+    @cached_property
     def includes(self) -> list[Include]:
-        found = []
-        for number, line in enumerate(self.text.splitlines(), 1):
-            match = INCLUDE.match(line)
-            if match:
-                found.append(Include(number, match.group(2), match.group(1) == "<"))
-        return found
+        return [
+            Include(self.text.count("\n", 0, match.start()) + 1, match[2], match[1] == "<")
+            for match in INCLUDE.finditer("\n" + self.text)
+        ]
 
+    @cached_property
     def functions(self) -> list[Function]:
         return FunctionScanner(self.code).scan()
 
@@ -92,59 +122,35 @@ def read_pages(root: Path) -> dict[str, str]:
 
 
 def blank(text: str) -> str:
-    return re.sub(r"[^\n]", " ", text)
+    if "\n" not in text:
+        return " " * len(text)
+    return "\n".join([" " * len(line) for line in text.split("\n")])
 
 
-def literal_end(text: str, start: int, quote: str) -> int:
-    """Index after the closing quote of the literal that opens at `start`."""
-    at = start + 1
-    while at < len(text) and text[at] != "\n":
-        if text[at] == quote:
-            return at + 1
-        at += 2 if text[at] == "\\" else 1
-    return start + 1
-
-
-def pieces(text: str):
-    """Yields (kind, start, end): "comment", "raw" (a raw string), "literal" or "code"."""
-    at = 0
-    while at < len(text):
-        kind, end = "code", at + 1
-        raw = RAW_STRING.match(text, at)
-        if text.startswith("//", at):
-            kind, end = "comment", text.find("\n", at)
-            end = len(text) if end < 0 else end
-        elif text.startswith("/*", at):
-            kind, end = "comment", text.find("*/", at + 2)
-            end = len(text) if end < 0 else end + 2
-        elif raw:
-            kind, end = "raw", text.find(")" + raw.group(1) + '"', raw.end())
-            end = len(text) if end < 0 else end + len(raw.group(1)) + 2
-        elif text[at] == '"' or (text[at] == "'" and not is_digit_separator(text, at)):
-            kind, end = "literal", literal_end(text, at, text[at])
-        yield kind, at, end
-        at = end
-
-
-def blank_comments_and_literals(text: str) -> str:
-    out = []
-    for kind, at, end in pieces(text):
-        if kind == "comment":
-            out.append(blank(text[at:end]))
-        elif kind == "raw":
-            out.append('""' + blank(text[at + 2 : end]))
-        elif kind == "literal":
-            out.append(text[at] + blank(text[at + 1 : end - 1]) + text[max(at + 1, end - 1) : end])
+def find_pieces(text: str) -> list[tuple[int, int]]:
+    """The start and the end of each comment and of each string or character literal."""
+    found, at = [], 0
+    while match := COMMENT_OR_LITERAL.search(text, at):
+        start, at = match.span()
+        if text[start] == "'" and is_digit_separator(text, start):
+            at = start + 1
         else:
-            out.append(text[at])
-    return "".join(out)
+            found.append((start, at))
+    return found
 
 
-def only_comments(text: str) -> str:
-    """`text` with everything but its comments blanked, every position kept."""
-    return "".join(
-        text[at:end] if kind == "comment" else blank(text[at:end]) for kind, at, end in pieces(text)
-    )
+def blank_comments_and_literals(text: str, pieces: list[tuple[int, int]]) -> str:
+    out, done = [], 0
+    for start, end in pieces:
+        first = text[start]
+        if first == "/":
+            out += [text[done:start], blank(text[start:end])]
+        elif first == "R":
+            out += [text[done:start], '""', blank(text[start + 2 : end])]
+        else:
+            out += [text[done : start + 1], blank(text[start + 1 : end - 1]), first]
+        done = end
+    return "".join(out) + text[done:]
 
 
 def is_digit_separator(text: str, at: int) -> bool:
@@ -152,13 +158,7 @@ def is_digit_separator(text: str, at: int) -> bool:
 
 
 def blank_preprocessor(code: str) -> str:
-    lines = code.split("\n")
-    continued = False
-    for number, line in enumerate(lines):
-        if continued or line.lstrip().startswith("#"):
-            continued = line.rstrip().endswith("\\")
-            lines[number] = blank(line)
-    return "\n".join(lines)
+    return DIRECTIVE.sub(lambda match: blank(match[0]), "\n" + code)[1:]
 
 
 class FunctionScanner:
@@ -175,33 +175,36 @@ class FunctionScanner:
         self.found = []
 
     def scan(self) -> list[Function]:
-        parens = 0
-        for at, char in enumerate(self.code):
-            if char in "()":
-                parens += 1 if char == "(" else -1
-            elif char == "{":
+        code, position, parens = self.code, 0, 0
+        while match := PUNCTUATION.search(code, position):
+            at, char = match.start(), match[0]
+            parens += code.count("(", position, at) - code.count(")", position, at)
+            position = at + 1
+            if char == "{":
                 self.open(at, parens)
                 if self.scopes[-1][0] == "open":
-                    self.head_start = at + 1
+                    self.head_start = position
+                else:
+                    end = closing_brace(code, position)
+                    parens += code.count("(", at, end) - code.count(")", at, end)
+                    position = end
             elif char == "}":
                 self.close(at)
-            elif char == ";" and parens == 0 and self.outside_bodies():
+            elif parens == 0:
                 self.end_declaration(at)
-        if self.scopes or parens != 0:
+        if self.scopes or parens + code.count("(", position) != code.count(")", position):
             raise ValueError("braces do not balance: functions cannot be counted")
         return self.found
 
     def end_declaration(self, at: int):
         self.head_start = at + 1
 
-    def outside_bodies(self) -> bool:
-        return not self.scopes or self.scopes[-1][0] == "open"
-
     def open(self, at: int, parens: int):
-        if not self.outside_bodies() or parens > 0:
+        if parens > 0:
             self.scopes.append(("nested", at))
             return
-        self.scopes.append((classify(self.code[self.head_start : at]), self.head_start))
+        head = self.code[self.head_start : at].lstrip()
+        self.scopes.append((classify(head), self.head_start))
 
     def close(self, at: int):
         if not self.scopes:
@@ -214,50 +217,58 @@ class FunctionScanner:
 
     def record(self, start: int, end: int):
         head = self.code[start : self.code.find("{", start)]
-        label = re.match(r"(\s|(public|private|protected)\s*:(?!:))*", head)
+        label = LABELS.match(head)
         start += label.end()
         self.found.append(
             Function(
-                function_name(head[label.end() :]),
+                head[label.end() :],
                 self.code.count("\n", 0, start) + 1,
                 self.code.count("\n", 0, end) + 1,
             )
         )
 
 
+def closing_brace(code: str, start: int) -> int:
+    """The index of the brace that ends the block in which `start` lies, or the end of the code."""
+    depth = 1
+    for match in BRACE.finditer(code, start):
+        depth += 1 if match[0] == "{" else -1
+        if depth == 0:
+            return match.start()
+    return len(code)
+
+
 def without_groups(text: str, opening: str, closing: str) -> str:
     """`text` with each outermost group replaced by its two brackets."""
-    out = []
-    depth = 0
-    for char in text:
-        if char == closing:
-            depth = max(0, depth - 1)
-        if depth == 0:
-            out.append(char)
-        if char == opening:
-            depth += 1
-    return "".join(out)
+    out = ""
+    while (start := text.find(opening)) >= 0:
+        out += text[: start + 1]
+        end = text.find(closing, start)
+        while end >= 0 and text.count(opening, start, end) > text.count(closing, start, end + 1):
+            end = text.find(closing, end + 1)
+        text = text[end:] if end >= 0 else ""
+    return out + text
 
 
 def without_template_lists(text: str) -> str:
-    while True:
-        match = re.search(r"\btemplate\s*<", text)
-        if not match:
-            return text
+    while "template" in text and (match := re.search(r"\btemplate\s*<", text)):
         depth, at = 1, match.end()
         while at < len(text) and depth > 0:
             depth += {"<": 1, ">": -1}.get(text[at], 0)
             at += 1
         text = text[: match.start()] + " " + text[at:]
+    return text
 
 
+@cache
 def classify(head: str) -> str:
     """What a brace after `head` opens: "open" (namespace, class), "function" or "nested"."""
     flat = without_groups(without_groups(without_template_lists(head), "(", ")"), "{", "}")
-    flat = re.sub(r"\boperator\s*(\(\)|[^\w\s(]+)", "operator_", flat)
+    if "operator" in flat:
+        flat = re.sub(r"\boperator\s*(\(\)|[^\w\s(]+)", "operator_", flat)
     flat = re.sub(r"\b(alignas|decltype|__attribute__)\s*\(\)", " ", flat)
-    linkage = re.search(r"\bextern\s*\"[^\"]*\"", flat)
-    if re.search(r"\bnamespace\b", flat) or (linkage and "(" not in flat):
+    linkage = "extern" in flat and re.search(r"\bextern\s*\"[^\"]*\"", flat)
+    if ("namespace" in flat and re.search(r"\bnamespace\b", flat)) or (linkage and "(" not in flat):
         return "open"
     type_word = re.search(r"\b(class|struct|union|enum)\b", flat)
     plain = without_groups(flat.replace("->", "  "), "<", ">")

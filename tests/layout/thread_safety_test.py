@@ -41,7 +41,7 @@ MISTAKES = {
 
 
 def included_by(source: Source) -> set[str]:
-    return {include.path for include in source.includes()}
+    return {include.path for include in source.includes}
 
 
 def implements(source: Source, header: Source) -> bool:

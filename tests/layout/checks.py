@@ -326,7 +326,7 @@ def check_cited_sources(sources: list[Source], pages: dict[str, str]):
 
 
 def place(source: Source, match: re.Match) -> str:
-    return f"{source.path}:{source.text.count(chr(10), 0, match.start()) + 1}"
+    return f"{source.path}:{match.string.count(chr(10), 0, match.start()) + 1}"
 
 
 ALL = (

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Compiles files alone, so that each includes what it uses and the order never matters: builds compile
-several sources at once (cmake/join.cmake), which hides what one of them lacks.
+several sources at once (cmake/units.cmake), which hides what one of them lacks.
 
 Usage: headers_test.py [CACHE_FOLDER [--all | FILE...]]
 
 Default: what changed (tools/dev/changed-files), then the headers that include a changed one, which may
 have lived on what it included; at most 60 files, the newest first. --all: every header. A file that
 compiled is remembered in CACHE_FOLDER by the hash of itself, of every header of this repository that
-it reaches, and of the compiler.
+it reaches, and of the compiler. The hash does not depend on the path of the clone, so several
+clones can share one CACHE_FOLDER.
 """
 
 import hashlib
@@ -72,7 +73,10 @@ def what_changed(root: Path, sources: list[Source]) -> list[str]:
         if source.is_header and source.path not in headers
         and any(repository_path(i.path) in headers for i in source.includes if not i.angled)
     ]  # fmt: skip
-    return (changed + users)[:MOST]
+    files = changed + users
+    if len(files) > MOST:
+        print(f"The limit of {MOST} files leaves out {len(files) - MOST} of {len(files)}.")
+    return files[:MOST]
 
 
 def broken_files(root: Path, cache: Path | None, only: list[str] | None) -> dict[str, str]:

@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
 """Plants violations and sees each one found: a check that cannot fail checks nothing."""
 
+import json
+import tempfile
 import unittest
+from pathlib import Path
 
 import checks
 import layers
 import page_checks
 import shrinking_lists
-import thread_safety_test
+import units_test
 from classes import find_classes
+from lookup import Index
 from source_tree import Source
 
 BODY = "  ++count;\n"
@@ -294,6 +298,11 @@ class Style(unittest.TestCase):
             with self.subTest(right):
                 self.assertEqual([], cited(right))
 
+    def test_a_citation_is_reported_on_its_line(self):
+        source = Source("a.cc", "// One.\nint a_long_name;\n\nint b;  // docs/gone.md\n")
+        said = list(checks.check_cited_pages([source], {}))
+        self.assertEqual(["a.cc:4: there is no docs/gone.md"], said)
+
     def test_cited_sources(self):
         sources = [Source("aof/a.cc", "// aof/b.h, or holdfast/c.h.\n"), Source("aof/b.h", "")]
         public = Source(f"{layers.PUBLIC_ROOT}/c.h", "")
@@ -430,22 +439,147 @@ class Mutexes(unittest.TestCase):
                 self.assertEqual(0, self.violations(text))
                 self.assertEqual(1, self.violations(text, "aof/a.h"))
 
-    def test_the_files_that_clang_analyzes(self):
-        wrapper = f'#include "{shrinking_lists.MUTEX_WRAPPER}"\n'
-        queue = '#include "aof/queue.h"\n'
-        sources = sources_of(
-            ("aof/queue.h", wrapper + "class Queue {\n};\n"),
-            ("aof/queue.cc", queue),
-            ("aof/queue_more.cc", queue + "void Queue::Pop() {}\n"),
-            ("aof/caller.cc", queue + "void Run() {\n  Queue::Create();\n}\n"),
-            ("aof/locker.cc", queue + "const MutexLock lock(queue.mutex);\n"),
-            ("aof/direct.cc", wrapper),
-            ("aof/inline.h", wrapper),
-        )
+
+def local(text: str, namespace: str = "hf") -> str:
+    return in_namespace(namespace, in_namespace("", text))
+
+
+class Units(unittest.TestCase):
+    """The unit consists of a.cc and b.cc, in this order."""
+
+    FILL = "void Fill(int n) {}"
+    CALL = "void Run() { Fill(1); }"
+    INCLUDE = '#include "fill.h"\n'
+    HEADER = ("fill.h", in_namespace("hf", "void Fill(long n);"))
+
+    def violations(self, first: str, second: str, *headers: tuple[str, str]) -> str:
+        index = Index(sources_of(("a.cc", first), ("b.cc", second), *(headers or [self.HEADER])))
+        return "\n".join(units_test.check_unit(index, ["a.cc", "b.cc"]))
+
+    def test_a_local_function_hides_that_of_a_header(self):
+        user = self.INCLUDE + local(self.CALL)
         self.assertEqual(
-            ["aof/direct.cc", "aof/inline.h", "aof/locker.cc", "aof/queue.cc", "aof/queue_more.cc"],
-            thread_safety_test.files_to_check(sources),
+            "b.cc:4: Fill: in the unit, a.cc:3 hides fill.h:2",
+            self.violations(local(self.FILL), user),
         )
+        self.assertEqual("", self.violations(user, local(self.FILL)))
+
+    def test_every_kind_of_name_can_hide(self):
+        for text in (
+            "static void Fill() {}",
+            "template <typename T>\n[[nodiscard]] std::vector<T>\nFill(T a, T b) { return {}; }",
+            "constexpr int Fill = 1;",
+            "constexpr std::array<int, 2> Fill{1, 2};",
+            "void (*Fill)(int);",
+            "constexpr void (*const Fill[])(int) = {One, Two};",
+            "struct Fill : Other { int n; };",
+            "enum class Fill : int { kOne };",
+            "enum { kOne, Fill = 2 };",
+            "using Fill = std::vector<int>;",
+            "using other::Fill;",
+        ):
+            with self.subTest(text):
+                user = self.INCLUDE + in_namespace("hf::aof", self.CALL)
+                self.assertIn("hides", self.violations(in_namespace("hf::aof", text), user))
+
+    def test_every_form_of_use_is_seen(self):
+        for text in (
+            "TEST_F(Suite, Name) { EXPECT_TRUE(Fill(1)); }",
+            "int Log::Run() { return Fill(1); }",
+            "struct Log { int n = 2 * Fill(1); };",
+            "const auto kCall = [] { if (a > Fill(1)) return; };",
+            "constexpr Row kRows[] = {{1, &Fill}};",
+        ):
+            with self.subTest(text):
+                user = self.INCLUDE + local(text)
+                self.assertIn("hides", self.violations(local(self.FILL), user))
+
+    def test_what_is_not_looked_up_in_a_namespace(self):
+        for text in (
+            "void Run() { hf::Fill(1); log.Fill(1); log->Fill(1); Refill(1); }  // Fill(1)",
+            "void Run() { const auto Fill = [](int) {}; Fill(1); }",
+            "void Run() { using other::Fill; Fill(1); }",
+            "struct Log { void Run() { Fill(1); } void Fill(int n); };",
+            "struct Log { void Fill(int n); };\nvoid Log::Run() { Fill(1); }",
+            "struct A { void Fill(int n); };\nstruct B : A {};\nTEST_F(B, Name) { Fill(1); }",
+            "template <typename Fill>\nstruct Log { Fill fill; };",
+            "enum class Step { Fill };\nTEST(Fill, Fill) {}",
+        ):
+            with self.subTest(text):
+                self.assertEqual("", self.violations(local(self.FILL), self.INCLUDE + local(text)))
+
+    def test_a_name_in_another_namespace_is_harmless(self):
+        user = self.INCLUDE + local(self.CALL, "hf::aof")
+        self.assertEqual("", self.violations(local(self.FILL, "hf::server"), user))
+        user = local(self.FILL + self.CALL, "hf::aof")
+        self.assertEqual("", self.violations(local(self.FILL), user))
+
+    def test_overloads_that_a_call_could_choose(self):
+        user = local("void Fill(long n) {}" + self.CALL)
+        for parameters, competes in (
+            ("int n", True),
+            ("std::map<int, int> a, std::function<void(int, int)> b = {}", True),
+            ("auto... all", True),
+            ("", False),
+            ("int a, int b", False),
+        ):
+            with self.subTest(parameters):
+                said = self.violations(local(f"void Fill({parameters}) {{}}"), user)
+                self.assertEqual(competes, "a.cc:3 competes with b.cc:3" in said, said)
+
+    def test_an_overload_of_what_the_arguments_find(self):
+        self.assertIn("compiled alone", self.violations(local(self.FILL), local(self.CALL)))
+
+    def test_headers_are_affected_and_affect_others(self):
+        inline = ("run.h", self.INCLUDE + in_namespace("hf", "inline " + self.CALL))
+        said = self.violations(local(self.FILL), '#include "run.h"\n', self.HEADER, inline)
+        self.assertIn("run.h:3: Fill", said)
+        inner = ("inner.h", in_namespace("hf::aof", "void Fill();"))
+        user = self.INCLUDE + local(self.CALL, "hf::aof")
+        said = self.violations('#include "inner.h"\n', user, self.HEADER, inner)
+        self.assertIn("inner.h:2 hides fill.h:2", said)
+
+    def test_two_declarations_of_one_thing(self):
+        user = self.INCLUDE + local(self.CALL, "hf::aof")
+        definition = in_namespace("hf", "void Fill(long n) {}")
+        for first in (definition, local("using hf::Fill;", "hf::aof")):
+            with self.subTest(first):
+                self.assertEqual("", self.violations(self.INCLUDE + first, user))
+        user = in_namespace("hf", "using Rows = std::vector<int>;") + local("Rows rows;")
+        self.assertEqual("", self.violations(local("using Rows = std::vector<int>;"), user))
+        self.assertIn("hides", self.violations(local("using Rows = std::vector<long>;"), user))
+
+    def test_a_namespace_hides_another(self):
+        first, user = local("namespace aof {}"), local("aof::Log log;")
+        header = ("fill.h", in_namespace("hf::aof", "class Log;"))
+        self.assertIn("hides", self.violations(first, self.INCLUDE + user, header))
+        self.assertEqual("", self.violations(local("int aof;"), self.INCLUDE + user, header))
+
+    def test_using_namespace(self):
+        header = ("fill.h", self.HEADER[1] + in_namespace("hf::other", "void Fill(int n);"))
+        user = self.INCLUDE + local(self.CALL)
+        directive = "using namespace other;"
+        self.assertIn("competes", self.violations(self.INCLUDE + local(directive), user, header))
+        inside = self.INCLUDE + local(f"void F() {{ {directive} }}")
+        self.assertEqual("", self.violations(inside, user, header))
+        self.assertIn("also applies to b.cc", self.violations("using namespace std;", ""))
+        self.assertEqual("", self.violations("using namespace std::chrono_literals;", ""))
+
+    def test_macros(self):
+        macro, user = "#define HF_FAST 1\n", "#ifdef HF_FAST\n#endif\n"
+        self.assertIn("b.cc:1: HF_FAST", self.violations(macro, user))
+        self.assertEqual("", self.violations(macro + "#undef HF_FAST\n", user))
+        self.assertEqual("", self.violations(macro, ""))
+
+    def test_units_are_read_from_the_build_folder(self):
+        with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
+            root = Path(folder).resolve()
+            (root / "Unity").mkdir()
+            (root / "Unity/a.cxx").write_text(f'#include "{root}/b.cc"\n#include "{root}/a.cc"\n')
+            (root / "Unity/stale.cxx").write_text(f'#include "{root}/c.cc"\n')
+            entries = [{"directory": folder, "file": name} for name in ("Unity/a.cxx", "d.cc")]
+            (root / "compile_commands.json").write_text(json.dumps(entries))
+            self.assertEqual([["b.cc", "a.cc"]], units_test.read_units(root, root))
 
 
 class Pages(unittest.TestCase):

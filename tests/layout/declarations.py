@@ -6,6 +6,7 @@ This is a text scan that relies on the project's format. It does not expand macr
 import re
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -121,7 +122,8 @@ class FileNames(FunctionScanner):
         self.bases: dict[str, set[str]] = defaultdict(set)
         self.regions: list[Region] = []
         self.function_head = ""  # The outline of the function that is being read.
-        self.scan()
+        with suppress(ValueError):  # layout_test.py reports unbalanced braces.
+            self.scan()
 
     def open(self, at: int, parens: int) -> None:
         super().open(at, parens)

@@ -29,7 +29,7 @@ inline std::optional<memtable::FieldValue> FieldOf(const keyspace::CollectionCha
   return memtable::FindField(hash.view(), hash.order().seed, field, memtable::kNoExpiry);
 }
 
-inline UnixMs ExpiryOf(const std::optional<memtable::FieldValue>& field) {
+inline UnixMs FieldExpiryMs(const std::optional<memtable::FieldValue>& field) {
   return field.value_or(memtable::FieldValue()).expiry_ms;
 }
 

@@ -51,7 +51,7 @@ void ReadAndExpire(CommandContext& ctx, Entry* entry, Names names, UnixMs expiry
   for (const std::string_view name : names) {
     const auto field = FieldOf(hash, name);
     ReplyValue(ctx, field);
-    const bool stays = expiry_ms == kNoExpiry && ExpiryOf(field) == kNoExpiry;
+    const bool stays = expiry_ms == kNoExpiry && FieldExpiryMs(field) == kNoExpiry;
     if (field && !stays) expirer.Expire(name);
   }
   expirer.Tell();
@@ -98,7 +98,7 @@ void SetExpiringFields(CommandContext& ctx, CollectionChange& hash, Names pairs,
   std::vector<Kept> kept;
   std::vector<std::string_view> names;
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    const UnixMs kept_ms = keep ? ExpiryOf(FieldOf(hash, pairs[i])) : kNoExpiry;
+    const UnixMs kept_ms = keep ? FieldExpiryMs(FieldOf(hash, pairs[i])) : kNoExpiry;
     memtable::PutField(hash.Edit(), pairs[i], pairs[i + 1], keep ? kept_ms : expiry_ms);
     if (kept_ms != kNoExpiry) kept.push_back({pairs[i], kept_ms});
     names.push_back(pairs[i]);

@@ -90,7 +90,7 @@ void HIncrBy(CommandContext& ctx) {
     return ctx.reply.Error("ERR hash value is not an integer");
   const auto sum = CheckedAdd(before ? before->value.integer : 0, *increment);
   if (!sum) return ctx.reply.Error("ERR increment or decrement would overflow");
-  SetField(ctx, change, ctx.args[2], IntegerText(*sum).view(), ExpiryOf(before));
+  SetField(ctx, change, ctx.args[2], IntegerText(*sum).view(), FieldExpiryMs(before));
   ctx.Notify(EventClass::kHash, "hincrby", ctx.keys[0]);
   ctx.reply.Integer(*sum);
 }
@@ -109,7 +109,7 @@ void HIncrByFloat(CommandContext& ctx) {
   if (std::isnan(sum) || std::isinf(sum))
     return ctx.reply.Error("ERR increment would produce NaN or Infinity");
   const std::string text = FormatLongDouble(sum);
-  const UnixMs expiry_ms = ExpiryOf(before);
+  const UnixMs expiry_ms = FieldExpiryMs(before);
   SetField(ctx, change, ctx.args[2], text, expiry_ms);
   ctx.Notify(EventClass::kHash, "hincrbyfloat", ctx.keys[0]);
   ctx.LogEffect({"HSET", ctx.args[1], ctx.args[2], text});

@@ -120,6 +120,35 @@ class ChangedFiles(unittest.TestCase):
         self.commit()
         self.assertEqual(["copy.cc", "new.py"], self.changed("--added-since", "first"))
 
+    def move_and_rewrite_log(self):
+        self.run_program("git", "mv", "aof/log.cc", "aof/writer.cc")
+        self.commit()
+        self.write("aof/writer.cc", "int nothing_is_left_of_the_log;\n")
+        self.commit()
+
+    def test_a_file_that_was_moved_and_later_rewritten_is_not_new(self):
+        self.move_and_rewrite_log()
+        self.assertEqual([], self.changed("--added-since", "first"))
+
+    def test_a_file_that_takes_the_name_of_a_moved_one_is_new(self):
+        self.move_and_rewrite_log()
+        self.write("aof/log.cc", "int another_log;\n")
+        self.commit()
+        self.assertEqual(["aof/log.cc"], self.changed("--added-since", "first"))
+
+    def test_changed_lines_are_numbered_as_in_the_working_tree(self):
+        self.write("aof/log.cc", LOG + "int last;\n")
+        self.commit()
+        self.run_program("git", "mv", "aof/log.cc", "aof/writer.cc")
+        self.commit()
+        self.write("aof/writer.cc", "int one;\nint two;\n" + LOG + "int last;\n")
+        self.write("aof/new.cc", "int fresh;\n")
+        self.assertCountEqual(["aof/new.cc:1-1", "aof/writer.cc:1-2", "aof/writer.cc:8-8"],
+                              self.changed("--lines"))
+
+    def test_every_line_of_the_first_commit_is_changed(self):
+        self.assertEqual(["aof/log.cc:1-5", "aof/other.cc:1-1"], self.changed("--lines", "*.cc"))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -55,20 +55,20 @@ TARGETS = ((BATCHED, ALWAYS, 0.5), (CROWD, ETCD, 10))
 class Standalone:
     """A system under test has `processes`, and `prepare` returns the load generator's options."""
 
-    def __init__(self, server):
+    def __init__(self, server: ServerProcess) -> None:
         self.processes = [server]
 
-    def prepare(self, _load):
+    def prepare(self, _load: Load) -> list[object]:
         return ["-port", self.processes[0].port]
 
 
 class ThroughNode:
     """The Holdfast cluster, as the clients of its leader or of one follower see it."""
 
-    def __init__(self, cluster, leads):
+    def __init__(self, cluster: Cluster, leads: bool) -> None:
         self.cluster, self.leads, self.processes = cluster, leads, cluster.nodes
 
-    def prepare(self, load):
+    def prepare(self, load: Load) -> list[object]:
         for node in self.processes:
             node.must("CONFIG", "SET", "read-consistency", load.consistency or "linearizable")
         node = self.cluster.leader() if self.leads else self.cluster.followers()[0]
@@ -78,7 +78,7 @@ class ThroughNode:
 class EtcdMember(ServerProcess):
     """One etcd process with its default settings. Its peers use no TLS, unlike Holdfast's."""
 
-    def __init__(self, folder):
+    def __init__(self, folder: str) -> None:
         os.mkdir(folder, 0o700)
         super().__init__("etcd", folder=folder, start=False)
         self.name = os.path.basename(folder)
@@ -86,7 +86,7 @@ class EtcdMember(ServerProcess):
         self.port, peer_port = (holder.getsockname()[1] for holder in self.reserved)
         self.url, self.peer_url = ("http://127.0.0.1:%d" % port for port in (self.port, peer_port))
 
-    def launch_among(self, members):
+    def launch_among(self, members: list["EtcdMember"]) -> None:
         peers = ",".join("%s=%s" % (member.name, member.peer_url) for member in members)
         command = ["etcd", "--name", self.name, "--data-dir", self.folder,
                    "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
@@ -98,7 +98,7 @@ class EtcdMember(ServerProcess):
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log)
 
-    def leads(self):
+    def leads(self) -> bool:
         if not self.alive():
             sys.exit("etcd has ended:\n" + self.output())
         run = subprocess.run(["etcdctl", "--endpoints", self.url, "endpoint", "status", "-w=json"],
@@ -109,7 +109,7 @@ class EtcdMember(ServerProcess):
         status = json.loads(run.stdout)[0]["Status"]
         return status.get("leader") == status["header"]["member_id"]
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         if self.process:
             self.kill()
         for holder in self.reserved:
@@ -119,7 +119,7 @@ class EtcdMember(ServerProcess):
 class Etcd:
     """Three etcd nodes. Their clients connect to the leader, which is the fastest way."""
 
-    def __init__(self, stack, folder, connections):
+    def __init__(self, stack: contextlib.ExitStack, folder: str, connections: int) -> None:
         self.connections = connections
         self.processes = [stack.enter_context(EtcdMember(os.path.join(folder, "etcd%d" % number)))
                           for number in (1, 2, 3)]
@@ -127,15 +127,20 @@ class Etcd:
             member.launch_among(self.processes)
         self.leader()
 
-    def leader(self):
+    def leader(self) -> EtcdMember:
         return wait_for("etcd elects a leader",
                         lambda: next(filter(EtcdMember.leads, self.processes), None))
 
-    def prepare(self, _load):
+    def prepare(self, _load: Load) -> list[object]:
         return ["-protocol", "etcd", "-port", self.leader().port, "-connections", self.connections]
 
 
-def build_generator(folder):
+System = Standalone | ThroughNode | Etcd
+Sample = dict[str, float]
+Samples = dict[tuple[Load, str], list[Sample]]
+
+
+def build_generator(folder: str) -> str:
     """Returns the path of the load generator. Go downloads its modules on the first use."""
     program = os.path.join(folder, "cluster_load")
     subprocess.run(["go", "build", "-buildvcs=false", "-o", program, "."], check=True,
@@ -143,9 +148,9 @@ def build_generator(folder):
     return program
 
 
-def plan(arguments):
+def plan(arguments: argparse.Namespace) -> dict[Load, list[str]]:
     """For each load, the names of the systems that get it."""
-    cases = collections.defaultdict(list)
+    cases: dict[Load, list[str]] = collections.defaultdict(list)
     if "writes" in arguments.parts:
         for load in WRITES:
             cases[load] += [ALWAYS, LEADER, FOLLOWER] + [ETCD] * (load.batch == 1)
@@ -160,9 +165,10 @@ def plan(arguments):
     return cases
 
 
-def start_systems(names, arguments, stack, folder):
+def start_systems(names: set[str], arguments: argparse.Namespace, stack: contextlib.ExitStack,
+                  folder: str) -> dict[str, System]:
     """Starts the named systems. Holdfast gets all keys at once, so that every GET finds one."""
-    systems = {}
+    systems: dict[str, System] = {}
     for name, policy in ((ALWAYS, "always"), (EVERYSEC, "everysec")):
         for suffix, binary in (("", arguments.subject), (BEFORE, arguments.before)):
             if name + suffix in names:
@@ -183,15 +189,16 @@ def start_systems(names, arguments, stack, folder):
     return systems
 
 
-def measure(generator, system, load, seconds):
+def measure(generator: str, system: System, load: Load, seconds: float) -> Sample:
     """One sample: the rate, latencies in ms, and CPU times in microseconds for each command."""
-    def cpu_seconds():
+    def cpu_seconds() -> float:
         return sum(process.cpu_seconds() for process in system.processes)
 
     command = [generator, *system.prepare(load), "-clients", load.clients, "-batch", load.batch,
                "-keys", KEYS, "-duration", "%fs" % seconds, "-read=%s" % (load.command == "GET")]
     with subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, text=True) as run:
+        assert run.stdout
         ready = run.stdout.readline()
         before = cpu_seconds()
         result, _ = run.communicate("\n" if ready else None)
@@ -202,10 +209,10 @@ def measure(generator, system, load, seconds):
     return sample
 
 
-def collect(arguments):
+def collect(arguments: argparse.Namespace) -> Samples:
     """Returns the samples of all rounds, by load and name of the system."""
     cases = plan(arguments)
-    samples = {(load, name): [] for load, names in cases.items() for name in names}
+    samples: Samples = {(load, name): [] for load, names in cases.items() for name in names}
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(
             tempfile.TemporaryDirectory(prefix="holdfast-bench-", dir=arguments.dir))
@@ -220,7 +227,7 @@ def collect(arguments):
     return samples
 
 
-def describe(load):
+def describe(load: Load) -> str:
     words = [load.command, "%d client%s" % (load.clients, "s" * (load.clients > 1))]
     if load.batch > 1:
         words.append("batches of %d" % load.batch)
@@ -229,14 +236,14 @@ def describe(load):
     return ", ".join(words)
 
 
-def compared(first, second):
+def compared(first: list[Sample], second: list[Sample]) -> list[str]:
     """The cells that compare two lists of samples: rates, CPU times, and rates round by round."""
     return ["**%s**" % ratio(median_of(first, "rate"), median_of(second, "rate")),
             ratio(median_of(second, "cpu"), median_of(first, "cpu")),
             " ".join(ratio(one["rate"], other["rate"]) for one, other in zip(first, second))]
 
 
-def report_targets(samples):
+def report_targets(samples: Samples) -> None:
     rows = []
     for load, other, least in TARGETS:
         for name in (LEADER, FOLLOWER):
@@ -249,14 +256,14 @@ def report_targets(samples):
            "Target"], rows)
 
 
-def report_before(samples, path):
+def report_before(samples: Samples, path: str) -> None:
     table("The standalone server beside %s (a ratio above 1 favours this build)" % path,
           ["Load", "System", "Rate ratio", "CPU ratio", "Rate ratios by round"],
           [[describe(load), name, *compared(ours, samples[load, name + BEFORE])]
            for (load, name), ours in samples.items() if (load, name + BEFORE) in samples])
 
 
-def report_figures(samples, arguments):
+def report_figures(samples: Samples, arguments: argparse.Namespace) -> None:
     table("Medians of %d rounds of %g s, with %d keys of 16 bytes and values of 32 bytes"
           % (arguments.rounds, arguments.seconds, KEYS),
           ["Load", "System", "Commands/s", "Median latency, ms", "p99, ms",
@@ -269,11 +276,15 @@ def report_figures(samples, arguments):
           "share %s." % machine())
 
 
-def parse_arguments():
+def absolute_path(path: str) -> str:
+    return os.path.abspath(path)
+
+
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)
-    parser.add_argument("--before", type=os.path.abspath, metavar="SERVER",
+    parser.add_argument("--before", type=absolute_path, metavar="SERVER",
                         help="an older build to compare the standalone server with")
     parser.add_argument("--parts", nargs="*", choices=PARTS, default=PARTS)
     parser.add_argument("--rounds", type=int, default=3)
@@ -281,7 +292,7 @@ def parse_arguments():
     parser.add_argument("--io-threads", type=int, default=1, help="of each Holdfast process")
     parser.add_argument("--etcd-connections", type=int, default=1, metavar="N",
                         help="gRPC connections that etcd's clients share")
-    parser.add_argument("--dir", type=os.path.abspath,
+    parser.add_argument("--dir", type=absolute_path,
                         help="where the servers keep their data (default: the temporary folder)")
     arguments = parser.parse_args()
     arguments.subject = server_under_test(arguments)
@@ -296,7 +307,7 @@ def parse_arguments():
     return arguments
 
 
-def main():
+def main() -> int:
     arguments = parse_arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The servers are then stopped too.
     others = ["etcd"] * ("writes" in arguments.parts) + [arguments.before] * bool(arguments.before)

@@ -15,6 +15,7 @@ import os
 import statistics
 import sys
 import time
+from collections.abc import Callable, Iterator
 
 from paced import PacedLoad
 from resp import Status, encode  # paced made it importable
@@ -31,30 +32,30 @@ SETTLED_S = 1.0  # what a step leaves to the background belongs to it
 class Large:
     """The server's large hash, and the steps it goes through."""
 
-    def __init__(self, server, fields):
+    def __init__(self, server: ServerProcess, fields: int) -> None:
         self.fields = fields
         self.server = server
         self.client = server.connect(timeout_s=600)
 
-    def info(self, section):
+    def info(self, section: str) -> dict[str, str]:
         lines = self.client.must("INFO", section).decode().split("\r\n")
         return dict(line.split(":", 1) for line in lines if ":" in line)
 
-    def wait_for(self, done):
+    def wait_for(self, done: Callable[[], bool]) -> None:
         deadline = time.monotonic() + 600
         while not done():
             if time.monotonic() > deadline:
                 sys.exit("a step does not end")
             time.sleep(0.02)
 
-    def fill_small(self):
+    def fill_small(self) -> None:
         for start in range(0, SMALL_KEYS, 1000):
             self.client.send(b"".join(encode(b"SET", b"key:%d" % n, b"v" * 32)
                                       for n in range(start, start + 1000)))
             for _ in range(1000):
                 self.client.read_reply()
 
-    def fill(self):
+    def fill(self) -> None:
         words = 2 + 2 * FIELDS_PER_COMMAND
         command = b"*%d\r\n$4\r\nHSET\r\n$5\r\nlarge\r\n" % words + PAIR * FIELDS_PER_COMMAND
         batch = FIELDS_PER_COMMAND * COMMANDS_PER_BATCH
@@ -65,20 +66,20 @@ class Large:
                 if self.client.read_reply() != b":%d\r\n" % FIELDS_PER_COMMAND:
                     sys.exit("an HSET was refused")
 
-    def save(self):
+    def save(self) -> None:
         self.client.must("BGSAVE")
         self.wait_for(lambda: self.info("persistence")["rdb_bgsave_in_progress"] == "0")
         if self.info("persistence")["rdb_last_bgsave_status"] != "ok":
             sys.exit("the snapshot failed")
 
-    def spill(self):
+    def spill(self) -> None:
         """Only what has a TTL may go, and that is the hash alone. Eviction begins at 99% of the
         limit, which comes down slowly, so that no writer has to wait for memory."""
         self.client.must("EXPIRE", "large", 1_000_000)
         self.client.must("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
         limit = int(self.info("memory")["used_memory"])
 
-        def is_cold():
+        def is_cold() -> bool:
             nonlocal limit
             tiering = self.info("tiering")
             if tiering["cold_keys"] == "0" and tiering["cold_writes_queued"] == "0":
@@ -88,12 +89,12 @@ class Large:
 
         self.wait_for(is_cold)
 
-    def load(self):
+    def load(self) -> None:
         self.client.must("CONFIG", "SET", "maxmemory", 0)
         if self.client.must("HGET", "large", "field:00000001") != b"value:00000001":
             sys.exit("a field is not what it was")
 
-    def read(self):
+    def read(self) -> None:
         """The reply is counted, not parsed: that would take longer than to make it."""
         left = len(b"*%d\r\n" % (2 * self.fields)) + self.fields * len(PAIR % (0, 0))
         self.client.send(encode("HGETALL", "large"))
@@ -104,23 +105,23 @@ class Large:
                 sys.exit("the server closed the connection")
             left -= got
 
-    def copy(self):
+    def copy(self) -> None:
         if self.client.must("COPY", "large", "copy") != 1:
             sys.exit("it was not copied")
 
-    def delete(self):
+    def delete(self) -> None:
         """The copy too, with whom it shares what it can: somewhere there the last of it goes."""
         self.client.must("DEL", "large")
         self.client.must("DEL", "copy")
 
-    def unlink(self):
+    def unlink(self) -> None:
         self.client.must("UNLINK", "large")
 
-    def expire(self):
+    def expire(self) -> None:
         self.client.must("PEXPIRE", "large", 1)
         self.wait_for(lambda: self.client.must("EXISTS", "large") == 0)
 
-    def steps(self):
+    def steps(self) -> Iterator[tuple[str, Callable[[], None]]]:
         yield "nothing", lambda: time.sleep(2)
         yield "fill", self.fill
         yield "BGSAVE", self.save
@@ -136,7 +137,7 @@ class Large:
         yield "EXPIRE", self.expire
 
 
-def measure(binary, arguments):
+def measure(binary: str, arguments: argparse.Namespace) -> dict[str, tuple[float, float, float]]:
     """By step: p99.9 and longest in ms, seconds."""
     flags = logged("everysec", ["--auto-aof-rewrite-percentage", "0"])
     if not is_redis(binary):
@@ -163,7 +164,7 @@ def measure(binary, arguments):
     return figures
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--fields", type=int, default=10_000_000, help="a multiple of 1000")
@@ -173,7 +174,7 @@ def main():
     if arguments.fields % (FIELDS_PER_COMMAND * COMMANDS_PER_BATCH):
         parser.error("--fields is no multiple of 1000")
     binaries = [server_under_test(arguments), REDIS_SERVER]
-    found = {binary: [] for binary in binaries}
+    found: dict[str, list[dict]] = {binary: [] for binary in binaries}
     for _ in range(arguments.rounds):
         for binary in binaries:
             found[binary].append(measure(binary, arguments))

@@ -17,11 +17,11 @@ import time
 from typing import Callable
 
 import paced  # noqa: F401  (makes the next ones importable)
-from resp import encode
+from resp import Client, encode
 from server_process import ServerProcess, add_server_argument, server_under_test
 
 
-def endless_script(server):
+def endless_script(server: ServerProcess) -> socket.socket:
     """Starts a script that holds the shard of the key `k` until it is killed."""
     runner = socket.create_connection(("127.0.0.1", server.port))
     runner.sendall(encode("EVAL", "redis.call('GET', KEYS[1]) while true do end", "1", "k"))
@@ -50,7 +50,7 @@ REASONS = {
 }
 
 
-def park(server, reason, count):
+def park(server: ServerProcess, reason: Reason, count: int) -> tuple[list[socket.socket], object]:
     clients = [socket.create_connection(("127.0.0.1", server.port)) for _ in range(count)]
     if reason.writes_first:
         for client in clients:
@@ -62,13 +62,13 @@ def park(server, reason, count):
     return clients, kept
 
 
-def idle_cpu_percent(server, seconds):
+def idle_cpu_percent(server: ServerProcess, seconds: float) -> float:
     before, start = server.cpu_seconds(), time.monotonic()
     time.sleep(seconds)
     return 100 * (server.cpu_seconds() - before) / (time.monotonic() - start)
 
 
-def get_latencies_us(client, seconds):
+def get_latencies_us(client: Client, seconds: float) -> list[float]:
     """The key `other` is in another shard than `k`."""
     times = []
     end = time.monotonic() + seconds
@@ -80,7 +80,7 @@ def get_latencies_us(client, seconds):
     return sorted(times)
 
 
-def measure(server, name, arguments):
+def measure(server: ServerProcess, name: str, arguments: argparse.Namespace) -> None:
     reason, admin = REASONS[name], server.connect()
     clients, _kept = park(server, reason, arguments.clients if reason.command else 0)
     while b"blocked_clients:%d\r\n" % len(clients) not in admin.must("INFO", "clients"):
@@ -100,7 +100,7 @@ def measure(server, name, arguments):
         client.close()
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)

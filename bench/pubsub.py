@@ -18,6 +18,7 @@ import socket
 import subprocess
 import threading
 import time
+from multiprocessing.connection import Connection
 
 import paced  # noqa: F401  (makes the next ones importable)
 from resp import encode
@@ -29,18 +30,18 @@ MESSAGE = b"*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$100\r\n" + PAYLOAD + b"\r\n"
 SUBSCRIBED = b"*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n"
 
 
-def cpu_seconds(pid):
+def cpu_seconds(pid: int) -> float:
     with open("/proc/%d/stat" % pid) as file:
         fields = file.read().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / TICKS_PER_S
 
 
-def memory_mb(pid):
+def memory_mb(pid: int) -> int:
     with open("/proc/%d/statm" % pid) as file:
         return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") >> 20
 
 
-def drain(port, subscribers, messages, pipe):
+def drain(port: int, subscribers: int, messages: int, pipe: Connection) -> None:
     """Reads until every subscriber has got all bytes of all messages."""
     poll, clients, missing = select.epoll(), {}, {}
     for _ in range(subscribers):
@@ -69,24 +70,24 @@ def drain(port, subscribers, messages, pipe):
 class Listeners:
     """A process of subscribers."""
 
-    def __init__(self, server, subscribers, messages):
+    def __init__(self, server: ServerProcess, subscribers: int, messages: int) -> None:
         self.pipe, end = multiprocessing.Pipe()
         self.process = multiprocessing.Process(target=drain, args=(server.port, subscribers,
                                                                    messages, end))
         self.process.start()
         self.expect("all subscribed")
 
-    def expect(self, what):
+    def expect(self, what: str) -> None:
         said = self.pipe.recv() if self.pipe.poll(300) else "nothing"
         if said != what:
             raise SystemExit("%s instead of %r" % (said, what))
 
-    def end(self):
+    def end(self) -> None:
         self.expect("all heard")
         self.process.join()
 
 
-def measure(binary, options):
+def measure(binary: str, options: argparse.Namespace) -> None:
     """Microseconds of the server's CPU for each message, while publishers send what it can take."""
     with ServerProcess(binary, ["--save", "", "--appendonly", "no"]) as server:
         listeners = Listeners(server, options.subscribers, options.messages)
@@ -101,7 +102,7 @@ def measure(binary, options):
             flush=True)
 
 
-def many(binary, subscribers, per_second, seconds):
+def many(binary: str, subscribers: int, per_second: int, seconds: int) -> None:
     """A steady stream to very many."""
     count = per_second * seconds
     flags = ["--save", "", "--appendonly", "no", "--maxclients", subscribers + 100]
@@ -126,7 +127,7 @@ def many(binary, subscribers, per_second, seconds):
                  cpu_seconds(server.process.pid) - before, idle_mb, most_mb), flush=True)
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)

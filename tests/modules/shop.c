@@ -1,5 +1,5 @@
-/* The shop of tests/unit/engine/commands/shop.h as a module in C. With the argument "fail" it does not
- * want to be loaded, after it has added its commands. */
+/* The shop of tests/unit/engine/commands/shop.h as a module in C. With the argument "fail" it does
+ * not want to be loaded, after it has added its commands. */
 #include <holdfast/module.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,18 +81,28 @@ int hf_module_load(const hf_module_api* given, hf_module* self, const hf_text* a
     hf_handler handler;
     void* data;
   } commands[] = {
-      {{.name = "Shop.Reserve", .arity = 4, .flags = "write denyoom", .categories = "string",
-        .keys = &two, .key_count = 1, .summary = "Moves some of the stock into a basket."},
-       reserve, NULL},
+      {{.name = "Shop.Reserve",
+        .arity = 4,
+        .flags = "write denyoom",
+        .categories = "string",
+        .keys = &two,
+        .key_count = 1,
+        .summary = "Moves some of the stock into a basket."},
+       reserve,
+       NULL},
       {{.name = "shop.total", .arity = -2, .flags = "readonly", .keys = &all, .key_count = 1},
-       total, NULL},
+       total,
+       NULL},
       {{.name = "shop.cheat", .arity = 2, .flags = "readonly", .keys = &one, .key_count = 1},
-       cheat, NULL},
+       cheat,
+       NULL},
       {{.name = "shop.show", .arity = 1}, show, NULL},
       {{.name = "shelf|clear", .arity = 3, .flags = "write", .keys = &second, .key_count = 1},
-       run_on_key, "DEL"},
+       run_on_key,
+       "DEL"},
       {{.name = "shelf|size", .arity = 3, .flags = "readonly", .keys = &second, .key_count = 1},
-       run_on_key, "STRLEN"}};
+       run_on_key,
+       "STRLEN"}};
   api = given;
   if (!HF_HAS(api, log) || api->describe(self, "shop", 3) != 0) return 1;
   const hf_text* greeting = api->setting(self, "shop.greeting");

@@ -1,5 +1,6 @@
 /* c_program DIRECTORY COMMAND... runs the command and prints its reply. c_program DIRECTORY listens
- * instead, and prints its port. It then waits for the end of its input without closing the store. */
+ * instead, and prints its port. It then waits for the end of its input without closing the store.
+ */
 #include <holdfast/c.h>
 #include <holdfast/c_listen.h>
 #include <stdio.h>

@@ -94,9 +94,11 @@ def install_go(place: Place, packages: Sequence[str]) -> None:
 def run_go(folder: str, case: str) -> Command:
     program = os.path.join(folder, "case")
     with only_one(os.path.dirname(folder)):  # what cases share is compiled once
-        built = run_bounded(["go", "build", "-o", program, case], BUILD_TIMEOUT_S, folder)
-    if built.status != 0:
-        raise NotBuilt(built.said or "go took more than %d s" % BUILD_TIMEOUT_S)
+        # tools/dev/lint cannot vet these programs, because their modules exist only here.
+        for command in (["go", "build", "-o", program, case], ["go", "vet", case]):
+            built = run_bounded(command, BUILD_TIMEOUT_S, folder)
+            if built.status != 0:
+                raise NotBuilt(built.said or "go took more than %d s" % BUILD_TIMEOUT_S)
     return Command([program], {})
 
 

@@ -41,7 +41,9 @@ class Unit:
     def name(self) -> str:
         main = self.command.main
         if JOINED_MARK in main.name:
-            return main.stem.split(JOINED_MARK)[1].removesuffix("_cxx").strip("_")
+            target = main.parents[1].name.removesuffix(".dir")
+            group = main.stem.split(JOINED_MARK)[1].removesuffix("_cxx").strip("_")
+            return f"{group} (in {target})"
         return os.path.relpath(main, ROOT)
 
     @cached_property
@@ -65,7 +67,8 @@ def read_commands(build: Path) -> list[Command]:
         options = [word for word in words if not word.startswith("-W")]
         directory = Path(entry["directory"])
         commands.append(Command(directory / entry["file"], directory, (*options, "-w")))
-    return commands
+    # A source that the build generates does not exist, because nothing is built.
+    return [command for command in commands if command.main.exists()]
 
 
 def scan(commands: list[Command], jobs: int) -> list[Unit]:

@@ -44,6 +44,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   add_compile_options(-Wthread-safety)  # It checks the annotations of engine/support/mutex.h.
+  # Clang 19 warns about libstdc++ 12's own code in std::stable_sort. g++ reports our deprecated calls.
+  add_compile_options(-Wno-deprecated-declarations)
 endif()
 if(HOLDFAST_SANITIZE)
   add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-sanitize-recover=all)

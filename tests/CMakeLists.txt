@@ -3,15 +3,10 @@
 # These have the label `unit`. The label `sources` marks checks that read sources and run nothing.
 
 # Optimizing a test takes longer than the time that it saves when the test runs. The exceptions are
-# programs that spend their time in their own code, and only without sanitizers.
+# targets that spend much time in their own code.
 if(NOT HOLDFAST_FUZZ)
   add_compile_options($<$<NOT:$<BOOL:$<TARGET_PROPERTY:HOLDFAST_OPTIMIZED>>>:-O0>)
 endif()
-function(keep_optimized target)
-  if(NOT HOLDFAST_SANITIZE)
-    set_target_properties(${target} PROPERTIES HOLDFAST_OPTIMIZED ON)
-  endif()
-endfunction()
 if(HOLDFAST_SANITIZE AND NOT HOLDFAST_FUZZ)
   # UBSan's checks in the tests' own code would take another two thirds of the time to compile it.
   add_compile_options(-fno-sanitize=undefined)
@@ -32,7 +27,7 @@ endif()
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
 list(FILTER SIM_SOURCES EXCLUDE REGEX "_test\\.cc$")
 add_library(holdfast_sim STATIC ${SIM_SOURCES})
-keep_optimized(holdfast_sim)
+set_target_properties(holdfast_sim PROPERTIES HOLDFAST_OPTIMIZED ON)
 target_include_directories(holdfast_sim PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(holdfast_sim PUBLIC holdfast PRIVATE fmt::fmt)
 
@@ -94,6 +89,12 @@ set(LIBRARIES_engine engine_fixtures holdfast_net holdfast_asio)
 set(LIBRARIES_monitor holdfast_monitor)
 set(LIBRARIES_server engine_fixtures holdfast_net holdfast_process OpenSSL::SSL)
 
+# The linker keeps the first copy of each inline function. These objects come first in a test program,
+# so that neither the product nor the tests' loops run the unoptimized copies of the tests.
+add_library(optimized_templates OBJECT optimized_templates.cc)
+set_target_properties(optimized_templates PROPERTIES HOLDFAST_OPTIMIZED ON)
+set(OPTIMIZED_OBJECTS $<TARGET_OBJECTS:holdfast_objects> $<TARGET_OBJECTS:optimized_templates>)
+
 set(SEPARATE_FOLDERS acl commands config embed pubsub replication script)
 list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
@@ -125,7 +126,7 @@ foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
     continue()
   endif()
   cmake_path(GET folder FILENAME name)
-  add_executable(${name}_test ${sources})
+  add_executable(${name}_test ${OPTIMIZED_OBJECTS} ${sources})
   holdfast_join(${name}_test)
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name}_test PRIVATE holdfast holdfast_sim ${LIBRARIES_${name}} fmt::fmt
@@ -141,8 +142,8 @@ endforeach()
 list(JOIN sources_of_programs "\n" sources_of_programs)
 file(CONFIGURE OUTPUT unit_test_sources.txt CONTENT "${sources_of_programs}\n" @ONLY)
 
-if(TARGET model_test)
-  keep_optimized(model_test)
+if(NOT HOLDFAST_SANITIZE AND TARGET model_test)
+  set_target_properties(model_test PROPERTIES HOLDFAST_OPTIMIZED ON)
 endif()
 target_sources(cluster_test PRIVATE unit/engine/commands/command_fixture.cc)
 target_sources(embed_test PRIVATE unit/engine/thread_limit.cc)

@@ -2,7 +2,7 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/simulation/*.cc)
 add_executable(cluster_simulation ${sources})
 holdfast_join(cluster_simulation)
-keep_optimized(cluster_simulation)
+set_target_properties(cluster_simulation PROPERTIES HOLDFAST_OPTIMIZED ON)
 target_link_libraries(cluster_simulation PRIVATE holdfast_cluster holdfast_asio holdfast_sim fmt::fmt)
 # With sanitizers, it is built only if it is asked for by name.
 if(HOLDFAST_SANITIZE OR NOT HOLDFAST_CLUSTER)

@@ -144,30 +144,32 @@ void XGroupDestroy(CommandContext& ctx) {
 }
 
 void XGroupCreateConsumer(CommandContext& ctx) {
-  constexpr size_t kConsumer = 4;
+  constexpr size_t kConsumerAfterSubcommand = 4;
   Entry* entry = ExistingStream(ctx);
   if (entry == nullptr) return;
   auto group = ExistingGroup(ctx, entry);
   if (!group) return;
-  if (memtable::FindConsumer(CollectionView(entry), group->number, ctx.args[kConsumer]))
+  if (memtable::FindConsumer(CollectionView(entry), group->number,
+                             ctx.args[kConsumerAfterSubcommand]))
     return ctx.reply.Integer(0);
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
-  memtable::AddConsumer(change.Edit(), *group, ctx.args[kConsumer], ctx.now_ms);
+  memtable::AddConsumer(change.Edit(), *group, ctx.args[kConsumerAfterSubcommand], ctx.now_ms);
   ctx.Notify(EventClass::kStream, "xgroup-createconsumer", ctx.keys[0]);
   memtable::PutGroup(change.Edit(), *group);
   ctx.reply.Integer(1);
 }
 
 void XGroupDelConsumer(CommandContext& ctx) {
-  constexpr size_t kConsumer = 4;
+  constexpr size_t kConsumerAfterSubcommand = 4;
   Entry* entry = ExistingStream(ctx);
   if (entry == nullptr) return;
   auto group = ExistingGroup(ctx, entry);
   if (!group) return;
-  auto consumer = memtable::FindConsumer(CollectionView(entry), group->number, ctx.args[kConsumer]);
+  auto consumer = memtable::FindConsumer(CollectionView(entry), group->number,
+                                         ctx.args[kConsumerAfterSubcommand]);
   if (!consumer) return ctx.reply.Integer(0);
-  consumer->name = ctx.args[kConsumer];
+  consumer->name = ctx.args[kConsumerAfterSubcommand];
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
   memtable::EraseConsumer(change.Edit(), *group, *consumer);

@@ -17,16 +17,13 @@ import subprocess
 import sys
 import tempfile
 
+from cases import Failed
 from resp import encode
 from server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, built
 
 FILE_ID = 0x0123456789abcdef
 REDIS_FLAGS = ["--appendonly", "yes", "--save", "", "--aof-load-truncated", "no",
                "--aof-use-rdb-preamble", "no", "--auto-aof-rewrite-percentage", "0"]
-
-
-class Failed(Exception):
-    """A case did not hold."""
 
 
 def crc_table():
@@ -129,7 +126,7 @@ def check(*args):
     return run.returncode, (run.stdout + run.stderr).decode()
 
 
-def expect(what, wanted, found):
+def expect_value(what, wanted, found):
     if wanted != found:
         raise Failed("%s: expected %.500r, found %.500r" % (what, wanted, found))
 
@@ -147,15 +144,15 @@ def zeros_at_the_end():
     text, _, states = framed_log(60)
     with Folder() as folder:
         write_log(folder, {"appendonly.aof.1.incr.aof": text + bytes(70000)})
-        expect("zeros are sound", 0, check(folder)[0])
+        expect_value("zeros are sound", 0, check(folder)[0])
         try:
             redis_data(folder)
             raise Failed("redis-server loads a zero-filled tail after all: say so in the docs")
         except ServerFailed:
             pass
         code, output = check("--fix", "--yes", folder)
-        expect("fix " + output, 0, code)
-        expect("data", states[-1], redis_data(folder))
+        expect_value("fix " + output, 0, code)
+        expect_value("data", states[-1], redis_data(folder))
 
 
 def cut_anywhere(rounds, seed):
@@ -168,11 +165,11 @@ def cut_anywhere(rounds, seed):
             tail = bytes(chance.choice([0, 0, 100, 5000]))
             write_log(folder, {"appendonly.aof.1.incr.aof": text[:size] + tail})
             torn = size not in ends
-            expect("torn at %d" % size, 1 if torn else 0, check(folder)[0])
+            expect_value("torn at %d" % size, 1 if torn else 0, check(folder)[0])
             code, output = check("--fix", "--yes", folder)
-            expect("fix " + output, 0, code)
-            expect("after the fix", 0, check(folder)[0])
-            expect("data cut at %d" % size, states[whole], redis_data(folder))
+            expect_value("fix " + output, 0, code)
+            expect_value("after the fix", 0, check(folder)[0])
+            expect_value("data cut at %d" % size, states[whole], redis_data(folder))
 
 
 def damaged():
@@ -182,17 +179,17 @@ def damaged():
     with Folder() as folder:
         write_log(folder, {"appendonly.aof.1.incr.aof": bytes(changed)})
         code, output = check(folder)
-        expect("exit code", 1, code)
+        expect_value("exit code", 1, code)
         if "damage in" not in output or "offset %d" % ends[30] not in output:
             raise Failed("the damage is not named: " + output)
         code, output = check("--fix", folder)  # nobody says yes
-        expect("unconfirmed", 1, code)
+        expect_value("unconfirmed", 1, code)
         code, output = check("--fix", "--yes", folder)
-        expect("fix " + output, 0, code)
-        expect("data", states[30], redis_data(folder))
+        expect_value("fix " + output, 0, code)
+        expect_value("data", states[30], redis_data(folder))
         saved = [name for name in os.listdir(os.path.join(folder, "appendonlydir"))
                  if ".cut-" in name]
-        expect("side files", 1, len(saved))
+        expect_value("side files", 1, len(saved))
 
 
 def unlisted_file():
@@ -205,8 +202,8 @@ def unlisted_file():
     with Folder() as folder:
         write_log(folder, {"appendonly.aof.1.incr.aof": first, "appendonly.aof.2.incr.aof": second})
         code, output = check("--fix", "--yes", folder)
-        expect("fix " + output, 0, code)
-        expect("data", wanted, redis_data(folder))
+        expect_value("fix " + output, 0, code)
+        expect_value("data", wanted, redis_data(folder))
 
 
 def exported():
@@ -214,8 +211,8 @@ def exported():
     with Folder() as folder, Folder() as target:
         write_log(folder, {"appendonly.aof.1.incr.aof": text + bytes(100)})
         code, output = check("--export", os.path.join(target, "appendonly.aof"), folder)
-        expect("export " + output, 0, code)
-        expect("data", states[-1], redis_data(target))  # as the single file of old
+        expect_value("export " + output, 0, code)
+        expect_value("data", states[-1], redis_data(target))  # as the single file of old
 
 
 def redis_own_log():
@@ -238,7 +235,7 @@ def redis_own_log():
                 client.must("EXEC")
         directory = os.path.join(folder, "appendonlydir")
         code, output = check("--stats", folder)
-        expect("sound " + output, 0, code)
+        expect_value("sound " + output, 0, code)
         newest = sorted(name for name in os.listdir(directory) if ".incr." in name)[-1]
         path = os.path.join(directory, newest)
         with open(path, "rb") as log:
@@ -249,12 +246,12 @@ def redis_own_log():
         for size in range(start + 1, len(text), 7):
             with open(path, "wb") as log:
                 log.write(text[:size])
-            expect("cut", 1, check(folder)[0])
+            expect_value("cut", 1, check(folder)[0])
             code, output = check("--fix", "--yes", folder)
-            expect("fix " + output, 0, code)
+            expect_value("fix " + output, 0, code)
             with open(path, "rb") as log:
-                expect("bytes", text[:start], log.read())
-        expect("data", wanted, redis_data(folder))
+                expect_value("bytes", text[:start], log.read())
+        expect_value("data", wanted, redis_data(folder))
 
 
 def rdb_base():
@@ -274,15 +271,15 @@ def rdb_base():
                 client.must("SAVE")
                 client.must("SET", "after", "1")
         data = redis_data(folder, ["--aof-use-rdb-preamble", "yes"])
-        expect("keys", 61, len(data))
+        expect_value("keys", 61, len(data))
         for source, wanted in ((folder, data), (os.path.join(folder, "dump.rdb"),
                                                 {key: data[key] for key in data
                                                  if key[1] != "after"})):
-            expect("sound", 0, check(source)[0])
+            expect_value("sound", 0, check(source)[0])
             single = os.path.join(target, "appendonly.aof")
             code, output = check("--export", single, source)
-            expect("export " + output, 0, code)
-            expect("data", wanted, redis_data(target))
+            expect_value("export " + output, 0, code)
+            expect_value("data", wanted, redis_data(target))
             shutil.rmtree(os.path.join(target, "appendonlydir"))  # Redis moved it there
         directory = os.path.join(folder, "appendonlydir")
         base, = (name for name in os.listdir(directory) if name.endswith(".base.rdb"))
@@ -293,10 +290,10 @@ def rdb_base():
             file.seek(-1, os.SEEK_CUR)
             file.write(bytes([byte[0] ^ 1]))
         code, output = check(folder)
-        expect("exit code", 1, code)
+        expect_value("exit code", 1, code)
         if "damage in %s at offset" % path not in output:
             raise Failed("the damage is not named: " + output)
-        expect("nothing can be cut off it", 2, check("--fix", "--yes", folder)[0])
+        expect_value("nothing can be cut off it", 2, check("--fix", "--yes", folder)[0])
 
 
 HASH_KEY = bytes(range(16))
@@ -311,7 +308,7 @@ def make_checkpoint(path, checkpoint_id, cut_frame, cut_ms, data):
                                         "-" if expiry is None else expiry))
     run = subprocess.run([built("tests", "checkpoint_maker"), path], input="".join(lines).encode(),
                          capture_output=True, check=False)
-    expect("checkpoint_maker " + run.stderr.decode(), 0, run.returncode)
+    expect_value("checkpoint_maker " + run.stderr.decode(), 0, run.returncode)
 
 
 def manifest_of(lines):
@@ -375,7 +372,7 @@ def redis_data_of_export(source, wanted):
     """What redis-server loads of `aof-check --export`, with expiry times."""
     with Folder() as target:
         code, output = check("--export", os.path.join(target, "appendonly.aof"), source)
-        expect("export " + output, 0, code)
+        expect_value("export " + output, 0, code)
         with ServerProcess(REDIS_SERVER, REDIS_FLAGS, folder=target) as server:
             with server.connect(timeout_s=60) as client:
                 found = {}
@@ -385,30 +382,30 @@ def redis_data_of_export(source, wanted):
                         expiry = client.must("PEXPIRETIME", key)
                         found[database, key.decode()] = (client.must("GET", key).decode(),
                                                          None if expiry == -1 else expiry)
-    expect("keys", sorted(wanted), sorted(found))
+    expect_value("keys", sorted(wanted), sorted(found))
     for key, value in wanted.items():
-        expect("value of %r" % (key,), value, found[key])
+        expect_value("value of %r" % (key,), value, found[key])
 
 
 def checkpoints_exported():
     with Folder() as folder:
         log = CheckpointLog(folder, random.Random(5))
-        expect("sound", 0, check(folder)[0])
+        expect_value("sound", 0, check(folder)[0])
         redis_data_of_export(folder, log.states[30])
         redis_data_of_export(log.checkpoint(3), log.states[20])
         redis_data_of_export(log.checkpoint(2), log.states[10])
         code, output = check("--stats", "--json", folder)
-        expect("stats " + output, 0, code)
+        expect_value("stats " + output, 0, code)
         stats = json.loads(output)
         cold = [value for value, _ in log.states[20].values()]
-        expect("types", {"string": {
+        expect_value("types", {"string": {
             "keys": len(cold), "value_bytes": sum(map(len, cold)),
             "key_bytes": sum(len(key) for _, key in log.states[20]),
             "expiring": sum(expiry is not None for _, expiry in log.states[20].values())}},
             stats["types"])
-        expect("biggest", [["huge", 3000004], ["huge too", 210008]],
-               [[key["key"], key["bytes"]] for key in stats["biggest"][:2]])
-        expect("checkpoints", [10, 20], [one["cut_frame"] for one in stats["checkpoints"]])
+        expect_value("biggest", [["huge", 3000004], ["huge too", 210008]],
+                     [[key["key"], key["bytes"]] for key in stats["biggest"][:2]])
+        expect_value("checkpoints", [10, 20], [one["cut_frame"] for one in stats["checkpoints"]])
 
 
 def checkpoints_gone_back_to():
@@ -417,8 +414,8 @@ def checkpoints_gone_back_to():
             log = CheckpointLog(folder, random.Random(6))
             seconds = str(log.time_ms(number) // 1000)
             code, output = check("--truncate-to-timestamp", seconds, "--yes", folder)
-            expect("truncate to %d: %s" % (number, output), 0, code)
-            expect("sound afterwards", 0, check(folder)[0])
+            expect_value("truncate to %d: %s" % (number, output), 0, code)
+            expect_value("sound afterwards", 0, check(folder)[0])
             redis_data_of_export(folder, log.states[number])
     with Folder() as folder:
         log = CheckpointLog(folder, random.Random(7))
@@ -445,8 +442,8 @@ def damaged_checkpoints():
         if "nothing is lost: --fix goes back to" not in output:
             raise Failed("what --fix does is not said: %s" % output)
         code, output = check("--fix", "--yes", folder)
-        expect("fix " + output, 0, code)
-        expect("sound afterwards", 0, check(folder)[0])
+        expect_value("fix " + output, 0, code)
+        expect_value("sound afterwards", 0, check(folder)[0])
         redis_data_of_export(folder, log.states[30])
 
 
@@ -466,7 +463,7 @@ def redis_refuses_checkpoints():
             lines = [line for line in file if b"type c" not in line]
         with open(manifest, "wb") as file:
             file.write(b"".join(lines))
-        expect("without it", True, bool(redis_data(folder)))
+        expect_value("without it", True, bool(redis_data(folder)))
 
 
 def main():
@@ -478,7 +475,7 @@ def main():
         sys.exit("aof-check is not built (or set $AOF_CHECK)")
     if not built("tests", "checkpoint_maker"):
         sys.exit("tests/checkpoint_maker is not built")
-    expect("crc32c", 0xe3069283, crc32c(b"123456789"))
+    expect_value("crc32c", 0xe3069283, crc32c(b"123456789"))
     for case in (zeros_at_the_end, damaged, unlisted_file, exported, redis_own_log, rdb_base,
                  checkpoints_exported, checkpoints_gone_back_to, damaged_checkpoints,
                  redis_refuses_checkpoints,

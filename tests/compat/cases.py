@@ -21,6 +21,10 @@ PROBLEMS = (Failed, ServerFailed, ConnectionLost, OSError, AssertionError,
 
 
 def expect(what, holds):
+    """Raises Failed with the message `what` unless `holds` is true."""
+    if not isinstance(what, str):  # With swapped arguments, the check would always pass.
+        raise TypeError("expect takes a message and then a condition, but the message is %.80r"
+                        % (what,))
     if not holds:
         raise Failed(what)
 

@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 from altering_proxy import AlteringProxy
-from cases import select_names
+from cases import expect, select_names
 from resp import Client, encode
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
                             server_under_test)
@@ -96,11 +96,6 @@ def command(*words, data=None, timeout_s=60, bounded=False):
         if bounded:
             return expired.stdout or b""
         raise AssertionError("%s %s: no end within %d s" % (words[0], words[1:], timeout_s))
-
-
-def expect(what, condition):
-    if not condition:
-        raise AssertionError(what)
 
 
 def cli_session(port):

@@ -18,6 +18,7 @@ import sys
 import tempfile
 import time
 
+from cases import Failed
 from info_names_test import OURS_ALONE
 from resp import Client, ConnectionLost, encode
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
@@ -53,10 +54,6 @@ CONVERSATIONS = [
     [["WATCH", "in no log"], ["MULTI"], ["ECHO", "x"], ["CONFIG", "GET", "hz"], ["EXEC"]],
     [["DISCARD"], ["EXEC"]],
 ]
-
-
-class Failed(Exception):
-    """What was expected does not hold."""
 
 
 class TooSoon(Failed):

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import time
 
+from cases import Failed
 from reply_rules import stream_facts
 from resp import ConnectionLost, parse
 from seeds import default_seed
@@ -19,12 +20,6 @@ from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_serve
                             aof_check, logged, server_under_test)
 
 DATABASES = 16
-
-
-class Failed(Exception):
-    """A case did not hold."""
-
-
 KEY = object()
 READ = {"string": ("GET", KEY), "list": ("LRANGE", KEY, 0, -1), "hash": ("HGETALL", KEY),
         "set": ("SMEMBERS", KEY), "zset": ("ZRANGE", KEY, 0, -1, "WITHSCORES"),

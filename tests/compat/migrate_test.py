@@ -83,7 +83,7 @@ def case_target_that_does_not_answer(binary, _folder):
         port = silent.getsockname()[1]
         client.must("SET", "k", "v")
         reply = client.command("MIGRATE", "127.0.0.1", port, "k", 0, 100)
-        expect(reply, reply == "IOERR error or timeout reading to target instance")
+        expect(repr(reply), reply == "IOERR error or timeout reading to target instance")
         expect("the key stays", client.must("GET", "k") == b"v")
         client.send(encode("MIGRATE", "127.0.0.1", port, "k", 0, 10**9))
         eventually("it waits", lambda: info(source, "clients")["blocked_clients"] == "1")

@@ -62,7 +62,7 @@ def contents(server):
 def expect_contents(what, expected, server):
     try:
         log_cases.compare(what, expected, contents(server))
-    except log_cases.Failed as failed:
+    except Failed as failed:
         raise Failed("seed %d: %s" % (SEED, failed)) from failed
 
 

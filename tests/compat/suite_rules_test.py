@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""A suite must not pass after a mistyped selection, without a program it needs, or with a skip."""
+"""A suite must not pass after a mistyped selection, without a program it needs, with a skip, or
+because the arguments of a check are swapped."""
 
+import ast
 import os
 import re
 import shutil
@@ -10,12 +12,54 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from cases import Failed, expect
 from server_process import REPOSITORY, SKIPPED
 
 TESTS = Path(REPOSITORY, "tests")
 SELECTIONS = re.compile(r'add_argument\(\s*"(--(?:only|families|policies|skip|volume|language))"')
 SHARED_MAIN = re.compile(r"\b(?:run_main|run_suite|parse_suite_options)\(")
 CTEST_SKIP = "3/9 Test #12: compat/streams ...................***Skipped   0.05 sec\n"
+
+
+def is_text(node):
+    """Whether the expression is evidently a string."""
+    if isinstance(node, ast.BinOp):
+        return is_text(node.left) or (isinstance(node.op, ast.Add) and is_text(node.right))
+    return isinstance(node, ast.JoinedStr) or (isinstance(node, ast.Constant)
+                                               and isinstance(node.value, str))
+
+
+def swapped_calls(source):
+    """The lines on which `expect` gets a condition first or a message last."""
+    return [node.lineno for node in ast.walk(ast.parse(source))
+            if isinstance(node, ast.Call) and getattr(node.func, "id", "") == "expect"
+            and (isinstance(node.args[0], (ast.Compare, ast.UnaryOp)) or is_text(node.args[-1]))]
+
+
+class Expect(unittest.TestCase):
+    def test_a_false_condition_fails_with_the_message(self):
+        expect("it holds", [0])
+        with self.assertRaisesRegex(Failed, "^it holds$"):
+            expect("it holds", [])
+
+    def test_a_message_that_is_not_a_string_is_rejected(self):
+        for condition in (True, False, None, 0, b"reply", []):
+            with self.subTest(condition=condition), self.assertRaises(TypeError):
+                expect(condition, "the message")
+
+    def test_the_scan_finds_swapped_calls(self):
+        source = ('expect("a %d" % n, a == b)\nexpect(reply, "x" in reply)\n'
+                  'expect(a == b, what)\nexpect(line, "no %s" % what)\nexpect(line, f"{what}")\n')
+        self.assertEqual(swapped_calls(source), [3, 4, 5])
+
+    def test_no_suite_has_a_swapped_call(self):
+        """The check at run time misses calls that rarely run, and conditions that are strings."""
+        for folder in ("compat", "crash", "cluster"):
+            for path in sorted(set((TESTS / folder).rglob("*.py")) - {Path(__file__).resolve()}):
+                source = path.read_text(encoding="utf-8")
+                if "expect(" in source:
+                    with self.subTest(path=path):
+                        self.assertEqual(swapped_calls(source), [])
 
 
 class SuiteRules(unittest.TestCase):

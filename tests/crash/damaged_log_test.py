@@ -20,21 +20,13 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import Failed, expect  # noqa: E402
 from seeds import default_seed  # noqa: E402
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
                             add_server_argument, aof_check, dropping, logged,
                             server_under_test)
 
 VALUES = [b"value of key %d" % number for number in range(6)]
-
-
-class Failed(Exception):
-    """What should hold does not."""
-
-
-def expect(condition, what):
-    if not condition:
-        raise Failed(what)
 
 
 def flags_of(binary, policy):
@@ -68,7 +60,7 @@ def written(binary, policy, stop):
         for number, value in enumerate(VALUES):
             client.must("SET", "key:%d" % number, value)
     status = stop(server)
-    expect(stop is ServerProcess.kill or status == 0, "SIGTERM gives exit status %s" % status)
+    expect("SIGTERM gives exit status %s" % status, stop is ServerProcess.kill or status == 0)
     return server.folder
 
 
@@ -125,19 +117,19 @@ def every_byte_to_the_checker(text, closing):
             code, output = check(folder)
             kind = "damage in" if at < closing else "torn end of"
             wanted = "%s %s at offset %d" % (kind, path, frame_of(text, at))
-            expect(code == 1 and wanted in output, "byte %d: exit %d, %r, not %r"
-                   % (at, code, output, wanted))
+            expect("byte %d: exit %d, %r, not %r" % (at, code, output, wanted),
+                   code == 1 and wanted in output)
 
 
 def refused(binary, policy, folder, text, at):
     changed = flipped(text, at, 0x10)
     with Start(binary, policy, folder, changed) as start:
-        expect(start.values is None, "byte %d: it starts, with %r" % (at, start.values))
-        expect(start.status not in (0, None) and start.status > 0,
-               "byte %d: exit status %s" % (at, start.status))
+        expect("byte %d: it starts, with %r" % (at, start.values), start.values is None)
+        expect("byte %d: exit status %s" % (at, start.status),
+               start.status not in (0, None) and start.status > 0)
         place = "%s at offset %d" % (start.log, frame_of(text, at))
-        expect(place in start.output, "byte %d: %r is not named: %s" % (at, place, start.output))
-        expect(start.text == changed and not start.side_files(), "byte %d: files changed" % at)
+        expect("byte %d: %r is not named: %s" % (at, place, start.output), place in start.output)
+        expect("byte %d: files changed" % at, start.text == changed and not start.side_files())
 
 
 def clean_stop(binary, policy, rounds, rng):
@@ -146,19 +138,19 @@ def clean_stop(binary, policy, rounds, rng):
         text = read(newest_log(folder))
         closing = text.rfind(b"#HF:i=")
         last_value = text.rfind(VALUES[-1])
-        expect(closing > last_value, "no closing frame: %r" % text[-200:])
+        expect("no closing frame: %r" % text[-200:], closing > last_value)
         refused(binary, policy, folder, text, last_value + 3)
         for _ in range(rounds):
             refused(binary, policy, folder, text, rng.randrange(40, closing))
         for at in {closing, len(text) - 1, rng.randrange(closing, len(text))}:
             with Start(binary, policy, folder, flipped(text, at, 0x04)) as start:
-                expect(start.values == VALUES, "closing frame, byte %d: %r" % (at, start.values))
-                expect(len(start.side_files()) == 1 and start.side_files()[0] in start.output,
-                       "closing frame, byte %d: not reported: %s" % (at, start.output))
+                expect("closing frame, byte %d: %r" % (at, start.values), start.values == VALUES)
+                expect("closing frame, byte %d: not reported: %s" % (at, start.output),
+                       len(start.side_files()) == 1 and start.side_files()[0] in start.output)
         for _ in range(3):  # as it was: all is there, and an idle start and stop adds nothing
             with Start(binary, policy, folder, text) as start:
-                expect(start.values == VALUES and start.status == 0, "%r" % start.values)
-                expect(start.text == text, "an idle restart changed the log")
+                expect("%r" % start.values, start.values == VALUES and start.status == 0)
+                expect("an idle restart changed the log", start.text == text)
         every_byte_to_the_checker(text, closing)
         return "%d bytes" % (closing - 40)
     finally:
@@ -171,10 +163,10 @@ def kill(binary, policy):
         text = read(newest_log(folder))
         at = text.rfind(VALUES[-1]) + 3
         with Start(binary, policy, folder, flipped(text, at, 0x10)) as start:
-            expect(start.values == VALUES[:-1] + [None], "after kill -9: %r" % start.values)
-            expect("torn end of %s at offset %d" % (start.log, frame_of(text, at)) in start.output,
-                   "after kill -9: not reported: %s" % start.output)
-            expect(len(start.side_files()) == 1, "after kill -9: no side file")
+            expect("after kill -9: %r" % start.values, start.values == VALUES[:-1] + [None])
+            expect("after kill -9: not reported: %s" % start.output,
+                   "torn end of %s at offset %d" % (start.log, frame_of(text, at)) in start.output)
+            expect("after kill -9: no side file", len(start.side_files()) == 1)
         if policy == "always":  # a later frame says that it was synced
             refused(binary, policy, folder, text, text.find(VALUES[0]) + 3)
     finally:

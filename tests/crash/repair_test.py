@@ -17,18 +17,14 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from log_cases import Failed, listing, rewrite  # noqa: E402
+from cases import Failed, expect  # noqa: E402
+from log_cases import listing, rewrite  # noqa: E402
 from server_process import (ServerFailed, ServerProcess, add_server_argument,  # noqa: E402
                             aof_check, logged, server_under_test)
 
 WRITES = 30
 WRITES_PER_SNAPSHOT = 10
 DAMAGED_WRITE = 25
-
-
-def expect(condition, what):
-    if not condition:
-        raise Failed(what)
 
 
 def item(number):
@@ -87,17 +83,17 @@ def repair(binary, flags, folder, left):
     before = listing(folder)
     said = refusal(binary, flags, folder)
     advice = re.search(r"'aof-check --fix ([^']+)'", said)
-    expect(advice, "no repair is advised: " + said)
-    expect(check(advice[1]).returncode == 1, "aof-check does not report the damage")
-    expect(listing(folder) == before, "the refusal or the check changed files")
+    expect("no repair is advised: " + said, advice)
+    expect("aof-check does not report the damage", check(advice[1]).returncode == 1)
+    expect("the refusal or the check changed files", listing(folder) == before)
     fixed = check("--fix", "--yes", advice[1])
-    expect(fixed.returncode == 0, "the repair fails: " + fixed.stdout + fixed.stderr)
+    expect("the repair fails: " + fixed.stdout + fixed.stderr, fixed.returncode == 0)
     wanted = [item(number) for number in range(left)]
     for _ in range(2):  # the second start shows that the repaired log takes new writes
         with ServerProcess(binary, flags, folder=folder) as server:
             with server.connect() as client:
                 found = client.must("LRANGE", "items", 0, -1)
-                expect(found == wanted, "after the repair: %r" % found)
+                expect("after the repair: %r" % found, found == wanted)
                 client.must("RPUSH", "items", "more")
                 wanted.append(b"more")
             server.kill()

@@ -10,7 +10,6 @@ acknowledged is lost, and exits with 0.
 By default, only the programs run whose packages `tests/libraries/run --quick` installs.
 """
 
-import argparse
 import collections
 import contextlib
 import os
@@ -27,10 +26,10 @@ sys.path.append(os.path.join(TESTS, "libraries"))
 
 import skips  # noqa: E402
 from bounded import end_group  # noqa: E402
-from cases import expect, run_cases, select_names  # noqa: E402
+from cases import expect, option, run_campaign, run_cases, select_names  # noqa: E402
 from catalogue import CASES  # noqa: E402
 from installing import NotInstalled, install  # noqa: E402
-from server_process import REPOSITORY, add_server_argument, server_under_test  # noqa: E402
+from server_process import REPOSITORY  # noqa: E402
 
 LIBRARIES = {case.name: case for case in CASES}
 INSTALL_TIMEOUT_S = 600
@@ -179,22 +178,17 @@ def install_programs(options):
     return commands
 
 
-def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--full", action="store_true", help="run all programs, and more failovers")
-    parser.add_argument("--failovers", type=int, help="per cluster (1, or 10 with --full)")
-    parser.add_argument("--only", nargs="+", help="run the programs whose names contain these")
-    parser.add_argument("--cache", default=os.path.join(REPOSITORY, "build", "libraries"),
-                        help="where libraries are installed (default: %(default)s)")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
+OPTIONS = [
+    option("--full", action="store_true", help="run all programs, and more failovers"),
+    option("--failovers", type=int, help="per cluster (1, or 10 with --full)"),
+    option("--only", nargs="+", help="run the programs whose names contain these"),
+    option("--cache", default=os.path.join(REPOSITORY, "build", "libraries"),
+           help="where libraries are installed (default: %(default)s)"),
+]
+
+
+def run(options):
     options.failovers = options.failovers or (10 if options.full else 1)
-    return options
-
-
-def main():
-    options = parse_options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The programs and nodes are ended.
     commands = install_programs(options)
     cluster_clients = {each: command for each, command in commands.items() if each.cluster_client}
@@ -206,11 +200,8 @@ def main():
         run_programs(options, cluster_clients, "moved", folder)
 
     cases = [case_followers_forward] + ([case_followers_redirect] if cluster_clients else [])
-    failures = run_cases(cases, lambda case, folder: case(folder)) if commands else []
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return skips.exit_status(bool(failures))
+    return run_cases(cases, lambda case, folder: case(folder)) if commands else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=OPTIONS))

@@ -10,7 +10,7 @@ import tempfile
 import threading
 
 from nodes import Cluster, fields, is_error, wait_for
-from cases import cases_in, expect, parse_suite_options, run_cases
+from cases import ONLY, cases_in, expect, run_campaign, run_cases
 from resp import encode, parse
 
 
@@ -258,8 +258,7 @@ def case_no_leader(cluster, _, follower):
         same(receive(client), 1)
 
 
-def main():
-    options = parse_suite_options(__doc__)
+def run_on_one_cluster(options):
     flags = ["--cluster-leader-wait-ms", "60000"]
     with tempfile.TemporaryDirectory(prefix="holdfast-forward-") as folder, \
             Cluster(options.server, folder, flags=flags) as cluster:
@@ -270,10 +269,8 @@ def main():
         failures = run_cases(cases_in(globals()), run, options.only)
         if failures:
             cluster.show_logs()
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return 1 if failures else 0
+    return failures
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_on_one_cluster, options=[ONLY]))

@@ -7,7 +7,6 @@ the same digest, and Porcupine must find the history of the registers linearizab
 The seed fixes the choice of faults, but not the timing of the processes.
 """
 
-import argparse
 import contextlib
 import os
 import random
@@ -19,11 +18,10 @@ import time
 
 from nodes import PATIENCE_S, Cluster, wait_for
 import skips
-from cases import PROBLEMS, expect
+from cases import PROBLEMS, expect, option, run_campaign
 from namespaces import Namespaces, private_network
 from nemesis import Machines, Nemesis
 from registers import Registers, build_checker
-from server_process import add_server_argument, server_under_test
 from workload import DONE, Appends, Caller, Workers
 
 CLIENTS = 10
@@ -132,45 +130,36 @@ def run(options, folder):
                  len(clients.registers.history), len(clients.registers.keys())))
 
 
-def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--minutes", type=float, default=1 / 3)
-    parser.add_argument("--seed", type=int,
-                        default=int(os.environ.get("HOLDFAST_SEED") or random.randrange(1 << 31)))
-    parser.add_argument("--rate", type=float, default=150, help="operations a second, in total")
-    parser.add_argument("--nodes", type=int, default=3, choices=(3, 4, 5), help="at the start")
-    parser.add_argument("--consistency", default="linearizable",
-                        choices=("linearizable", "lease", "stale"))
-    parser.add_argument("--namespaces", action="store_true",
-                        help="cut links between network namespaces instead of in proxies (as root)")
-    parser.add_argument("--volumes", action="store_true",
-                        help="give each node a tmpfs that is really filled (as root)")
-    parser.add_argument("--keep", action="store_true",
-                        help="keep the logs, the data and the history after a failure")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
-    return options
+OPTIONS = [
+    option("--minutes", type=float, default=1 / 3),
+    option("--rate", type=float, default=150, help="operations a second, in total"),
+    option("--nodes", type=int, default=3, choices=(3, 4, 5), help="at the start"),
+    option("--consistency", default="linearizable", choices=("linearizable", "lease", "stale")),
+    option("--namespaces", action="store_true",
+           help="cut links between network namespaces instead of in proxies (as root)"),
+    option("--volumes", action="store_true",
+           help="give each node a tmpfs that is really filled (as root)"),
+    option("--keep", action="store_true",
+           help="keep the logs, the data and the history after a failure"),
+]
 
 
-def main():
-    options = parse_options()
+def run_in_new_folder(options):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The nodes and namespaces are removed.
-    print("seed %d" % options.seed, flush=True)
     folder = os.path.realpath(tempfile.mkdtemp(prefix="holdfast-nemesis-"))
     failed = True
     try:
         run(options, folder)
         failed = False
+        return []
     except PROBLEMS as problem:
-        print("PROBLEM with seed %d: %s" % (options.seed, problem))
+        return [str(problem)]
     finally:
         if failed and options.keep:
             print("the files are in " + folder)
         else:
             shutil.rmtree(folder, ignore_errors=True)
-    return skips.exit_status(failed)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_in_new_folder, options=OPTIONS, seed=True))

@@ -6,7 +6,6 @@ default, and then makes no claim about time. `--full` runs them at full length, 
 than an hour, and also checks the failover time and that heavy work causes no election.
 """
 
-import argparse
 import signal
 import sys
 import tempfile
@@ -20,9 +19,7 @@ import peer_port_cases
 import primary_cases
 import recovery_cases
 import safety_cases
-import skips
-from cases import cases_in, run_cases
-from server_process import add_server_argument, server_under_test
+from cases import ONLY, cases_in, option, run_campaign, run_cases
 from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
@@ -30,21 +27,16 @@ MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_po
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 
-def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="", help="run the cases whose names contain this")
-    parser.add_argument("--full", action="store_true", help="run the cases at full length")
-    parser.add_argument("--kills", type=int, help="for failover_time (2, or 100 with --full)")
-    parser.add_argument("--megabytes", type=int, help="for join_under_load (8, or 1024)")
-    parser.add_argument("--minutes", type=float, default=60, help="for situation 8 with --full")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
-    return options
+OPTIONS = [
+    ONLY,
+    option("--full", action="store_true", help="run the cases at full length"),
+    option("--kills", type=int, help="for failover_time (2, or 100 with --full)"),
+    option("--megabytes", type=int, help="for join_under_load (8, or 1024)"),
+    option("--minutes", type=float, default=60, help="for situation 8 with --full"),
+]
 
 
-def main():
-    options = parse_options()
+def run_on_stage(options):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The nodes and volumes are removed.
     with tempfile.TemporaryDirectory(prefix="holdfast-clusters-") as shared_folder:
         stage = Stage(options, shared_folder)
@@ -56,13 +48,10 @@ def main():
             finally:
                 print("%5.1f s  " % (time.monotonic() - start), end="")
         try:
-            failures = run_cases(CASES, run, options.only)
+            return run_cases(CASES, run, options.only)
         finally:
             stage.close()
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return skips.exit_status(bool(failures))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_on_stage, options=OPTIONS))

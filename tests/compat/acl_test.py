@@ -12,7 +12,7 @@ answer. At last a user with a right to few keys sends random commands: no other 
 changed.
 """
 
-import argparse
+import contextlib
 import random
 import re
 import sys
@@ -22,11 +22,10 @@ import time
 import family_grammars
 import newer_server
 import server_grammar
-import skips
+from cases import option, run_campaign
 from command_grammar import KEYS, Vocabulary, mutate
 from resp import ReplyError, parse
-from seeds import default_seed
-from server_process import REDIS_SERVER, ServerProcess, add_server_argument, server_under_test
+from server_process import REDIS_SERVER, ServerProcess
 
 FAMILIES = {**server_grammar.FAMILIES, **family_grammars.FAMILIES}
 CATEGORIES = [b"keyspace", b"read", b"write", b"set", b"sortedset", b"list", b"hash", b"string",
@@ -315,32 +314,32 @@ def stays_with_its_keys(server, commands, seed):
     return True
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--reference", default=newer_server.valkey_server(),
-                        help="a server of Redis 7.2 or later, for the texts of ACL LIST")
-    parser.add_argument("--rules", type=int, default=20000)
-    parser.add_argument("--checks", type=int, default=20000)
-    parser.add_argument("--seconds", type=float, default=2, help="of changes under load")
-    parser.add_argument("--seed", type=int, default=default_seed())
-    arguments = parser.parse_args()
+OPTIONS = [
+    option("--reference", default=newer_server.valkey_server(),
+           help="a server of Redis 7.2 or later, for the texts of ACL LIST"),
+    option("--rules", type=int, default=20000),
+    option("--checks", type=int, default=20000),
+    option("--seconds", type=float, default=2, help="of changes under load"),
+]
+
+
+def run(options):
     newer = None
-    if arguments.reference:
-        newer = ServerProcess(arguments.reference, ["--save", ""])
+    if options.reference:
+        newer = ServerProcess(options.reference, ["--save", ""])
     else:
         newer_server.skip_valkey()
-    with ServerProcess(REDIS_SERVER, ["--save", ""]) as reference, \
-            ServerProcess(server_under_test(arguments), SUBJECT_FLAGS) as subject:
+    with newer or contextlib.nullcontext(), \
+            ServerProcess(REDIS_SERVER, ["--save", ""]) as reference, \
+            ServerProcess(options.server, SUBJECT_FLAGS) as subject:
         campaign = Campaign(reference, subject, newer)
-        passed = campaign.run(arguments.seed, arguments.rules, arguments.checks)
-        passed = keeps_no_old_rights(subject, arguments.seconds) and passed
-        passed = stays_with_its_keys(subject, arguments.checks // 2, arguments.seed) and passed
-    if newer:
-        newer.stop()
-    print("seed %d: %s" % (arguments.seed, "passed" if passed else "FAILED"))
-    return skips.exit_status(not passed)
+        passed = {
+            "rules and checks": campaign.run(options.seed, options.rules, options.checks),
+            "revoked permissions": keeps_no_old_rights(subject, options.seconds),
+            "key permissions": stays_with_its_keys(subject, options.checks // 2, options.seed),
+        }
+    return ["the test of %s failed" % part for part in passed if not passed[part]]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=OPTIONS, seed=True))

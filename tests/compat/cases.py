@@ -1,4 +1,4 @@
-"""Cases of a test that each stand for themselves: what becomes of one stops no other."""
+"""What the suites share: checks, a runner for independent cases, and the main function."""
 
 import argparse
 import os
@@ -8,7 +8,9 @@ import sys
 import tempfile
 import time
 
+import skips
 from resp import ConnectionLost
+from seeds import default_seed
 from server_process import ServerFailed, add_server_argument, server_under_test
 
 
@@ -71,26 +73,64 @@ def cases_in(namespace):
     return [case for name, case in namespace.items() if name.startswith("case_")]
 
 
-def parse_suite_options(description):
-    """Reads --server and --only. In the result, `server` is the absolute path of the program."""
+def option(name, **settings):
+    """A command-line option of a suite. The arguments are those of argparse's add_argument."""
+    return name, settings
+
+
+ONLY = option("--only", default="", help="run the cases whose names contain this")
+
+
+def parse_options(description, options, seed, has_self_test):
     parser = argparse.ArgumentParser(description=description.split("\n\n", 1)[0])
     add_server_argument(parser)
-    parser.add_argument("--only", default="", help="run the cases whose names contain this")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
-    return options
+    for name, settings in options:
+        parser.add_argument(name, **settings)
+    if seed:
+        parser.add_argument("--seed", type=int, default=default_seed(),
+                            help="default: $HOLDFAST_SEED, or else a new seed")
+    if has_self_test:
+        parser.add_argument("--self-test", action="store_true",
+                            help="check that the suite finds a planted fault")
+    parser.set_defaults(self_test=False, usage_error=parser.error)
+    return parser.parse_args()
 
 
-def call_case(case, binary, folder):
-    case(binary, folder)
+def run_campaign(description, campaign, *, options=(), seed=False, self_test=None):
+    """The main function of a suite that is not a plain list of cases. It returns the exit status,
+    which is 77 if a part was skipped and nothing failed.
+
+    The command line has --server, the given `options`, --seed if `seed` is true, and --self-test
+    if there is a `self_test`. `campaign` gets the parsed options and returns a list of problems.
+    In the options, `server` is the absolute path of the program, and `usage_error(text)` rejects
+    the command line. With --self-test, `self_test` is called in the same way instead. Most
+    self-tests need only redis-server, so one that needs Holdfast calls `server_under_test`."""
+    parsed = parse_options(description, options, seed, self_test is not None)
+    if seed:
+        print("seed %d" % parsed.seed, flush=True)
+    if parsed.self_test:
+        problems, label = self_test(parsed), "SELF-TEST FAILED"
+    else:
+        parsed.server = server_under_test(parsed)
+        problems, label = campaign(parsed), "PROBLEM"
+    if not isinstance(problems, list):  # A forgotten `return` must not look like a success.
+        raise TypeError("a suite returns a list of problems, not %.80r" % (problems,))
+    for problem in problems:
+        print("%s%s: %s" % (label, " (seed %d)" % parsed.seed if seed else "", problem))
+    if parsed.self_test and not problems:
+        print("self-test passed")
+    return skips.exit_status(bool(problems))
 
 
-def run_suite(description, cases, run=call_case):
-    """The main function of a suite; returns its exit status. `run` gets each selected case, the
-    server program and an empty folder."""
-    options = parse_suite_options(description)
-    failures = run_cases(cases, lambda case, folder: run(case, options.server, folder),
-                         options.only)
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return 1 if failures else 0
+def call_case(case, options, folder):
+    case(options.server, folder)
+
+
+def run_suite(description, cases, run=call_case, *, options=(), seed=False, self_test=None):
+    """The main function of a suite of cases, which adds --only to what `run_campaign` offers.
+    `run` gets each selected case, the parsed options and an empty folder."""
+    def run_selected(parsed):
+        return run_cases(cases, lambda case, folder: run(case, parsed, folder), parsed.only)
+
+    return run_campaign(description, run_selected, options=[ONLY, *options], seed=seed,
+                        self_test=self_test)

@@ -8,22 +8,19 @@ transaction, what was heard must be the same, in the same order. Streams and has
 expire are compared with Valkey 9.1 (see newer_server.py); without it, that part is skipped.
 """
 
-import argparse
 import os
 import random
 import sys
 
 import family_grammars
 import newer_server
-import skips
+from cases import option, run_campaign
 from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time,
                              without_near_expiry)
 from families.hash import has_options_after_fields, lacks_fields_keyword
 from resp import Client, parse
-from seeds import default_seed
 from server_grammar import unsafe
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis, memory_only,
-                            server_under_test)
+from server_process import REDIS_SERVER, ServerProcess, is_redis, memory_only
 
 FLAGS = ["--notify-keyspace-events", "KEAmn", "--enable-debug-command", "yes",
          "--maxmemory-policy", "noeviction"]
@@ -162,26 +159,22 @@ def compare(reference_path, subject_path, table, arguments):
     return failures
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--reference", default=newer_server.valkey_server(),
-                        help="a valkey-server, 9.1 or later, for streams and fields that expire")
-    parser.add_argument("--commands", type=int, default=40000)
-    parser.add_argument("--seed", type=int, default=default_seed())
-    parser.add_argument("--section", type=int, default=None, help="run only this section")
-    parser.add_argument("--max-failures", type=int, default=10)
-    parser.add_argument("--spill-percent", type=int, default=2, metavar="N",
-                        help="before N percent of the commands every key moves to the cold tier")
-    arguments = parser.parse_args()
-    path = server_under_test(arguments)
-    failures = compare(REDIS_SERVER, path, OLDER, arguments)
-    if arguments.reference:
-        failures += compare(arguments.reference, path, NEWER, arguments)
+OPTIONS = [
+    option("--reference", default=newer_server.valkey_server(),
+           help="a valkey-server, 9.1 or later, for streams and fields that expire"),
+    option("--max-failures", type=int, default=10),
+    *newer_server.SECTION_OPTIONS,
+]
+
+
+def run(options):
+    failures = compare(REDIS_SERVER, options.server, OLDER, options)
+    if options.reference:
+        failures += compare(options.reference, options.server, NEWER, options)
     else:
         newer_server.skip_valkey()
-    return skips.exit_status(failures)
+    return ["%d mismatches" % failures] if failures else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=OPTIONS, seed=True))

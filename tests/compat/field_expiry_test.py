@@ -10,7 +10,6 @@ have the same fields when they are over. Each command also comes with every host
 place.
 """
 
-import argparse
 import random
 import sys
 import time
@@ -18,6 +17,7 @@ import time
 import argument_abuse
 import family_grammars
 import newer_server
+from cases import run_campaign
 from command_grammar import mutate
 from families.hash import has_options_after_fields, lacks_fields_keyword
 from reply_rules import acceptable
@@ -115,14 +115,11 @@ def hostile_arguments(servers):
     return None
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    newer_server.add_arguments(parser)
-    arguments = parser.parse_args()
-    rng = random.Random(arguments.seed)
+def run(options):
+    rng = random.Random(options.seed)
     checks = [hostile_arguments] + 5 * [lambda servers: short_times(servers, rng)]
-    return newer_server.compare(arguments, draw, same, checks)
+    return newer_server.compare(options, draw, same, checks)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=newer_server.OPTIONS, seed=True))

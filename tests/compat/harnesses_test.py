@@ -1,35 +1,64 @@
 #!/usr/bin/env python3
-"""The tests of the tests: each black-box harness must pass redis-server and report a planted fault."""
+"""The tests of the tests: runs every suite that has a --self-test, which must find a planted fault.
 
+  harnesses_test.py --list                  prints the names of these suites, one on each line
+  harnesses_test.py --only crash/kill9      runs the self-test of one suite
+"""
+
+import argparse
 import os
+import re
 import subprocess
 import sys
 import time
+from pathlib import Path
 
-from server_process import REPOSITORY
+TESTS = Path(__file__).resolve().parent.parent
+FOLDERS = ("compat", "crash", "cluster")
+# A suite defines the option itself, passes `self_test` to a main function of cases.py, or calls
+# log_cases.run_main. Any mention counts: a suite that is chosen by mistake fails and is noticed,
+# but one that is missed would not be.
+HAS_SELF_TEST = re.compile(r"--self-test\b|\bself_test\b|\brun_main\(")
+ABOUT_SELF_TESTS = {"compat/harnesses", "compat/suite_rules"}
 
-HARNESSES = ["compat/differential_test.py", "compat/clients_test.py",
-             "compat/log_loads_in_redis_test.py", "compat/rdb_import_test.py",
-             "compat/loading_test.py", "compat/service_test.py", "compat/eviction_test.py",
-             "compat/info_names_test.py", "crash/kill9_test.py", "crash/torn_group_test.py",
-             "crash/damaged_log_test.py", "crash/hostile_clients_test.py", "crash/many_clients_test.py",
-             "crash/waiting_clients_test.py", "crash/scripts_test.py",
-             "crash/serial_order_test.py"]
+
+def find_harnesses(tests=TESTS):
+    """The names of the suites that have a self-test, such as crash/kill9."""
+    names = ["%s/%s" % (folder, path.name.removesuffix("_test.py"))
+             for folder in FOLDERS for path in sorted((tests / folder).glob("*_test.py"))
+             if HAS_SELF_TEST.search(path.read_text(encoding="utf-8"))]
+    names = [name for name in names if name not in ABOUT_SELF_TESTS]
+    if not names:
+        sys.exit("no suite in %s has a self-test" % tests)
+    return names
+
+
+def passes(name, tests=TESTS):
+    started, cpu_s = time.monotonic(), sum(os.times()[2:4])
+    run = subprocess.run([sys.executable, "-B", tests / (name + "_test.py"), "--self-test"],
+                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                         errors="replace", check=False, timeout=300)
+    # A suite that ignores its command line also exits with 0, but it does not mention a self-test.
+    passed = run.returncode == 0 and "self-test" in run.stdout
+    print("%-28s %s, %.1f s, %.1f s of CPU"
+          % (name, "ok" if passed else "FAILED", time.monotonic() - started,
+             sum(os.times()[2:4]) - cpu_s), flush=True)
+    if not passed:
+        print("exit status %d; the end of its output:\n%s" % (run.returncode, run.stdout[-1500:]))
+    return passed
 
 
 def main():
-    failed = []
-    for harness in HARNESSES:
-        started = time.monotonic()
-        run = subprocess.run([sys.executable, "-B", os.path.join(REPOSITORY, "tests", harness),
-                              "--self-test"], capture_output=True, text=True, check=False,
-                             timeout=300)
-        print("%-36s %s, %.0f s" % (harness, "ok" if run.returncode == 0 else "FAILED",
-                                    time.monotonic() - started), flush=True)
-        if run.returncode:
-            failed.append(harness)
-            print((run.stdout + run.stderr)[-1500:])
-    return 1 if failed else 0
+    names = find_harnesses()
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--list", action="store_true", help="print the names and run nothing")
+    parser.add_argument("--only", choices=names, metavar="NAME", help="a name that --list prints")
+    options = parser.parse_args()
+    selected = [options.only] if options.only else names
+    if options.list:
+        print("\n".join(selected))
+        return 0
+    return 0 if all([passes(name) for name in selected]) else 1
 
 
 if __name__ == "__main__":

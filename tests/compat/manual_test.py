@@ -7,7 +7,6 @@ Each page gets a folder that looks like a clone after a build. Only ports and fo
 are exchanged for free ones. Exit code 1 if a command fails.
 """
 
-import argparse
 import os
 import re
 import shlex
@@ -18,8 +17,8 @@ import sys
 import tempfile
 import time
 
-from server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add_server_argument, aof_check,
-                            free_port, server_under_test)
+from cases import option, run_campaign
+from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, free_port
 
 # What takes minutes or changes the machine. tools/dev/bare-debian-test runs the first two.
 LEFT_OUT = ("tools/test", "tools/install-packages", "tools/build", "cmake --install")
@@ -157,19 +156,14 @@ def check_page(name, server):
     return True
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    add_server_argument(parser)
-    parser.add_argument("pages", nargs="*")
-    arguments = parser.parse_args()
-    server = server_under_test(arguments)
+def check_pages(options):
     docs = sorted(name for name in os.listdir(os.path.join(REPOSITORY, "docs"))
                   if name.endswith(".md"))
-    pages = arguments.pages or ["README.md"] + [f"docs/{name}" for name in docs]
+    pages = options.pages or ["README.md"] + [f"docs/{name}" for name in docs]
     if not any(map(runnable_commands, pages)):
-        sys.exit("there is no command to run in %s" % ", ".join(pages))
-    return 0 if all([check_page(name, server) for name in pages]) else 1
+        return ["there is no command to run in %s" % ", ".join(pages)]
+    return [f"an example in {name} fails" for name in pages if not check_page(name, options.server)]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, check_pages, options=[option("pages", nargs="*")]))

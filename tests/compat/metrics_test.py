@@ -411,7 +411,7 @@ def case_locked_store(binary, folder):
 def main():
     if not shutil.which("promtool"):
         sys.exit("promtool is missing; tools/install-packages tests installs it")
-    return skips.exit_status(run_suite(__doc__, cases_in(globals())))
+    return run_suite(__doc__, cases_in(globals()))
 
 
 if __name__ == "__main__":

@@ -18,7 +18,6 @@ import family_grammars
 import log_cases
 import newer_grammar
 import newer_server
-import skips
 from cases import Failed, cases_in, expect, run_suite
 from command_grammar import Vocabulary, mutate, sets_past_time, without_near_expiry
 from events_test import OLDER, Side
@@ -340,4 +339,4 @@ def case_missing_commands_are_documented(binary, _):
 
 
 if __name__ == "__main__":
-    sys.exit(skips.exit_status(run_suite(__doc__, cases_in(globals()))))
+    sys.exit(run_suite(__doc__, cases_in(globals())))

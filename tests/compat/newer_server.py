@@ -9,10 +9,9 @@ import os
 import random
 
 import skips
+from cases import option
 from command_grammar import Vocabulary
-from seeds import default_seed
-from server_process import (REPOSITORY, ServerProcess, add_server_argument, first_program,
-                            memory_only, server_under_test)
+from server_process import REPOSITORY, ServerProcess, first_program, memory_only
 
 SECTION = 400
 # The policy is Redis's default, and not ours.
@@ -49,15 +48,17 @@ def skip_valkey():
                          "give --reference or $HOLDFAST_VALKEY_SERVER")
 
 
-def add_arguments(parser):
-    add_server_argument(parser)
-    parser.add_argument("--reference", default=valkey_server(),
-                        help="the valkey-server to compare with, 9.1 or later")
-    parser.add_argument("--commands", type=int, default=40000)
-    parser.add_argument("--seed", type=int, default=default_seed())
-    parser.add_argument("--spill-percent", type=int, default=2, metavar="N",
-                        help="before N percent of the commands every key moves to the cold tier")
-    parser.add_argument("--section", type=int, default=None, help="run only this section")
+SECTION_OPTIONS = [
+    option("--commands", type=int, default=40000),
+    option("--spill-percent", type=int, default=2, metavar="N",
+           help="before N percent of the commands every key moves to the cold tier"),
+    option("--section", type=int, default=None, help="run only this section"),
+]
+OPTIONS = [
+    option("--reference", default=valkey_server(),
+           help="the valkey-server to compare with, 9.1 or later"),
+    *SECTION_OPTIONS,
+]
 
 
 def run_section(servers, arguments, section, draw, same):
@@ -78,11 +79,11 @@ def run_section(servers, arguments, section, draw, same):
 
 def compare(arguments, draw, same, checks=()):
     """Sections of commands that `draw` makes of a Vocabulary; then `checks`, which take the Servers
-    and say what differs. Returns the exit status."""
+    and say what differs. Returns a list of problems."""
     if not arguments.reference:
         skip_valkey()
-        return skips.exit_status()
-    path = server_under_test(arguments)
+        return []
+    path = arguments.server
     failures = 0
     with ServerProcess(arguments.reference, memory_only(None)) as reference, \
             ServerProcess(path, memory_only(path, SUBJECT_FLAGS)) as subject:
@@ -109,4 +110,4 @@ def compare(arguments, draw, same, checks=()):
                 break
     print("%d sections of %d commands, seed %d: %d mismatches"
           % (len(sections), SECTION, arguments.seed, failures))
-    return 1 if failures else 0
+    return ["%d mismatches" % failures] if failures else []

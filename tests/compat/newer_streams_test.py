@@ -13,7 +13,6 @@ import time
 from pathlib import Path
 
 import newer_server
-import skips
 from cases import cases_in, eventually, expect, run_suite
 from command_grammar import Vocabulary
 from events_test import Side, without
@@ -368,12 +367,12 @@ def case_plans_name_all_pages(binary, folder):
                    b"cold_page_faults:0\r" in client.must("INFO", "tiering"))
 
 
-def run(case, binary, folder):
+def run(case, options, folder):
     if getattr(case, "needs_redis8", False) and not newer_server.redis8_server():
         newer_server.skip_redis8()
     else:
-        case(binary, folder)
+        case(options.server, folder)
 
 
 if __name__ == "__main__":
-    sys.exit(skips.exit_status(run_suite(__doc__, cases_in(globals()), run)))
+    sys.exit(run_suite(__doc__, cases_in(globals()), run))

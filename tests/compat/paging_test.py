@@ -20,7 +20,6 @@ DEBUG APPLY gives the servers the same time and random numbers, but it reads pag
 A command that needs neither is therefore mostly sent as a client would send it.
 """
 
-import argparse
 import collections
 import contextlib
 import os
@@ -30,12 +29,11 @@ import sys
 import tempfile
 import time
 
-from cases import PROBLEMS, Failed, expect, select_names
+from cases import PROBLEMS, Failed, expect, option, run_campaign, select_names
 from paging_grammar import ELEMENT, END, KINDS, WHOLE
 from paging_scenarios import PAST_MS, TIMEOUT_S, Keys
 from resp import encode
-from seeds import default_seed
-from server_process import ServerProcess, add_server_argument, server_under_test
+from server_process import ServerProcess, server_under_test
 from stamped_commands_test import FIRST_STAMP_MS
 
 FLAGS = ["--enable-debug-command", "yes", "--appendonly", "yes", "--appendfsync", "no",
@@ -225,35 +223,40 @@ def run(peers, options, kinds):
     return None
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--steps", type=int, default=4000)
-    parser.add_argument("--keys", type=int, help="the number of keys of each kind, at least 2")
-    parser.add_argument("--no-limited", action="store_true", help="leave out the limited server")
-    parser.add_argument("--seed", type=int, default=default_seed())
-    parser.add_argument("--only", default="", help="use the kinds whose names contain this")
-    parser.add_argument("--report", action="store_true", help="print the figures of each command")
-    parser.add_argument("--self-test", action="store_true")
-    options = parser.parse_args()
-    kinds = select_names(list(KINDS), ["list" if options.self_test else options.only])
+OPTIONS = [
+    option("--steps", type=int, default=4000),
+    option("--keys", type=int, help="the number of keys of each kind, at least 2"),
+    option("--no-limited", action="store_true", help="leave out the limited server"),
+    option("--only", default="", help="use the kinds whose names contain this"),
+    option("--report", action="store_true", help="print the figures of each command"),
+]
+
+
+def server_names(options):
+    return [name for name in SERVERS if name != "limited" or not options.no_limited]
+
+
+def self_test(options):
+    with contextlib.ExitStack() as stack:
+        peers = start_peers(stack, server_under_test(options), server_names(options))
+        problem = run(peers, options, ["list"]) or ""
+    noticed = all(words in problem for words in ("before round 1", "DIGEST", "differs"))
+    return [] if noticed else ["a changed list element went unnoticed: %s" % problem]
+
+
+def compare(options):
+    kinds = select_names(list(KINDS), [options.only])
     started = time.monotonic()
     with contextlib.ExitStack() as stack:
-        names = [name for name in SERVERS if name != "limited" or not options.no_limited]
-        peers = start_peers(stack, server_under_test(options), names)
+        peers = start_peers(stack, options.server, server_names(options))
         problem = run(peers, options, kinds)
         cpu_s = time.process_time() + sum(peer.server.cpu_seconds() for peer in peers
                                           if peer.server.alive())
-    if options.self_test:
-        noticed = all(words in (problem or "") for words in ("before round 1", "DIGEST", "differs"))
-        print("self-test passed" if noticed else "SELF-TEST FAILED: %s" % problem)
-        return 0 if noticed else 1
     for peer in peers[1:]:
         report(peer, options.report)
-    print("seed %d, %.0f s, %.0f s of CPU: %s" % (options.seed, time.monotonic() - started, cpu_s,
-                                                  "PROBLEM\n" + problem if problem else "equal"))
-    return 1 if problem else 0
+    print("%.0f s, %.0f s of CPU" % (time.monotonic() - started, cpu_s))
+    return [problem] if problem else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, compare, options=OPTIONS, seed=True, self_test=self_test))

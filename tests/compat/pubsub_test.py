@@ -5,7 +5,6 @@ over all threads, a log that stands still, subscribers that do not read, and ver
     python3 tests/compat/pubsub_test.py [--server PATH] [--only CASE] [--steps N] [--seed N]
 """
 
-import argparse
 import os
 import random
 import re
@@ -14,11 +13,9 @@ import sys
 import threading
 import time
 
-from cases import eventually, expect, run_cases
+from cases import eventually, expect, option, run_suite
 from resp import ConnectionLost, encode, parse
-from seeds import default_seed
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
-                            server_under_test)
+from server_process import REDIS_SERVER, ServerProcess, is_redis
 from sockets_test import STALLED_SYNC
 
 CHANNELS = ["news", "news.art", "weather", "a b", ""]
@@ -280,18 +277,10 @@ CASES = [case_conversations, case_order, case_stalled_log, case_slow_subscriber,
          case_shared_memory, case_leaving]
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="", help="cases whose names contain this")
-    parser.add_argument("--steps", type=int, default=3000)
-    parser.add_argument("--seed", type=int, default=default_seed())
-    arguments = parser.parse_args()
-    binary = server_under_test(arguments)
-    failures = run_cases(CASES, lambda case, folder: case(binary, folder, arguments),
-                         arguments.only)
-    sys.exit(1 if failures else 0)
+def run_case(case, options, folder):
+    case(options.server, folder, options)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(run_suite(__doc__, CASES, run_case, seed=True,
+                       options=[option("--steps", type=int, default=3000)]))

@@ -20,7 +20,6 @@ import sys
 import tarfile
 import time
 
-import skips
 from cases import cases_in, expect, run_suite
 from newer_server import redis8_server, skip_redis8, skip_valkey, valkey_server
 from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, logged, memory_only
@@ -370,7 +369,7 @@ def main():
         skip_redis8()
     if not valkey_server():
         skip_valkey()
-    return skips.exit_status(failed=run_suite(__doc__, cases_in(globals())) != 0)
+    return run_suite(__doc__, cases_in(globals()))
 
 
 if __name__ == "__main__":

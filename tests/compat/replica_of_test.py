@@ -9,7 +9,6 @@ import os
 import sys
 
 import certificates
-import skips
 from cases import cases_in, eventually, expect, run_suite
 from replication import (LIBRARY, MixedLoad, attempt, await_error, await_link, await_received,
                          catch_up, expect_equal, expect_key_outlives_its_time,
@@ -270,4 +269,4 @@ def case_failover_by_redis(binary, _folder):
 
 
 if __name__ == "__main__":
-    sys.exit(skips.exit_status(run_suite(__doc__, cases_in(globals())) != 0))
+    sys.exit(run_suite(__doc__, cases_in(globals())))

@@ -6,17 +6,15 @@ it tells what it is, shows its data or hides it, refuses writes, and lets no key
   replica_test.py --self-test     redis passes; one that ignores `replicaof` does not
 """
 
-import argparse
 import os
 import shutil
 import sys
 import tempfile
 import time
 
-from cases import Failed, eventually, expect, run_cases
+from cases import Failed, eventually, expect, run_cases, run_suite
 from resp import Client, encode
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port,
-                            server_under_test)
+from server_process import REDIS_SERVER, ServerProcess, free_port
 
 EVAL = b"#!lua flags=%s\nreturn redis.call('get', 'k')"
 COMMANDS = [line.split() for line in (
@@ -141,38 +139,29 @@ def case_start(ours, theirs):
 CASES = [case_replies, case_expiry, case_waiters, case_start]
 
 
+def compare(case, binary):
+    port = free_port()
+    with Replica(binary, port) as ours, Replica(REDIS_SERVER, port) as theirs:
+        case(ours, theirs)
+
+
 def failures_of(binary):
-    def run(case, _folder):
-        port = free_port()
-        with Replica(binary, port) as ours, Replica(REDIS_SERVER, port) as theirs:
-            case(ours, theirs)
-    return run_cases(CASES, run)
+    return run_cases(CASES, lambda case, _: compare(case, binary))
 
 
-def self_test():
-    clean = failures_of(REDIS_SERVER)
-    folder = tempfile.mkdtemp(prefix="holdfast-replica-planted-")
-    planted = os.path.join(folder, "redis-server-that-writes")
-    with open(planted, "w") as script:
-        script.write("#!/bin/sh\nexec %s \"$@\" --rename-command REPLICAOF x --replicaof no one\n"
-                     % REDIS_SERVER)
-    os.chmod(planted, 0o755)
-    found = failures_of(planted)
-    shutil.rmtree(folder)
-    passed = not clean and len(found) == len(CASES)
-    print("self-test %s %s %s" % ("passed" if passed else "FAILED", clean, found))
-    return 0 if passed else 1
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--self-test", action="store_true")
-    arguments = parser.parse_args()
-    if arguments.self_test:
-        return self_test()
-    return 1 if failures_of(os.path.abspath(server_under_test(arguments))) else 0
+def self_test(_options):
+    if found := failures_of(REDIS_SERVER):
+        return ["redis-server does not pass: %s" % found]
+    with tempfile.TemporaryDirectory(prefix="holdfast-replica-planted-") as folder:
+        planted = os.path.join(folder, "redis-server-that-writes")
+        with open(planted, "w") as script:
+            script.write('#!/bin/sh\nexec %s "$@" --rename-command REPLICAOF x --replicaof no one\n'
+                         % REDIS_SERVER)
+        os.chmod(planted, 0o755)
+        found = failures_of(planted)
+    return [] if len(found) == len(CASES) else ["only these cases noticed the fault: %s" % found]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_suite(__doc__, CASES, lambda case, options, _: compare(case, options.server),
+                       self_test=self_test))

@@ -12,7 +12,6 @@ import sys
 import time
 
 import certificates
-import skips
 from cases import cases_in, eventually, expect, run_suite
 from replication import (FAR_FUTURE_MS, LIBRARY, MixedLoad, attempt, await_link, catch_up,
                          expect_equal, follow, info, knows, peer, peers, run, syncs)
@@ -227,4 +226,4 @@ def case_replies_to_wrong_requests(binary, _folder):
 
 
 if __name__ == "__main__":
-    sys.exit(skips.exit_status(run_suite(__doc__, cases_in(globals())) != 0))
+    sys.exit(run_suite(__doc__, cases_in(globals())))

@@ -5,15 +5,14 @@ server and of everybody else.
     python3 tests/compat/scripts_test.py [--server PATH] [--only NAME]
 """
 
-import argparse
 import os
 import sys
 import tempfile
 import threading
 
-from cases import Failed, eventually, expect, run_cases
+from cases import Failed, cases_in, eventually, expect, run_suite
 from resp import ConnectionLost, ReplyError, encode, parse
-from server_process import ServerProcess, add_server_argument, logged, server_under_test
+from server_process import ServerProcess, logged
 
 ENDLESS = "while true do end"
 WRITES = "redis.call('SET','half','written') "
@@ -236,36 +235,23 @@ def case_small_stack_limit(start):
                 expect("depth %d" % depth, client.must("EVAL", script, 0, depth) == b"end")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="")
-    options = parser.parse_args()
-    binary = server_under_test(options)
+def run_case(case, options, folder):
+    servers = []
 
-    def run(case, folder):
-        servers = []
-
-        def start(*flags, wrapper=()):
-            usual = {"--save": "", "--appendonly": "no", "--busy-reply-threshold": "50"}
-            more = [part for flag in usual if flag not in flags for part in (flag, usual[flag])]
-            flags = (*more, *flags)
-            servers.append(ServerProcess(binary, flags, folder=folder, wrapper=wrapper))
-            return servers[-1]
-        try:
-            case(start)
-            if case is not case_shutdown and not servers[0].alive():
-                raise Failed("the server has died: %s" % servers[0].output())
-        finally:
-            for server in servers:
-                server.kill()
-
-    cases = [found for name, found in globals().items() if name.startswith("case_")]
-    failures = run_cases(cases, run, options.only)
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return 1 if failures else 0
+    def start(*flags, wrapper=()):
+        usual = {"--save": "", "--appendonly": "no", "--busy-reply-threshold": "50"}
+        more = [part for flag in usual if flag not in flags for part in (flag, usual[flag])]
+        flags = (*more, *flags)
+        servers.append(ServerProcess(options.server, flags, folder=folder, wrapper=wrapper))
+        return servers[-1]
+    try:
+        case(start)
+        if case is not case_shutdown and not servers[0].alive():
+            raise Failed("the server has died: %s" % servers[0].output())
+    finally:
+        for server in servers:
+            server.kill()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_suite(__doc__, cases_in(globals()), run_case))

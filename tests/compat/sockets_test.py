@@ -8,7 +8,6 @@ nothing more; no number of clients takes the files that log and cold tier need.
 Passes redis-server as well, but for the cases that say so.
 """
 
-import argparse
 import os
 import shutil
 import socket
@@ -17,10 +16,9 @@ import subprocess
 import sys
 import tempfile
 
-from cases import Failed, eventually, expect, run_cases
+from cases import Failed, eventually, expect, run_suite
 from resp import Client, ConnectionLost, encode
-from server_process import (ServerProcess, add_server_argument, dropping, free_port, is_redis,
-                            server_under_test)
+from server_process import ServerProcess, dropping, free_port, is_redis
 
 FAILED_SET = "ERR CONFIG SET failed (possibly related to argument '%s') - %s"
 NO_PORT = "Unable to listen on this port. Check server logs."
@@ -488,15 +486,5 @@ CASES = [case_bind, case_refused, case_refused_evicts_nothing, case_unix_socket,
          case_web_page, case_without_protection]
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="", help="cases whose names contain this")
-    arguments = parser.parse_args()
-    binary = os.path.abspath(server_under_test(arguments))
-    failures = run_cases(CASES, lambda case, folder: case(binary, folder), arguments.only)
-    return 1 if failures else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_suite(__doc__, CASES))

@@ -6,7 +6,6 @@ equal replies, equal digests. That is what replicas stand on.
   stamped_commands_test.py --self-test      with a command that one of the two gets another seed for
 """
 
-import argparse
 import os
 import random
 import shutil
@@ -15,10 +14,10 @@ import tempfile
 import time
 
 import family_grammars
+from cases import option, run_campaign
 from command_grammar import GENERIC, STRING, Vocabulary
 from resp import parse
-from seeds import default_seed
-from server_process import ServerProcess, add_server_argument, server_under_test
+from server_process import ServerProcess, server_under_test
 
 COMMON = ["--enable-debug-command", "yes", "--appendonly", "yes", "--save", ""]
 FIRST = ["--io-threads", "1", "--maxmemory", "0", "--appendfsync", "no"]
@@ -90,25 +89,18 @@ def compare(binary, seed, commands, altered=None):
     return None
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--commands", type=int, default=20000)
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--self-test", action="store_true")
-    arguments = parser.parse_args()
-    seed = default_seed() if arguments.seed is None else arguments.seed
-    binary = server_under_test(arguments)
-    if arguments.self_test:
-        found = compare(binary, seed, 3000, altered=500)
-        print("self-test passed" if found else "SELF-TEST FAILED: another command went unnoticed")
-        return 0 if found else 1
+def self_test(options):
+    found = compare(server_under_test(options), options.seed, 3000, altered=500)
+    return [] if found else ["a changed command went unnoticed"]
+
+
+def run(options):
     started = time.monotonic()
-    difference = compare(binary, seed, arguments.commands)
-    print("seed %d, %d commands, %.0f s: %s"
-          % (seed, arguments.commands, time.monotonic() - started, difference or "equal"))
-    return 1 if difference else 0
+    difference = compare(options.server, options.seed, options.commands)
+    print("%d commands, %.0f s" % (options.commands, time.monotonic() - started))
+    return [difference] if difference else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, seed=True, self_test=self_test,
+                          options=[option("--commands", type=int, default=20000)]))

@@ -69,8 +69,8 @@ def case_after_restore(client):
     check_reads(client)
 
 
-def run(case, binary, folder):
-    with ServerProcess(binary, FLAGS, folder) as server:
+def run(case, options, folder):
+    with ServerProcess(options.server, FLAGS, folder) as server:
         client = server.connect()
         client.must("EVAL", FILL, 1, "s", BACKLOG)
         client.must("XGROUP", "CREATE", "s", "g", 0)

@@ -9,11 +9,11 @@ has where it comes from. Each reply is the same byte for byte, but for times and
 Redis's tree. The lag of a group follows Redis 8, with which newer_streams_test.py compares it.
 """
 
-import argparse
 import sys
 
 import family_grammars
 import newer_server
+from cases import run_campaign
 from command_grammar import mutate
 from resp import parse
 
@@ -63,11 +63,9 @@ def draw(v):
             return args
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    newer_server.add_arguments(parser)
-    return newer_server.compare(parser.parse_args(), draw, same)
+def run(options):
+    return newer_server.compare(options, draw, same)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=newer_server.OPTIONS, seed=True))

@@ -3,6 +3,8 @@
 because the arguments of a check are swapped."""
 
 import ast
+import contextlib
+import io
 import os
 import re
 import shutil
@@ -11,13 +13,18 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
-from cases import Failed, expect
+import harnesses_test
+import skips
+from cases import Failed, expect, option, run_campaign, run_suite
 from server_process import REPOSITORY, SKIPPED
 
 TESTS = Path(REPOSITORY, "tests")
-SELECTIONS = re.compile(r'add_argument\(\s*"(--(?:only|families|policies|skip|volume|language))"')
-SHARED_MAIN = re.compile(r"\b(?:run_main|run_suite|parse_suite_options)\(")
+THIS_FILE = TESTS / "compat" / "suite_rules_test.py"
+SELECTIONS = re.compile(
+    r'\b(?:add_argument|option)\(\s*"(--(?:only|families|policies|skip|volume|language))"')
+SHARED_ONLY = re.compile(r"\b(?:run_main|run_suite)\(|\bONLY\b")
 CTEST_SKIP = "3/9 Test #12: compat/streams ...................***Skipped   0.05 sec\n"
 
 
@@ -55,11 +62,110 @@ class Expect(unittest.TestCase):
     def test_no_suite_has_a_swapped_call(self):
         """The check at run time misses calls that rarely run, and conditions that are strings."""
         for folder in ("compat", "crash", "cluster"):
-            for path in sorted(set((TESTS / folder).rglob("*.py")) - {Path(__file__).resolve()}):
+            for path in sorted(set((TESTS / folder).rglob("*.py")) - {THIS_FILE}):
                 source = path.read_text(encoding="utf-8")
                 if "expect(" in source:
                     with self.subTest(path=path):
                         self.assertEqual(swapped_calls(source), [])
+
+
+class MainFunctions(unittest.TestCase):
+    def run_with(self, arguments, main, *positional, server=sys.executable, **keywords):
+        """The exit status and the output of a main function of cases.py."""
+        output = io.StringIO()
+        environment = {"HOLDFAST_SERVER": server, "HOLDFAST_SEED": "7", "HOLDFAST_SKIP_LOG": ""}
+        with mock.patch.object(sys, "argv", ["suite", *arguments.split()]), \
+                mock.patch.dict(os.environ, environment), \
+                mock.patch.object(skips, "_skipped", []), \
+                contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+            try:
+                status = main("A suite.", *positional, **keywords)
+            except SystemExit as ended:
+                status = ended.code
+        return status, output.getvalue()
+
+    def test_cases_get_the_options_and_the_seed(self):
+        seen = []
+
+        def case_first(options):
+            seen.append((options.server, options.kills, options.seed))
+
+        def case_second(_):
+            expect("the second case fails", False)
+
+        def run(arguments):
+            return self.run_with(arguments, run_suite, [case_first, case_second],
+                                 lambda case, options, _: case(options), seed=True,
+                                 options=[option("--kills", type=int, default=3)])
+
+        status, output = run("--only first")
+        self.assertEqual(status, 0, output)
+        self.assertTrue(output.startswith("seed 7\n"), output)
+        status, output = run("--kills 5 --seed 0")
+        self.assertEqual(status, 1, output)
+        self.assertIn("PROBLEM (seed 0): second: the second case fails", output)
+        self.assertEqual(seen, [(sys.executable, 3, 7), (sys.executable, 5, 0)])
+
+    def test_options_that_a_suite_does_not_have_are_rejected(self):
+        for arguments in ("--seed 1", "--self-test", "--only x"):
+            self.assertEqual(self.run_with(arguments, run_campaign, lambda _: [])[0], 2)
+        status, output = self.run_with("", run_campaign, lambda got: got.usage_error("not both"))
+        self.assertEqual(status, 2)
+        self.assertIn("not both", output)
+
+    def test_a_skip_gives_77_unless_something_failed(self):
+        for problems, wanted in (([], SKIPPED), (["a problem"], 1)):
+            def campaign(_):
+                skips.skip("a part", "it is absent")
+                return problems
+            self.assertEqual(self.run_with("", run_campaign, campaign)[0], wanted)
+
+    def test_a_campaign_must_return_a_list(self):
+        for result in (None, 0, "", False):
+            with self.subTest(result=result), self.assertRaises(TypeError):
+                self.run_with("", run_campaign, lambda _: result)
+
+    def test_the_self_test_replaces_the_cases_and_needs_no_server(self):
+        def case_fails(*_):
+            expect("the case fails", False)
+
+        for problems, wanted in (([], (0, "self-test passed\n")),
+                                 (["unnoticed"], (1, "SELF-TEST FAILED: unnoticed\n"))):
+            self.assertEqual(self.run_with("--self-test", run_suite, [case_fails], server="/absent",
+                                           self_test=lambda _: problems), wanted)
+        self.assertEqual(self.run_with("", run_suite, [case_fails], self_test=lambda _: [])[0], 1)
+
+
+class SelfTests(unittest.TestCase):
+    def plant(self, suites):
+        """A folder of tests that has these suites."""
+        folder = tempfile.TemporaryDirectory(prefix="holdfast-test-")
+        self.addCleanup(folder.cleanup)
+        for name, text in suites.items():
+            path = Path(folder.name, name + "_test.py")
+            path.parent.mkdir(exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+        return Path(folder.name)
+
+    def test_every_way_to_offer_one_is_found(self):
+        tests = self.plant({"compat/own": "parser.add_argument(\n'--self-test')",
+                            "compat/plain": "run_suite(__doc__, CASES); self.tested = 1",
+                            "crash/log": "run_main(__doc__, Cases)",
+                            "cluster/shared": "run_suite(__doc__, CASES, self_test=plant)"})
+        self.assertEqual(harnesses_test.find_harnesses(tests),
+                         ["compat/own", "crash/log", "cluster/shared"])
+
+    def test_finding_none_fails(self):
+        with self.assertRaisesRegex(SystemExit, "no suite"):
+            harnesses_test.find_harnesses(self.plant({"compat/plain": "run_suite(__doc__, CASES)"}))
+
+    def test_a_self_test_must_run_and_succeed(self):
+        suites = {"crash/good": "print('self-test passed')", "crash/ignores": "print('ok')",
+                  "crash/bad": "raise SystemExit('self-test FAILED')"}
+        tests = self.plant(suites)
+        with contextlib.redirect_stdout(io.StringIO()):
+            passed = [name for name in suites if harnesses_test.passes(name, tests)]
+        self.assertEqual(passed, ["crash/good"])
 
 
 class SuiteRules(unittest.TestCase):
@@ -87,16 +193,16 @@ class SuiteRules(unittest.TestCase):
         return self.run_without_programs(Path(REPOSITORY, ".ci", "check-skips"), self.folder)
 
     def test_a_mistyped_selection_fails_in_every_suite(self):
-        suites = [*TESTS.glob("compat/*_test.py"), *TESTS.glob("crash/*_test.py"),
-                  TESTS / "libraries" / "run"]
+        suites = {*TESTS.glob("compat/*_test.py"), *TESTS.glob("crash/*_test.py"),
+                  TESTS / "libraries" / "run"}
         tried = 0
-        for suite in suites:
+        for suite in sorted(suites - {THIS_FILE}):
             text = suite.read_text(encoding="utf-8")
-            inherited = ["--only"] if SHARED_MAIN.search(text) else []
-            for option in SELECTIONS.findall(text) + inherited:
+            inherited = ["--only"] if SHARED_ONLY.search(text) else []
+            for flag in SELECTIONS.findall(text) + inherited:
                 tried += 1
-                with self.subTest(suite=suite.name, option=option):
-                    status, output = self.run_script(suite, option, "nosuchcase")
+                with self.subTest(suite=suite.name, flag=flag):
+                    status, output = self.run_script(suite, flag, "nosuchcase")
                     self.assertNotIn(status, (0, SKIPPED), output)
                     self.assertIn("nosuchcase", output)
         self.assertGreaterEqual(tried, 15)

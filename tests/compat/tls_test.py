@@ -5,7 +5,6 @@ chosen by name, several authorities, users by certificate, files replaced at run
     python3 tests/compat/tls_test.py [--server PATH] [--only CASE] [--seed N] [--handshakes N]
 """
 
-import argparse
 import os
 import random
 import shutil
@@ -16,13 +15,11 @@ import sys
 import threading
 import time
 
-from cases import eventually, expect, run_cases
+from cases import eventually, expect, option, run_suite
 from certificates import Authority, client_context, openssl
 from proxy import Proxy
 from resp import Client, ConnectionLost, encode
-from seeds import default_seed
-from server_process import (ServerFailed, ServerProcess, add_server_argument, free_port,
-                            memory_only, server_under_test)
+from server_process import ServerFailed, ServerProcess, free_port, memory_only
 
 REFUSED = (ssl.SSLError, ConnectionLost, ConnectionResetError, BrokenPipeError)
 OLD, NEW = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
@@ -421,19 +418,12 @@ CASES = [case_clients, case_authorities, case_names, case_users, case_renewal, c
          case_waiting, case_ports, case_hashed_folder, case_list_of_folders, case_without_effect]
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="", help="cases whose names contain this")
-    parser.add_argument("--seed", type=int, default=default_seed())
-    parser.add_argument("--handshakes", type=int, default=1000, help="that stop half-way")
-    arguments = parser.parse_args()
-    binary = os.path.abspath(server_under_test(arguments))
-    print("seed %d" % arguments.seed)
-    failures = run_cases(CASES, lambda case, folder: case(Setup(binary, folder), arguments),
-                         arguments.only)
-    return 1 if failures else 0
+OPTIONS = [option("--handshakes", type=int, default=1000, help="that stop half-way")]
+
+
+def run_case(case, options, folder):
+    case(Setup(options.server, folder), options)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_suite(__doc__, CASES, run_case, options=OPTIONS, seed=True))

@@ -9,15 +9,14 @@ has. Keys are changed by plain commands and transactions, expire, are renamed, f
 cold tier, and read from there.
 """
 
-import argparse
 import random
 import sys
 import threading
 import time
 
+from cases import option, run_campaign
 from resp import Client, ReplyError, encode, parse
-from seeds import default_seed
-from server_process import ServerProcess, add_server_argument, memory_only, server_under_test
+from server_process import ServerProcess, memory_only
 
 KEYS = [b"{%d}k%d" % (number % 7, number) for number in range(60)]
 FLAGS = ["--enable-debug-command", "yes", "--maxmemory-policy", "noeviction"]
@@ -172,27 +171,20 @@ def one_round(server, rng, seconds):
     return failure, kept, told
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--seconds", type=float, default=10)
-    parser.add_argument("--seed", type=int, default=default_seed())
-    arguments = parser.parse_args()
-    path = server_under_test(arguments)
-    rng = random.Random(arguments.seed)
+def run_rounds(options):
+    rng = random.Random(options.seed)
     rounds = kept = told = 0
     started = time.monotonic()
-    with ServerProcess(path, memory_only(path, FLAGS)) as server:
-        while time.monotonic() - started < arguments.seconds:
+    with ServerProcess(options.server, memory_only(options.server, FLAGS)) as server:
+        while time.monotonic() - started < options.seconds:
             failure, kept_now, told_now = one_round(server, rng, 0.7)
             rounds, kept, told = rounds + 1, kept + kept_now, told + told_now
             if failure:
-                print("seed %d, round %d: %s" % (arguments.seed, rounds, failure))
-                return 1
-    print("%d rounds, %d values kept and equal, %d messages, seed %d"
-          % (rounds, kept, told, arguments.seed))
-    return 0 if kept and told else 1
+                return ["round %d: %s" % (rounds, failure)]
+    print("%d rounds, %d values kept and equal, %d messages" % (rounds, kept, told))
+    return [] if kept and told else ["no value was cached, or no invalidation arrived"]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_rounds, seed=True,
+                          options=[option("--seconds", type=float, default=10)]))

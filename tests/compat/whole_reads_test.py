@@ -11,7 +11,7 @@ import os
 import select
 import sys
 
-from cases import cases_in, eventually, expect, parse_suite_options, run_cases
+from cases import ONLY, cases_in, eventually, expect, run_campaign, run_cases
 from resp import encode
 from server_process import ServerProcess
 
@@ -199,8 +199,7 @@ def case_unreadable_page(servers):
     expect("some read meets the damage", failed > 0)
 
 
-def main():
-    options = parse_suite_options(__doc__)
+def run_on_two_servers(options):
     with ServerProcess(options.server, FLAGS) as reference, \
             ServerProcess(options.server, FLAGS) as limited:
         servers = Servers(reference, limited)
@@ -210,8 +209,8 @@ def main():
             case(servers)
             expect("there is no page fault", servers.figure("cold_page_faults") == faults)
 
-        return 1 if run_cases(cases_in(globals()), run, options.only) else 0
+        return run_cases(cases_in(globals()), run, options.only)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_on_two_servers, options=[ONLY]))

@@ -18,7 +18,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import eventually, expect, parse_suite_options, run_cases  # noqa: E402
+from cases import ONLY, eventually, expect, run_campaign, run_cases  # noqa: E402
 from resp import ConnectionLost, encode  # noqa: E402
 from server_process import REPOSITORY, ServerProcess  # noqa: E402
 
@@ -161,17 +161,15 @@ CASES = [case_faults, case_failed_check, case_exception_in_a_command, case_stack
 SANITIZED_CASES = [case_failed_check, case_exception_in_a_command]
 
 
-def main():
-    options = parse_suite_options(__doc__)
+def run(options):
     binary = options.server
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     sanitized = re.search(r"lib[at]san", subprocess.check_output(["ldd", binary], text=True))
     with tempfile.TemporaryDirectory(prefix="holdfast-crash-report-") as folder:
         target = Target(binary, os.path.realpath(folder))
-        failures = run_cases(SANITIZED_CASES if sanitized else CASES,
-                             lambda case, _: case(target), options.only)
-    return 1 if failures else 0
+        return run_cases(SANITIZED_CASES if sanitized else CASES,
+                         lambda case, _: case(target), options.only)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=[ONLY]))

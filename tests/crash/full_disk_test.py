@@ -10,7 +10,6 @@ by itself. Mounts file systems, so without root it is skipped.
   full_disk_test.py --only deletes      one case
 """
 
-import argparse
 import os
 import random
 import re
@@ -21,11 +20,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, ReplyError, encode, parse  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, logged, server_under_test)
-from skips import exit_status, skip  # noqa: E402
+from server_process import ServerFailed, ServerProcess, logged  # noqa: E402
+from skips import skip  # noqa: E402
 from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
 
 LIMIT_S = 5.0  # in which every request is answered
@@ -534,23 +532,19 @@ def run_case(name, binary, volume, arguments):
     return len(case.problems)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--seconds", type=float, default=6, help="of the campaign, for each volume")
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--only", choices=list(CASES), default=None)
-    parser.add_argument("--volume", choices=["tmpfs", "ext4"], default=None)
-    arguments = parser.parse_args()
-    if arguments.seed is None:
-        arguments.seed = default_seed()
-    if (arguments.only, arguments.volume) == ("read_only", "tmpfs"):
-        parser.error("the case read_only needs ext4")
-    binary = server_under_test(arguments)
-    print("seed %d" % arguments.seed)
-    problems = 0
+OPTIONS = [
+    option("--seconds", type=float, default=6, help="of the campaign, for each volume"),
+    option("--only", choices=list(CASES), default=None),
+    option("--volume", choices=["tmpfs", "ext4"], default=None),
+]
+
+
+def run_on_volumes(options):
+    if (options.only, options.volume) == ("read_only", "tmpfs"):
+        options.usage_error("the case read_only needs ext4")
+    problems = []
     for kind, megabytes in (("tmpfs", 48), ("ext4", 300)):
-        if arguments.volume not in (None, kind):
+        if options.volume not in (None, kind):
             continue
         try:
             volume = Volume(kind, megabytes)
@@ -559,12 +553,13 @@ def main():
             continue
         try:
             for name in CASES:
-                if arguments.only in (None, name) and (name, kind) != ("read_only", "tmpfs"):
-                    problems += run_case(name, binary, volume, arguments)
+                if options.only in (None, name) and (name, kind) != ("read_only", "tmpfs"):
+                    if run_case(name, options.server, volume, options):
+                        problems.append("%s failed on %s" % (name, kind))
         finally:
             volume.close()
-    return exit_status(problems)
+    return problems
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run_on_volumes, options=OPTIONS, seed=True))

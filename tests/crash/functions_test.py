@@ -5,7 +5,6 @@ server is killed. After each start they are as they were last acknowledged, or s
   functions_test.py --self-test      redis-server, then with functions that nobody has asked for
 """
 
-import argparse
 import os
 import random
 import sys
@@ -14,10 +13,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, ReplyError  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, is_redis, logged, server_under_test)
+from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
 
 LIBRARIES = 4
 CODE = "#!lua name=lib%d\nredis.register_function('version%d', function() return %d end)"
@@ -101,46 +99,33 @@ def run_kills(binary, options, flags, seed, spare=0):
         server.stop()
 
 
-def run_all(binary, options, seed, spare=0):
+def run_all(binary, options, spare=0):
+    policies = options.policies.split(",")
+    if not set(policies) <= {"always", "everysec", "no"}:
+        options.usage_error("--policies %s: choose from always, everysec and no" % options.policies)
     problems = []
     stores = [[]] if is_redis(binary) else [[], ["--eviction-action", "drop"]]
-    for policy in options.policies.split(","):
+    for policy in policies:
         for store in stores:
-            found = run_kills(binary, options, logged(policy, store), seed, spare)
+            found = run_kills(binary, options, logged(policy, store), options.seed, spare)
             problems += ["%s %s: %s" % (policy, " ".join(store), problem) for problem in found]
     return problems
 
 
-def self_test(options, seed):
-    if found := run_all(REDIS_SERVER, options, seed):
-        print("SELF-TEST FAILED: redis-server does not pass: %s" % found)
-        return 1
-    if not run_all(REDIS_SERVER, options, seed, spare=1):
-        print("SELF-TEST FAILED: a version that nobody had sent went unnoticed")
-        return 1
-    print("self-test passed")
-    return 0
+def self_test(options):
+    if found := run_all(REDIS_SERVER, options):
+        return ["redis-server does not pass: %s" % found]
+    if not run_all(REDIS_SERVER, options, spare=1):
+        return ["a version that nobody had sent went unnoticed"]
+    return []
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--kills", type=int, default=8, help="for each policy and kind of store")
-    parser.add_argument("--policies", default="always,everysec")
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--self-test", action="store_true")
-    options = parser.parse_args()
-    if not set(options.policies.split(",")) <= {"always", "everysec", "no"}:
-        parser.error("--policies %s: choose from always, everysec and no" % options.policies)
-    seed = default_seed() if options.seed is None else options.seed
-    print("seed %d" % seed)
-    if options.self_test:
-        return self_test(options, seed)
-    problems = run_all(server_under_test(options), options, seed)
-    for problem in problems:
-        print("PROBLEM (seed %d): %s" % (seed, problem))
-    return 1 if problems else 0
+OPTIONS = [
+    option("--kills", type=int, default=8, help="for each policy and kind of store"),
+    option("--policies", default="always,everysec"),
+]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, lambda options: run_all(options.server, options),
+                          options=OPTIONS, seed=True, self_test=self_test))

@@ -9,7 +9,6 @@ The cases judge bytes and replies, not times. redis-server gives the expected di
 dump.rdb that is imported, and loads the log that is exported.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import glob
@@ -23,16 +22,14 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import Failed, cases_in, eventually, expect, run_cases  # noqa: E402
+from cases import Failed, cases_in, eventually, expect, option, run_suite  # noqa: E402
 from kill9_test import Load  # noqa: E402
 from large_collections import (HASH, LIST, STREAM, VALUE_BYTES, CappedStream,  # noqa: E402
                                LongQueue, WideHash, number_of, run_all, value, windows)
 from ledger import Counter, Reader  # noqa: E402
 from memory_limit_test import MB, figure  # noqa: E402
 from resp import ConnectionLost, ReplyError, parse  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
-                            aof_check, server_under_test)
+from server_process import REDIS_SERVER, ServerProcess, aof_check  # noqa: E402
 
 DEADLINE_S = 180
 LIMIT = 4 * MB
@@ -466,29 +463,20 @@ def case_backlog(fixture):
                               client.must("XPENDING", "stream", "workers")[0]] == [0, 0])
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--only", default="", help="run the cases whose names contain this")
-    parser.add_argument("--times", type=float, default=5,
-                        help="the size of one collection, as a multiple of maxmemory")
-    parser.add_argument("--kills", type=int, default=3)
-    parser.add_argument("--rounds", type=int, default=5, help="how often each field is overwritten")
-    parser.add_argument("--seed", type=int, default=default_seed())
-    parser.add_argument("--memory-factor", type=float, default=1,
-                        help="multiplies the memory that aof-check may use")
-    options = parser.parse_args()
-    options.server = server_under_test(options)
+OPTIONS = [
+    option("--times", type=float, default=5,
+           help="the size of one collection, as a multiple of maxmemory"),
+    option("--kills", type=int, default=3),
+    option("--rounds", type=int, default=5, help="how often each field is overwritten"),
+    option("--memory-factor", type=float, default=1,
+           help="multiplies the memory that aof-check may use"),
+]
 
-    def run(case, folder):
-        with contextlib.ExitStack() as stack:
-            case(Fixture(options, folder, stack))
 
-    failures = run_cases(cases_in(globals()), run, options.only)
-    for failure in failures:
-        print("PROBLEM: %s" % failure)
-    return 1 if failures else 0
+def run_case(case, options, folder):
+    with contextlib.ExitStack() as stack:
+        case(Fixture(options, folder, stack))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_suite(__doc__, cases_in(globals()), run_case, options=OPTIONS, seed=True))

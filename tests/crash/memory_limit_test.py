@@ -276,11 +276,11 @@ def case_volatile_ttl(start):
         expect("%d of 3500 long-lived keys are left" % kept, kept >= 3450)
 
 
-def run_case(case, binary, folder):
+def run_case(case, options, folder):
     servers = []
 
     def start(*flags):
-        servers.append(ServerProcess(binary, flags, folder=folder))
+        servers.append(ServerProcess(options.server, flags, folder=folder))
         return servers[-1]
     start.folder = folder
     try:

@@ -6,7 +6,6 @@ of a log file or in the manifest, and a manifest that is lost or empty. The comm
 the server's refusal. Only damage to a frame may cost writes, and then only the newest ones.
 """
 
-import argparse
 import glob
 import os
 import re
@@ -17,10 +16,9 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import Failed, expect  # noqa: E402
+from cases import Failed, expect, run_campaign  # noqa: E402
 from log_cases import listing, rewrite  # noqa: E402
-from server_process import (ServerFailed, ServerProcess, add_server_argument,  # noqa: E402
-                            aof_check, logged, server_under_test)
+from server_process import ServerFailed, ServerProcess, aof_check, logged  # noqa: E402
 
 WRITES = 30
 WRITES_PER_SNAPSHOT = 10
@@ -113,20 +111,20 @@ def run_configuration(binary, action, snapshots):
             try:
                 repair(binary, flags, folder, left)
             except (Failed, ServerFailed) as failed:
-                sys.exit("FAILED %s, snapshots %s, %s: %s" % (action, snapshots, name, failed))
+                return "%s, snapshots %s, %s: %s" % (action, snapshots, name, failed)
+    return None
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    binary = server_under_test(parser.parse_args())
+def run(options):
     if not aof_check():
         sys.exit("aof-check is not built (or set $AOF_CHECK)")
     for action in ("drop", "spill"):
         for snapshots in (False, True):
-            run_configuration(binary, action, snapshots)
+            if problem := run_configuration(options.server, action, snapshots):
+                return [problem]
         print("%s: every advised repair works" % action, flush=True)
+    return []
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(run_campaign(__doc__, run))

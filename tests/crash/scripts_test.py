@@ -6,7 +6,6 @@ is killed. Whoever adds all accounts up, at any moment and after each start, fin
   scripts_test.py --self-test      redis-server, then with a client that moves money in two steps
 """
 
-import argparse
 import os
 import random
 import sys
@@ -15,10 +14,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, is_redis, logged, server_under_test)
+from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
 
 ACCOUNTS = [b"account:%d" % i for i in range(40)]
 START = 1000
@@ -121,7 +119,7 @@ class Bank:
                 self.problems.append("a client waits without an end")
 
 
-def run_rounds(binary, options, seed, moves=tuple(MOVES)):
+def run_rounds(binary, options, moves=tuple(MOVES)):
     server = ServerProcess(binary, logged("everysec", FLAGS[:2] if is_redis(binary) else FLAGS))
     done = 0
     try:
@@ -129,7 +127,7 @@ def run_rounds(binary, options, seed, moves=tuple(MOVES)):
             client.must("MSET", *(part for account in ACCOUNTS for part in (account, START)))
         for number in range(options.rounds):
             bank = Bank(server, moves, 0 if is_redis(binary) else 1)
-            bank.run(options.clients, options.seconds, "%d/%d" % (seed, number),
+            bank.run(options.clients, options.seconds, "%d/%d" % (options.seed, number),
                      server.kill if number % 2 == 0 else lambda: None)
             if number % 2 == 0:
                 server.start()
@@ -147,35 +145,21 @@ def run_rounds(binary, options, seed, moves=tuple(MOVES)):
         server.stop()
 
 
-def self_test(options, seed):
-    if found := run_rounds(REDIS_SERVER, options, seed):
-        print("SELF-TEST FAILED: redis-server does not pass: %s" % found)
-        return 1
-    if not run_rounds(REDIS_SERVER, options, seed, (move_in_two_steps,)):
-        print("SELF-TEST FAILED: money on its way went unnoticed")
-        return 1
-    print("self-test passed")
-    return 0
+def self_test(options):
+    if found := run_rounds(REDIS_SERVER, options):
+        return ["redis-server does not pass: %s" % found]
+    if not run_rounds(REDIS_SERVER, options, (move_in_two_steps,)):
+        return ["money on its way went unnoticed"]
+    return []
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--clients", type=int, default=16)
-    parser.add_argument("--rounds", type=int, default=4, help="each second one ends with kill -9")
-    parser.add_argument("--seconds", type=float, default=4, help="of a round")
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--self-test", action="store_true")
-    options = parser.parse_args()
-    seed = default_seed() if options.seed is None else options.seed
-    print("seed %d" % seed)
-    if options.self_test:
-        return self_test(options, seed)
-    problems = run_rounds(server_under_test(options), options, seed)
-    for problem in problems:
-        print("PROBLEM (seed %d): %s" % (seed, problem))
-    return 1 if problems else 0
+OPTIONS = [
+    option("--clients", type=int, default=16),
+    option("--rounds", type=int, default=4, help="each second one ends with kill -9"),
+    option("--seconds", type=float, default=4, help="of a round"),
+]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, lambda options: run_rounds(options.server, options),
+                          options=OPTIONS, seed=True, self_test=self_test))

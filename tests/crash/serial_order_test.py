@@ -6,7 +6,6 @@ could have run one after the other; after a kill -9 what is there fits to it.
   serial_order_test.py --self-test     redis-server, then with a transaction without MULTI
 """
 
-import argparse
 import os
 import random
 import sys
@@ -15,11 +14,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, parse  # noqa: E402
 from serial_order import Operation, SerialOrder  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, is_redis, logged, server_under_test)
+from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
 
 KEYS = [b"key:%d" % i for i in range(30)]
 FLAGS = ["--enable-debug-command", "yes", "--io-threads", "4"]
@@ -241,7 +239,7 @@ class Traffic:
                 self._of_all(b"last", "MGET")]
 
 
-def run_rounds(binary, options, seed, kinds=tuple(KINDS)):
+def run_rounds(binary, options, kinds=tuple(KINDS)):
     server = ServerProcess(binary, logged("always", FLAGS[:2] if is_redis(binary) else FLAGS))
     done = 0
     try:
@@ -252,8 +250,8 @@ def run_rounds(binary, options, seed, kinds=tuple(KINDS)):
             with server.connect() as client:
                 client.must("CONFIG", "SET", "appendfsync", "always" if is_killed else "no")
             traffic = Traffic(server, b"%d" % number, kinds)
-            operations = traffic.run(options.clients, options.seconds, "%s/%d" % (seed, number),
-                                     is_killed)
+            operations = traffic.run(options.clients, options.seconds,
+                                     "%s/%d" % (options.seed, number), is_killed)
             problem = not traffic.problems and SerialOrder(operations).problem()
             if traffic.problems or problem:
                 return traffic.problems + ([problem] if problem else []) + [server.output()]
@@ -291,40 +289,25 @@ STORIES = [
 ]
 
 
-def self_test(options, seed):
+def self_test(options):
     for number, (has_order, operations) in enumerate(STORIES):
         if has_order != (SerialOrder(operations).problem() is None):
-            print("SELF-TEST FAILED: story %d: %s" % (number, SerialOrder(operations).problem()))
-            return 1
-    if found := run_rounds(REDIS_SERVER, options, seed):
-        print("SELF-TEST FAILED: redis-server does not pass: %s" % "\n".join(found))
-        return 1
-    found = run_rounds(REDIS_SERVER, options, seed, (*KINDS, transaction_without_multi))
+            return ["story %d: %s" % (number, SerialOrder(operations).problem())]
+    if found := run_rounds(REDIS_SERVER, options):
+        return ["redis-server does not pass: %s" % "\n".join(found)]
+    found = run_rounds(REDIS_SERVER, options, (*KINDS, transaction_without_multi))
     if not found or "no order" not in found[0]:
-        print("SELF-TEST FAILED: a transaction without MULTI went unnoticed: %s" % found)
-        return 1
-    print("self-test passed")
-    return 0
+        return ["a transaction without MULTI went unnoticed: %s" % found]
+    return []
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--clients", type=int, default=16)
-    parser.add_argument("--rounds", type=int, default=4, help="each second one ends with kill -9")
-    parser.add_argument("--seconds", type=float, default=0.7, help="of a round")
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--self-test", action="store_true")
-    options = parser.parse_args()
-    seed = default_seed() if options.seed is None else options.seed
-    print("seed %d" % seed)
-    if options.self_test:
-        return self_test(options, seed)
-    problems = run_rounds(server_under_test(options), options, seed)
-    for problem in problems:
-        print("PROBLEM (seed %d): %s" % (seed, problem))
-    return 1 if problems else 0
+OPTIONS = [
+    option("--clients", type=int, default=16),
+    option("--rounds", type=int, default=4, help="each second one ends with kill -9"),
+    option("--seconds", type=float, default=0.7, help="of a round"),
+]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, lambda options: run_rounds(options.server, options),
+                          options=OPTIONS, seed=True, self_test=self_test))

@@ -224,8 +224,9 @@ def case_nodes_that_differ(fixture):
     return None
 
 
-def run_case(case, binary, folder):
-    fixture = Fixture(argparse.Namespace(server=binary, time_factor=3, memory_factor=1), folder)
+def run_case(case, options, folder):
+    settings = argparse.Namespace(server=options.server, time_factor=3, memory_factor=1)
+    fixture = Fixture(settings, folder)
     try:
         fixture.start()
         case(fixture)
@@ -236,7 +237,7 @@ def run_case(case, binary, folder):
 
 
 def main():
-    return skips.exit_status(run_suite(__doc__, cases_in(globals()), run_case))
+    return run_suite(__doc__, cases_in(globals()), run_case)
 
 
 if __name__ == "__main__":

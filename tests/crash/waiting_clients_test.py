@@ -8,7 +8,6 @@ Under ThreadSanitizer this is the run that looks for races among waiters (tools/
   waiting_clients_test.py --self-test      redis-server, then with elements that are taken twice
 """
 
-import argparse
 import os
 import random
 import sys
@@ -17,10 +16,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, encode  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, is_redis, logged, server_under_test)
+from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
 
 FLAGS = ["--enable-debug-command", "yes"]
 KEYS = [b"queue:%d" % i for i in range(4)]
@@ -226,36 +224,25 @@ def one_producer(binary, elements):
     return shared.problems
 
 
-def self_test(seed, arguments):
-    if run_round(REDIS_SERVER, seed, arguments) or one_producer(REDIS_SERVER, 1000):
-        print("SELF-TEST FAILED: redis-server does not pass")
-        return 1
-    found = run_round(REDIS_SERVER, seed, arguments, plant=True)
+def self_test(options):
+    if run_round(REDIS_SERVER, options.seed, options) or one_producer(REDIS_SERVER, 1000):
+        return ["redis-server does not pass"]
+    found = run_round(REDIS_SERVER, options.seed, options, plant=True)
     if not any("twice" in problem for problem in found):
-        print("SELF-TEST FAILED: an element that was delivered twice went unnoticed")
-        return 1
-    print("self-test passed")
-    return 0
+        return ["an element that was delivered twice went unnoticed"]
+    return []
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    add_server_argument(parser)
-    parser.add_argument("--clients", type=int, default=12)
-    parser.add_argument("--elements", type=int, default=4000, help="of each of 4 producers")
-    parser.add_argument("--seed", type=int, default=None)
-    parser.add_argument("--self-test", action="store_true")
-    arguments = parser.parse_args()
-    seed = default_seed() if arguments.seed is None else arguments.seed
-    print("seed %d" % seed)
-    if arguments.self_test:
-        return self_test(seed, arguments)
-    binary = server_under_test(arguments)
-    problems = run_round(binary, seed, arguments) + one_producer(binary, arguments.elements)
-    for problem in problems:
-        print("PROBLEM (seed %d): %s" % (seed, problem))
-    return 1 if problems else 0
+def run(options):
+    return (run_round(options.server, options.seed, options)
+            + one_producer(options.server, options.elements))
+
+
+OPTIONS = [
+    option("--clients", type=int, default=12),
+    option("--elements", type=int, default=4000, help="of each of 4 producers"),
+]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_campaign(__doc__, run, options=OPTIONS, seed=True, self_test=self_test))

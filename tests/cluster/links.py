@@ -10,6 +10,8 @@ import os
 import socket
 import threading
 
+from resp import RECEIVE_BYTES
+
 
 def socket_name(local_port, remote_port):
     """The link in /proc/PID/fd for this end of a loopback connection."""
@@ -105,7 +107,7 @@ class Links:
     def _copy(self, reader, writer, link, downloader):
         with contextlib.suppress(OSError):
             writer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := reader.recv(1 << 18):
+            while data := reader.recv(RECEIVE_BYTES):
                 self._wait_until_open(link)
                 self._charge(downloader, len(data))
                 writer.sendall(data)

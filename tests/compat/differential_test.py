@@ -27,13 +27,13 @@ from cluster_differences import NodeRules
 from comparison import Comparison, minimise, signature
 from seeds import default_seed
 from server_grammar import FAMILIES, Generator
-from server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add_server_argument,
-                            is_redis, memory_only, server_under_test)
+from server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, REPOSITORY, ServerProcess,
+                            add_server_argument, is_redis, memory_only, server_under_test)
 from scenarios import section_steps
 
 # The policy is Redis's default, and not ours.
 FLAGS = ["--enable-debug-command", "yes", "--slowlog-log-slower-than", "-1",
-         "--latency-monitor-threshold", "0", "--maxmemory-policy", "noeviction",
+         "--latency-monitor-threshold", "0", "--maxmemory-policy", "noeviction", *PROMPT_TIMEOUTS,
          "--maxclients", "500"]  # where files are few each leaves its clients another part of them
 
 # redis-server 7.0 has no listpacks of members: so ours names the encodings of sets as it does.

@@ -18,12 +18,12 @@ from cases import option, run_campaign
 from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time,
                              without_near_expiry)
 from families.hash import has_options_after_fields, lacks_fields_keyword
-from resp import Client, parse
+from resp import Client, encode, parse
 from server_grammar import unsafe
-from server_process import REDIS_SERVER, ServerProcess, is_redis, memory_only
+from server_process import PROMPT_TIMEOUTS, REDIS_SERVER, ServerProcess, is_redis, memory_only
 
 FLAGS = ["--notify-keyspace-events", "KEAmn", "--enable-debug-command", "yes",
-         "--maxmemory-policy", "noeviction"]
+         "--maxmemory-policy", "noeviction", *PROMPT_TIMEOUTS]
 MARK = b"__keyevent@mark"
 # SORT in Redis takes an overflow that an earlier command met for one of its own (errno). This one,
 # which changes nothing, makes it forget.
@@ -44,19 +44,26 @@ class Side:
         self.sender = Client(server.port)
         self.listener = Client(server.port)
         self.listener.raw_command("PSUBSCRIBE", "__key*")
+        self.unanswered = 0
 
     def close(self):
         self.sender.close()
         self.listener.close()
 
-    def run(self, commands):
-        """What was heard of all of them: (channel, payload) pairs."""
+    def send(self, commands):
+        """Sends the commands, and then a message that marks the end of their events."""
         sent = []
         for args in commands:
             forget = [FORGET_OVERFLOW] if args[0].upper().startswith(b"SORT") else []
             sent += forget + [args]
-        self.sender.pipeline(sent)
-        self.sender.raw_command("PUBLISH", MARK, "")
+        sent.append([b"PUBLISH", MARK, b""])
+        self.sender.send(b"".join(encode(*args) for args in sent))
+        self.unanswered = len(sent)
+
+    def events(self):
+        """The events of the commands that were sent last, as (channel, payload) pairs."""
+        for _ in range(self.unanswered):
+            self.sender.read_reply()
         heard = []
         while True:
             _, _, channel, payload = parse(self.listener.read_reply())
@@ -113,17 +120,23 @@ def show(events):
                      for channel, payload in events) or "nothing"
 
 
+def events_of(sides, commands):
+    """Both servers get the commands before either is read, which saves most of the waiting."""
+    for side in sides:
+        side.send(commands)
+    return [side.events() for side in sides]
+
+
 def run_section(sides, v, table, spill_percent):
     """None, or the commands up to the first of which others are heard, and what was."""
-    for side in sides:
-        side.run([[b"FLUSHALL"]])
+    events_of(sides, [[b"FLUSHALL"]])
     sent = []
     for _ in range(SECTION):
         commands = step(v, table)
         sent.append(commands)
         if v.chance(spill_percent / 100):
             sides[1].sender.raw_command("DEBUG", "SPILL")
-        heard = [side.run(commands) for side in sides]
+        heard = events_of(sides, commands)
         if not same(commands, *heard):
             return sent, heard
     return None

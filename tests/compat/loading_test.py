@@ -305,7 +305,7 @@ def main():
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
     if arguments.self_test:
-        clean = run_cases(REDIS_SERVER, arguments.commands)
+        clean = run_cases(REDIS_SERVER, arguments.commands // 3)  # It grows if it is too short.
         short = run_cases(REDIS_SERVER, 0)
         passed = not clean and len(short) == 3
         print("self-test %s %s %s" % ("passed" if passed else "FAILED", clean, short))

@@ -23,10 +23,11 @@ import time
 from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incremental_files, rewrite, run_main)
 from resp import ConnectionLost, encode
 from server_grammar import Generator
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, aof_check, is_redis,
-                            logged)
+from server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, ServerFailed, ServerProcess, aof_check,
+                            is_redis, logged)
 
-FLAGS = logged("everysec", ["--auto-aof-rewrite-percentage", "0", "--aof-use-rdb-preamble", "no"])
+FLAGS = logged("everysec", ["--auto-aof-rewrite-percentage", "0", "--aof-use-rdb-preamble", "no",
+                            *PROMPT_TIMEOUTS])
 
 # Not bitmap: redis-server itself does not log that a BITFIELD made a string longer and then failed.
 FAMILIES_IN_LOGS = ["string", "generic", "transaction", "list", "hash", "set", "sorted_set", "hyperloglog", "geo",

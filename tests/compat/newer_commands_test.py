@@ -20,7 +20,7 @@ import newer_grammar
 import newer_server
 from cases import Failed, cases_in, expect, run_suite
 from command_grammar import Vocabulary, mutate, sets_past_time, without_near_expiry
-from events_test import OLDER, Side
+from events_test import OLDER, Side, events_of
 from reply_rules import acceptable
 from resp import ReplyError, parse
 from seeds import default_seed
@@ -123,7 +123,7 @@ def compare_section(sides, v, name, table):
         expect("%s: replies %.300r and %.300r" % (shown, *replies),
                acceptable(commands[-1], *replies) and (
                    replies[0] == replies[1] or commands[-1][0] == b"PEXPIRETIME"))
-        events = [side.run([]) for side in sides]
+        events = events_of(sides, [])
         if (name, args[0]) == ("valkey", b"MSETEX"):  # The order of the events is that of Redis.
             events = [sorted(heard) for heard in events]
         expect("%s: events %r and %r" % (shown, *events),

@@ -15,7 +15,7 @@ from pathlib import Path
 import newer_server
 from cases import cases_in, eventually, expect, run_suite
 from command_grammar import Vocabulary
-from events_test import Side, without
+from events_test import Side, events_of, without
 from newer_stream_grammar import distinct_delivery_times, draw, facts_of, has_word, same
 from resp import elements, encode, parse
 from seeds import default_seed
@@ -104,7 +104,7 @@ def run_section(servers, section):
         replies = run_step(v, clients, args)
         expect("seed %d, section %d, %r: %.900r instead of %.900r"
                % (SEED, section, args, replies[1], replies[0]), same(args, *replies))
-    heard = list(without(b"keymiss", *(side.run([]) for side in sides)))
+    heard = list(without(b"keymiss", *events_of(sides, [])))
     expect("section %d has the same events" % section, heard[0] and heard[0] == heard[1])
     for connection in clients + sides:
         connection.close()

@@ -7,6 +7,10 @@ parse() is for the few replies that are allowed to differ and must be looked int
 import socket
 import time
 
+# Python allocates this much for every recv. From 128 KiB on, malloc maps and unmaps memory each
+# time, which more than doubles the CPU time of a short command.
+RECEIVE_BYTES = 1 << 16
+
 
 class ReplyError(str):
     """An error reply, as parse() returns it (equal to its text)."""
@@ -215,7 +219,7 @@ class Client:
         if time.monotonic() > deadline:
             raise ConnectionLost("no whole reply within %.0f s" % self.timeout_s)
         try:
-            chunk = self.socket.recv(1 << 18)
+            chunk = self.socket.recv(RECEIVE_BYTES)
         except OSError as error:
             raise ConnectionLost("recv: %s" % error) from error
         if not chunk:

@@ -23,6 +23,9 @@ REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__f
 REDIS_SERVER = shutil.which("redis-server") or "/usr/bin/redis-server"
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 SKIPPED = 77  # the exit status of a suite that could not test everything, see skips.py
+# An idle Redis notices that a blocking command has timed out only at its next timer tick, by
+# default after up to 100 ms. Holdfast accepts the parameter and ignores it.
+PROMPT_TIMEOUTS = ["--hz", "500"]
 
 
 def build_folders():

@@ -146,6 +146,7 @@ def run_rounds(binary, options, moves=tuple(MOVES)):
 
 
 def self_test(options):
+    options.seconds = min(options.seconds, 1)  # The planted fault shows within milliseconds.
     if found := run_rounds(REDIS_SERVER, options):
         return ["redis-server does not pass: %s" % found]
     if not run_rounds(REDIS_SERVER, options, (move_in_two_steps,)):

@@ -18,6 +18,7 @@ import sys
 import tempfile
 import time
 
+from cases import Failed
 from info_names_test import OURS_ALONE
 from resp import Client, ConnectionLost, encode
 from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
@@ -53,10 +54,6 @@ CONVERSATIONS = [
     [["WATCH", "in no log"], ["MULTI"], ["ECHO", "x"], ["CONFIG", "GET", "hz"], ["EXEC"]],
     [["DISCARD"], ["EXEC"]],
 ]
-
-
-class Failed(Exception):
-    """What was expected does not hold."""
 
 
 class TooSoon(Failed):
@@ -308,7 +305,7 @@ def main():
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
     if arguments.self_test:
-        clean = run_cases(REDIS_SERVER, arguments.commands)
+        clean = run_cases(REDIS_SERVER, arguments.commands // 3)  # It grows if it is too short.
         short = run_cases(REDIS_SERVER, 0)
         passed = not clean and len(short) == 3
         print("self-test %s %s %s" % ("passed" if passed else "FAILED", clean, short))

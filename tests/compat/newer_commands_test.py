@@ -18,10 +18,9 @@ import family_grammars
 import log_cases
 import newer_grammar
 import newer_server
-import skips
 from cases import Failed, cases_in, expect, run_suite
 from command_grammar import Vocabulary, mutate, sets_past_time, without_near_expiry
-from events_test import OLDER, Side
+from events_test import OLDER, Side, events_of
 from reply_rules import acceptable
 from resp import ReplyError, parse
 from seeds import default_seed
@@ -62,7 +61,7 @@ def contents(server):
 def expect_contents(what, expected, server):
     try:
         log_cases.compare(what, expected, contents(server))
-    except log_cases.Failed as failed:
+    except Failed as failed:
         raise Failed("seed %d: %s" % (SEED, failed)) from failed
 
 
@@ -124,7 +123,7 @@ def compare_section(sides, v, name, table):
         expect("%s: replies %.300r and %.300r" % (shown, *replies),
                acceptable(commands[-1], *replies) and (
                    replies[0] == replies[1] or commands[-1][0] == b"PEXPIRETIME"))
-        events = [side.run([]) for side in sides]
+        events = events_of(sides, [])
         if (name, args[0]) == ("valkey", b"MSETEX"):  # The order of the events is that of Redis.
             events = [sorted(heard) for heard in events]
         expect("%s: events %r and %r" % (shown, *events),
@@ -340,4 +339,4 @@ def case_missing_commands_are_documented(binary, _):
 
 
 if __name__ == "__main__":
-    sys.exit(skips.exit_status(run_suite(__doc__, cases_in(globals()))))
+    sys.exit(run_suite(__doc__, cases_in(globals())))

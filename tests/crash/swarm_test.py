@@ -123,7 +123,7 @@ def parse_options():
         host = os.path.join(os.path.dirname(folder), "tests", "swarm_host")
         host = options.host or (host if os.path.exists(host) else built("tests", "swarm_host"))
         if not host or not os.access(host, os.X_OK):
-            parser.error("swarm_host is not built; run `tools/build bench holdfast_programs`, or "
+            parser.error("swarm_host is not built; run `tools/build test holdfast_programs`, or "
                          "give --host PATH or --embedded none")
         options.host = os.path.abspath(host)
     options.seconds += options.hours * 3600

@@ -349,6 +349,8 @@ def damage_table_files(server):
 
 def case_damaged_table_file(fixture):
     server, client, numbers = with_cold_collections(fixture)
+    # XREAD needs the last page of the stream. This entry keeps that page out of the damaged files.
+    STREAM.fill(client, "stream", [len(numbers)])
     damaged = damage_table_files(server)
     reads = {"HGET": lambda n: ["HGET", "hash", n], "LINDEX": lambda n: ["LINDEX", "list", n],
              "XRANGE": lambda n: ["XRANGE", "stream", n, n]}
@@ -361,19 +363,23 @@ def case_damaged_table_file(fixture):
                 elif value(number) not in raw:
                     raise Failed("%s is answered %.100r" % (read(number), raw))
         expect("some %s meets the damage" % name, failed[name])
-    # XREAD reads far ahead, and must not fail because of a page that it does not need. It needs the
-    # last page of the stream too. A page has up to 16 of these entries.
+    # XREAD reads far ahead, and must not fail because of a page that it does not need. A page has
+    # up to 16 of these entries.
     client.must("DEBUG", "SPILL")
     before_damage = {number - 60 for number in failed["XRANGE"] if number > 60}
-    for number in sorted(before_damage)[::8]:
-        if {*range(number - 16, number + 48), numbers[-1]}.isdisjoint(failed["XRANGE"]):
-            (_, entries), = client.must("XREAD", "COUNT", 20, "STREAMS", "stream", number)
-            expect("XREAD gives the entries before the damage", len(entries) == 20)
+    starts = [number for number in sorted(before_damage)
+              if set(range(number - 16, number + 48)).isdisjoint(failed["XRANGE"])]
+    expect("some intact pages lie just before a damaged one", starts)
     values = [value(number) for number in numbers]
+    for number in starts[::8]:
+        (_, entries), = client.must("XREAD", "COUNT", 20, "STREAMS", "stream", number)
+        expect("XREAD gives the entries before the damage",
+               [row[1][1] for row in entries] == values[number:number + 20])
     for command, is_right in (
             (["HGETALL", "hash"], lambda items: sorted(items[1::2]) == sorted(values)),
             (["LRANGE", "list", 0, -1], lambda items: items == values),
-            (["XRANGE", "stream", "-", "+"], lambda items: [row[1][1] for row in items] == values),
+            (["XRANGE", "stream", "-", "+"],
+             lambda items: [row[1][1] for row in items] == [*values, value(len(numbers))]),
             (["HSET", "hash", failed["HGET"][0], "new"], lambda added: added == 0),
             (["LSET", "list", failed["LINDEX"][0], "new"], lambda status: status == "OK")):
         reply = client.command(*command)

@@ -56,6 +56,16 @@ class WaitersTest : public testing::Test {
     return keys;
   }
 
+  // Checks that `blocked_clients` and the flag "b" of CLIENT LIST both show this many clients.
+  void ExpectBlockedClients(int count) {
+    EXPECT_THAT(store_.Run("INFO clients"),
+                ::testing::HasSubstr("\nblocked_clients:" + std::to_string(count) + "\r\n"));
+    const std::string list = store_.Run("CLIENT LIST");
+    int flagged = 0;
+    for (size_t at = 0; (at = list.find(" flags=b ", at)) != std::string::npos; ++at) ++flagged;
+    EXPECT_EQ(flagged, count) << list;
+  }
+
   TestClock clock_;
   TieredStore store_{true, clock_};
 };
@@ -130,6 +140,51 @@ TEST_F(WaitersTest, RenamesAndSwappedDatabasesServe) {
   const auto swapped = Waiting("BLPOP k 0");
   for (const char* line : {"SELECT 1", "RPUSH k 2", "SWAPDB 0 1", "SELECT 0"}) store_.Run(line);
   EXPECT_EQ(swapped->Try("BLPOP k 0"), "k,2");
+}
+
+TEST_F(WaitersTest, AClientThatOnlyReadsAColdKeyIsNotBlocked) {
+  for (const char* line : {"SET string v", "RPUSH list 1 2 3"}) store_.Run(line);
+  const auto blocked = Waiting("BLPOP none 0");
+  for (const auto& [line, reply] : {std::pair("GET string", "v"), {"BLPOP list 0", "list,1"}}) {
+    SCOPED_TRACE(line);
+    store_.EvictAll();
+    const auto reader = Waiting(line);
+    ASSERT_EQ(reader->session.wait.reason, commands::WaitReason::kColdKeys);
+    reader->executor.StartLoads(reader->session);
+    ASSERT_EQ(store_.tier().reading(), 1u);
+    ExpectBlockedClients(1);
+    EXPECT_EQ(reader->Finish(line), reply);
+    ExpectBlockedClients(1);
+  }
+}
+
+// A client that is reported as blocked has its place among the waiters.
+TEST_F(WaitersTest, ABlockingCommandIsBlockedOnlyAfterItsColdRead) {
+  store_.Run("XADD s 1 f v");
+  store_.EvictAll();
+  const char* line = "XREAD BLOCK 0 STREAMS s 1";
+  const auto reader = Waiting(line);
+  ASSERT_EQ(reader->session.wait.reason, commands::WaitReason::kColdKeys);
+  ExpectBlockedClients(0);
+  EXPECT_EQ(KeysAwaited(), 0u);
+  reader->executor.StartLoads(reader->session);
+  store_.tier().FinishAll();
+  EXPECT_EQ(reader->Try(line), std::nullopt);
+  ExpectBlockedClients(1);
+  EXPECT_EQ(KeysAwaited(), 1u);
+}
+
+TEST_F(WaitersTest, AWaiterStaysBlockedWhileItReadsAColdKey) {
+  store_.Run("RPUSH target 0");
+  const char* line = "BLMOVE a target LEFT RIGHT 0";
+  const auto move = Waiting(line);
+  store_.EvictAll();
+  store_.Run("RPUSH a 1");
+  EXPECT_EQ(move->Try(line), std::nullopt);
+  ASSERT_EQ(move->session.wait.reason, commands::WaitReason::kColdKeys);
+  ExpectBlockedClients(1);
+  EXPECT_EQ(move->Finish(line), "1");
+  ExpectBlockedClients(0);
 }
 
 // Whoever pushes cannot wait for a cold target: the client does it itself.

@@ -15,11 +15,13 @@
 #include "engine/config/config_table.h"
 #include "engine/embed/embedded_parts.h"
 #include "engine/embed/embedded_session.h"
+#include "engine/embed/exit_registration.h"
 #include "engine/embed/listener_registry.h"
 #include "engine/embed/session_door.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/execution.h"
 #include "engine/store.h"
+#include "engine/support/mutex.h"
 #include "holdfast/cluster.h"
 #include "holdfast/logger.h"
 
@@ -84,7 +86,8 @@ class EmbeddedStore {
     HF_TRY_STATUS(parts_.Prepare(options));
     store_ = HF_TRY(Store::Open(parts_.parts()));
     door_ = std::make_shared<SessionDoor>(*store_);
-    return {};
+    return exit_.Register({.stop_clients = [this] { StopClientsAtExit(); },
+                           .save = [this] { static_cast<void>(Close()); }});
   }
   void StopListeners() {
     store_->EndScripts();  // Otherwise a listener would wait for the reply of an endless script.
@@ -94,6 +97,7 @@ class EmbeddedStore {
     HF_TRY_STATUS(listeners_->Close());
     store_->EndScripts();  // the door waits for who runs them
     door_->Close();
+    const MutexLock lock(closing_mutex_);
     return store_->Close();
   }
 
@@ -102,10 +106,18 @@ class EmbeddedStore {
   Store& store() { return *store_; }
 
  private:
+  void StopClientsAtExit() {
+    parts_.SilenceLogger();
+    StopListeners();
+    door_->Close();
+  }
+
   EmbeddedParts parts_;
   std::unique_ptr<Store> store_;
   std::shared_ptr<SessionDoor> door_;  // the sessions have it too
   const std::shared_ptr<ListenerRegistry> listeners_ = std::make_shared<ListenerRegistry>();
+  Mutex closing_mutex_;  // The exit handler and the program may close the store at the same time.
+  ExitRegistration exit_;
 };
 
 class OpenDb final : public Db {
@@ -166,6 +178,7 @@ class OpenDb final : public Db {
 }  // namespace
 
 Status EmbeddedParts::Prepare(const Options& options) {
+  HF_TRY_STATUS(ExitRegistration::CheckNotExiting());
   config_.SetDefault("port", 0);  // nobody listens, and INFO says so
   for (const auto& [name, value] : options.settings) HF_TRY_STATUS(Set(name, value));
   const bool expects_files = config_.IsSet("dir") ||
@@ -204,6 +217,10 @@ Status EmbeddedParts::Set(const std::string& name, const std::string& value) {
   if (auto set = config_.SetAtStart(name, *words); !set)
     return MakeError(ErrorCode::kInvalidArgument, fmt::format("{}: {}", name, set.error()));
   return {};
+}
+
+void EmbeddedParts::SilenceLogger() {
+  if (level_filter_) level_filter_->Silence();
 }
 
 void EmbeddedParts::ReportWithoutEffect(const Options& options) {

@@ -30,6 +30,8 @@ class EmbeddedParts {
   // Sets a parameter as an entry of Options::settings does.
   Status Set(const std::string& name, const std::string& value);
   const StoreParts& parts() const { return parts_; }
+  // The program's logger gets no further messages. Any thread may call this after Prepare.
+  void SilenceLogger();
 
  private:
   void ReportWithoutEffect(const Options& options);

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <asio/error.hpp>
 #include <exception>
 
 #include "engine/config/config.h"
@@ -16,6 +17,15 @@ namespace {
 
 // No client gets one of the last descriptors, because the log and the cold tier may need them.
 constexpr uint64_t kReservedFiles = 32;
+
+// Asio's error categories are static objects. Because they are constructed before the program's
+// globals, they outlive those and the exit handler (engine/embed/exit_registration.h).
+[[gnu::constructor(101)]] void ConstructErrorCategories() {
+  static_cast<void>(asio::error::get_system_category());
+  static_cast<void>(asio::error::get_netdb_category());
+  static_cast<void>(asio::error::get_addrinfo_category());
+  static_cast<void>(asio::error::get_misc_category());
+}
 
 uint64_t OpenFileLimit() {
   rlimit limit{};

@@ -36,6 +36,32 @@ add_test(NAME embed.c_header COMMAND ${CMAKE_CXX_COMPILER} -x c -std=c99 -Wall -
 
 add_subdirectory(python)
 
+# One source gives a program for each way to link Holdfast, and a plugin.
+add_library(exit_host_object OBJECT exit_host.cc)
+foreach(linking static shared)
+  add_executable(exit_host_${linking} $<TARGET_OBJECTS:exit_host_object>)
+endforeach()
+add_library(exit_plugin MODULE $<TARGET_OBJECTS:exit_host_object>)
+add_executable(exit_host_dlopen exit_host.cc)
+target_compile_definitions(exit_host_dlopen PRIVATE HF_THROUGH_DLOPEN)
+foreach(target exit_host_object exit_host_dlopen)
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
+  # A unique symbol would keep the plugin from being unloaded.
+  target_compile_options(${target} PRIVATE -O0 $<$<CXX_COMPILER_ID:GNU>:-fno-gnu-unique>)
+endforeach()
+target_link_libraries(exit_host_static PRIVATE holdfast_cluster)
+target_link_libraries(exit_host_shared PRIVATE holdfast_shared)
+target_link_libraries(exit_plugin PRIVATE holdfast_shared)
+target_link_libraries(exit_host_dlopen PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
+set(exit_test ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/exit_test.py
+              $<TARGET_FILE:holdfast_shared> $<TARGET_FILE_DIR:exit_host_static>)
+add_test(NAME embed.exit COMMAND ${exit_test} Standalone)
+set_tests_properties(embed.exit PROPERTIES TIMEOUT 300)
+if(HOLDFAST_CLUSTER)
+  add_test(NAME embed.exit_node COMMAND ${exit_test} Node)
+  set_tests_properties(embed.exit_node PROPERTIES TIMEOUT 300)
+endif()
+
 # A session that exchanges RESP returns the bytes that the server sends.
 add_test(NAME embed.stream
          COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stream_test.py

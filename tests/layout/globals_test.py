@@ -4,6 +4,9 @@
 Usage: globals_test.py FOLDER...      Reads the symbol tables of the object files under each FOLDER:
 whatever lies in a writable section (function-local statics and thread-locals too) is a violation,
 unless ALLOWED names it with its reason.
+
+A program may use a store in its own static constructors and destructors. So the libraries must not
+have a static or thread-local object with a destructor, or a global that is initialized at run time.
 """
 
 import re
@@ -24,15 +27,37 @@ ALLOWED: dict[str, str] = {
     # aof/posix_file_system.cc, snapshot/rocks/timer_thread.cc
     r"holdfast::aof::.*OpenLocks::OfProcess\(\)::locks": "fork() is the process's",
     r"holdfast::snapshot::.*ThisProcess\(\)::process": "exit() and fork() are the process's",
+    # engine/embed/exit_registration.cc, engine/embed/library_cleanup.cc
+    r"holdfast::.*OpenStores::OfProcess\(\)::stores": "exit() belongs to the process",
+    r"holdfast::.*::postponed_cleanups": "exit() belongs to the process",
+    r"holdfast::.*DestroyInSecondRound\(void\*\)::is_second_round": "the state of an ending thread",
     # server/crash_report.cc
     r"holdfast::server::.*InstalledReport\(\)::installed": "signal handlers belong to the process",
 }
 
+# The object files of these targets are not part of a library that a program can embed.
+SERVER_ONLY = re.compile(r"/(holdfast-server|holdfast_monitor|holdfast_process)\.dir/")
+# Asio registers destructors, so an object file that includes it may call __cxa_atexit. Every static
+# object of such a file that is initialized at run time must be listed here.
+SAFE_BESIDE_ASIO = re.compile(
+    # server/embed/embedded_server.cc constructs these before the program's globals.
+    r"holdfast_asio::(error::get_\w+_category|system_category)\(\)::instance|"
+    # Their destructors do nothing.
+    r"holdfast_asio::detail::(\w*service_base<.*>::id|call_stack<.*>::top_)|"
+    # These are pointers and references.
+    r"holdfast::.*(AppendMethod\(\)::kMethod|LoadedFunctions\(\)::kFunctions|Plain\(\)::kPlain)"
+)
+# The file with this object registers the one exit handler, which closes the stores.
+HAS_EXIT_HANDLER = "OpenStores::OfProcess()::stores"
+CONSTANT_OUTSIDE_FUNCTION = re.compile(r"(\w+::|\(anonymous namespace\)::)*k[A-Z]\w*(\[abi:\w+\])?")
 
-def writable_symbols(path: Path) -> list[str]:
-    listed = subprocess.run(
-        ["objdump", "--syms", "--demangle", str(path)], capture_output=True, text=True, check=True
-    ).stdout
+
+def symbol_table(path: Path) -> str:
+    command = ["objdump", "--syms", "--demangle", str(path)]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def writable_symbols(listed: str) -> list[str]:
     names = []
     for line in listed.splitlines():
         match = WRITABLE.search(line)
@@ -45,13 +70,32 @@ def writable_symbols(path: Path) -> list[str]:
     return names
 
 
+def lifetime_violations(path: Path, listed: str) -> list[str]:
+    calls = set(re.findall(r"\*UND\*.* (\w*atexit|at_quick_exit)$", listed, re.MULTILINE))
+    guarded = re.findall(r"guard variable for (.*)", listed)
+    found = [f"{name} may be used before it is initialized; make it constexpr"
+             for name in writable_symbols(listed) if CONSTANT_OUTSIDE_FUNCTION.fullmatch(name)]
+    if HAS_EXIT_HANDLER in listed:
+        calls.discard("atexit")
+    if any(name.startswith("holdfast_asio::") for name in guarded):
+        calls.discard("__cxa_atexit")
+        found += [f"{name} may have a destructor; see SAFE_BESIDE_ASIO"
+                  for name in guarded if not SAFE_BESIDE_ASIO.fullmatch(name)]
+    found += [f"it calls {call}, so a destructor may run before a store is closed"
+              for call in sorted(calls)]
+    return [f"{path.name}: {text}" for text in found]
+
+
 def violations(folders: list[Path]) -> list[str]:
     objects = sorted(path for folder in folders for path in folder.rglob("*.o"))
     if not objects:
         return [f"no object files under {', '.join(map(str, folders))}: build first"]
     found = []
     for path in objects:
-        for name in writable_symbols(path):
+        listed = symbol_table(path)
+        if not SERVER_ONLY.search(str(path)):
+            found += lifetime_violations(path, listed)
+        for name in writable_symbols(listed):
             if not any(re.fullmatch(allowed, name) for allowed in ALLOWED):
                 found.append(f"{path.name}: {name} is mutable and outlives every store")
     print(f"{len(objects)} object files read")
@@ -70,20 +114,34 @@ struct Shape { virtual ~Shape(); virtual int Sides() const; };
 Shape::~Shape() {}
 int Shape::Sides() const { return kLimit; }
 int Next() { static int local = 1; return ++local + ++zero + ++per_thread + kNames[counter][0]; }
+struct Local { ~Local(); };
+struct PerThread { ~PerThread(); };
+void Use() { static const Local kLocal; thread_local const PerThread kPerThread; }
+const std::string& Kept() { static const std::string& kKept = *new std::string; return kKept; }
+"""
+
+
+PLANTED_BESIDE_ASIO = """
+struct Local { ~Local(); };
+namespace holdfast_asio { void system_category() { static const Local kUnknown; } }
+void Use() { static const Local kBesideAsio; }
 """
 
 
 def finds_planted_globals() -> bool:
     with tempfile.TemporaryDirectory() as folder:
-        source = Path(folder) / "planted.cc"
-        source.write_text(PLANTED)
-        subprocess.run(
-            ["g++", "-std=gnu++23", "-fPIC", "-c", source, "-o", source.with_suffix(".o")],
-            check=True,
-        )
+        for name, text in (("planted.cc", PLANTED), ("asio.cc", PLANTED_BESIDE_ASIO)):
+            source = Path(folder) / name
+            source.write_text(text)
+            subprocess.run(
+                ["g++", "-std=gnu++23", "-fPIC", "-c", source, "-o", source.with_suffix(".o")],
+                check=True,
+            )
         names = " ".join(violations([Path(folder)]))
-        wanted = ("counter", "zero", "per_thread", "Next()::local")
-        constants = ("kLimit", "kName", "kNames", "Shape")
+        wanted = ("counter", "zero", "per_thread", "Next()::local", "kName may be used",
+                  "calls __cxa_atexit", "calls __cxa_thread_atexit",
+                  "kUnknown may have a destructor", "kBesideAsio may have a destructor")
+        constants = ("kLimit", "kNames", "Shape", "kKept")
         return all(n in names for n in wanted) and not any(n in names for n in constants)
 
 

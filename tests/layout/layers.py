@@ -312,7 +312,7 @@ THIRD_PARTY = (
     ThirdParty("GoogleTest", r"(gtest|gmock)/.*", CHECKING),
     ThirdParty("Google Benchmark", r"benchmark/.*", CHECKING),
     ThirdParty("LMDB and SQLite", r"(lmdb|sqlite3)\.h", ("bench",)),
-    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "server", "server/cluster/raft"), True),
+    ThirdParty("the dynamic linker", r"(dlfcn|link|unwind)\.h", ("engine/module", "engine/embed", "server", "server/cluster/raft"), True),
     ThirdParty("libraft", r"raft\.h", ("server/cluster/raft",), True),
     ThirdParty(
         "POSIX",

@@ -88,7 +88,8 @@ class DbSession {
   Result<std::optional<std::tuple<Result<T>...>>> Atomically(const cmd::Command<T>&... commands);
 };
 
-// A store. Any thread may call NewSession.
+// A store. Any thread may call NewSession. It may be a global or thread-local object, and exit()
+// closes a store that is still open after the program's destructors and exit handlers have run.
 class Db {
  public:
   // Recovers what the directory holds. kBusy if another process has it, kCorruption with file and

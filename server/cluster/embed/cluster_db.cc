@@ -12,6 +12,7 @@
 
 #include "aof/posix_file_system.h"
 #include "engine/embed/embedded_parts.h"
+#include "engine/embed/exit_registration.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/execution.h"
 #include "engine/store.h"
@@ -82,6 +83,8 @@ class EmbeddedNode final : private server::HostProgram {
     auto node = HF_TRY(ServedNode::Start(parts, *std::move(identity), ServingOptions()));
     if (is_new) AwaitFirstVote(*node, deadline);
     access_->Attach(std::move(node));
+    // The node saves its state while it stops, and the Raft log has its acknowledged writes.
+    HF_TRY_STATUS(exit_.Register({.stop_clients = [this] { StopAtExit(); }, .save = [] {}}));
     return cluster.on_leader || cluster.on_follower ? callbacks_.Start() : Status();
   }
   // The node stops first, because a callback may be waiting in a blocking command.
@@ -98,6 +101,11 @@ class EmbeddedNode final : private server::HostProgram {
   // A client may not stop the program's node.
   bool RequestShutdown() override { return false; }
 
+  void StopAtExit() {
+    parts_.SilenceLogger();
+    callbacks_.Cancel();
+    static_cast<void>(access_->Close());
+  }
   Status Configure(const ClusterOptions& cluster) {
     const std::pair<const char*, std::string> settings[] = {
         {"bind", cluster.address},
@@ -138,6 +146,7 @@ class EmbeddedNode final : private server::HostProgram {
   KeptCommands commands_;
   RoleCallbacks callbacks_;
   const std::shared_ptr<NodeAccess> access_;  // The sessions have it too.
+  ExitRegistration exit_;
 };
 
 class ClusterDb final : public Db {

@@ -23,6 +23,12 @@ class RoleCallbacks::Queue {
     newest_term_ = term;
     changed_.NotifyAll();
   }
+  void Cancel() HF_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    finishing_ = true;
+    terms_.clear();
+    changed_.NotifyAll();
+  }
   void Run() HF_EXCLUDES(mutex_) {
     NameThisThread("role");
     while (const std::optional<uint64_t> term = Take()) {
@@ -74,6 +80,8 @@ Status RoleCallbacks::Start() {
 }
 
 void RoleCallbacks::Post(uint64_t term) { queue_->Post(term, false); }
+
+void RoleCallbacks::Cancel() { queue_->Cancel(); }
 
 void RoleCallbacks::Finish() {
   queue_->Post(0, true);

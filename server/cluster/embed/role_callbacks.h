@@ -1,5 +1,5 @@
 // Calls the program's on_leader and on_follower in order, on a thread of their own. The node's Db
-// owns it. Any thread may call Post and Finish.
+// owns it. Any thread may call Post, Finish and Cancel.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,8 @@ class RoleCallbacks {
   void Post(uint64_t term);
   // Ends a leadership, and waits for the remaining calls unless one of them is the caller.
   void Finish();
+  // Drops the remaining calls and all later ones. This does not block.
+  void Cancel();
 
  private:
   class Queue;

@@ -140,7 +140,8 @@ Result<Functions> LoadFunctions() {
 }
 
 const Result<Functions>& LoadedFunctions() {
-  static const Result<Functions> kFunctions = LoadFunctions();
+  // It is never destroyed, because a node may be used while the process exits.
+  static const Result<Functions>& kFunctions = *new Result<Functions>(LoadFunctions());
   return kFunctions;
 }
 

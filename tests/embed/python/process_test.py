@@ -55,6 +55,23 @@ class ProcessTest(Case):
         """)
         self.assertGreater(int(self.open(self.directory).get("n")), 10)
 
+    def test_store_that_outlives_the_exit_handler_of_the_package_is_saved(self):
+        """Without the AOF, only closing saves the key. The leaked store is never finalized."""
+        for ending in ("pass", "ctypes.pythonapi.Py_IncRef(ctypes.py_object(client))"):
+            with self.subTest(ending):
+                self.run_program(f"""
+                    import atexit, ctypes
+                    atexit._clear()
+                    client = holdfast.Redis(directory, settings={{"appendonly": "no"}})
+                    client.set("key", {ending!r})
+                    {ending}
+                """)
+                said = self.run_program("""
+                    client = holdfast.Redis(directory, settings={"appendonly": "no"})
+                    print(client.get("key"))
+                """)
+                self.assertEqual(said, f"{ending.encode()}\n")
+
     def test_ctrl_c_while_the_store_opens_or_closes(self):
         said = self.run_program("""
             from unittest import mock

@@ -1,0 +1,46 @@
+// Closes the embedded stores that are still open at the end of exit(), before the libraries that
+// their threads use are destroyed (library_cleanup.h).
+//
+// The exit handler is registered when Holdfast is loaded. It therefore runs after the destructors
+// and exit handlers of a program that is linked to Holdfast, and these can use a store as usual.
+// Those that were registered before a dlopen of Holdfast find their stores closed and saved.
+//
+// Each store owns one registration, and destroys it before its other parts. Any thread may use it.
+// A forked child must not destroy its parent's registrations, and does not close their stores.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class ExitRegistration {
+ public:
+  // The steps run in this order on a thread of their own, possibly while the program closes the
+  // store too. They must not call the program's callbacks, whose objects may have been destroyed.
+  struct Steps {
+    // exit() waits only a few seconds for this step, because a command may never end. It may even
+    // be a command that has called exit().
+    std::function<void()> stop_clients;
+    std::function<void()> save;
+  };
+  struct Entry;
+
+  ExitRegistration() = default;
+  // Waits for the steps if they have begun.
+  ~ExitRegistration();
+  ExitRegistration(const ExitRegistration&) = delete;
+  ExitRegistration& operator=(const ExitRegistration&) = delete;
+
+  // Fails with kUnavailable once the exit handler has begun. No store may be opened then.
+  static Status CheckNotExiting();
+  // It is called once, when the store is open. It fails as CheckNotExiting does.
+  Status Register(Steps steps);
+
+ private:
+  std::shared_ptr<Entry> entry_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,21 @@
+// Keeps RocksDB and OpenSSL usable in the destructors and exit handlers of the host program.
+//
+// Both libraries create global objects on first use, and register their cleanup at that moment.
+// exit() would therefore destroy them before an older global of the program that still holds a
+// store. RocksDB has no switch for this, and which objects it creates depends on its version and on
+// what the store has done. So the libraries' calls that register a cleanup are redirected to this
+// file, which runs the same cleanups later. This also covers the program's own use of the two
+// libraries. It does not work for a library that is linked statically.
+//
+// The state belongs to the process. exit_registration.cc calls each function once.
+#pragma once
+
+namespace holdfast {
+
+// Collects the exit handlers that the libraries register from now on. It also moves RocksDB's
+// cleanup of an ending thread behind the program's thread-local destructors.
+void PostponeLibraryCleanup();
+// Runs the collected exit handlers, the newest first. No store may be open.
+void RunLibraryCleanup();
+
+}  // namespace holdfast

@@ -91,7 +91,7 @@ class OpenStores {
 
   Status CheckNotExitingLocked() const HF_REQUIRES(mutex_) {
     if (!exiting_) return {};
-    return MakeError(ErrorCode::kUnavailable, "the process is exiting, so no store can be opened");
+    return MakeError(ErrorCode::kUnavailable, "the process is exiting");
   }
 
   // Returns whether all stores are closed.

@@ -34,7 +34,7 @@ class ExitRegistration {
   ExitRegistration(const ExitRegistration&) = delete;
   ExitRegistration& operator=(const ExitRegistration&) = delete;
 
-  // Fails with kUnavailable once the exit handler has begun. No store may be opened then.
+  // Fails with kUnavailable once the exit handler has begun. The libraries may be gone then.
   static Status CheckNotExiting();
   // It is called once, when the store is open. It fails as CheckNotExiting does.
   Status Register(Steps steps);

@@ -46,9 +46,11 @@ add_executable(exit_host_dlopen exit_host.cc)
 target_compile_definitions(exit_host_dlopen PRIVATE HF_THROUGH_DLOPEN)
 foreach(target exit_host_object exit_host_dlopen)
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/engine/include)
-  # A unique symbol would keep the plugin from being unloaded.
-  target_compile_options(${target} PRIVATE -O0 $<$<CXX_COMPILER_ID:GNU>:-fno-gnu-unique>)
 endforeach()
+# The plugin could not be unloaded if the standard library used one of its symbols.
+set(no_exports ${CMAKE_CURRENT_BINARY_DIR}/no_exports.map)
+file(CONFIGURE OUTPUT ${no_exports} CONTENT "{ local: *; };\n")
+target_link_options(exit_plugin PRIVATE -Wl,--version-script=${no_exports})
 target_link_libraries(exit_host_static PRIVATE holdfast_cluster)
 target_link_libraries(exit_host_shared PRIVATE holdfast_shared)
 target_link_libraries(exit_plugin PRIVATE holdfast_shared)

@@ -94,7 +94,7 @@ hf_db* TryOpen(char** error) {
   if (*Argument("PEER_PORT") == '\0')
     return HF_CALL(hf_open_with_log)(Argument("DIRECTORY"), settings, 4, Log, nullptr, error);
   const std::string files = std::string(Argument("DIRECTORY")) + "/certificates";
-  Require(HF_CALL(hf_cluster_make_certificates)(files.c_str(), 1, nullptr) == 0, "certificates");
+  if (HF_CALL(hf_cluster_make_certificates)(files.c_str(), 1, error) != 0) return nullptr;
   const std::string certificate = files + "/node-1.crt";
   const std::string key = files + "/node-1.key";
   const std::string authority = files + "/ca.crt";

@@ -236,6 +236,7 @@ Status MakeClusterCertificates(const std::string& directory, int nodes) {
     return MakeError(ErrorCode::kInvalidArgument, "the certificates need a directory");
   if (nodes < 1 || nodes > kMostNodes)
     return MakeError(ErrorCode::kInvalidArgument, "the number of nodes must be between 1 and 1000");
+  HF_TRY_STATUS(ExitRegistration::CheckNotExiting());
   std::vector<std::string> names;
   for (int node = 1; node <= nodes; ++node) names.push_back("node-" + std::to_string(node));
   aof::PosixFileSystem files;

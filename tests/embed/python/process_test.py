@@ -55,13 +55,13 @@ class ProcessTest(Case):
         """)
         self.assertGreater(int(self.open(self.directory).get("n")), 10)
 
-    def test_store_that_outlives_the_exit_handler_of_the_package_is_saved(self):
+    def test_store_opened_after_the_exit_handler_of_the_package_is_saved(self):
         """Without the AOF, only closing saves the key. The leaked store is never finalized."""
         for ending in ("pass", "ctypes.pythonapi.Py_IncRef(ctypes.py_object(client))"):
             with self.subTest(ending):
                 self.run_program(f"""
                     import atexit, ctypes
-                    atexit._clear()
+                    atexit._run_exitfuncs()
                     client = holdfast.Redis(directory, settings={{"appendonly": "no"}})
                     client.set("key", {ending!r})
                     {ending}

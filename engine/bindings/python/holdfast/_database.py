@@ -11,6 +11,7 @@ import _thread
 import logging
 import os
 import socket
+import sys
 import threading
 import weakref
 from collections.abc import Callable
@@ -37,6 +38,10 @@ def _lock_file_identity(directory: str | None) -> tuple[int, int] | None:
 
 
 class Database:
+    # The package's exit handler sets this. A store that is opened later may outlive the
+    # interpreter, so it must not call a log function.
+    exiting = False
+
     def __init__(self, directory: str | None, settings: dict[str, str],
                  logger: logging.Logger | None, cluster: Cluster | None, reference: object) -> None:
         self.cluster = cluster
@@ -50,7 +55,7 @@ class Database:
         path = c_string(directory or "")
         words = c_strings([word for pair in settings.items() for word in pair])
         self.callbacks = CallbackThread(self._logger)
-        self._log = LogFunction(self.callbacks.on_log)
+        self._log = LogFunction() if self.exiting else LogFunction(self.callbacks.on_log)
         error = c_void_p()
         self.handle: int | None = None
 
@@ -165,7 +170,9 @@ class Database:
                 raise StoreClosedError(f"{self.name} is closed")
 
     def release(self, reference: object) -> None:
-        if self.forked:
+        # Finalization ends every other thread that calls back, also one that the store needs to
+        # close. The library's own exit handler closes the store then, without any callback.
+        if self.forked or sys.is_finalizing():
             return
         error = c_void_p()
         handle = None

@@ -211,6 +211,7 @@ _stores: "weakref.WeakValueDictionary[object, Store]" = weakref.WeakValueDiction
 @atexit.register
 def _close_all() -> None:
     """Closes the stores while the interpreter can still run their callbacks."""
+    Database.exiting = True
     stores = [store for entry in _stores.valuerefs() if (store := entry()) is not None]
     for store in stores:
         store._exiting = True

@@ -153,6 +153,7 @@ TEST_F(WaitersTest, AClientThatOnlyReadsAColdKeyIsNotBlocked) {
     reader->executor.StartLoads(reader->session);
     ASSERT_EQ(store_.tier().reading(), 1u);
     ExpectBlockedClients(1);
+    store_.tier().FinishAll();
     EXPECT_EQ(reader->Finish(line), reply);
     ExpectBlockedClients(1);
   }
@@ -182,7 +183,9 @@ TEST_F(WaitersTest, AWaiterStaysBlockedWhileItReadsAColdKey) {
   store_.Run("RPUSH a 1");
   EXPECT_EQ(move->Try(line), std::nullopt);
   ASSERT_EQ(move->session.wait.reason, commands::WaitReason::kColdKeys);
+  move->executor.StartLoads(move->session);
   ExpectBlockedClients(1);
+  store_.tier().FinishAll();
   EXPECT_EQ(move->Finish(line), "1");
   ExpectBlockedClients(0);
 }

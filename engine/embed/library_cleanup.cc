@@ -31,6 +31,7 @@ struct PostponedCleanups {
   pthread_key_t key = 0;
 };
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the state of the process
 constinit PostponedCleanups postponed_cleanups;
 
 void RunCleanups(void* newest) {

@@ -48,6 +48,7 @@ void* library = nullptr;
 #define HF_CALL(name) name
 #endif
 
+// NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables): globals are under test
 hf_db* db = nullptr;
 hf_session* session = nullptr;
 hf_listener* listener = nullptr;
@@ -196,6 +197,7 @@ struct Global {
   }
   Finally finally;
 } global;
+// NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
 void KeepBusy() {
   global.finally.action = [] { callbacks_are_gone = true; };

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "engine/acl/sessions.h"
-#include "engine/execution/deferred_command.h"
+#include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
 #include "engine/pubsub/registry.h"
 #include "engine/store.h"
@@ -152,28 +152,19 @@ void RespStream::Advance() {
   }
 }
 
-bool RespStream::IsReadingColdKeys() const {
-  if (session_.wait.reason != commands::WaitReason::kColdKeys) return false;
-  if (session_.deferred != nullptr && session_.deferred->Done()) return false;
-  return session_.loads != nullptr && !session_.loads->Ready();
-}
-
 void RespStream::Schedule() {
   Store& store = door_.store();
   if (schedule_ == nullptr)
     schedule_ = std::make_unique<RetrySchedule>(store.core(), [this] { Wake(); });
-  commands::WaitState wait = session_.wait;
   const int64_t now_ns = store.clock().MonotonicNs();
-  // The end of the read sends a letter, and no attempt can succeed before that.
-  if (wait.reason == commands::WaitReason::kColdKeys)
-    wait.deadline_ns = IsReadingColdKeys() ? RetrySchedule::kNever : now_ns;
-  if (!schedule_->Add(session_.id, wait, now_ns)) state_ = State::kRunnable;
+  if (!schedule_->Add(session_.id, WaitToSchedule(session_, now_ns), now_ns))
+    state_ = State::kRunnable;
 }
 
 bool RespStream::MayRetry(bool was_woken) {
   const int64_t now_ns = door_.store().clock().MonotonicNs();
   const bool is_due = !schedule_->TakeDue(now_ns, std::exchange(expired_timer_ns_, 0)).empty();
-  if (!(is_due || was_woken) || IsReadingColdKeys()) return false;
+  if (!(is_due || was_woken) || IsReadingColdKeys(session_)) return false;
   schedule_->Remove(session_.id);
   return true;
 }

@@ -63,7 +63,6 @@ class RespStream final : private commands::ClientConnection,
   void Advance();
   bool MayRetry(bool was_woken);
   void Schedule();
-  bool IsReadingColdKeys() const;
   bool WaitsForStorage() const;
   bool Sleep(WaitDeadline until);
   void AwaitLog();

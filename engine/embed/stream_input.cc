@@ -14,7 +14,7 @@ void StreamInput::BeginCall(std::string_view bytes) {
 // Consumed bytes are dropped only once they are half of the buffer, which keeps the copying linear.
 void StreamInput::EndCall() {
   if (!kept_.empty() && offset_ < kept_.size() / 2) return;
-  if (!kept_.empty() || PendingBytes() != 0) std::string(bytes_.substr(offset_)).swap(kept_);
+  if (!kept_.empty() || PendingBytes() != 0) std::string(Pending()).swap(kept_);
   bytes_ = kept_;
   offset_ = 0;
 }
@@ -28,7 +28,7 @@ void StreamInput::Clear() {
 
 StreamInput::Outcome StreamInput::Next(aof::Request& request) {
   if (PendingBytes() == 0) return Outcome::kIncomplete;
-  const Outcome outcome = parser_.Parse(bytes_.substr(offset_), request);
+  const Outcome outcome = parser_.Parse(Pending(), request);
   if (outcome != Outcome::kError) offset_ += parser_.consumed();
   return outcome;
 }

@@ -26,7 +26,10 @@ class StreamInput {
   void PutBack(size_t offset);
 
   void SetLimits(const aof::RequestLimits& limits) { parser_.set_limits(limits); }
+  const aof::RequestLimits& limits() const { return parser_.limits(); }
   const std::string& error() const { return parser_.error(); }
+  // The bytes from the next request on.
+  std::string_view Pending() const { return bytes_.substr(offset_); }
   size_t PendingBytes() const { return bytes_.size() - offset_; }
   // The pending bytes that are complete arguments of an incomplete request.
   size_t ArgumentBytes() const;

@@ -1,14 +1,11 @@
 #include "engine/embed/stream_runner.h"
 
 #include <algorithm>
-#include <memory>
 
-#include "engine/commands/arguments.h"
 #include "engine/config/config.h"
 #include "engine/embed/session_door.h"
 #include "engine/session/client_state.h"
 #include "engine/store.h"
-#include "holdfast/check.h"
 
 namespace holdfast {
 
@@ -30,12 +27,7 @@ StreamRunner::State StreamRunner::RunTurn(Executor& executor) {
 
 StreamRunner::State StreamRunner::RunGroup(Executor& executor, size_t most) {
   using Parsed = StreamInput::Outcome;
-  // CONFIG SET may have changed both the need to log in and the limits.
-  if (!session_.authenticated) session_.authenticated = !store_.core().users().LoginNeeded();
-  aof::RequestLimits limits;
-  limits.max_bulk_bytes = static_cast<uint64_t>(store_.config().Integer("proto-max-bulk-len"));
-  limits.logged_in = session_.authenticated;
-  input_.SetLimits(limits);
+  input_.SetLimits(RefreshLoginAndLimits(store_.core(), session_));
   // Before login, each request may change the limits with which the next one is parsed.
   if (!session_.authenticated) most = 1;
   size_t count = 0;
@@ -56,9 +48,7 @@ StreamRunner::State StreamRunner::RunGroup(Executor& executor, size_t most) {
       return State::kRunnable;
     }
     const State state = Run(executor, group_[i], commands_[i]);
-    constexpr size_t kKeptArguments = 4096;
-    if (group_[i].request.args.capacity() > kKeptArguments) [[unlikely]]
-      group_[i].request = {};
+    FreeLongRequest(group_[i].request);
     if (state != State::kRunnable) return state;
   }
   if (parsed == Parsed::kComplete) return State::kRunnable;
@@ -75,59 +65,21 @@ StreamRunner::State StreamRunner::Run(Executor& executor, const Work& work,
     return State::kClosed;
   // The program may be forwarding bytes from a socket, so an HTTP request ends the stream as it
   // ends a connection.
-  if (command.entry == nullptr && (commands::IsToken(command.args[0], "post") ||
-                                   commands::IsToken(command.args[0], "host:"))) [[unlikely]]
+  if (IsHttpRequest(command)) [[unlikely]]
     return State::kClosed;
-  if (Execute(executor, command) == Outcome::kParked) [[unlikely]] {
-    Park(executor, work.offset);
+  const Outcome outcome = ExecuteRequest(session_, command, output_.reply(), [&](ReplySink& reply) {
+    return ExecuteWhole(executor, session_, command, reply);
+  });
+  if (outcome == Outcome::kParked) [[unlikely]] {
+    input_.PutBack(work.offset);
+    read_ahead_.OnParked(executor, session_, input_.Pending(), input_.limits());
     return State::kParked;
   }
   output_.FinishReply();
-  if (session_.loads != nullptr && --looked_ahead_ == 0) executor.ReleaseLoads(session_);
+  read_ahead_.OnCompleted(executor, session_);
   const bool closes =
       RefuseOutput() || session_.close_after_reply || (session_.transaction.open && RefuseInput(0));
   return closes ? State::kClosed : State::kRunnable;
-}
-
-// If a transaction subscribes or unsubscribes, the messages that arrive while it runs must precede
-// its reply. So that reply is recorded first, and written afterwards.
-Outcome StreamRunner::Execute(Executor& executor, const PreparedCommand& command) {
-  const auto subscribes = [](const commands::QueuedCommand& queued) {
-    return queued.entry->spec->group == commands::Group::kPubSub &&
-           queued.entry->Has(commands::kWhileSubscribed);
-  };
-  const bool is_exec =
-      command.entry != nullptr && command.entry->spec->locking == commands::Locking::kExec;
-  if (!is_exec || std::ranges::none_of(session_.transaction.queue, subscribes)) [[likely]]
-    return ExecuteWhole(executor, session_, command, output_.reply());
-  const std::unique_ptr<ReplyRecording> recording = output_.reply().NewRecording();
-  const Outcome outcome = ExecuteWhole(executor, session_, command, recording->sink());
-  if (outcome == Outcome::kReplied) recording->ReplayTo(output_.reply());
-  return outcome;
-}
-
-// The cold keys of the next requests are read together with those of the parked one. The requests
-// are parsed again when they run.
-void StreamRunner::Park(Executor& executor, size_t offset) {
-  constexpr size_t kMostRequests = 128;
-  constexpr size_t kMostBytes = 64 << 10;
-  input_.PutBack(offset);
-  if (!Executor::WantsLoads(session_)) {
-    // No retry during a pause would unpin the keys if memory became short.
-    if (session_.wait.reason == commands::WaitReason::kPause) executor.ReleaseLoads(session_);
-    return;
-  }
-  aof::Request request;
-  looked_ahead_ = 0;
-  while (looked_ahead_ < kMostRequests && input_.offset() - offset < kMostBytes &&
-         input_.Next(request) == StreamInput::Outcome::kComplete) {
-    PreparedCommand command{.args = request.args, .entry = nullptr, .key = {}};
-    executor.Prepare(session_, command);
-    if (++looked_ahead_ > 1) executor.LookAhead(session_, command);
-  }
-  HF_CHECK(looked_ahead_ > 0);
-  input_.PutBack(offset);
-  executor.StartLoads(session_);
 }
 
 uint64_t StreamRunner::InputLimit() const {

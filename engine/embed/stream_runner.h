@@ -13,6 +13,7 @@
 #include "engine/embed/stream_output.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/prepared_command.h"
+#include "engine/execution/request_pipeline.h"
 #include "engine/session/session.h"
 
 namespace holdfast {
@@ -50,15 +51,13 @@ class StreamRunner {
   State RunGroup(Executor& executor, size_t most);
   State Run(Executor& executor, const Work& work, const PreparedCommand& command);
   bool RefuseLongArgument(const Work& work);
-  Outcome Execute(Executor& executor, const PreparedCommand& command);
-  void Park(Executor& executor, size_t offset);
   uint64_t InputLimit() const;
 
   Store& store_;
   commands::Session& session_;
   StreamInput& input_;
   StreamOutput& output_;
-  size_t looked_ahead_ = 0;  // The number of coming requests whose cold keys are pinned.
+  PipelineReadAhead read_ahead_;
   std::array<Work, Executor::kMaxBatch> group_;
   std::array<PreparedCommand, Executor::kMaxBatch> commands_;  // It runs parallel to group_.
 };

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "aof/format/request_parser.h"
+#include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
 #include "engine/pubsub/subscriber.h"
 #include "engine/resp/output_queue.h"
@@ -83,6 +84,8 @@ class Connection final : public commands::ClientConnection,
   // This number changes when input arrives after all earlier requests have been handled.
   uint64_t pipeline() const { return pipeline_; }
   size_t next_offset() const { return parsed_; }
+  std::string_view PendingInput() const { return {input_.data() + parsed_, input_size_ - parsed_}; }
+  const aof::RequestLimits& limits() const { return parser_.limits(); }
   // All requests handed out so far are done with: their bytes may be overwritten.
   void DropParsedInput();
 
@@ -160,7 +163,6 @@ class Connection final : public commands::ClientConnection,
   bool parked = false;        // a command waits for admission, a pause or the log
   bool resumed = false;       // ... or did: its next requests are to be looked at
   HeldCommand held;           // that command, with all its tries
-  size_t looked_ahead = 0;    // requests from the next one on whose cold keys are being read
   bool has_moved = false;     // bytes, in or out, since idle clients were last looked for
   bool in_turn = false;       // touched in this turn: replies are to be sent at its end
   bool reads_on = false;      // its channel has input for the next turn
@@ -171,6 +173,7 @@ class Connection final : public commands::ClientConnection,
   bool looking = false;       // the same, while parked: for a goodbye in its channel
   bool epoll_behind = false;  // It is parked, but EPOLLIN is still armed. See Poller::Update.
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
+  PipelineReadAhead read_ahead;
   // These members are used only in a cluster.
   std::unique_ptr<LeaderLink> leader_link;  // It exists once a command has needed another node.
   std::unique_ptr<TwinServer> twin_server;  // It exists once a twin has sent a request.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/execution/deferred_command.h"
+#include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
 #include "holdfast/check.h"
 
@@ -12,12 +13,6 @@ namespace holdfast::server {
 using commands::WaitReason;
 
 namespace {
-
-bool IsReadingColdKeys(const commands::Session& session) {
-  if (session.wait.reason != WaitReason::kColdKeys) return false;
-  if (session.deferred != nullptr && session.deferred->Done()) return false;
-  return session.loads != nullptr && !session.loads->Ready();
-}
 
 // A script, or a transaction with scripts, is running or queued on another thread. Redis would be
 // executing it, and would not notice that the client has disconnected.
@@ -46,10 +41,7 @@ void ParkedConnections::Park(Connection& connection, const commands::CommandEntr
       entry.Has(commands::kWrite) || entry.spec->locking == commands::Locking::kExec;
   connection.held.Hold(now_ns, writes);
   connection.held.probed_for = WaitReason::kNone;
-  commands::WaitState wait = session.wait;
-  // The end of the read sends a letter, and no attempt can succeed before that.
-  if (wait.reason == WaitReason::kColdKeys)
-    wait.deadline_ns = IsReadingColdKeys(session) ? RetrySchedule::kNever : now_ns;
+  commands::WaitState wait = WaitToSchedule(session, now_ns);
   // A disconnect is reported once, which may have happened while an earlier command was parked.
   if (connection.held.client_ended()) {
     const int64_t grace_ns = RedisWouldHold(connection) ? 0 : HeldCommand::kSurpriseNs;

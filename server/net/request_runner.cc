@@ -1,40 +1,17 @@
 #include "server/net/request_runner.h"
 
 #include <memory>
-#include <span>
-#include <string_view>
 
-#include "engine/commands/arguments.h"
 #include "engine/execution/deferred_command.h"
+#include "engine/execution/request_pipeline.h"
 #include "holdfast/check.h"
 #include "server/net/forward/twin_server.h"
 
 namespace holdfast::server {
-namespace {
-
-constexpr size_t kKeptArguments = 4096;  // A longer list of arguments is freed after its request.
-
-// Any web page can make a browser send a form to a local port, and no line of that form may run as
-// a command. Redis recognizes such a request by the same two words.
-bool SentByBrowser(std::span<const std::string_view> args) {
-  return !args.empty() &&
-         (commands::IsToken(args[0], "post") || commands::IsToken(args[0], "host:"));
-}
-
-}  // namespace
-
-aof::RequestLimits RequestRunner::LimitsFor(const commands::Session& session) const {
-  aof::RequestLimits limits;
-  limits.max_bulk_bytes = static_cast<uint64_t>(store_.config().Integer("proto-max-bulk-len"));
-  limits.logged_in = session.authenticated;
-  return limits;
-}
 
 void RequestRunner::Gather(Connection& connection) {
   commands::Session& session = connection.session();
-  // CONFIG SET may have changed both the need to log in and the limits.
-  if (!session.authenticated) session.authenticated = !store_.core().users().LoginNeeded();
-  connection.SetLimits(LimitsFor(session));
+  connection.SetLimits(RefreshLoginAndLimits(store_.core(), session));
   while (!connection.closing && !connection.parked) {
     HF_DCHECK(batch_size_ < kBatch);
     Work& work = batch_[batch_size_];
@@ -66,9 +43,7 @@ void RequestRunner::RunBatch() {
   executor_.Prefetch({commands_.data(), batch_size_});
   for (size_t i = 0; i < batch_size_; ++i) {
     Run(batch_[i], commands_[i]);
-    aof::Request& request = batch_[i].request;
-    if (request.args.capacity() > kKeptArguments) [[unlikely]]
-      request = {};
+    FreeLongRequest(batch_[i].request);
   }
   batch_size_ = 0;
 }
@@ -99,7 +74,7 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
   commands::Session& session = connection.session();
   if (session.shared.Leaves()) [[unlikely]]
     return;  // Another thread has killed the client, and its letter is on the way.
-  if (command.entry == nullptr && SentByBrowser(command.args)) [[unlikely]]
+  if (IsHttpRequest(command)) [[unlikely]]
     return RejectBrowser(connection);
   const bool authenticated = session.authenticated;
   const Outcome outcome =
@@ -110,7 +85,7 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     parked_.NoteCompleted(connection);
   if (connection.HoldsBack()) [[unlikely]]
     connection.TellHeld();
-  if (session.loads != nullptr && --connection.looked_ahead == 0) executor_.ReleaseLoads(session);
+  connection.read_ahead.OnCompleted(executor_, session);
   // The large replies of a pipeline must not pile up until the iteration ends, and no output that
   // exceeds a limit may be sent.
   if (connection.UnsentBytes() > large_output_bytes_) {
@@ -122,26 +97,16 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     connection.PublishSizes();
     connections_.EvictIfOverLimit();
   }
-  if (session.authenticated != authenticated) connection.SetLimits(LimitsFor(session));
+  if (session.authenticated != authenticated)
+    connection.SetLimits(RequestLimitsFor(store_.core(), session));
   if (session.close_after_reply) connection.closing = true;
 }
 
-// If a transaction subscribes or unsubscribes, the messages that arrive while it runs must precede
-// its reply. So that reply is recorded first, and written afterwards.
 Outcome RequestRunner::Execute(Connection& connection, const PreparedCommand& command) {
   commands::Session& session = connection.session();
-  const auto subscribes = [](const commands::QueuedCommand& queued) {
-    return queued.entry->spec->group == commands::Group::kPubSub &&
-           queued.entry->Has(commands::kWhileSubscribed);
-  };
-  const bool is_exec =
-      command.entry != nullptr && command.entry->spec->locking == commands::Locking::kExec;
-  if (!is_exec || std::ranges::none_of(session.transaction.queue, subscribes)) [[likely]]
-    return executor_.Execute(session, command, connection.reply());
-  const std::unique_ptr<ReplyRecording> recording = connection.reply().NewRecording();
-  const Outcome outcome = executor_.Execute(session, command, recording->sink());
-  if (outcome == Outcome::kReplied) recording->ReplayTo(connection.reply());
-  return outcome;
+  return ExecuteRequest(session, command, connection.reply(), [&](ReplySink& reply) {
+    return executor_.Execute(session, command, reply);
+  });
 }
 
 Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand& command) {
@@ -167,33 +132,11 @@ void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
   commands::Session& session = connection.session();
   connection.PutBack(work.offset);
   connection.held.has_begun |= session.loads != nullptr || session.deferred != nullptr;
-  if (Executor::WantsLoads(session)) {
-    LookAhead(connection, work.offset);
-    executor_.StartLoads(session);
-  } else if (session.wait.reason == commands::WaitReason::kPause) {
-    // No retry during the pause would unpin the keys if memory became short.
-    executor_.ReleaseLoads(session);
-  }
+  connection.read_ahead.OnParked(executor_, session, connection.PendingInput(),
+                                 connection.limits());
   // The entry is null if an added command was removed while another thread was running it.
   HF_CHECK(command.entry != nullptr || session.deferred != nullptr);
   parked_.Park(connection, command.entry != nullptr ? *command.entry : session.deferred->entry());
-}
-
-// The cold keys of a pipeline are read together. The requests are parsed again when they run.
-void RequestRunner::LookAhead(Connection& connection, size_t offset) {
-  constexpr size_t kMostRequests = 128;
-  constexpr size_t kMostBytes = 64 << 10;
-  aof::Request request;
-  connection.looked_ahead = 0;
-  while (connection.looked_ahead < kMostRequests &&
-         connection.next_offset() - offset < kMostBytes &&
-         connection.NextRequest(request) == Connection::Next::kRequest) {
-    PreparedCommand command{.args = request.args, .entry = nullptr, .key = {}};
-    executor_.Prepare(connection.session(), command);
-    if (++connection.looked_ahead > 1) executor_.LookAhead(connection.session(), command);
-  }
-  connection.PutBack(offset);
-  HF_CHECK(connection.looked_ahead > 0);
 }
 
 void RequestRunner::RejectBrowser(Connection& connection) {

@@ -58,9 +58,7 @@ class RequestRunner {
   Outcome Execute(Connection& connection, const PreparedCommand& command);
   Outcome ExecuteInCluster(const Work& work, const PreparedCommand& command);
   void Park(const Work& work, const PreparedCommand& command);
-  void LookAhead(Connection& connection, size_t offset);
   void RejectBrowser(Connection& connection);
-  aof::RequestLimits LimitsFor(const commands::Session& session) const;
 
   Store& store_;
   Executor& executor_;

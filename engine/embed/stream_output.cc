@@ -6,8 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "engine/execution/deferred_command.h"
-#include "engine/resp/stale_text.h"
+#include "engine/execution/request_pipeline.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -52,12 +51,12 @@ void StreamOutput::WriteLetter(const mail::Letter& letter) {
       // A line for MONITOR may have been sent before the client's RESET.
       if (!session_.shared.monitor.load(std::memory_order_relaxed)) return;
       session_.log_position = std::max(session_.log_position, letter.log_position);
-      return WritePush(letter.text->view());
+      return queue_.Append(letter.text->view());
     case Kind::kStale:
     case Kind::kStaleByItself:
     case Kind::kStaleOfOther:
     case Kind::kRedirectBroken:
-      return WriteInvalidation(letter);
+      return held_.WriteInvalidation(letter, session_.deferred != nullptr);
     case Kind::kReady:
     case Kind::kClose:
     case Kind::kCloseAfterReply:
@@ -67,46 +66,11 @@ void StreamOutput::WriteLetter(const mail::Letter& letter) {
   }
 }
 
-// A command that another thread runs may have published the message, so the message follows that
-// command's reply, up to a limit.
 void StreamOutput::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
-  constexpr size_t kMostHeldBytes = 1 << 20;
   if (session_.close_after_reply) return;
   const std::string_view text = messages.For(session_.protocol)->view();
   session_.log_position = std::max(session_.log_position, log_position);
-  const bool runs_elsewhere = session_.deferred != nullptr && !session_.deferred->waits();
-  if (runs_elsewhere && held_messages_.size() + text.size() <= kMostHeldBytes) {
-    held_messages_ += text;
-    return;
-  }
-  if (!held_messages_.empty()) WritePush(std::exchange(held_messages_, {}));
-  WritePush(text);
-}
-
-// A reply that another thread produces may be older than an invalidation that arrives before it, so
-// the invalidation is repeated after the reply. The command's own changes are only reported then.
-void StreamOutput::WriteInvalidation(const mail::Letter& letter) {
-  using Kind = mail::Letter::Kind;
-  constexpr size_t kMostHeld = 1000;
-  const bool is_own = letter.kind == Kind::kStale || letter.kind == Kind::kStaleByItself;
-  if (session_.deferred != nullptr && is_own) {
-    if (held_invalidations_.size() == kMostHeld)
-      held_invalidations_.assign(1, {.kind = Kind::kStale});  // This invalidates all keys.
-    held_invalidations_.push_back(letter);
-    if (letter.kind == Kind::kStaleByItself) return;
-  }
-  WritePush(server::StaleText(letter, session_.protocol, session_.subscribed));
-}
-
-void StreamOutput::WriteHeld() {
-  WritePush(std::exchange(held_messages_, {}));
-  for (const mail::Letter& letter : std::exchange(held_invalidations_, {}))
-    WritePush(server::StaleText(letter, session_.protocol, session_.subscribed));
-}
-
-void StreamOutput::WritePush(std::string_view bytes) {
-  queue_.CloseLongText();
-  queue_.text() += bytes;
+  if (!held_.HoldMessage(text, RunsOnOtherThread(session_))) queue_.Append(text);
 }
 
 std::string_view StreamOutput::Contents() {

@@ -15,6 +15,7 @@
 #include "engine/pubsub/message_text.h"
 #include "engine/pubsub/registry.h"
 #include "engine/pubsub/subscriber.h"
+#include "engine/resp/held_pushes.h"
 #include "engine/resp/output_queue.h"
 #include "engine/resp/resp_reply.h"
 #include "engine/session/session.h"
@@ -33,10 +34,7 @@ class StreamOutput final : private pubsub::Outlet, public pubsub::Subscriber {
 
   ReplySink& reply() { return reply_; }
   // Writes the pushes that were held back for the reply that has just been written.
-  void FinishReply() {
-    if (!held_invalidations_.empty() || !held_messages_.empty()) [[unlikely]]
-      WriteHeld();
-  }
+  void FinishReply() { held_.Flush(); }
   // Writes the pushes in the mailbox. It stops and returns true at a letter which says that the
   // parked command may continue, because the later pushes must follow that command's reply.
   bool ReadLetters();
@@ -51,9 +49,6 @@ class StreamOutput final : private pubsub::Outlet, public pubsub::Subscriber {
   void ForEachWaiting(const std::function<void(const mail::Letter&)>& visit) override;
   void TakeLetters();
   void WriteLetter(const mail::Letter& letter);
-  void WriteInvalidation(const mail::Letter& letter);
-  void WriteHeld();
-  void WritePush(std::string_view bytes);
 
   mail::Mailbox& source_;
   commands::Session& session_;
@@ -62,8 +57,7 @@ class StreamOutput final : private pubsub::Outlet, public pubsub::Subscriber {
   std::string joined_;  // It holds the output if the queue had several pieces.
   std::vector<mail::Letter> letters_;
   size_t next_letter_ = 0;
-  std::vector<mail::Letter> held_invalidations_;
-  std::string held_messages_;
+  server::HeldPushes held_{queue_, session_};
 };
 
 }  // namespace holdfast

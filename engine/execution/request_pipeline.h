@@ -68,6 +68,11 @@ Outcome ExecuteRequest(const commands::Session& session, const PreparedCommand& 
   return outcome;
 }
 
+// Returns true if another thread runs the session's command. A blocked command does not count.
+inline bool RunsOnOtherThread(const commands::Session& session) {
+  return session.deferred != nullptr && !session.deferred->waits();
+}
+
 // Returns true if the session's parked command waits for reads that have not finished yet.
 bool IsReadingColdKeys(const commands::Session& session);
 

@@ -23,6 +23,11 @@ class OutputQueue {
 
   // The end of the queue, to be appended to. Not kept over any other call.
   std::string& text() { return text_; }
+  // Appends a copy of the bytes.
+  void Append(std::string_view bytes) {
+    CloseLongText();
+    text_ += bytes;
+  }
   // `bytes` lie in `block`; not empty.
   void AppendBlock(BlockRef block, std::string_view bytes);
   // The same for what many outputs share, which is counted elsewhere.

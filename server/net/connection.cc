@@ -9,9 +9,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "engine/execution/deferred_command.h"
+#include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
-#include "engine/resp/stale_text.h"
 #include "holdfast/check.h"
 #include "server/net/connection_set.h"
 #include "server/net/forward/leader_link.h"
@@ -232,26 +231,6 @@ void Connection::DropOutput() {
   PublishSizes();
 }
 
-// What another thread reads for the client may be older than what it is told meanwhile, so that is
-// told again behind the reply. Of what that command itself has changed it hears only then.
-void Connection::TellStale(const mail::Letter& letter) {
-  using Kind = mail::Letter::Kind;
-  constexpr size_t kMostHeld = 1000;
-  const bool of_itself = letter.kind == Kind::kStale || letter.kind == Kind::kStaleByItself;
-  if (session_.deferred != nullptr && of_itself) {
-    if (stale_.size() == kMostHeld) stale_.assign(1, {.kind = Kind::kStale});
-    stale_.push_back(letter);
-    if (letter.kind == Kind::kStaleByItself) return;
-  }
-  AppendPush(StaleText(letter, session_.protocol, session_.subscribed));
-}
-
-void Connection::TellHeld() {
-  if (!heard_.empty()) AppendPush(std::exchange(heard_, {}));
-  for (const mail::Letter& letter : std::exchange(stale_, {}))
-    AppendPush(StaleText(letter, session_.protocol, session_.subscribed));
-}
-
 void Connection::Close(bool after_reply) {
   using Kind = mail::Letter::Kind;
   session_.mailbox->Send(
@@ -275,24 +254,11 @@ void Connection::OnLoaded() {
   session_.mailbox->Send({.kind = mail::Letter::Kind::kReady, .session = session_.id});
 }
 
-// What is published while another thread runs its command, which may have published it, comes
-// behind the reply: but not without limit.
-bool Connection::HoldsMessage(std::string_view text) {
-  constexpr size_t kMostHeldBytes = 1 << 20;
-  const bool runs = session_.deferred != nullptr && !session_.deferred->waits();
-  if (runs && heard_.size() + text.size() <= kMostHeldBytes) {
-    heard_ += text;
-    return true;
-  }
-  if (!heard_.empty()) AppendPush(std::exchange(heard_, {}));
-  return false;
-}
-
 // Between its replies, whatever CLIENT REPLY says.
 void Connection::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
   if (broken || closing) return;
   const BlockRef& text = messages.For(session_.protocol);
-  if (HoldsMessage(text->view())) {
+  if (pushes_.HoldMessage(text->view(), RunsOnOtherThread(session_))) {
     // It comes later.
   } else if (text->size >= pubsub::kSharedTextBytes) {
     output_.AppendShared(text);

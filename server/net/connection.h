@@ -15,12 +15,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "aof/format/request_parser.h"
 #include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
 #include "engine/pubsub/subscriber.h"
+#include "engine/resp/held_pushes.h"
 #include "engine/resp/output_queue.h"
 #include "engine/resp/resp_reply.h"
 #include "engine/session/session.h"
@@ -90,17 +90,15 @@ class Connection final : public commands::ClientConnection,
   void DropParsedInput();
 
   // Bytes between replies (MONITOR).
-  void AppendPush(std::string_view bytes) {
-    output_.CloseLongText();
-    output_.text() += bytes;
-  }
+  void AppendPush(std::string_view bytes) { output_.Append(bytes); }
   // Bytes for a replica. The block is held until it has been sent, which paces their sender.
   void AppendStream(const BlockRef& block) { output_.AppendBlock(block, block->view()); }
   // To a client that caches: keys are others now.
-  void TellStale(const mail::Letter& letter);
+  void TellStale(const mail::Letter& letter) {
+    pushes_.WriteInvalidation(letter, session_.deferred != nullptr);
+  }
   // Behind a reply that another thread has made.
-  void TellHeld();
-  bool HoldsBack() const { return !stale_.empty() || !heard_.empty(); }
+  void TellHeld() { pushes_.Flush(); }
   // Replies written so far may leave once the log has `position`.
   void SealReplies(uint64_t position);
   // The oldest position that output waits for; UINT64_MAX if none does.
@@ -188,7 +186,6 @@ class Connection final : public commands::ClientConnection,
     uint64_t position;
   };
   void Grow(size_t room, size_t missing);
-  bool HoldsMessage(std::string_view text);
   ssize_t ReceiveOnce(char* room, size_t size);
   ssize_t SendOnce();
   void Release(uint64_t covered);
@@ -212,10 +209,9 @@ class Connection final : public commands::ClientConnection,
   uint64_t pipeline_ = 0;
   bool filled_input_ = false;  // The last read may have left input in the socket.
   OutputQueue output_;
-  std::vector<mail::Letter> stale_;  // to be told again
-  std::string heard_;                // messages that come behind the reply
-  uint64_t sealed_ = 0;              // complete replies end at this position of the output
-  uint64_t released_ = 0;            // the log covers what comes before
+  HeldPushes pushes_{output_, session_};
+  uint64_t sealed_ = 0;    // complete replies end at this position of the output
+  uint64_t released_ = 0;  // the log covers what comes before
   std::deque<Wait> waits_;
   bool failed_ = false;                 // FailReplies has been called.
   std::optional<std::string> failure_;  // It replaces the output after `released_`.

@@ -83,8 +83,7 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     return Park(work, command);
   if (connection.held.holds()) [[unlikely]]
     parked_.NoteCompleted(connection);
-  if (connection.HoldsBack()) [[unlikely]]
-    connection.TellHeld();
+  connection.TellHeld();
   connection.read_ahead.OnCompleted(executor_, session);
   // The large replies of a pipeline must not pile up until the iteration ends, and no output that
   // exceeds a limit may be sent.

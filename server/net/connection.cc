@@ -7,22 +7,16 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <span>
 #include <utility>
 
-#include "engine/execution/request_pipeline.h"
 #include "engine/mail/mailbox.h"
-#include "holdfast/check.h"
 #include "server/net/connection_set.h"
-#include "server/net/forward/leader_link.h"
-#include "server/net/forward/twin_server.h"
 
 namespace holdfast::server {
 namespace {
 
-constexpr size_t kReadBytes = 16 << 10;        // Redis's PROTO_IOBUF_LEN
-constexpr size_t kMaxRoomBytes = 256 << 10;    // taken from one socket in one turn
-constexpr size_t kSentParts = 32;              // pieces of output in one system call
-constexpr size_t kKeptBufferBytes = 64 << 10;  // an idle connection keeps no more
+constexpr size_t kSentParts = 32;  // pieces of output in one system call
 
 }  // namespace
 
@@ -32,8 +26,7 @@ Connection::Connection(ConnectionSet& owner, int fd, ConnectionAddresses address
       owner_(owner),
       fd_(fd),
       addresses_(std::move(addresses)),
-      channel_(std::move(channel)),
-      reply_(output_, session_) {
+      channel_(std::move(channel)) {
   session_.connection = this;
   session_.load_listener = this;
   session_.mailbox = owner.inbox().mailbox();
@@ -55,27 +48,12 @@ int Connection::KeepSocket() {
   return ::fcntl(fd_, F_DUPFD_CLOEXEC, 0);
 }
 
-// Doubling keeps the copying linear; what a peer merely declares reserves nothing, and no more is
-// reserved than it declared.
-void Connection::Grow(size_t room, size_t missing) {
-  if (input_.size() - input_size_ >= room) return;
-  const size_t size = std::max(input_size_ + room, input_.size() * 2);
-  std::string input;
-  input.reserve(missing >= room ? std::min(size, input_size_ + missing) : size);
-  input.assign(input_, 0, input_size_);
-  input.resize(input.capacity());
-  input_.swap(input);
-}
-
 bool Connection::Receive() {
-  const size_t missing = parser_.bytes_missing();
-  Grow(std::clamp(missing, kReadBytes, kMaxRoomBytes), missing);
-  const ssize_t received = ReceiveOnce(input_.data() + input_size_, input_.size() - input_size_);
+  const std::span<char> room = input_.MakeRoom();
+  const ssize_t received = ReceiveOnce(room.data(), room.size());
   if (received == 0) return false;
   if (received < 0) return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
-  if (input_size_ == 0 && !filled_input_) ++pipeline_;
-  input_size_ += static_cast<size_t>(received);
-  filled_input_ = input_size_ == input_.size();
+  input_.Commit(static_cast<size_t>(received));
   has_moved = true;
   owner_.meter().CountInput(static_cast<uint64_t>(received));
   PublishSizes();
@@ -87,80 +65,21 @@ ssize_t Connection::ReceiveOnce(char* room, size_t size) {
   return ::recv(fd_, room, size, 0);
 }
 
-Connection::Next Connection::NextRequest(aof::Request& request) {
-  if (parsed_ == input_size_) return Next::kNothing;
-  const std::string_view rest(input_.data() + parsed_, input_size_ - parsed_);
-  switch (parser_.Parse(rest, request)) {
-    case aof::RequestParser::Outcome::kComplete:
-      parsed_ += parser_.consumed();
-      return Next::kRequest;
-    case aof::RequestParser::Outcome::kIncomplete:
-      parsed_ += parser_.consumed();
-      return Next::kNothing;
-    case aof::RequestParser::Outcome::kError:
-      return Next::kError;
-  }
-  return Next::kNothing;
-}
-
 void Connection::FailProtocol() {
   if (closing || parked) return;  // an earlier request already ended or holds the connection
-  reply_.Error("ERR " + parser_.error());
+  reply().Error("ERR " + input_.error());
   closing = true;
 }
 
-void Connection::PutBack(size_t offset) {
-  HF_CHECK(offset <= parsed_);
-  parsed_ = offset;
-  parser_ = aof::RequestParser(parser_.limits());
-}
-
-void Connection::SkipTo(size_t offset) {
-  HF_CHECK(parsed_ <= offset && offset <= input_size_ && parser_.idle());
-  parsed_ = offset;
-}
-
-void Connection::SetOrigin(std::string client_address) {
-  HF_CHECK(addresses_.twin && !has_origin());
-  origin_ = std::move(client_address);
-  has_origin_.store(true, std::memory_order_release);
-}
-
 void Connection::DropParsedInput() {
-  if (parsed_ == input_size_) {
-    parsed_ = input_size_ = 0;
-    if (input_.size() > kKeptBufferBytes) std::string().swap(input_);
-  } else if (parsed_ > 0) {
-    input_.erase(0, parsed_);
-    input_size_ -= parsed_;
-    parsed_ = 0;
-  }
+  input_.DropParsed();
   PublishSizes();
 }
 
 void Connection::DropRoom() {
-  if (input_size_ > 0 || input_.empty()) return;
-  std::string().swap(input_);
+  if (!input_.FreeIfEmpty()) return;
   if (channel_ != nullptr) channel_->DropRoom();
   PublishSizes();
-}
-
-void Connection::SealReplies(uint64_t position) {
-  if (output_.end() == sealed_ || failed_) return;
-  sealed_ = output_.end();
-  if (position == 0 && waits_.empty()) {
-    released_ = sealed_;
-    return;
-  }
-  HF_DCHECK(waits_.empty() || waits_.back().position <= position);
-  waits_.push_back({sealed_, position});
-}
-
-void Connection::Release(uint64_t covered) {
-  while (!waits_.empty() && waits_.front().position <= covered) {
-    released_ = waits_.front().end;
-    waits_.pop_front();
-  }
 }
 
 bool Connection::Send(uint64_t covered) {
@@ -168,9 +87,9 @@ bool Connection::Send(uint64_t covered) {
     DropOutput();
     return true;
   }
-  Release(covered);
+  output_.Release(covered);
   wants_write_ = false;
-  while ((output_.sent() < released_ || AppendFailure()) && !InHandshake()) {
+  while (output_.PrepareToSend() && !InHandshake()) {
     const ssize_t sent = SendOnce();
     if (sent < 0) {
       if (errno == EINTR) continue;
@@ -190,7 +109,7 @@ bool Connection::Send(uint64_t covered) {
 
 ssize_t Connection::SendOnce() {
   std::array<std::string_view, kSentParts> parts;
-  const size_t count = output_.Unsent(released_, parts);
+  const size_t count = output_.ReleasedParts(parts);
   if (channel_ != nullptr) return channel_->Write(std::span(parts).first(count));
   if (count == 1) return ::send(fd_, parts[0].data(), parts[0].size(), MSG_NOSIGNAL);
   std::array<iovec, kSentParts> vectors;
@@ -205,29 +124,13 @@ ssize_t Connection::SendOnce() {
 }
 
 void Connection::FailReplies(uint64_t covered, std::string_view error) {
-  if (std::exchange(failed_, true)) return;
-  Release(covered);
-  waits_.clear();
   closing = true;
   // The origin of a twin decides itself what its client is told, because it may repeat reads.
-  failure_ = has_origin() ? "" : "-" + std::string(error) + "\r\n";
-}
-
-// This is called when all released output has been sent. Returns true if there is more to send.
-bool Connection::AppendFailure() {
-  if (!failed_) [[likely]]
-    return false;
-  DropOutput();
-  if (failure_) output_.text() += *failure_;
-  failure_.reset();
-  sealed_ = released_ = output_.end();
-  return output_.sent() < released_;
+  output_.Fail(covered, forwarding_.has_origin() ? "" : "-" + std::string(error) + "\r\n");
 }
 
 void Connection::DropOutput() {
   output_.Drop();
-  sealed_ = released_ = output_.end();
-  waits_.clear();
   PublishSizes();
 }
 
@@ -257,30 +160,17 @@ void Connection::OnLoaded() {
 // Between its replies, whatever CLIENT REPLY says.
 void Connection::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
   if (broken || closing) return;
-  const BlockRef& text = messages.For(session_.protocol);
-  if (pushes_.HoldMessage(text->view(), RunsOnOtherThread(session_))) {
-    // It comes later.
-  } else if (text->size >= pubsub::kSharedTextBytes) {
-    output_.AppendShared(text);
-  } else {
-    AppendPush(text->view());
-  }
+  output_.AppendMessage(messages.For(session_.protocol));
   session_.log_position = std::max(session_.log_position, log_position);
   owner_.Touch(*this);
 }
 
 void Connection::PublishSizes() {
-  output_bytes_.store(UnsentBytes(), std::memory_order_relaxed);
-  // While a request is incomplete, what is known of it counts as arguments.
-  const size_t unread = input_size_ - parsed_;
-  const size_t arguments = std::min(parser_.bytes_parsed(), unread);
-  query_bytes_.store(unread - arguments, std::memory_order_relaxed);
-  session_.shared.argument_bytes.store(arguments, std::memory_order_relaxed);
-  query_free_bytes_.store(input_.size() - input_size_, std::memory_order_relaxed);
+  output_.PublishSizes(channel_ == nullptr ? 0 : channel_->UnsentBytes());
+  input_.PublishSizes(session_.shared.argument_bytes);
   const uint64_t shared = output_.SharedBytes();
-  shared_output_bytes_.store(shared, std::memory_order_relaxed);
-  const uint64_t bytes = sizeof(Connection) + output_.UnsentBytes() - shared + input_.size() +
-                         incoming_bytes + pubsub::Subscriber::bytes() +
+  const uint64_t bytes = sizeof(Connection) + output_.UnsentBytes() - shared + input_.capacity() +
+                         forwarding_.incoming_bytes + pubsub::Subscriber::bytes() +
                          (channel_ == nullptr ? 0 : channel_->HeldBytes()) +
                          session_.shared.queued_bytes.load(std::memory_order_relaxed) +
                          session_.shared.watch_bytes.load(std::memory_order_relaxed) +

@@ -26,13 +26,13 @@ constexpr auto kDrainInterval = std::chrono::milliseconds(1);
 void EndAfterReplies(Connection& connection) {
   commands::Session& session = connection.session();
   DeferredCommand* deferred = connection.parked ? session.deferred.get() : nullptr;
-  const bool runs_on_leader = connection.leader_link != nullptr &&
-                              connection.leader_link->IsRunningBatch() &&
+  const bool runs_on_leader = connection.forwarding().leader_link != nullptr &&
+                              connection.forwarding().leader_link->IsRunningBatch() &&
                               !session.shared.blocked.load(std::memory_order_relaxed);
   const bool reply_follows =
       runs_on_leader || (deferred != nullptr && (!deferred->waits() || !deferred->Claim()));
-  if (!reply_follows && !connection.closing && connection.twin_server != nullptr)
-    connection.twin_server->End();
+  if (!reply_follows && !connection.closing && connection.forwarding().twin_server != nullptr)
+    connection.forwarding().twin_server->End();
   (reply_follows ? session.close_after_reply : connection.closing) = true;
 }
 
@@ -223,9 +223,9 @@ void EventLoop::OnSocket(Connection& connection, uint32_t events) {
   connections_.Touch(connection);
   if ((events & (EPOLLIN | kGoneEvents)) == 0 || connection.has_read) return;
   if (connection.InHandshake() && !handshakes_.Continue(connection)) return;
-  if (!connection.reading) {
+  if (!connection.poll().interest().requests) {
     if ((events & kGoneEvents) != 0) parked_.NotePeerGone(connection);
-    if (connection.looking) parked_.CheckForTlsClose(connection);
+    if (connection.poll().interest().tls_close) parked_.CheckForTlsClose(connection);
   } else if (!connection.Receive()) {
     connection.EndInput();
   } else if (connections_.OverInputLimit(connection)) {
@@ -265,9 +265,9 @@ void EventLoop::OnLetter(const mail::Letter& letter) {
       return runner_.OnReady(*connection);
     case Kind::kPush:
       if (session.shared.IsReplica()) {
-        connection->AppendStream(letter.text);
+        connection->output().AppendStream(letter.text);
       } else if (session.shared.monitor.load(std::memory_order_relaxed)) {
-        connection->AppendPush(letter.text->view());
+        connection->output().AppendPush(letter.text->view());
       } else {
         return;  // This line for MONITOR was sent before the client's RESET.
       }
@@ -283,7 +283,7 @@ void EventLoop::OnLetter(const mail::Letter& letter) {
     case Kind::kStaleByItself:
     case Kind::kStaleOfOther:
     case Kind::kRedirectBroken:
-      connection->TellStale(letter);
+      connection->output().AppendInvalidation(letter);
       break;
     case Kind::kLogProgress:
     case Kind::kRetry:
@@ -303,7 +303,7 @@ void EventLoop::AnswerTouched() {
 
 // Sends the output that the log covers. This destroys the connection if it has ended.
 void EventLoop::SendReplies(Connection& connection) {
-  connection.SealReplies(connection.session().log_position);
+  connection.output().Seal(connection.session().log_position);
   if (connection.parked && connection.HasInput()) parked_.CheckForTlsClose(connection);
   if (connection.broken) return Close(connection);
   if (!connection.Send(log_waiters_.CoveredFor(connection)) &&
@@ -312,9 +312,10 @@ void EventLoop::SendReplies(Connection& connection) {
   if (connection.closing && connection.OutputEmpty()) return Close(connection);
   if (connections_.OverOutputLimit(connection)) return Close(connection);
   poller_.Update(connection);
-  if (connection.HasInput() && connection.reading && !std::exchange(connection.reads_on, true))
+  if (connection.HasInput() && connection.poll().interest().requests &&
+      !std::exchange(connection.reads_on, true))
     unread_.push_back(&connection);
-  if (connection.OldestWait() != UINT64_MAX && !connection.waiting) log_waiters_.Add(connection);
+  if (connection.output().WaitsForLog() && !connection.waiting) log_waiters_.Add(connection);
 }
 
 // Buffers are charged only after sending. No key should be evicted for replies that the kernel

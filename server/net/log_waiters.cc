@@ -13,12 +13,12 @@ LogWaiters::~LogWaiters() {
 }
 
 void LogWaiters::Add(Connection& connection) {
-  HF_DCHECK(!connection.waiting && connection.OldestWait() != UINT64_MAX);
+  HF_DCHECK(!connection.waiting && connection.output().WaitsForLog());
   connection.waiting = true;
   waiting_.push_back(&connection);
   // This cannot be done earlier, because there is no log while the store is loading.
   if (!std::exchange(listening_, true)) log_.AddListener(*this);
-  if (!log_.Park(*this, connection.OldestWait())) OnLogProgress();
+  if (!log_.Park(*this, connection.output().OldestWait())) OnLogProgress();
 }
 
 void LogWaiters::ReleaseAll() {

@@ -25,10 +25,10 @@ class LogWaiters final : private aof::WatermarkListener {
   uint64_t CoveredFor(Connection& connection) const {
     const bool given_up = log_.GivenUp();
     const uint64_t covered = log_.Covered();
-    if (!given_up || connection.OldestWait() <= covered) [[likely]]
+    if (!given_up || connection.output().OldestWait() <= covered) [[likely]]
       return covered;
     const bool shows_lost_changes =
-        connection.OldestWait() != UINT64_MAX && !log_.KeepsUncoveredChanges();
+        connection.output().WaitsForLog() && !log_.KeepsUncoveredChanges();
     if (connection.session().written_position > covered || shows_lost_changes)
       connection.FailReplies(covered, log_.UnsavedText());
     return UINT64_MAX;

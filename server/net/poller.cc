@@ -30,7 +30,7 @@ int Poller::TakeEvents(epoll_event* events, int capacity) const {
 }
 
 bool Poller::Add(Connection& connection) const {
-  HF_DCHECK(connection.reading && !connection.epoll_out);
+  HF_DCHECK(connection.poll().interest() == PollInterest{});
   epoll_event event{};
   event.events = EPOLLIN;
   event.data.ptr = &connection;
@@ -42,12 +42,13 @@ void Poller::Remove(const Connection& connection) const {
 }
 
 void Poller::Modify(Connection& connection) const {
+  const PollInterest& interest = connection.poll().interest();
   epoll_event event{};
-  if (connection.reading || connection.looking) event.events |= EPOLLIN;
-  if (connection.epoll_out) event.events |= EPOLLOUT;
+  if (interest.requests || interest.tls_close) event.events |= EPOLLIN;
+  if (interest.writable) event.events |= EPOLLOUT;
   // The kernel always reports a hang-up. One report is enough until the parked command has run.
   if (event.events == 0) event.events |= EPOLLET;
-  if (connection.epoll_gone) event.events |= EPOLLRDHUP;
+  if (interest.disconnect) event.events |= EPOLLRDHUP;
   event.data.ptr = &connection;
   HF_CHECK(::epoll_ctl(fd_, EPOLL_CTL_MOD, connection.fd(), &event) == 0);
 }

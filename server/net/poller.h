@@ -34,32 +34,16 @@ class Poller {
   // Watches the events that the connection needs now. A parked connection is not read, because its
   // input would only pile up, but it is watched for the departure of its client. Writing is watched
   // only while the socket is full.
-  //
-  // A read of cold keys usually ends before the client sends anything else. The kernel is told
-  // about such a wait only if the connection needs attention meanwhile, which saves two system
-  // calls.
   void Update(Connection& connection) const {
-    const bool reading = !connection.parked && !connection.closing;
-    const bool writing = connection.WantsWrite();
     const bool watching = connection.parked && !connection.held.client_ended();
-    const bool looking =
-        watching && connection.channel() != nullptr && connection.channel()->MayLookAhead();
-    if (reading == connection.reading && writing == connection.epoll_out &&
-        watching == connection.epoll_gone && looking == connection.looking &&
-        !connection.epoll_behind) [[likely]]
-      return;
-    const bool was_behind = std::exchange(connection.epoll_behind, false);
-    const bool only_input_armed = was_behind || (connection.reading && !connection.epoll_out);
-    connection.reading = reading;
-    connection.epoll_out = writing;
-    connection.epoll_gone = watching;
-    connection.looking = looking;
-    if (only_input_armed && !writing) {
-      connection.epoll_behind = !was_behind && connection.parked &&
-                                connection.session().wait.reason == commands::WaitReason::kColdKeys;
-      if (reading || connection.epoll_behind) return;
-    }
-    Modify(connection);
+    const PollInterest wanted{.requests = !connection.parked && !connection.closing,
+                              .writable = connection.WantsWrite(),
+                              .disconnect = watching,
+                              .tls_close = watching && connection.channel() != nullptr &&
+                                           connection.channel()->MayLookAhead()};
+    const bool waits_for_cold_keys =
+        connection.parked && connection.session().wait.reason == commands::WaitReason::kColdKeys;
+    if (connection.poll().Update(wanted, waits_for_cold_keys)) Modify(connection);
   }
 
  private:

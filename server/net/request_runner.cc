@@ -11,17 +11,17 @@ namespace holdfast::server {
 
 void RequestRunner::Gather(Connection& connection) {
   commands::Session& session = connection.session();
-  connection.SetLimits(RefreshLoginAndLimits(store_.core(), session));
+  connection.input().SetLimits(RefreshLoginAndLimits(store_.core(), session));
   while (!connection.closing && !connection.parked) {
     HF_DCHECK(batch_size_ < kBatch);
     Work& work = batch_[batch_size_];
-    work.offset = connection.next_offset();
-    const Connection::Next next = connection.NextRequest(work.request);
-    if (next == Connection::Next::kError) {
+    work.offset = connection.input().offset();
+    const ConnectionInput::Outcome next = connection.input().Next(work.request);
+    if (next == ConnectionInput::Outcome::kError) {
       RunBatch();  // The requests before the malformed one are answered first.
       connection.FailProtocol();
     }
-    if (next != Connection::Next::kRequest) return;
+    if (next != ConnectionInput::Outcome::kComplete) return;
     work.connection = &connection;
     PreparedCommand& command = commands_[batch_size_++];
     command = {.args = work.request.args, .entry = nullptr, .key = {}};
@@ -57,8 +57,8 @@ void RequestRunner::OnReady(Connection& connection) {
   if (!connection.parked) return;
   const commands::Session& session = connection.session();
   if (session.deferred != nullptr && session.deferred->Done() && !parked_.Abandoned(connection)) {
-    Work work{.connection = &connection, .request = {}, .offset = connection.next_offset()};
-    HF_CHECK(connection.NextRequest(work.request) == Connection::Next::kRequest);
+    Work work{.connection = &connection, .request = {}, .offset = connection.input().offset()};
+    HF_CHECK(connection.input().Next(work.request) == ConnectionInput::Outcome::kComplete);
     PreparedCommand command{.args = work.request.args, .entry = nullptr, .key = {}};
     executor_.Prepare(session, command);
     connection.parked = false;
@@ -83,7 +83,7 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     return Park(work, command);
   if (connection.held.holds()) [[unlikely]]
     parked_.NoteCompleted(connection);
-  connection.TellHeld();
+  connection.output().FinishReply();
   connection.read_ahead.OnCompleted(executor_, session);
   // The large replies of a pipeline must not pile up until the iteration ends, and no output that
   // exceeds a limit may be sent.
@@ -97,7 +97,7 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
     connections_.EvictIfOverLimit();
   }
   if (session.authenticated != authenticated)
-    connection.SetLimits(RequestLimitsFor(store_.core(), session));
+    connection.input().SetLimits(RequestLimitsFor(store_.core(), session));
   if (session.close_after_reply) connection.closing = true;
 }
 
@@ -111,9 +111,10 @@ Outcome RequestRunner::Execute(Connection& connection, const PreparedCommand& co
 Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand& command) {
   Connection& connection = *work.connection;
   if (connection.addresses().twin) {
-    if (connection.twin_server == nullptr)
-      connection.twin_server = std::make_unique<TwinServer>(store_, executor_, connection);
-    TwinServer& twin = *connection.twin_server;
+    if (connection.forwarding().twin_server == nullptr)
+      connection.forwarding().twin_server =
+          std::make_unique<TwinServer>(store_, executor_, connection);
+    TwinServer& twin = *connection.forwarding().twin_server;
     if (twin.Intercept(command)) return Outcome::kReplied;
     return twin.Finish(
         command, twin.IsQueueing(command) ? twin.Queue(command) : Execute(connection, command));
@@ -129,10 +130,10 @@ Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand&
 void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
   Connection& connection = *work.connection;
   commands::Session& session = connection.session();
-  connection.PutBack(work.offset);
+  connection.input().PutBack(work.offset);
   connection.held.has_begun |= session.loads != nullptr || session.deferred != nullptr;
-  connection.read_ahead.OnParked(executor_, session, connection.PendingInput(),
-                                 connection.limits());
+  connection.read_ahead.OnParked(executor_, session, connection.input().Pending(),
+                                 connection.input().limits());
   // The entry is null if an added command was removed while another thread was running it.
   HF_CHECK(command.entry != nullptr || session.deferred != nullptr);
   parked_.Park(connection, command.entry != nullptr ? *command.entry : session.deferred->entry());

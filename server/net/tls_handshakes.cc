@@ -64,7 +64,7 @@ void TlsHandshakes::Admit(Connection& connection) {
   }
   if (channel.HasPeerCertificate() || !IsProtectedFrom(connection.addresses(), store_)) return;
   store_.statistics().rejected_connections.fetch_add(1, std::memory_order_relaxed);
-  connection.AppendPush(kProtectedReply);
+  connection.output().AppendPush(kProtectedReply);
   connection.closing = true;
 }
 

@@ -72,9 +72,9 @@ std::optional<ForwardedBatch> BatchBuilder::Build(const PreparedCommand& first, 
   const commands::Session& session = connection_.session();
   const commands::CommandEntry& entry = *first.entry;
   aof::Request again;
-  connection_.PutBack(offset);
-  HF_CHECK(connection_.NextRequest(again) == Connection::Next::kRequest);
-  batch_.ends.push_back(connection_.next_offset());
+  connection_.input().PutBack(offset);
+  HF_CHECK(connection_.input().Next(again) == ConnectionInput::Outcome::kComplete);
+  batch_.ends.push_back(connection_.input().offset());
   if (session.transaction.open) {
     AddTransaction(first);
   } else {
@@ -110,12 +110,12 @@ void BatchBuilder::AddFollowers(const commands::CommandEntry& first) {
   constexpr size_t kMostBytes = 1 << 20;
   aof::Request request;
   while (batch_.count < kMostRequests && batch_.requests.size() < kMostBytes &&
-         connection_.NextRequest(request) == Connection::Next::kRequest) {
+         connection_.input().Next(request) == ConnectionInput::Outcome::kComplete) {
     const PreparedCommand command{
         .args = request.args, .entry = store_.core().table().Resolve(request.args), .key = {}};
     if (!MayFollow(first, command)) return;
     Add(*command.entry, command.args);
-    batch_.ends.push_back(connection_.next_offset());
+    batch_.ends.push_back(connection_.input().offset());
   }
 }
 

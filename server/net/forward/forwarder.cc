@@ -32,14 +32,14 @@ bool NeedsOwnStore(Connection& connection, const commands::CommandEntry& entry) 
 }  // namespace
 
 LeaderLink& Forwarder::LinkOf(Connection& connection) {
-  if (connection.leader_link == nullptr)
-    connection.leader_link = std::make_unique<LeaderLink>(parts_, connection);
-  return *connection.leader_link;
+  if (connection.forwarding().leader_link == nullptr)
+    connection.forwarding().leader_link = std::make_unique<LeaderLink>(parts_, connection);
+  return *connection.forwarding().leader_link;
 }
 
 bool Forwarder::BelongsToTwin(Connection& connection, const PreparedCommand& command) {
   const commands::CommandEntry* entry = command.entry;
-  const LeaderLink* link = connection.leader_link.get();
+  const LeaderLink* link = connection.forwarding().leader_link.get();
   if (entry == nullptr || (link == nullptr && entry->spec->group != commands::Group::kConnection))
     return false;
   commands::Session& session = connection.session();
@@ -50,7 +50,7 @@ bool Forwarder::BelongsToTwin(Connection& connection, const PreparedCommand& com
     session.written_position = parts_.store.core().log().Covered();
   if (session.deferred != nullptr || (session.transaction.open && !IsExec(*entry))) return false;
   bool belongs = false;
-  if (connection.subscribed_on_leader && session.protocol == 2) {
+  if (connection.forwarding().subscribed_on_leader && session.protocol == 2) {
     belongs = !session.transaction.open && name != "reset" && name != "quit";
   } else if (link != nullptr && link->tracking() && RouteOf(session, *entry) == Route::kRead) {
     belongs = true;
@@ -82,11 +82,12 @@ Outcome Forwarder::Route(Connection& connection, const PreparedCommand& command,
     session.shared.blocked.store(true, std::memory_order_relaxed);
     return Park(parts_.store.core(), session, commands::WaitReason::kPause);
   }
-  if (elsewhere && !(connection.subscribed_on_leader && session.protocol == 2)) {
+  if (elsewhere && !(connection.forwarding().subscribed_on_leader && session.protocol == 2)) {
     if (const auto moved = MovedText(parts_.store.config(), connection, command, leader))
       return Refuse(connection, command, *moved);
   }
-  switch (link.search().Next(leader, connection.pipeline(), parts_.store.clock().MonotonicNs(),
+  switch (link.search().Next(leader, connection.input().pipeline(),
+                             parts_.store.clock().MonotonicNs(),
                              LeaderWaitNs(parts_.store.config()))) {
     case LeaderSearch::Step::kTry:
       return Forward(connection, command, offset, leader);
@@ -100,7 +101,7 @@ Outcome Forwarder::Route(Connection& connection, const PreparedCommand& command,
 
 Outcome Forwarder::Forward(Connection& connection, const PreparedCommand& command, size_t offset,
                            const commands::LeaderView& leader) {
-  LeaderLink& link = *connection.leader_link;
+  LeaderLink& link = *connection.forwarding().leader_link;
   bool under_way = false;
   if (!link.IsOpen()) {
     under_way = link.HasTwin() || link.Dial(leader);
@@ -123,7 +124,7 @@ Outcome Forwarder::WaitForLeader(commands::Session& session, int64_t until_ns) c
 
 Outcome Forwarder::Refuse(Connection& connection, const PreparedCommand& command,
                           std::string_view error) {
-  connection.leader_link->search().End();
+  connection.forwarding().leader_link->search().End();
   RefuseUnrun(parts_.executor, connection, command, error);
   return Outcome::kReplied;
 }
@@ -139,7 +140,7 @@ bool Forwarder::IsPaused(const commands::Session& session,
 }
 
 void Forwarder::NoteRanLocally(Connection& connection, const PreparedCommand& command) {
-  LeaderLink* link = connection.leader_link.get();
+  LeaderLink* link = connection.forwarding().leader_link.get();
   if (link == nullptr) return;
   link->search().End();
   if (command.entry != nullptr && command.entry->spec->name == "reset") return link->Reset();
@@ -157,7 +158,8 @@ void Forwarder::OpenTwin(Connection& connection) {
 void Forwarder::CheckLeader() {
   const commands::LeaderView leader = Leader();
   for (Connection* connection : parts_.connections.All()) {
-    if (connection->leader_link != nullptr) connection->leader_link->CheckLeader(leader);
+    if (connection->forwarding().leader_link != nullptr)
+      connection->forwarding().leader_link->CheckLeader(leader);
     if (leader.is_self || connection->addresses().twin) continue;
     const commands::Session& session = connection->session();
     const bool tracks_leader =

@@ -83,7 +83,9 @@ void LeaderLink::UpdateSettings() {
     twin_->SendSettings(MakePreamble());
 }
 
-bool LeaderLink::Listens() const { return connection_.subscribed_on_leader || tracking_; }
+bool LeaderLink::Listens() const {
+  return connection_.forwarding().subscribed_on_leader || tracking_;
+}
 
 bool LeaderLink::CheckLeader(const commands::LeaderView& leader) {
   if (twin_ == nullptr) return false;
@@ -115,12 +117,12 @@ void LeaderLink::OnFrame(std::string_view frame, bool is_push) {
   if (connection_.closing || connection_.broken) return;
   if (!is_push) ++replies_;
   if (!is_push && batch_ && batch_->shows_redirect && redirect_)
-    return connection_.AppendPush(WithLocalId(frame, *redirect_));
-  connection_.AppendPush(frame);
+    return connection_.output().AppendPush(WithLocalId(frame, *redirect_));
+  connection_.output().AppendPush(frame);
 }
 
 void LeaderLink::OnInputHandled(size_t pending_bytes) {
-  connection_.incoming_bytes = pending_bytes;
+  connection_.forwarding().incoming_bytes = pending_bytes;
   const config::OutputBufferLimit limit = parts_.store.config().OutputLimit(
       connection_.HearsOthers() ? config::ClientClass::kPubsub : config::ClientClass::kNormal);
   if ((limit.hard_bytes != 0 && pending_bytes > limit.hard_bytes) ||
@@ -166,7 +168,7 @@ void LeaderLink::OnBlocked() {
 void LeaderLink::OnTrailer(const ForwardedBatch& batch, const TwinNotice& trailer) {
   commands::Session& session = connection_.session();
   const bool complete = trailer.ran == batch.count;
-  connection_.subscribed_on_leader = trailer.subscribed;
+  connection_.forwarding().subscribed_on_leader = trailer.subscribed;
   tracking_ = trailer.tracking;
   has_written_ |= trailer.has_written;
   if (complete && batch.redirect) redirect_ = batch.redirect;
@@ -196,7 +198,7 @@ void LeaderLink::OnTrailer(const ForwardedBatch& batch, const TwinNotice& traile
 void LeaderLink::Advance(const ForwardedBatch& batch, uint64_t ran) {
   if (ran == 0) return;
   HF_CHECK(connection_.parked && ran <= batch.count);
-  connection_.SkipTo(batch.transaction ? batch.ends.front() : batch.ends[ran - 1]);
+  connection_.input().SkipTo(batch.transaction ? batch.ends.front() : batch.ends[ran - 1]);
   connection_.held.HasRun();
   commands::ReplyMode& mode = connection_.session().reply_mode;
   if (mode == commands::ReplyMode::kSkipNext) mode = commands::ReplyMode::kOn;
@@ -227,7 +229,7 @@ void LeaderLink::SettleLostBatch(const ForwardedBatch& batch) {
     if (batch.first_watch && *batch.first_watch < replies_) session.watches_on_leader = true;
     return Advance(batch, replies_);
   }
-  const bool answered = !connection_.subscribed_on_leader && !batch.listens &&
+  const bool answered = !connection_.forwarding().subscribed_on_leader && !batch.listens &&
                         replies_ >= (batch.transaction ? 1 : batch.count);
   // Workers that wait for a queue connect again when their server is gone, but exit at an error.
   const bool was_blocked = session.shared.blocked.load(std::memory_order_relaxed);
@@ -255,8 +257,8 @@ void LeaderLink::Reset() {
   deposed_ns_.reset();
   redirect_.reset();
   tracking_ = false;
-  connection_.subscribed_on_leader = false;
-  connection_.incoming_bytes = 0;
+  connection_.forwarding().subscribed_on_leader = false;
+  connection_.forwarding().incoming_bytes = 0;
   connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
 }
 

@@ -14,7 +14,7 @@ namespace holdfast::server {
 
 bool TwinServer::Intercept(const PreparedCommand& command) {
   const std::string_view name = command.args[0];
-  if (!connection_.has_origin()) {
+  if (!connection_.forwarding().has_origin()) {
     if (name == kTwinOpen) Open(command.args);
     return name == kTwinOpen;
   }
@@ -58,7 +58,7 @@ void TwinServer::Open(std::span<const std::string_view> args) {
     connection_.closing = true;
     return;
   }
-  connection_.SetOrigin(std::move(opening->client_address));
+  connection_.forwarding().SetOrigin(std::move(opening->client_address));
   Notify(TwinNotice::Kind::kGreeting);
 }
 
@@ -143,7 +143,8 @@ Outcome TwinServer::WaitOrDecline(const PreparedCommand& command) {
 
 void TwinServer::End() {
   connection_.closing = true;
-  if (connection_.has_origin() && !std::exchange(ended_, true)) Notify(TwinNotice::Kind::kEnded);
+  if (connection_.forwarding().has_origin() && !std::exchange(ended_, true))
+    Notify(TwinNotice::Kind::kEnded);
 }
 
 // Like a reply, a notice is sent once the log covers what the session has done.
@@ -158,7 +159,7 @@ void TwinServer::Notify(TwinNotice::Kind kind) {
                     .has_written = session.written_position != 0};
   if (preamble_.transaction && ran_ > 0)
     notice.settings = SessionSettings::Of(session, store_.config());
-  connection_.AppendPush(EncodeTwinNotice(notice));
+  connection_.output().AppendPush(EncodeTwinNotice(notice));
 }
 
 }  // namespace holdfast::server

@@ -80,7 +80,7 @@ TEST_F(ConnectionTest, RepliesThatTheLogCoversPrecedeTheErrorForTheOthers) {
   uint64_t position = 0;
   for (const std::string& text : {large, std::string("covered"), std::string("lost")}) {
     connection.reply().SimpleString(text);
-    connection.SealReplies(++position);
+    connection.output().Seal(++position);
   }
   EXPECT_TRUE(connection.Send(1));
   std::string received;

@@ -1,0 +1,56 @@
+#include "server/net/connection_output.h"
+
+#include <utility>
+
+#include "engine/execution/request_pipeline.h"
+#include "engine/pubsub/message_text.h"
+#include "holdfast/check.h"
+
+namespace holdfast::server {
+
+void ConnectionOutput::AppendMessage(const BlockRef& text) {
+  if (held_.HoldMessage(text->view(), RunsOnOtherThread(session_))) return;
+  if (text->size >= pubsub::kSharedTextBytes) return queue_.AppendShared(text);
+  queue_.Append(text->view());
+}
+
+void ConnectionOutput::Seal(uint64_t position) {
+  if (queue_.end() == sealed_ || failed_) return;
+  sealed_ = queue_.end();
+  if (position == 0 && waits_.empty()) {
+    released_ = sealed_;
+    return;
+  }
+  HF_DCHECK(waits_.empty() || waits_.back().position <= position);
+  waits_.push_back({sealed_, position});
+}
+
+void ConnectionOutput::Release(uint64_t covered) {
+  while (!waits_.empty() && waits_.front().position <= covered) {
+    released_ = waits_.front().end;
+    waits_.pop_front();
+  }
+}
+
+void ConnectionOutput::Fail(uint64_t covered, std::string replacement) {
+  if (std::exchange(failed_, true)) return;
+  Release(covered);
+  waits_.clear();
+  replacement_ = std::move(replacement);
+}
+
+void ConnectionOutput::Drop() {
+  queue_.Drop();
+  sealed_ = released_ = queue_.end();
+  waits_.clear();
+}
+
+// This is called when all released output has been sent. It returns true if there is more to send.
+bool ConnectionOutput::ReplaceRest() {
+  Drop();
+  queue_.Append(std::exchange(replacement_, {}));
+  sealed_ = released_ = queue_.end();
+  return queue_.sent() < released_;
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,38 @@
+// The state that a connection has only in a cluster. A client's connection may have a link to its
+// twin on the leader. The connection of a twin has a TwinServer, and the address of its client.
+//
+// The Connection owns it. Only its I/O thread uses it, but any thread may read the origin.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+namespace holdfast::server {
+
+class LeaderLink;
+class TwinServer;
+
+class ForwardingState {
+ public:
+  ForwardingState();
+  ~ForwardingState();
+
+  // Makes this connection the twin of a client of another node. It may be called once.
+  void SetOrigin(std::string client_address);
+  bool has_origin() const { return has_origin_.load(std::memory_order_acquire); }
+  // The address of that client. It may be read once has_origin() is true.
+  const std::string& origin() const { return origin_; }
+
+  std::unique_ptr<LeaderLink> leader_link;  // It exists once a command has needed another node.
+  std::unique_ptr<TwinServer> twin_server;  // It exists once a twin has sent a request.
+  bool subscribed_on_leader = false;
+  uint64_t incoming_bytes = 0;  // The size of the incomplete reply that the leader is sending.
+
+ private:
+  std::string origin_;
+  std::atomic<bool> has_origin_{false};
+};
+
+}  // namespace holdfast::server

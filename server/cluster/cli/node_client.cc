@@ -4,12 +4,13 @@
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
-#include <charconv>
 #include <cstddef>
 #include <optional>
 #include <utility>
 
+#include "aof/format/request_parser.h"
 #include "server/cluster/cli/terminal_text.h"
+#include "server/cluster/embed/reply_reader.h"
 #include "server/cluster/peers/hello_check.h"
 #include "server/net/forward/peer_stream.h"
 
@@ -18,33 +19,33 @@ namespace {
 
 constexpr size_t kLongestNodeReply = size_t{1} << 20;
 
-std::string EncodeNodeCommand(std::initializer_list<std::string_view> command) {
-  std::string bytes = fmt::format("*{}\r\n", command.size());
-  for (const std::string_view word : command)
-    bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  return bytes;
-}
+// Reads one reply, which must be a string or an error.
+class StringReplyReader {
+ public:
+  // Returns nothing while the reply is incomplete.
+  std::optional<Result<std::string>> Read(std::string_view bytes) {
+    // Other types are refused at once, so that deeply nested arrays are never built.
+    if (received_bytes_ == 0 && bytes.find_first_not_of("+-$") == 0) return Invalid();
+    received_bytes_ += bytes.size();
+    if (received_bytes_ > kLongestNodeReply) return Invalid();
+    reader_.Append(bytes);
+    Result<std::optional<Reply>> next = reader_.Next();
+    if (next && !*next) return std::nullopt;
+    if (!next || (*next)->type == Reply::Type::kNull) return Invalid();
+    Reply& reply = **next;
+    if (reply.type == Reply::Type::kError)
+      return MakeError(ErrorCode::kDenied, std::move(reply.text));
+    return std::move(reply.text);
+  }
 
-// Returns nothing while the reply is incomplete.
-std::optional<Result<std::string>> DecodeNodeReply(std::string_view input) {
-  const auto invalid = [] {
-    return Result<std::string>(MakeError(ErrorCode::kCorruption, "the node's reply is not valid"));
-  };
-  if (input.size() > kLongestNodeReply) return invalid();
-  const size_t line_end = input.find("\r\n");
-  if (line_end == input.npos) return std::nullopt;
-  if (line_end == 0) return invalid();
-  const std::string_view line = input.substr(1, line_end - 1);
-  if (input[0] == '+') return Result<std::string>(line);
-  if (input[0] == '-') return Result<std::string>(MakeError(ErrorCode::kDenied, std::string(line)));
-  size_t length = 0;
-  const auto [end, error] = std::from_chars(line.begin(), line.end(), length);
-  if (input[0] != '$' || error != std::errc{} || end != line.end() || length > kLongestNodeReply)
-    return invalid();
-  const std::string_view body = input.substr(line_end + 2);
-  if (body.size() < length + 2) return std::nullopt;
-  return Result<std::string>(body.substr(0, length));
-}
+ private:
+  static Result<std::string> Invalid() {
+    return MakeError(ErrorCode::kCorruption, "the node's reply is not valid");
+  }
+
+  ReplyReader reader_;
+  size_t received_bytes_ = 0;
+};
 
 }  // namespace
 
@@ -54,19 +55,21 @@ Result<std::string> AskNode(const std::shared_ptr<const server::tls::Context>& t
                             std::chrono::milliseconds timeout) {
   asio::io_context context;
   const auto keep_running = asio::make_work_guard(context);
-  std::string input;
+  std::string request;
+  aof::AppendRequest(request, command);
+  StringReplyReader reader;
   std::string failure = "it did not answer in time";
   std::optional<Result<std::string>> reply;
   std::unique_ptr<server::PeerStream> stream;
   server::PeerStream::Callbacks callbacks{.on_open =
                                               [&] {
-                                                stream->Write(EncodeNodeCommand(command));
+                                                stream->Write(request);
                                                 stream->Flush();
                                               },
                                           .on_data =
                                               [&](std::string_view bytes) {
                                                 if (reply) return;
-                                                reply = DecodeNodeReply(input += bytes);
+                                                reply = reader.Read(bytes);
                                                 if (reply) context.stop();
                                               },
                                           .on_drained = [] {},

@@ -1,6 +1,5 @@
 #include "server/cluster/embed/node_socket.h"
 
-#include <fmt/core.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -11,6 +10,8 @@
 #include <climits>
 #include <iterator>
 #include <utility>
+
+#include "aof/format/request_parser.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -28,13 +29,7 @@ NodeSocket::~NodeSocket() { ::close(fd_); }
 
 void NodeSocket::Shutdown() const { ::shutdown(fd_, SHUT_RDWR); }
 
-void NodeSocket::Queue(Arguments args) {
-  fmt::format_to(std::back_inserter(output_), "*{}\r\n", args.size());
-  for (const std::string_view arg : args) {
-    fmt::format_to(std::back_inserter(output_), "${}\r\n", arg.size());
-    output_.append(arg).append("\r\n");
-  }
-}
+void NodeSocket::Queue(Arguments args) { aof::AppendRequest(output_, args); }
 
 std::optional<Reply> NodeSocket::Receive(WaitDeadline until, int wake_fd) {
   while (!ended_) {

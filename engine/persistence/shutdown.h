@@ -20,7 +20,6 @@
 namespace holdfast {
 
 class Core;
-class DataDirectory;
 class Execution;
 class SaveScheduler;
 
@@ -33,8 +32,7 @@ class Shutdown {
   // The handler runs on the thread that requested the shutdown.
   using Handler = std::function<void(Ending)>;
 
-  Shutdown(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
-      : core_(core), directory_(directory), scheduler_(scheduler) {}
+  Shutdown(Core& core, SaveScheduler& scheduler) : core_(core), scheduler_(scheduler) {}
 
   void Attach(Execution& execution);
   void set_handler(Handler handler) { handler_ = std::move(handler); }
@@ -49,7 +47,6 @@ class Shutdown {
   bool SaveBeforeExit(const commands::ShutdownRequest& request) HF_EXCLUDES(save_mutex_);
 
   Core& core_;
-  const DataDirectory& directory_;
   SaveScheduler& scheduler_;
   Execution* execution_ = nullptr;
   Handler handler_;

@@ -17,7 +17,7 @@ StorePersistence::StorePersistence(Core& core)
       recovery_(core, directory_, scheduler_),
       backup_(core, directory_, scheduler_),
       rdb_image_writer_(core, directory_, scheduler_, checkpoint_order_),
-      shutdown_(core, directory_, scheduler_) {}
+      shutdown_(core, scheduler_) {}
 
 Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
   HF_TRY_STATUS(directory_.Open());

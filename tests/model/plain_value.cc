@@ -21,7 +21,7 @@ using memtable::ValueType;
 
 namespace {
 
-constexpr uint64_t kNames = 110;
+constexpr uint64_t kDistinctNames = 110;
 constexpr uint64_t kRestlessNames = 12;
 constexpr uint64_t kTexts = 400;
 constexpr uint64_t kScores = 30;
@@ -60,7 +60,7 @@ Edit EditOfList(size_t size, SeededRandom& random) {
 
 Edit EditOfNames(const PlainValue& value, SeededRandom& random) {
   // Some come and go, and their pages with them.
-  const int name = Below(random, random.Below(2) == 0 ? kRestlessNames : kNames);
+  const int name = Below(random, random.Below(2) == 0 ? kRestlessNames : kDistinctNames);
   // One that is there, or the next.
   const auto found = value.named.lower_bound(name);
   if (found != value.named.end() && random.Below(2) == 0)
@@ -70,7 +70,7 @@ Edit EditOfNames(const PlainValue& value, SeededRandom& random) {
 
 Edit EditToGrow(const PlainValue& value, int near, SeededRandom& random) {
   if (value.type != ValueType::kList)
-    return {Edit::What::kPut, Below(random, kNames), NewText(value.type, random)};
+    return {Edit::What::kPut, Below(random, kDistinctNames), NewText(value.type, random)};
   // All go to one place, so that its nodes split.
   const int at = std::min(near, static_cast<int>(value.listed.size()));
   return {Edit::What::kInsert, at, Below(random, kTexts)};
@@ -79,7 +79,7 @@ Edit EditToGrow(const PlainValue& value, int near, SeededRandom& random) {
 Edit EditToShrink(const PlainValue& value, SeededRandom& random) {
   if (value.type == ValueType::kList)
     return {Edit::What::kCut, Below(random, value.listed.size()), 0};
-  auto found = value.named.lower_bound(Below(random, kNames));
+  auto found = value.named.lower_bound(Below(random, kDistinctNames));
   if (found == value.named.end()) found = value.named.begin();
   return {Edit::What::kErase, found->first, 0};
 }
@@ -134,7 +134,7 @@ int NumberOf(const memtable::Element& found, bool field) {
   int number = -1;
   if (text.size() < 2) return -1;
   std::from_chars(text.data() + 1, text.data() + text.size(), number);
-  if (number < 0 || static_cast<uint64_t>(number) >= std::max(kNames, kTexts)) return -1;
+  if (number < 0 || static_cast<uint64_t>(number) >= std::max(kDistinctNames, kTexts)) return -1;
   return text == (field ? FieldOf(number) : TextOf(number)) ? number : -1;
 }
 
@@ -175,7 +175,7 @@ std::optional<int> ReadItem(const CollectionView& view, const memtable::PageOrde
   if (type == ValueType::kList)
     return NumberOf(memtable::SpotAt(view, static_cast<uint64_t>(item) % view.size()).item(),
                     false);
-  const std::string name = NameIn(type, item % static_cast<int>(kNames));
+  const std::string name = NameIn(type, item % static_cast<int>(kDistinctNames));
   if (type == ValueType::kSet)
     return memtable::HasName(view, order, name) ? std::optional(0) : std::nullopt;
   if (type == ValueType::kHash) {
@@ -192,7 +192,7 @@ const std::string& TextOf(int number) {
   static const std::vector<std::string> kAll = [] {
     constexpr size_t kLengths[] = {20, 800, 1300, 1700};
     std::vector<std::string> texts;
-    for (size_t i = 0; i < std::max(kNames, kTexts); ++i) {
+    for (size_t i = 0; i < std::max(kDistinctNames, kTexts); ++i) {
       texts.push_back(fmt::format("t{}-", i));
       texts.back().resize(kLengths[i % std::size(kLengths)], static_cast<char>('a' + i % 26));
     }
@@ -232,7 +232,7 @@ std::vector<Edit> EditsToFill(ValueType type, SeededRandom& random) {
 
   std::vector<Edit> edits;
   // Some are small, and some are about to outgrow their row.
-  size_t size = random.Below(3) == 0 ? 1 + random.Below(60) : kNames - random.Below(40);
+  size_t size = random.Below(3) == 0 ? 1 + random.Below(60) : kDistinctNames - random.Below(40);
   if (type == ValueType::kList && random.Below(8) == 0) size += kItemsOfThreeLevels;
   for (int name = 0; std::cmp_less(name, size); ++name) {
     edits.push_back({type == ValueType::kList ? Edit::What::kInsert : Edit::What::kPut, name,
@@ -280,7 +280,7 @@ void Apply(const Edit& edit, CollectionEditor& editor, ValueType type) {
   }
 }
 
-int RandomItem(SeededRandom& random) { return Below(random, 20 * kNames); }
+int RandomItem(SeededRandom& random) { return Below(random, 20 * kDistinctNames); }
 
 void WantItem(memtable::PageWants& wants, const memtable::Entry& entry,
               const memtable::HashSeed& seed, int item) {
@@ -294,7 +294,7 @@ void WantItem(memtable::PageWants& wants, const memtable::Entry& entry,
     const uint64_t rank = static_cast<uint64_t>(item) % view.size();
     wants.Ranks(WhichTree::kFirst, rank, rank + 1, ahead);
   } else {
-    const std::string name = NameIn(entry.type(), item % static_cast<int>(kNames));
+    const std::string name = NameIn(entry.type(), item % static_cast<int>(kDistinctNames));
     wants.Key(entry.type() == ValueType::kSortedSet ? WhichTree::kSecond : WhichTree::kFirst,
               memtable::HashOfElement(seed, {.bytes = name}));
   }
@@ -305,7 +305,7 @@ std::string DifferenceAt(const CollectionView& view, const memtable::HashSeed& s
   std::optional<int> expected;
   if (value.type == ValueType::kList) {
     expected = value.listed[static_cast<size_t>(item) % value.size()];
-  } else if (const auto found = value.named.find(item % static_cast<int>(kNames));
+  } else if (const auto found = value.named.find(item % static_cast<int>(kDistinctNames));
              found != value.named.end()) {
     expected = found->second;
   }

@@ -2,7 +2,7 @@
 option(HOLDFAST_THREADED_TESTS_ONLY "build only the unit tests that have threads" OFF)
 
 function(test_suites_in source result)
-  file(STRINGS ${source} suites REGEX "^TEST(_F|_P)?\\(")
+  file(STRINGS ${source} suites REGEX "^(TYPED_)?TEST(_F|_P)?\\(")
   list(TRANSFORM suites REPLACE "^[A-Z_]+\\(([A-Za-z0-9_]+).*" "\\1")
   set(${result} ${suites} PARENT_SCOPE)
 endfunction()

@@ -32,11 +32,18 @@ void* Run(void* given) {
 
 }  // namespace
 
+// A sanitizer must see every thread start. Clang links its runtime into the program, where
+// RTLD_NEXT does not find it.
+extern "C" [[gnu::weak]] decltype(pthread_create) SanitizersPthreadCreate __asm__(
+    "__interceptor_pthread_create");
+
 // In the place of the C library's, for all of this program.
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
                               void* (*run)(void*), void* argument) noexcept {
   static auto* const kNext =
-      reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
+      SanitizersPthreadCreate != nullptr
+          ? SanitizersPthreadCreate
+          : reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
   auto started = std::make_unique<Started>(run, argument);
   const bool refused = Left().fetch_sub(1) <= 0;
   const int error = refused ? EAGAIN : kNext(thread, attributes, Run, started.get());

@@ -97,6 +97,11 @@ class Lint(unittest.TestCase):
         self.configure(joined="build/lint/Unity/unity_0_cxx.cxx")
         self.assertIn("the analyzer would skip", self.lint(1, "--all"))
 
+    def test_a_source_that_an_ordinary_source_includes_is_analyzed_alone(self):
+        self.configure(joined="build/lint/generated.cc")
+        self.write("engine/new.cc", FAULTS)
+        self.assert_finding(self.lint(1), "engine/new.cc:3", "clang-analyzer-core.NullDereference")
+
     def test_new_tests_headers_and_files_outside_the_build_are_checked(self):
         paths = ("tests/new_test.cc", "engine/new.h", "engine/unused.h", "docs/example.cc",
                  "tests/module.c")

@@ -51,6 +51,13 @@ class Unit:
         return [path for path in self.inputs if path.suffix in (".cc", ".c")]
 
     @cached_property
+    def covered_files(self) -> set[Path]:
+        """The inputs, without the included sources that the analyzer would skip."""
+        main = self.command.main
+        skipped = set() if JOINED_MARK in main.name else set(self.sources) - {main.resolve()}
+        return set(self.inputs) - skipped
+
+    @cached_property
     def size(self) -> int:
         """An estimate of the work. A byte of a source costs more than a byte of a header."""
         return sum(path.stat().st_size for path in [*self.inputs, *self.sources * 30])
@@ -110,9 +117,9 @@ def command_for(path: Path, units: list[Unit]) -> Command:
 
 
 def units_for(files: list[Path], build: Path, jobs: int, alone: bool) -> list[Unit]:
-    """Returns units that together read all the files, the largest first.
+    """Returns units that together cover all the files, the largest first.
 
-    A file that no unit of the build reads becomes a unit of its own. With `alone`, every file does.
+    A file that no unit of the build covers becomes a unit of its own. With `alone`, every file does.
     """
     units = sorted(scan(read_commands(build), jobs), key=lambda unit: (unit.size, unit.name))
     readers: dict[Path, list[Unit]] = {}
@@ -120,7 +127,7 @@ def units_for(files: list[Path], build: Path, jobs: int, alone: bool) -> list[Un
         if unit.command.main.suffix == ".cxx" and JOINED_MARK not in unit.command.main.name:
             raise LintError(f"the analyzer would skip the sources of {unit.command.main}, "
                             f"because its name does not contain {JOINED_MARK}")
-        for path in [] if alone else unit.inputs:
+        for path in [] if alone else unit.covered_files:
             readers.setdefault(path, []).append(unit)
     chosen: list[Unit] = []
     covered: set[Path] = set()
@@ -134,10 +141,10 @@ def units_for(files: list[Path], build: Path, jobs: int, alone: bool) -> list[Un
                 # Prefer the unit of a header's own source, and otherwise the smallest one.
                 own = [unit for unit in readers[path] if path.with_suffix(".cc") in unit.sources]
                 chosen.append((own or readers[path])[0])
-                covered.update(chosen[-1].inputs)
+                covered.update(chosen[-1].covered_files)
             else:
                 left.append(command_for(path, units))
         for unit in scan(left, jobs):
             chosen.append(unit)
-            covered.update(unit.inputs)
+            covered.update(unit.covered_files)
     return sorted(chosen, key=lambda unit: -unit.size)

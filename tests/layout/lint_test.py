@@ -111,6 +111,11 @@ class Lint(unittest.TestCase):
         for path in paths:
             self.assert_finding(output, f"{path}:1", NAMING)
 
+    def test_a_file_outside_the_build_finds_the_public_headers(self):
+        self.write("engine/include/holdfast/db.h", "#pragma once\n")
+        self.write("docs/example.cc", "#include <holdfast/db.h>\n")
+        self.assertIn("1 checked", self.lint(0))
+
     def test_a_file_that_does_not_compile_fails_every_time(self):
         self.write("engine/old.cc", OLD + "int Broken() { return missing; }\n")
         for _ in range(2):

@@ -12,7 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 SCANNER = "clang-scan-deps-22"
 COMPILER = "/usr/bin/clang++-22"
-C_OPTIONS = ("-x", "c", "-std=gnu11", f"-I{ROOT}/engine/include")
+INCLUDE_OPTIONS = (f"-I{ROOT}", f"-I{ROOT}/engine/include")
 # The static analyzer skips included sources unless the name of the main file contains this word.
 JOINED_MARK = "UnifiedSource"
 
@@ -110,10 +110,10 @@ def command_for(path: Path, units: list[Unit]) -> Command:
         return path in unit.inputs, max(shared, default=0)
 
     if path.suffix == ".c":
-        return Command(path, ROOT, (*C_OPTIONS, "-w"))
+        return Command(path, ROOT, ("-x", "c", "-std=gnu11", *INCLUDE_OPTIONS, "-w"))
     nearest = max(units, key=nearness).command
     language = ("-x", "c++-header") if path.suffix == ".h" else ()
-    return Command(path, nearest.directory, (*nearest.options, *language))
+    return Command(path, nearest.directory, (*nearest.options, *INCLUDE_OPTIONS, *language))
 
 
 def units_for(files: list[Path], build: Path, jobs: int, alone: bool) -> list[Unit]:

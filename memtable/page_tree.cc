@@ -23,6 +23,7 @@ uint64_t ItemsBelow(const Node& node) {
 // N5: the copy may be written to the tier, and then gives numbers to parts of the original.
 PageTree::PageTree(const PageTree& other) : root_(other.root_), totals_(other.totals_) {
   if (other.hold_ != nullptr && !other.hold_->has_floor() && !other.IsStored())
+    // NOLINTNEXTLINE(bugprone-copy-constructor-mutates-argument): both trees share the new hold.
     other.hold_ = other.hold_->WithFloor();
   hold_ = other.hold_;
   if (!empty()) ShareChild(root_, height());

@@ -33,7 +33,7 @@ std::string KeyOf(int id) { return "product:" + std::to_string(id); }
 Result<std::string> ProductName(DbSession& cache, const Database& database, int id) {
   if (const auto cached = HF_TRY(cache.Run(cmd::Get(KeyOf(id))))) return *cached;
   std::cout << "loading product " << id << " from the database\n";
-  const std::string name = database.at(id);
+  const std::string& name = database.at(id);
   // If the product is renamed at this moment, the old name is cached. The TTL limits for how long.
   HF_TRY(cache.Run(cmd::Set(KeyOf(id), name, {.ttl = 10min})));
   return name;

@@ -27,8 +27,9 @@ std::string TestersOf(const std::string& flag) { return "flags:testers:" + flag;
 // Returns a number from 0 to 99 that never changes, so that a user keeps a feature while its
 // rollout grows. The hash is FNV-1a, because std::hash may differ from one build to the next.
 int BucketOf(const std::string& flag, const std::string& user) {
+  const std::string text = flag + ":" + user;
   uint32_t hash = 2166136261;
-  for (const unsigned char byte : flag + ":" + user) hash = (hash ^ byte) * 16777619;
+  for (const unsigned char byte : text) hash = (hash ^ byte) * 16777619;
   return static_cast<int>(hash % 100);
 }
 

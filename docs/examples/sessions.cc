@@ -50,6 +50,7 @@ Result<std::optional<std::string>> UserOf(DbSession& store, const std::string& t
 // must not contain input from users.
 Result<std::string> InSecondProcess(uint16_t port, const std::string& command) {
   const std::string shell = "redis-cli -h 127.0.0.1 -p " + std::to_string(port) + " " + command;
+  // NOLINTNEXTLINE(bugprone-command-processor): no command contains input from users.
   FILE* output = popen(shell.c_str(), "r");
   if (output == nullptr) return MakeError(ErrorCode::kIoError, "cannot start redis-cli");
   std::array<char, 256> line = {};

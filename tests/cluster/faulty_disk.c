@@ -3,7 +3,7 @@
 // $HOLDFAST_DISK_FAULT names a symbolic link. If its target is a number, every sync takes that many
 // milliseconds longer. If it is "full", writes fail with ENOSPC. If it is "broken", syncs fail with
 // EIO. Without the link, the disk works as usual.
-#define _GNU_SOURCE
+#define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ static int Sync(const char* function, int fd) {
     errno = EIO;
     return -1;
   }
-  const int delay_ms = atoi(fault.name);
+  const long delay_ms = strtol(fault.name, NULL, 10);
   if (delay_ms > 0) usleep((useconds_t)delay_ms * 1000);
   return ((int (*)(int))dlsym(RTLD_NEXT, function))(fd);
 }

@@ -1,4 +1,5 @@
 /* What a module of Redis shows, and nothing else. */
+/* NOLINTNEXTLINE(readability-identifier-naming): Redis looks for this name. */
 __attribute__((visibility("default"))) int RedisModule_OnLoad(void* context, void** args,
                                                               int count);
 

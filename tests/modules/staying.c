@@ -2,6 +2,7 @@
  * variables. */
 #include <holdfast/module.h>
 
+/* NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the load must use it. */
 int staying_version = 1;
 __asm__(".type staying_version, %gnu_unique_object");
 

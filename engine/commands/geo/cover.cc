@@ -51,7 +51,10 @@ int StepFor(double radius, double latitude) {
   constexpr double kHalfTheEquator = 20037726.37;
   if (radius == 0) return kFinestStep;
   int step = -1;
-  for (; radius < kHalfTheEquator; radius *= 2) ++step;
+  while (radius < kHalfTheEquator) {
+    radius *= 2;
+    ++step;
+  }
   if (std::abs(latitude) > 66) --step;
   if (std::abs(latitude) > 80) --step;
   return std::clamp(step, 1, kFinestStep);

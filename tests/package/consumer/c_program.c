@@ -8,22 +8,22 @@
 
 enum { kMostWords = 8 };
 
-static int fail(const char* error) {
+static int Fail(const char* error) {
   fprintf(stderr, "%s\n", error);
   return 1;
 }
 
 int main(int argc, char** argv) {
-  if (argc < 2 || argc > 2 + kMostWords) return fail("usage: c_program DIRECTORY [COMMAND...]");
+  if (argc < 2 || argc > 2 + kMostWords) return Fail("usage: c_program DIRECTORY [COMMAND...]");
   char* error = NULL;
   hf_db* db = hf_open(argv[1], NULL, 0, &error);
-  if (db == NULL) return fail(error);
+  if (db == NULL) return Fail(error);
   if (argc == 2) {
     const char* address = "127.0.0.1";
     const hf_listen_options options = {
         .size = sizeof options, .addresses = &address, .address_count = 1, .port = 0, .threads = 1};
     const hf_listener* listener = hf_listen(db, &options, &error);
-    if (listener == NULL) return fail(error);
+    if (listener == NULL) return Fail(error);
     printf("%d\n", hf_listener_port(listener));
   } else {
     size_t lengths[kMostWords];

@@ -89,6 +89,7 @@ class TreeResidencyTest : public testing::Test {
   // It reads a copy, so that no fault helps a later read of the original.
   static void ExpectItems(const Collection& collection, const Items& items) {
     ExpectExactTotals(collection);
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): reading loads its pages.
     const Collection copy(collection);
     EXPECT_TRUE(Subject::Read(CollectionView(copy)) == items);
   }

@@ -21,7 +21,7 @@ class CommaLocale {
     // grouping, both again as wide characters, and the character set.
     constexpr std::string_view kNumeric(
         "\x14\x11\x03\x20\x06\0\0\0\x20\0\0\0\x22\0\0\0\x23\0\0\0\x24\0\0\0\x28\0\0\0\x2c\0\0\0"
-        ",\0\0\0,\0\0\0\0\0\0\0UTF-8",
+        ",\0\0\0,\0\0\0\0\0\0\0UTF-8\0",
         50);
     std::filesystem::create_directories(folder_ + "/comma");
     std::ofstream(folder_ + "/comma/LC_NUMERIC", std::ios::binary) << kNumeric;

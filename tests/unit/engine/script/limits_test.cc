@@ -96,12 +96,13 @@ TEST_P(ScriptOnStackOfKib, DeepNestingEndsInAReply) {
       for (const std::string deepest :
            {"cmsgpack.unpack(('\\145'):rep(1e4))", "cmsgpack.unpack(('\\129'):rep(1e4))",
             "json.decode(('['):rep(1e4))", "json.encode(loop)", "loadstring(('{'):rep(1e3))"}) {
-        EXPECT_EQ(Eval("local json, loop, n = cjson.new(), {}, 0 loop[1] = loop "
-                       "json.encode_max_depth(1e6) json.decode_max_depth(1e6) "
-                       "local function f() n = n + 1 if n > 180 then return end "
-                       "if n % 45 == 0 then pcall(function() " +
-                       deepest + " end) end " + nesting + " end pcall(f) return n > 10"),
-                  ":1\r\n")
+        std::string script =
+            "local json, loop, n = cjson.new(), {}, 0 loop[1] = loop "
+            "json.encode_max_depth(1e6) json.decode_max_depth(1e6) "
+            "local function f() n = n + 1 if n > 180 then return end "
+            "if n % 45 == 0 then pcall(function() ";
+        script.append(deepest).append(" end) end ").append(nesting);
+        EXPECT_EQ(Eval(script + " end pcall(f) return n > 10"), ":1\r\n")
             << nesting << ", " << deepest;
       }
     }

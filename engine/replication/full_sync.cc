@@ -152,6 +152,7 @@ Status FullSync::Load(SpoolFile& file, uint64_t bytes) {
   HF_TRY_STATUS(writer.Clear(incomplete, waiting));
   for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
     if (parts_.control.closing()) return SyncCancelled();
+    // NOLINTNEXTLINE(performance-no-automatic-move): a captured variable cannot be moved.
     HF_TRY_STATUS(writer.Apply(batch, [&incomplete](size_t) { return incomplete; }, waiting));
     parts_.control.UpdateFigures([&rdb](LinkFigures& figures) {
       figures.rdb_done_bytes = rdb->offset();

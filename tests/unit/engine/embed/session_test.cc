@@ -262,8 +262,10 @@ TEST(DbHome, StaysWhereItWasWhateverBecomesOfTheProgram) {
   std::error_code closed;
   const std::string taken = fs::read_symlink("/proc/self/fd/0", closed);
   EXPECT_TRUE(closed || taken == "/dev/null") << taken;
-  dup2(input, STDIN_FILENO);
-  close(input);
+  if (input >= 0) {
+    dup2(input, STDIN_FILENO);
+    close(input);
+  }
   EXPECT_EQ(Execute(*session, Command{"CONFIG", "GET", "dir"}).elements.back().text,
             (home / "data").string());
   EXPECT_TRUE(db->Close());

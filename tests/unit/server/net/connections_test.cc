@@ -36,6 +36,7 @@ class Client {
  public:
   explicit Client(const std::string& path) : fd_(::socket(AF_UNIX, SOCK_STREAM, 0)) {
     sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+    HF_CHECK(fd_ >= 0);
     HF_CHECK(path.size() < sizeof(address.sun_path));
     path.copy(address.sun_path, path.size());
     HF_CHECK(::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0);

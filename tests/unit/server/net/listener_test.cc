@@ -187,10 +187,12 @@ TEST_F(ListenerTest, TheUnixSocketHasTheGroupThatIsWanted) {
 TEST_F(ListenerTest, WithoutAFreeFileItSaysSoOnceAndTriesAgainLater) {
   ASSERT_EQ(Listen({kFirst}, port_), "OK");
   const int client = NewSocket(AF_INET);
+  if (client < 0) FAIL() << "cannot make a socket";
   open_.push_back(client);
   rlimit before{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   const int next = ::dup(client);
+  if (next < 0) FAIL() << "cannot duplicate the socket";
   ::close(next);
   const rlimit full{.rlim_cur = static_cast<rlim_t>(next), .rlim_max = before.rlim_max};
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &full), 0);

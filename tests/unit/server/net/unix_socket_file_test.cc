@@ -9,6 +9,8 @@
 #include <fstream>
 #include <string>
 
+#include "holdfast/check.h"
+
 namespace holdfast::server {
 namespace {
 
@@ -21,6 +23,7 @@ class UnixSocketFileTest : public testing::Test {
   // A socket that is bound to the path, and listens if `answers`.
   int Bind(bool answers) const {
     const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    HF_CHECK(fd >= 0);
     sockaddr_un name{};
     name.sun_family = AF_UNIX;
     path_.copy(name.sun_path, sizeof(name.sun_path) - 1);

@@ -52,6 +52,7 @@ class CachedReadsTest : public testing::Test {
 
   static void DropFromPageCache(const std::filesystem::path& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) FAIL() << "cannot open " << path;
     ::fdatasync(fd);
     ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     ::close(fd);

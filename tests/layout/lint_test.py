@@ -97,6 +97,11 @@ class Lint(unittest.TestCase):
         self.configure(joined="build/lint/Unity/unity_0_cxx.cxx")
         self.assertIn("the analyzer would skip", self.lint(1, "--all"))
 
+    def test_a_source_that_an_ordinary_source_includes_is_analyzed_alone(self):
+        self.configure(joined="build/lint/generated.cc")
+        self.write("engine/new.cc", FAULTS)
+        self.assert_finding(self.lint(1), "engine/new.cc:3", "clang-analyzer-core.NullDereference")
+
     def test_new_tests_headers_and_files_outside_the_build_are_checked(self):
         paths = ("tests/new_test.cc", "engine/new.h", "engine/unused.h", "docs/example.cc",
                  "tests/module.c")
@@ -105,6 +110,11 @@ class Lint(unittest.TestCase):
         output = self.lint(1)
         for path in paths:
             self.assert_finding(output, f"{path}:1", NAMING)
+
+    def test_a_file_outside_the_build_finds_the_public_headers(self):
+        self.write("engine/include/holdfast/db.h", "#pragma once\n")
+        self.write("docs/example.cc", "#include <holdfast/db.h>\n")
+        self.assertIn("1 checked", self.lint(0))
 
     def test_a_file_that_does_not_compile_fails_every_time(self):
         self.write("engine/old.cc", OLD + "int Broken() { return missing; }\n")

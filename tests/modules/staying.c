@@ -3,6 +3,7 @@
 #include <holdfast/module.h>
 
 /* It is defined in assembly, because Clang refuses to change the binding of a C variable. */
+/* NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the load must use it. */
 extern int staying_version;
 __asm__(
     ".pushsection .data\n"

@@ -7,7 +7,9 @@
 // file, which runs the same cleanups later. This also covers the program's own use of the two
 // libraries. It does not work for a library that is linked statically.
 //
-// The state belongs to the process. exit_registration.cc calls each function once.
+// The state belongs to the process. exit_registration.cc calls each function once. If a process has
+// several copies of Holdfast, the first one collects the cleanups, because its exit handler runs
+// last.
 #pragma once
 
 namespace holdfast {

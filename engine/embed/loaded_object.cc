@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <span>
+#include <string_view>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -87,7 +88,7 @@ uintptr_t LoadedObject::DynamicAddress(int64_t tag) const {
   return value < load_bias_ ? value + load_bias_ : value;
 }
 
-void LoadedObject::Redirect(std::string_view function, void* replacement) const {
+void LoadedObject::Redirect(const char* function, void* replacement) const {
   const auto* symbols = PointerTo<const Elf64_Sym>(DynamicAddress(DT_SYMTAB));
   const auto* names = PointerTo<const char>(DynamicAddress(DT_STRTAB));
   // The second table has the calls of a library that was compiled with -fno-plt.
@@ -96,10 +97,20 @@ void LoadedObject::Redirect(std::string_view function, void* replacement) const 
                                 DynamicValue(size) / sizeof(Elf64_Rela));
     for (const Elf64_Rela& relocation : relocations) {
       const Elf64_Sym& symbol = symbols[ELF64_R_SYM(relocation.r_info)];
-      if (symbol.st_shndx == SHN_UNDEF && function == names + symbol.st_name)
-        WriteSlot(load_bias_ + relocation.r_offset, replacement);
+      if (symbol.st_shndx != SHN_UNDEF || std::string_view(function) != names + symbol.st_name)
+        continue;
+      const uintptr_t slot = load_bias_ + relocation.r_offset;
+      if (!IsRedirected(slot, function)) WriteSlot(slot, replacement);
     }
   }
+}
+
+// With lazy binding, a slot points into its own object until the first call.
+bool LoadedObject::IsRedirected(uintptr_t slot, const char* function) const {
+  const void* target = std::atomic_ref(*PointerTo<void*>(slot)).load(std::memory_order_relaxed);
+  if (target == dlsym(RTLD_DEFAULT, function)) return false;
+  const std::optional<LoadedObject> object = Containing(target);
+  return !object || object->dynamic_section_ != dynamic_section_;
 }
 
 void LoadedObject::WriteSlot(uintptr_t slot, void* value) const {

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 
 namespace holdfast {
 
@@ -20,13 +19,15 @@ class LoadedObject {
   void KeepLoaded() const;
   // Makes this object call `replacement` wherever it calls `function` of another object. Calls from
   // the rest of the process are not affected. Nothing changes if the object does not import the
-  // function, or if the system refuses to make the object's offset table writable.
-  void Redirect(std::string_view function, void* replacement) const;
+  // function, if the call has been redirected already, or if the system refuses to make the
+  // object's offset table writable.
+  void Redirect(const char* function, void* replacement) const;
 
  private:
   static std::optional<LoadedObject> Containing(const void* address);
   uintptr_t DynamicValue(int64_t tag) const;
   uintptr_t DynamicAddress(int64_t tag) const;
+  bool IsRedirected(uintptr_t slot, const char* function) const;
   void WriteSlot(uintptr_t slot, void* value) const;
 
   const char* path_ = "";  // It is empty for the main program.

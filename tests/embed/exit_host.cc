@@ -275,6 +275,8 @@ int main() {
   if (Is("atexit_before_dlopen")) std::atexit(FindClosed);
   library = dlopen(Argument("LIBRARY"), RTLD_NOW);
   Require(library != nullptr, "dlopen");
+  if (*Argument("SECOND_LIBRARY") != '\0')
+    Require(dlopen(Argument("SECOND_LIBRARY"), RTLD_NOW) != nullptr, "second dlopen");
 #endif
   for (const Mode& mode : kModes) {
     if (!Is(mode.name)) continue;

@@ -12,11 +12,13 @@ These environment variables are its arguments:
     LISTEN                if set, the store has a listener with a blocked client
     PEER_PORT             if set, the store is the only node of a cluster
     LIBRARY, DLCLOSE      what exit_host_dlopen loads, and whether it unloads that again
+    SECOND_LIBRARY        what exit_host_dlopen loads after LIBRARY, and does not use
     LAST                  the value of the key "last" that the mode check_only expects
 """
 
 import concurrent.futures
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -88,6 +90,10 @@ class Standalone(ExitTest):
                     case("dlopen", "atexit_before_dlopen", DLCLOSE="yes"),
                     case("dlopen", "atexit_before_open", DLCLOSE="yes"),
                     case("dlopen", "only_fill", DLCLOSE="yes")])
+
+    def test_process_has_two_copies_of_the_library(self):
+        with tempfile.TemporaryDirectory(dir=HOSTS) as folder:
+            self.check([case("dlopen", "only_fill", SECOND_LIBRARY=shutil.copy(LIBRARY, folder))])
 
     def test_plugin_has_a_global_store(self):
         plugin = str(HOSTS / "libexit_plugin.so")

@@ -30,7 +30,8 @@ class EmbeddedParts {
   // Sets a parameter as an entry of Options::settings does.
   Status Set(const std::string& name, const std::string& value);
   const StoreParts& parts() const { return parts_; }
-  // The program's logger gets no further messages. Any thread may call this after Prepare.
+  // The program's logger gets no further messages. This blocks while a thread is in that logger.
+  // Any thread may call it after Prepare.
   void SilenceLogger();
 
  private:

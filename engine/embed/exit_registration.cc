@@ -31,7 +31,7 @@ namespace {
 // This is longer than a listener's default stop_timeout.
 constexpr auto kExitPatience = std::chrono::seconds(5);
 
-// A thread of a store calls exit() only from a callback of the program, such as its logger.
+// A thread of a store calls exit() only from a callback of the program, such as its clock.
 bool IsThreadOfStore() {
   std::array<char, 16> name = {};
   return pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&

@@ -21,8 +21,8 @@ class ExitRegistration {
   // The steps run in this order on a thread of their own, possibly while the program closes the
   // store too. They must not call the program's callbacks, whose objects may have been destroyed.
   struct Steps {
-    // exit() waits only a few seconds for this step, because a command may never end. It may even
-    // be a command that has called exit().
+    // exit() waits only a few seconds for this step, because a command or a call of the logger may
+    // never end. It may have called exit(), or wait for a lock that the exiting thread holds.
     std::function<void()> stop_clients;
     std::function<void()> save;
   };

@@ -54,6 +54,8 @@ hf_session* session = nullptr;
 hf_listener* listener = nullptr;
 std::atomic<bool> callbacks_are_gone = false;
 thread_local bool logger_exits = false;
+std::atomic<bool> logger_blocks = false;
+std::atomic<bool> logger_is_blocked = false;
 
 // Returns the text of the reply, with a minus sign before an error.
 std::string Run(hf_session* on, std::initializer_list<std::string_view> words) {
@@ -86,6 +88,9 @@ void Log(void*, int, const char*) {
   pthread_getname_np(pthread_self(), thread.data(), thread.size());
   Require(std::string_view(thread.data()) != "hf-exit", "closing at exit does not log");
   if (logger_exits) Exit();
+  if (!logger_blocks || gettid() == getpid()) return;
+  logger_is_blocked = true;
+  for (;;) pause();
 }
 
 hf_db* TryOpen(char** error) {
@@ -218,6 +223,14 @@ void KeepBusy() {
   ReadAll();
 }
 
+// A logger blocks like this if it needs a lock that the exiting thread holds.
+void BlockLogger() {
+  Fill();
+  logger_blocks = true;
+  Expect({"BGSAVE"}, "Background");
+  while (!logger_is_blocked) std::this_thread::yield();
+}
+
 void InThreadLocal() {
   thread_local Finally finally;
   finally.action = UseAndClose;
@@ -262,6 +275,7 @@ constexpr Mode kModes[] = {
     {"exit_in_command",
      [] { Fill(); logger_exits = true; Run(session, {"EVAL", "redis.log(3, 'x')", "0"}); _exit(1); }},
     {"exit_on_shutdown", [] { Fill(); SendToListener("SHUTDOWN\r\n", ""); pause(); }},
+    {"blocked_logger", BlockLogger},
     {"only_fill", Fill},
     {"check_only", [] { Open(); ReadAll(); Expect({"GET", "last"}, Argument("LAST")); Close(); }},
     {"atexit_before_dlopen", Fill},

@@ -85,6 +85,9 @@ class Standalone(ExitTest):
                     case("shared", "exit_on_shutdown", LISTEN="yes"),
                     *(case(linking, "left_open") for linking in ("static", "shared", "dlopen"))])
 
+    def test_exit_does_not_wait_for_a_store_that_cannot_close(self):
+        self.check([case("static", "blocked_logger", APPENDONLY="yes")])
+
     def test_library_is_loaded_later(self):
         self.check([case("dlopen", "atexit_before_dlopen", LISTEN="yes"),
                     case("dlopen", "atexit_before_dlopen", DLCLOSE="yes"),

@@ -102,8 +102,8 @@ class EmbeddedNode final : private server::HostProgram {
   bool RequestShutdown() override { return false; }
 
   void StopAtExit() {
-    parts_.SilenceLogger();
     callbacks_.Cancel();
+    parts_.SilenceLogger();
     static_cast<void>(access_->Close());
   }
   Status Configure(const ClusterOptions& cluster) {

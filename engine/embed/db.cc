@@ -94,6 +94,7 @@ class EmbeddedStore {
     listeners_->StopAllAndClose();
   }
   Status Close() {
+    const ExitRegistration::Closing closing(exit_);
     HF_TRY_STATUS(listeners_->Close());
     store_->EndScripts();  // the door waits for who runs them
     door_->Close();

@@ -31,6 +31,9 @@ namespace {
 // This is longer than a listener's default stop_timeout.
 constexpr auto kExitPatience = std::chrono::seconds(5);
 
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the exit handler reads it
+thread_local const ExitRegistration::Entry* entry_being_closed = nullptr;
+
 // A thread of a store calls exit() only from a callback of the program, such as its clock.
 bool IsThreadOfStore() {
   std::array<char, 16> name = {};
@@ -117,8 +120,9 @@ class OpenStores {
   // Saving takes as long as it needs, unless it may be waiting for the calling thread.
   bool AwaitClosed(const Entry& entry, std::chrono::steady_clock::time_point deadline)
       HF_REQUIRES(mutex_) {
+    const bool may_need_this_thread = &entry == entry_being_closed || IsThreadOfStore();
     while (entry.phase != Phase::kOpen && entry.phase != Phase::kClosed) {
-      if (entry.phase == Phase::kSaving && !IsThreadOfStore()) {
+      if (entry.phase == Phase::kSaving && !may_need_this_thread) {
         changed_.Wait(mutex_);
       } else if (std::chrono::steady_clock::now() < deadline) {
         changed_.WaitUntil(mutex_, deadline);
@@ -152,6 +156,11 @@ class OpenStores {
 [[gnu::constructor(102)]] void RegisterExitHandler() { OpenStores::OfProcess(); }
 
 }  // namespace
+
+ExitRegistration::Closing::Closing(const ExitRegistration& registration)
+    : outer_(std::exchange(entry_being_closed, registration.entry_.get())) {}
+
+ExitRegistration::Closing::~Closing() { entry_being_closed = outer_; }
 
 ExitRegistration::~ExitRegistration() {
   if (entry_ != nullptr) OpenStores::OfProcess().Remove(entry_);

@@ -28,6 +28,19 @@ class ExitRegistration {
   };
   struct Entry;
 
+  // Exists while the calling thread closes the store. If a signal handler calls exit() on that
+  // thread, the store can never be closed, so exit() waits only a few seconds for it.
+  class Closing {
+   public:
+    explicit Closing(const ExitRegistration& registration);
+    ~Closing();
+    Closing(const Closing&) = delete;
+    Closing& operator=(const Closing&) = delete;
+
+   private:
+    const Entry* const outer_;
+  };
+
   ExitRegistration() = default;
   // Waits for the steps if they have begun.
   ~ExitRegistration();

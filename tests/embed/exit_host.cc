@@ -4,10 +4,12 @@
 // plugin that such a program loads.
 #include <dlfcn.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -231,6 +233,16 @@ void BlockLogger() {
   while (!logger_is_blocked) std::this_thread::yield();
 }
 
+// The closing thread gets the signal when it writes to a file.
+void ExitWhileClosing() {
+  Fill();
+  std::signal(SIGXFSZ, [](int) { Exit(); });
+  const rlimit no_writes = {};
+  Require(setrlimit(RLIMIT_FSIZE, &no_writes) == 0, "setrlimit");
+  Close();
+  Require(false, "a signal interrupts closing");
+}
+
 void InThreadLocal() {
   thread_local Finally finally;
   finally.action = UseAndClose;
@@ -276,6 +288,7 @@ constexpr Mode kModes[] = {
      [] { Fill(); logger_exits = true; Run(session, {"EVAL", "redis.log(3, 'x')", "0"}); _exit(1); }},
     {"exit_on_shutdown", [] { Fill(); SendToListener("SHUTDOWN\r\n", ""); pause(); }},
     {"blocked_logger", BlockLogger},
+    {"exit_while_closing", ExitWhileClosing},
     {"only_fill", Fill},
     {"check_only", [] { Open(); ReadAll(); Expect({"GET", "last"}, Argument("LAST")); Close(); }},
     {"atexit_before_dlopen", Fill},

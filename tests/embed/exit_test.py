@@ -86,7 +86,8 @@ class Standalone(ExitTest):
                     *(case(linking, "left_open") for linking in ("static", "shared", "dlopen"))])
 
     def test_exit_does_not_wait_for_a_store_that_cannot_close(self):
-        self.check([case("static", "blocked_logger", APPENDONLY="yes")])
+        self.check([case("static", mode, APPENDONLY="yes")
+                    for mode in ("blocked_logger", "exit_while_closing")])
 
     def test_library_is_loaded_later(self):
         self.check([case("dlopen", "atexit_before_dlopen", LISTEN="yes"),

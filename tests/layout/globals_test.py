@@ -30,6 +30,7 @@ ALLOWED: dict[str, str] = {
     # engine/embed/exit_registration.cc, engine/embed/library_cleanup.cc
     r"holdfast::.*OpenStores::OfProcess\(\)::stores": "exit() belongs to the process",
     r"holdfast::.*::postponed_cleanups": "exit() belongs to the process",
+    r"holdfast::.*::entry_being_closed": "a signal handler may call exit() on the closing thread",
     r"holdfast::.*DestroyInSecondRound\(void\*\)::is_second_round": "the state of an ending thread",
     # server/crash_report.cc
     r"holdfast::server::.*InstalledReport\(\)::installed": "signal handlers belong to the process",

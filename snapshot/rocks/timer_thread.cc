@@ -52,8 +52,8 @@ struct Process {
     _exit(status);
   }
 
-  const pid_t id = getpid();
-  std::atomic<int> databases{0};  // in a forked child: with those that were open at the fork
+  std::atomic<pid_t> id{getpid()};  // This process has started the timer.
+  std::atomic<int> databases{0};    // in a forked child: with those that were open at the fork
 };
 
 // First called when a database has been opened: handlers run in reverse.
@@ -100,7 +100,8 @@ rocksdb::Status TimerThread::Open(const std::function<rocksdb::Status()>& open) 
   if (!started) return rocksdb::Status::Aborted(started.error().message);
   opener.join();
   open_ = status.ok();
-  if (open_) ThisProcess().databases.fetch_add(1, std::memory_order_relaxed);
+  if (open_ && ThisProcess().databases.fetch_add(1, std::memory_order_relaxed) == 0)
+    ThisProcess().id = getpid();
   return status;
 }
 

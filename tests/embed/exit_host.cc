@@ -5,6 +5,7 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
@@ -243,6 +244,16 @@ void ExitWhileClosing() {
   Require(false, "a signal interrupts closing");
 }
 
+// A daemon may do this: it reads a store, forks, and then opens the store again.
+void FillInChild() {
+  Open();
+  Close();
+  const pid_t child = fork();
+  int status = 0;
+  if (child == 0) Fill();
+  if (child != 0) Require(waitpid(child, &status, 0) == child && status == 0, "the child succeeds");
+}
+
 void InThreadLocal() {
   thread_local Finally finally;
   finally.action = UseAndClose;
@@ -289,6 +300,7 @@ constexpr Mode kModes[] = {
     {"exit_on_shutdown", [] { Fill(); SendToListener("SHUTDOWN\r\n", ""); pause(); }},
     {"blocked_logger", BlockLogger},
     {"exit_while_closing", ExitWhileClosing},
+    {"left_open_in_child", FillInChild},
     {"only_fill", Fill},
     {"check_only", [] { Open(); ReadAll(); Expect({"GET", "last"}, Argument("LAST")); Close(); }},
     {"atexit_before_dlopen", Fill},

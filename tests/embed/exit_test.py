@@ -83,6 +83,7 @@ class Standalone(ExitTest):
     def test_store_is_left_open(self):
         self.check([case("static", "exit_in_command", APPENDONLY="yes"),
                     case("shared", "exit_on_shutdown", LISTEN="yes"),
+                    case("static", "left_open_in_child"),
                     *(case(linking, "left_open") for linking in ("static", "shared", "dlopen"))])
 
     def test_exit_does_not_wait_for_a_store_that_cannot_close(self):

@@ -1,6 +1,7 @@
 #include "engine/embed/exit_registration.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <array>
 #include <chrono>
@@ -34,10 +35,12 @@ constexpr auto kExitPatience = std::chrono::seconds(5);
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the exit handler reads it
 thread_local const ExitRegistration::Entry* entry_being_closed = nullptr;
 
-// A thread of a store calls exit() only from a callback of the program, such as its clock.
+// A thread of a store calls exit() only from a callback of the program, such as its clock. The
+// main thread has the name of the program, which may begin like ours.
 bool IsThreadOfStore() {
   std::array<char, 16> name = {};
-  return pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&
+  return gettid() != getpid() &&
+         pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&
          std::string_view(name.data()).starts_with("hf-");
 }
 

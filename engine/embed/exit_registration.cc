@@ -1,6 +1,7 @@
 #include "engine/embed/exit_registration.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <array>
 #include <chrono>
@@ -31,10 +32,15 @@ namespace {
 // This is longer than a listener's default stop_timeout.
 constexpr auto kExitPatience = std::chrono::seconds(5);
 
-// A thread of a store calls exit() only from a callback of the program, such as its logger.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the exit handler reads it
+thread_local const ExitRegistration::Entry* entry_being_closed = nullptr;
+
+// A thread of a store calls exit() only from a callback of the program, such as its clock. The
+// main thread has the name of the program, which may begin like ours.
 bool IsThreadOfStore() {
   std::array<char, 16> name = {};
-  return pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&
+  return gettid() != getpid() &&
+         pthread_getname_np(pthread_self(), name.data(), name.size()) == 0 &&
          std::string_view(name.data()).starts_with("hf-");
 }
 
@@ -117,8 +123,9 @@ class OpenStores {
   // Saving takes as long as it needs, unless it may be waiting for the calling thread.
   bool AwaitClosed(const Entry& entry, std::chrono::steady_clock::time_point deadline)
       HF_REQUIRES(mutex_) {
+    const bool may_need_this_thread = &entry == entry_being_closed || IsThreadOfStore();
     while (entry.phase != Phase::kOpen && entry.phase != Phase::kClosed) {
-      if (entry.phase == Phase::kSaving && !IsThreadOfStore()) {
+      if (entry.phase == Phase::kSaving && !may_need_this_thread) {
         changed_.Wait(mutex_);
       } else if (std::chrono::steady_clock::now() < deadline) {
         changed_.WaitUntil(mutex_, deadline);
@@ -152,6 +159,11 @@ class OpenStores {
 [[gnu::constructor(102)]] void RegisterExitHandler() { OpenStores::OfProcess(); }
 
 }  // namespace
+
+ExitRegistration::Closing::Closing(const ExitRegistration& registration)
+    : outer_(std::exchange(entry_being_closed, registration.entry_.get())) {}
+
+ExitRegistration::Closing::~Closing() { entry_being_closed = outer_; }
 
 ExitRegistration::~ExitRegistration() {
   if (entry_ != nullptr) OpenStores::OfProcess().Remove(entry_);

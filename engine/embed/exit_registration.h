@@ -21,12 +21,25 @@ class ExitRegistration {
   // The steps run in this order on a thread of their own, possibly while the program closes the
   // store too. They must not call the program's callbacks, whose objects may have been destroyed.
   struct Steps {
-    // exit() waits only a few seconds for this step, because a command may never end. It may even
-    // be a command that has called exit().
+    // exit() waits only a few seconds for this step, because a command or a call of the logger may
+    // never end. It may have called exit(), or wait for a lock that the exiting thread holds.
     std::function<void()> stop_clients;
     std::function<void()> save;
   };
   struct Entry;
+
+  // Exists while the calling thread closes the store. If a signal handler calls exit() on that
+  // thread, the store can never be closed, so exit() waits only a few seconds for it.
+  class Closing {
+   public:
+    explicit Closing(const ExitRegistration& registration);
+    ~Closing();
+    Closing(const Closing&) = delete;
+    Closing& operator=(const Closing&) = delete;
+
+   private:
+    const Entry* const outer_;
+  };
 
   ExitRegistration() = default;
   // Waits for the steps if they have begun.

@@ -4,10 +4,13 @@
 // plugin that such a program loads.
 #include <dlfcn.h>
 #include <pthread.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -54,6 +57,8 @@ hf_session* session = nullptr;
 hf_listener* listener = nullptr;
 std::atomic<bool> callbacks_are_gone = false;
 thread_local bool logger_exits = false;
+std::atomic<bool> logger_blocks = false;
+std::atomic<bool> logger_is_blocked = false;
 
 // Returns the text of the reply, with a minus sign before an error.
 std::string Run(hf_session* on, std::initializer_list<std::string_view> words) {
@@ -86,6 +91,9 @@ void Log(void*, int, const char*) {
   pthread_getname_np(pthread_self(), thread.data(), thread.size());
   Require(std::string_view(thread.data()) != "hf-exit", "closing at exit does not log");
   if (logger_exits) Exit();
+  if (!logger_blocks || gettid() == getpid()) return;
+  logger_is_blocked = true;
+  for (;;) pause();
 }
 
 hf_db* TryOpen(char** error) {
@@ -218,6 +226,34 @@ void KeepBusy() {
   ReadAll();
 }
 
+// A logger blocks like this if it needs a lock that the exiting thread holds.
+void BlockLogger() {
+  Fill();
+  logger_blocks = true;
+  Expect({"BGSAVE"}, "Background");
+  while (!logger_is_blocked) std::this_thread::yield();
+}
+
+// The closing thread gets the signal when it writes to a file.
+void ExitWhileClosing() {
+  Fill();
+  std::signal(SIGXFSZ, [](int) { Exit(); });
+  const rlimit no_writes = {};
+  Require(setrlimit(RLIMIT_FSIZE, &no_writes) == 0, "setrlimit");
+  Close();
+  Require(false, "a signal interrupts closing");
+}
+
+// A daemon may do this: it reads a store, forks, and then opens the store again.
+void FillInChild() {
+  Open();
+  Close();
+  const pid_t child = fork();
+  int status = 0;
+  if (child == 0) Fill();
+  if (child != 0) Require(waitpid(child, &status, 0) == child && status == 0, "the child succeeds");
+}
+
 void InThreadLocal() {
   thread_local Finally finally;
   finally.action = UseAndClose;
@@ -262,6 +298,9 @@ constexpr Mode kModes[] = {
     {"exit_in_command",
      [] { Fill(); logger_exits = true; Run(session, {"EVAL", "redis.log(3, 'x')", "0"}); _exit(1); }},
     {"exit_on_shutdown", [] { Fill(); SendToListener("SHUTDOWN\r\n", ""); pause(); }},
+    {"blocked_logger", BlockLogger},
+    {"exit_while_closing", ExitWhileClosing},
+    {"left_open_in_child", FillInChild},
     {"only_fill", Fill},
     {"check_only", [] { Open(); ReadAll(); Expect({"GET", "last"}, Argument("LAST")); Close(); }},
     {"atexit_before_dlopen", Fill},
@@ -275,6 +314,8 @@ int main() {
   if (Is("atexit_before_dlopen")) std::atexit(FindClosed);
   library = dlopen(Argument("LIBRARY"), RTLD_NOW);
   Require(library != nullptr, "dlopen");
+  if (*Argument("SECOND_LIBRARY") != '\0')
+    Require(dlopen(Argument("SECOND_LIBRARY"), RTLD_NOW) != nullptr, "second dlopen");
 #endif
   for (const Mode& mode : kModes) {
     if (!Is(mode.name)) continue;

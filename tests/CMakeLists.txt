@@ -61,6 +61,15 @@ set(PARTS_engine 4)
 
 set(TIMED ${CMAKE_CURRENT_SOURCE_DIR}/timed)
 
+# ctest starts the tests with the highest cost first. A cost is a rough duration in seconds.
+function(set_cost cost)
+  foreach(test ${ARGN})
+    if(TEST ${test})
+      set_tests_properties(${test} PROPERTIES COST ${cost})
+    endif()
+  endforeach()
+endfunction()
+
 # Registers the program NAME_test with ctest, as a whole or in its parts.
 function(add_unit_tests name)
   set(environment "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_SOURCE=${PROJECT_SOURCE_DIR}")
@@ -138,6 +147,7 @@ foreach(folder ${SEPARATE_FOLDERS} ${TEST_FOLDERS})
   list(TRANSFORM sources PREPEND "${name}_test ")
   list(APPEND sources_of_programs ${sources})
 endforeach()
+set_cost(50 aof engine.1 engine.2 engine.3 engine.4 memtable model snapshot)
 # tools/dev/check reads here which program a test file belongs to.
 list(JOIN sources_of_programs "\n" sources_of_programs)
 file(CONFIGURE OUTPUT unit_test_sources.txt CONTENT "${sources_of_programs}\n" @ONLY)

@@ -48,3 +48,12 @@ add_suite("crash/kill9 tiered" crash/kill9_test.py --tiered)
 add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40)
 # CI installs these packages in a step of its own, so that downloads do not count against the timeout.
 add_suite(libraries libraries/run --quick --strict)
+
+# In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
+set_cost(100 cluster/situations compat/harnesses crash/full_disk crash/swarm libraries
+         "compat/differential tiered")
+set_cost(50 cluster/clients cluster/nemesis "cluster/nemesis stale" compat/eviction compat/events
+         crash/large_collections)
+# These suites limit the time of a reply, so fewer others run beside them.
+set_tests_properties(compat/clients crash/full_disk crash/hostile_clients crash/swarm
+                     PROPERTIES PROCESSORS 2)

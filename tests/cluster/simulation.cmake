@@ -11,4 +11,4 @@ if(HOLDFAST_SANITIZE OR NOT HOLDFAST_CLUSTER)
 endif()
 add_test(NAME cluster/simulation CONFIGURATIONS suites
          COMMAND ${TIMED} cluster/simulation $<TARGET_FILE:cluster_simulation> --seconds 60)
-set_tests_properties(cluster/simulation PROPERTIES LABELS suite TIMEOUT ${SUITE_TIMEOUT_S})
+set_tests_properties(cluster/simulation PROPERTIES LABELS suite COST 50 TIMEOUT ${SUITE_TIMEOUT_S})

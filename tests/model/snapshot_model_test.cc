@@ -3,6 +3,7 @@
 //
 //   HOLDFAST_MODEL_STEPS=300000000 HOLDFAST_MODEL_SEED=7 model_test
 #include "tests/model/snapshot_model.h"
+#include "tests/sim/test_size.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +13,7 @@
 namespace holdfast::model {
 namespace {
 
-constexpr uint64_t kDefaultSteps = 8'000'000;
+constexpr uint64_t kDefaultSteps = TestRounds(8'000'000U);
 constexpr uint64_t kMostStepsOfABug = 30'000'000;
 
 uint64_t FromEnvironment(const char* name, uint64_t otherwise) {

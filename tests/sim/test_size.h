@@ -1,20 +1,22 @@
-// The size of a long random loop in a unit test. Any thread may ask for it.
+// The size of a long loop in a unit test. Any thread may ask for it.
 #pragma once
 
 #include <concepts>
 
 namespace holdfast {
 
-// Sanitizers check the code that a loop reaches, and most of it is reached in the first rounds. They
-// also make each round several times slower. CI runs the full number on the optimized build.
+// Sanitizers check the code that a loop reaches, and a part of its rounds reaches nearly all of it.
+// They also make each round several times slower. CI runs every round on the optimized build.
+#ifdef HF_SANITIZED
+inline constexpr int kTestStride = 5;
+#else
+inline constexpr int kTestStride = 1;
+#endif
+
+// Returns the rounds of a random loop. A loop over all cases advances by kTestStride instead.
 template <std::integral Count>
 constexpr Count TestRounds(Count full) {
-#ifdef HF_SANITIZED
-  constexpr Count kDivisor = 5;
-  return (full + kDivisor - 1) / kDivisor;
-#else
-  return full;
-#endif
+  return (full + kTestStride - 1) / kTestStride;
 }
 
 }  // namespace holdfast

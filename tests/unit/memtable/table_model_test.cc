@@ -12,6 +12,7 @@
 #include "holdfast/number.h"
 #include "holdfast/random.h"
 #include "memtable/table.h"
+#include "tests/sim/test_size.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -218,7 +219,7 @@ TEST_P(TableModel, RandomOperationsAgreeWithAMap) {
   const uint64_t seeds = shape.keys > 100'000 ? 1 : 2;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     Fixture fixture(shape, seed);
-    for (size_t step = 0; step < shape.steps; ++step) {
+    for (size_t step = 0; step < TestRounds(shape.steps); ++step) {
       ASSERT_NO_FATAL_FAILURE(fixture.Step());
       if (step % (shape.steps / 4) == 0) {
         ASSERT_NO_FATAL_FAILURE(fixture.ExpectSame());

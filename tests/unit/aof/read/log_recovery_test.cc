@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "tests/sim/test_size.h"
 #include "tests/unit/aof/log_restart.h"
 #include "tests/unit/aof/log_text.h"
 
@@ -211,11 +212,13 @@ void CutEverywhere(uint64_t seed, bool faults, int seeds_per_cut) {
 }
 
 TEST(LogRecoveryTest, PowerCutsAtEveryOperation) {
-  for (uint64_t seed = 1; seed <= 3 && !HasFailure(); ++seed) CutEverywhere(seed, false, 8);
+  for (uint64_t seed = 1; seed <= TestRounds(3U) && !HasFailure(); ++seed)
+    CutEverywhere(seed, false, 8);
 }
 
 TEST(LogRecoveryTest, PowerCutsWithFailingDisksBefore) {
-  for (uint64_t seed = 100; seed <= 106 && !HasFailure(); ++seed) CutEverywhere(seed, true, 8);
+  for (uint64_t seed = 100; seed < 100 + TestRounds(7U) && !HasFailure(); ++seed)
+    CutEverywhere(seed, true, 8);
 }
 
 TEST(LogRecoveryTest, CutsDuringRecoveryComeToTheSameEnd) {

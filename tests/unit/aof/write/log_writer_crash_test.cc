@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "tests/sim/test_size.h"
 #include "tests/unit/aof/log_script.h"
 
 namespace holdfast::aof {
@@ -43,7 +44,7 @@ void CheckCut(const SimulatedFileSystem& disk, const ScriptRun& run, const Power
 
 void CheckEveryCut(const SimulatedFileSystem& disk, const ScriptRun& run, bool quick,
                    Counts& counts) {
-  for (size_t n = 0; n <= disk.operations(); ++n) {
+  for (size_t n = 0; n <= disk.operations(); n += kTestStride) {
     const ScriptRun::Promise promise = run.At(n);
     SCOPED_TRACE("operation " + std::to_string(n));
     // A killed process loses nothing that was written.
@@ -84,7 +85,7 @@ TEST(LogWriterCrashTest, EveryOperationOfEveryWorkload) {
       if (HasFatalFailure()) return;
     }
   }
-  EXPECT_GT(counts.cuts_with_less, 1000u);
+  EXPECT_GT(counts.cuts_with_less, TestRounds(1000u));
   RecordProperty("cut_points", static_cast<int>(counts.points));
 }
 
@@ -116,7 +117,7 @@ TEST(LogWriterCrashTest, EveryOperationOfARepair) {
       }
     }
   }
-  EXPECT_GT(counts.cuts_with_less, 1000u);
+  EXPECT_GT(counts.cuts_with_less, TestRounds(1000u));
   RecordProperty("cut_points", static_cast<int>(counts.points));
 }
 

@@ -15,6 +15,7 @@
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/session/clients.h"
+#include "tests/sim/test_size.h"
 #include "tests/unit/aof/log_text.h"
 #include "tests/unit/engine/cold_store_fixture.h"
 #include "tests/unit/engine/parking_client.h"
@@ -361,10 +362,10 @@ std::string RandomScript(SeededRandom& random) {
 TEST(VoidRandomScripts, NobodyNotices) {
   SeededRandom random(1);
   int voided = 0;
-  for (int i = 0; i < 60 && !HasFailure(); ++i)
+  for (int i = 0; i < TestRounds(60) && !HasFailure(); ++i)
     voided += ExpectUnnoticed(RandomScript(random), i % 2 == 0 ? Kind::kScript : Kind::kFunction,
                               i % 4 < 2);
-  EXPECT_GT(voided, 60);
+  EXPECT_GT(voided, TestRounds(60));
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "snapshot/rocks/byte_coding.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/simulated_file_system.h"
+#include "tests/sim/test_size.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -233,7 +234,7 @@ TEST_F(CheckpointTest, AnyDamageIsFoundAndNamed) {
   SeededRandom random(5);
   for (const auto& [name, contents] : whole) {
     const std::string file = path_ + "/" + name;
-    for (int i = 0; i < 40; ++i) {
+    for (int i = 0; i < TestRounds(40); ++i) {
       std::string damaged = contents;
       if (damaged.empty()) break;  // nothing that could change
       const size_t at = random.Below(damaged.size());

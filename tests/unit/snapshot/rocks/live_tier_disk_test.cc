@@ -24,6 +24,7 @@
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/quiet_fork.h"
+#include "tests/sim/test_size.h"
 #include "tests/sim/waiting_thread.h"
 #include "tests/unit/snapshot/faulty_disk.h"
 
@@ -565,7 +566,7 @@ TEST_F(LiveTierDiskTest, AForkedChildMayGoOnWithTheDirectory) {
 // ---- everything at once
 
 TEST_F(LiveTierDiskTest, WhateverFailsWhatLandedIsThere) {
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
+  for (uint64_t seed = 1; seed <= TestRounds(3U); ++seed) {
     SeededRandom random(seed);
     disk_->Fail([&](DiskCall, const std::string& path, uint64_t) {  // one at a time
       const uint64_t draw = random.Below(300);

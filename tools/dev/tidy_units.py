@@ -119,7 +119,7 @@ def command_for(path: Path, units: list[Unit]) -> Command:
 def units_for(files: list[Path], build: Path, jobs: int, alone: bool) -> list[Unit]:
     """Returns units that together cover all the files, the largest first.
 
-    A file that no unit of the build covers becomes a unit of its own. With `alone`, every file does.
+    A file that no unit of the build covers is checked alone. With `alone`, every file is.
     """
     units = sorted(scan(read_commands(build), jobs), key=lambda unit: (unit.size, unit.name))
     readers: dict[Path, list[Unit]] = {}

@@ -76,7 +76,8 @@ RULES = [
           (ROLE, "applied + 1, status.commit_index,", "applied + 1, last,"),
           (ROLE, "entries.size() <= status.commit_index", "entries.size() <= last")]),
     Rule("C9", "No reader is answered because the log has been given up", f"{OLD_READ}|{UNDONE}",
-         [(LOG_HANDLE, "log == nullptr || log->KeepsUncoveredChanges()", "log == nullptr || true")]),
+         [(LOG_HANDLE, "log == nullptr || log->KeepsUncoveredChanges()",
+           "log == nullptr || true")]),
     Rule("C10", "A read that finds a key expired waits for its deletion", "come back",
          [(GATE, "deleted = thread_.role.HasDueKeys()", "deleted = false")]),
 ]

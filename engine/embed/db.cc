@@ -263,6 +263,7 @@ Result<std::shared_ptr<ListenerRegistry>> ListenersOf(Db& db) {
 }
 
 Result<std::unique_ptr<Db>> Db::Open(const Options& options) {
+  const ExitRegistration::Opening opening;
   if (options.cluster != nullptr) return options.cluster->Open(options);
   auto parts = std::make_unique<EmbeddedStore>();
   HF_TRY_STATUS(parts->Start(options));

@@ -59,6 +59,15 @@ class OpenStores {
     const MutexLock lock(mutex_);
     return CheckNotExitingLocked();
   }
+  void BeginOpening() HF_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    ++opens_in_progress_;
+  }
+  void EndOpening() HF_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    --opens_in_progress_;
+    changed_.NotifyAll();
+  }
   Status Add(std::shared_ptr<Entry> entry) HF_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
     HF_TRY_STATUS(CheckNotExitingLocked());
@@ -75,14 +84,12 @@ class OpenStores {
   OpenStores() {
     // Other libraries and the C library keep pointers to this code from now on.
     LoadedObject::OfHoldfast().KeepLoaded();
-    PostponeLibraryCleanup();
+    RedirectLibraryCleanup();
     HF_CHECK(pthread_atfork(BeforeFork, AfterForkInParent, AfterForkInChild) == 0);
     HF_CHECK(std::atexit(AtExit) == 0);
   }
 
-  static void AtExit() {
-    if (OfProcess().CloseAll()) RunLibraryCleanup();
-  }
+  static void AtExit() { OfProcess().CloseAll(); }
   // The analysis cannot follow a lock from one handler to the next.
   static void BeforeFork() HF_THREAD_ANNOTATION(no_thread_safety_analysis) {
     OfProcess().mutex_.Lock();
@@ -92,6 +99,7 @@ class OpenStores {
   }
   static void AfterForkInChild() HF_THREAD_ANNOTATION(no_thread_safety_analysis) {
     OfProcess().entries_.clear();
+    OfProcess().opens_in_progress_ = 0;
     OfProcess().mutex_.Unlock();
   }
 
@@ -100,8 +108,7 @@ class OpenStores {
     return MakeError(ErrorCode::kUnavailable, "the process is exiting");
   }
 
-  // Returns whether all stores are closed.
-  bool CloseAll() HF_EXCLUDES(mutex_) {
+  void CloseAll() HF_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
     exiting_ = true;
     const std::vector<std::shared_ptr<Entry>> entries = entries_;
@@ -111,14 +118,13 @@ class OpenStores {
         entries[i]->phase = Phase::kStoppingClients;
     }
     const auto deadline = std::chrono::steady_clock::now() + kExitPatience;
-    bool all_closed = true;
     for (size_t i = 0; i < entries.size(); ++i) {
-      const bool closed = AwaitClosed(*entries[i], deadline);
-      all_closed &= closed;
-      if (closed) threads[i].join();
+      if (AwaitClosed(*entries[i], deadline)) threads[i].join();
       if (threads[i].joinable()) threads[i].detach();
     }
-    return all_closed;
+    // These opens fail when they try to register, and then close their stores themselves.
+    while (opens_in_progress_ > 0 && std::chrono::steady_clock::now() < deadline)
+      changed_.WaitUntil(mutex_, deadline);
   }
   // Saving takes as long as it needs, unless it may be waiting for the calling thread.
   bool AwaitClosed(const Entry& entry, std::chrono::steady_clock::time_point deadline)
@@ -151,6 +157,7 @@ class OpenStores {
   Mutex mutex_;
   CondVar changed_;
   std::vector<std::shared_ptr<Entry>> entries_ HF_GUARDED_BY(mutex_);
+  int opens_in_progress_ HF_GUARDED_BY(mutex_) = 0;
   bool exiting_ HF_GUARDED_BY(mutex_) = false;
 };
 
@@ -159,6 +166,10 @@ class OpenStores {
 [[gnu::constructor(102)]] void RegisterExitHandler() { OpenStores::OfProcess(); }
 
 }  // namespace
+
+ExitRegistration::Opening::Opening() { OpenStores::OfProcess().BeginOpening(); }
+
+ExitRegistration::Opening::~Opening() { OpenStores::OfProcess().EndOpening(); }
 
 ExitRegistration::Closing::Closing(const ExitRegistration& registration)
     : outer_(std::exchange(entry_being_closed, registration.entry_.get())) {}

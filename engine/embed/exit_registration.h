@@ -28,6 +28,16 @@ class ExitRegistration {
   };
   struct Entry;
 
+  // Exists while a store is being opened, and until it is destroyed again if opening fails. exit()
+  // waits a few seconds for that, because the store uses the libraries before it is registered.
+  class Opening {
+   public:
+    Opening();
+    ~Opening();
+    Opening(const Opening&) = delete;
+    Opening& operator=(const Opening&) = delete;
+  };
+
   // Exists while the calling thread closes the store. If a signal handler calls exit() on that
   // thread, the store can never be closed, so exit() waits only a few seconds for it.
   class Closing {

@@ -24,7 +24,6 @@ struct Cleanup {
 
 // It has no lock, so that a forked child can use it.
 struct PostponedCleanups {
-  std::atomic<Cleanup*> of_process = nullptr;
   pthread_key_t of_thread = 0;  // The value of this key is a thread's list.
   // RocksDB creates one key of its own.
   std::atomic<CleanupFunction> key_destructor = nullptr;
@@ -40,11 +39,7 @@ void RunCleanups(void* newest) {
 }
 
 // Replaces __cxa_atexit, which atexit and the constructors of static objects call.
-int AddProcessCleanup(CleanupFunction function, void* argument, void* /*library*/) {
-  auto* cleanup = new (std::nothrow) Cleanup{function, argument, nullptr};
-  if (cleanup == nullptr) return -1;
-  while (!postponed_cleanups.of_process.compare_exchange_weak(cleanup->older, cleanup)) {
-  }
+int IgnoreProcessCleanup(CleanupFunction /*function*/, void* /*argument*/, void* /*library*/) {
   return 0;
 }
 
@@ -82,20 +77,18 @@ int CreateLateKey(pthread_key_t* key, CleanupFunction destructor) {
 
 }  // namespace
 
-void PostponeLibraryCleanup() {
+void RedirectLibraryCleanup() {
   if (const std::optional<LoadedObject> openssl = LoadedObject::LibraryWith("OPENSSL_cleanup")) {
     openssl->KeepLoaded();
-    openssl->Redirect("__cxa_atexit", reinterpret_cast<void*>(AddProcessCleanup));
+    openssl->Redirect("__cxa_atexit", reinterpret_cast<void*>(IgnoreProcessCleanup));
   }
   if (const std::optional<LoadedObject> rocksdb = LoadedObject::LibraryWith("rocksdb_open")) {
     rocksdb->KeepLoaded();
-    rocksdb->Redirect("__cxa_atexit", reinterpret_cast<void*>(AddProcessCleanup));
+    rocksdb->Redirect("__cxa_atexit", reinterpret_cast<void*>(IgnoreProcessCleanup));
     rocksdb->Redirect("pthread_key_create", reinterpret_cast<void*>(CreateLateKey));
     if (pthread_key_create(&postponed_cleanups.of_thread, RunCleanups) == 0)
       rocksdb->Redirect("__cxa_thread_atexit", reinterpret_cast<void*>(AddThreadCleanup));
   }
 }
-
-void RunLibraryCleanup() { RunCleanups(postponed_cleanups.of_process.exchange(nullptr)); }
 
 }  // namespace holdfast

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -59,6 +60,7 @@ std::atomic<bool> callbacks_are_gone = false;
 thread_local bool logger_exits = false;
 std::atomic<bool> logger_blocks = false;
 std::atomic<bool> logger_is_blocked = false;
+thread_local bool logger_is_slow = false;
 
 // Returns the text of the reply, with a minus sign before an error.
 std::string Run(hf_session* on, std::initializer_list<std::string_view> words) {
@@ -91,6 +93,11 @@ void Log(void*, int, const char*) {
   pthread_getname_np(pthread_self(), thread.data(), thread.size());
   Require(std::string_view(thread.data()) != "hf-exit", "closing at exit does not log");
   if (logger_exits) Exit();
+  if (std::exchange(logger_is_slow, false)) {
+    logger_is_blocked = true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(300));
+    logger_is_blocked = false;
+  }
   if (!logger_blocks || gettid() == getpid()) return;
   logger_is_blocked = true;
   for (;;) pause();
@@ -254,6 +261,40 @@ void FillInChild() {
   if (child != 0) Require(waitpid(child, &status, 0) == child && status == 0, "the child succeeds");
 }
 
+// The logger delays the other thread inside its open, while this thread goes on to exit.
+void ExitWhileOpening() {
+  Fill();
+  Close();
+  static std::atomic<bool> open_has_returned = false;
+  std::thread([] {
+    logger_is_slow = true;
+    db = TryOpen(nullptr);
+    Require(!logger_is_slow, "opening logs a message");
+    open_has_returned = true;
+  }).detach();
+  while (!logger_is_blocked && !open_has_returned) std::this_thread::yield();
+}
+
+// Holdfast's own exit handler has run before this one.
+[[maybe_unused]] void FindOpenEnded() { Require(!logger_is_blocked, "exit waits for an open"); }
+
+void ForkAndExit() {
+  const pid_t child = fork();
+  if (child == 0) {
+    alarm(30);  // A child that hangs must not outlive the test.
+    Exit();
+  }
+  int status = 0;
+  Require(waitpid(child, &status, 0) == child && status == 0, "the child exits");
+}
+
+void EndMainThread() {
+  FillAndClose();
+#ifndef __SANITIZE_THREAD__  // The sanitizer's own thread would keep the process alive.
+  pthread_exit(nullptr);
+#endif
+}
+
 void InThreadLocal() {
   thread_local Finally finally;
   finally.action = UseAndClose;
@@ -301,6 +342,9 @@ constexpr Mode kModes[] = {
     {"blocked_logger", BlockLogger},
     {"exit_while_closing", ExitWhileClosing},
     {"left_open_in_child", FillInChild},
+    {"exit_while_opening", ExitWhileOpening},
+    {"fork_in_atexit", [] { std::atexit(ForkAndExit); Fill(); }},
+    {"pthread_exit", EndMainThread},
     {"only_fill", Fill},
     {"check_only", [] { Open(); ReadAll(); Expect({"GET", "last"}, Argument("LAST")); Close(); }},
     {"atexit_before_dlopen", Fill},
@@ -312,6 +356,7 @@ constexpr Mode kModes[] = {
 int main() {
 #ifdef HF_THROUGH_DLOPEN
   if (Is("atexit_before_dlopen")) std::atexit(FindClosed);
+  if (Is("exit_while_opening")) std::atexit(FindOpenEnded);
   library = dlopen(Argument("LIBRARY"), RTLD_NOW);
   Require(library != nullptr, "dlopen");
   if (*Argument("SECOND_LIBRARY") != '\0')

@@ -33,7 +33,8 @@ POISON = {"GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.perturb=16
 # In these modes, the program reads all keys, sets "last" to "late" and closes the store itself.
 CLOSING_MODES = ("global", "static_constructor", "function_static", "atexit_before_open",
                  "atexit_after_open", "opened_during_exit", "reopened_during_exit",
-                 "main_thread_local", "other_thread_local", "thread_key", "exit_in_other_thread")
+                 "main_thread_local", "other_thread_local", "thread_key", "exit_in_other_thread",
+                 "pthread_exit")
 
 
 def run_host(linking, arguments):
@@ -89,6 +90,12 @@ class Standalone(ExitTest):
     def test_exit_does_not_wait_for_a_store_that_cannot_close(self):
         self.check([case("static", mode, APPENDONLY="yes")
                     for mode in ("blocked_logger", "exit_while_closing")])
+
+    def test_exit_waits_for_a_store_that_is_being_opened(self):
+        self.check([case("dlopen", "exit_while_opening")])
+
+    def test_child_of_an_exit_handler_can_exit(self):
+        self.check([case("shared", "fork_in_atexit")])
 
     def test_library_is_loaded_later(self):
         self.check([case("dlopen", "atexit_before_dlopen", LISTEN="yes"),

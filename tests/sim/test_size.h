@@ -5,8 +5,8 @@
 
 namespace holdfast {
 
-// Sanitizers check the code that a loop reaches, and most of it is reached in the first rounds. They
-// also make each round several times slower. CI runs the full number on the optimized build.
+// Sanitizers check the code that a loop reaches, and most of it is reached in the first rounds.
+// They also make each round several times slower. CI runs the full number on the optimized build.
 template <std::integral Count>
 constexpr Count TestRounds(Count full) {
 #ifdef HF_SANITIZED

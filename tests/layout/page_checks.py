@@ -34,6 +34,8 @@ NOT_IN_SOURCES = {
     "log-everysec": "the same",
     "log-no": "the same",
     "broker_channel_error_retry": "a setting of Celery",
+    "pthread_cancel": "a function of the C library",
+    "quick_exit": "the same",
     "admin-config": "an example",
     "app-data": "an example",
     "holdfast_shared": "a target of CMake",

@@ -55,7 +55,7 @@ class Database:
         path = c_string(directory or "")
         words = c_strings([word for pair in settings.items() for word in pair])
         self.callbacks = CallbackThread(self._logger)
-        self._log = LogFunction() if self.exiting else LogFunction(self.callbacks.on_log)
+        self._log = LogFunction(0) if self.exiting else LogFunction(self.callbacks.on_log)
         error = c_void_p()
         self.handle: int | None = None
 

@@ -175,7 +175,8 @@ TEST(ListItems, AQueueLeavesNothingBehind) {
     }
     EXPECT_LT(holder.entry()->AllocatedBytes(), filled + 10'000);
     while (holder.model.size() > 1) holder.Pop(out);
-    EXPECT_LT(holder.entry()->AllocatedBytes(), 1200u);  // a page, and a node of the tree
+    // A page and a node of the tree are left, and malloc may round each block up.
+    EXPECT_LT(holder.entry()->AllocatedBytes(), 1300u);
   }
 }
 

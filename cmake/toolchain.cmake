@@ -37,6 +37,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-pedantic)
   # g++ takes the sources of a unit for headers, whose types must not be in unnamed namespaces.
   add_compile_options(-Wno-subobject-linkage)
+  if(PROJECT_IS_TOP_LEVEL)
+    # With less garbage collection, g++ compiles a large unit faster and takes 40% more memory.
+    add_compile_options(--param=ggc-min-heapsize=1000000)
+  endif()
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     # What each command clears on its stack takes some hundred bytes: `rep stos`, which g++ takes for
     # that, needs longer to begin than a loop needs for all of it.

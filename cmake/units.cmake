@@ -2,7 +2,7 @@
 # into the headers that it shares with its neighbours, and a unit reads them only once.
 #
 # The sources of a unit share their unnamed namespace, so a name that two of them define is a compile
-# error. Rename it in the newer file. Keep a unit below about 15 seconds, because every edit to one of
+# error. Rename it in the newer file. Keep a unit below about 20 seconds, because every edit to one of
 # its sources compiles all of them. A source with compile options of its own is compiled alone, and so
 # is a source that no row matches.
 set(HOLDFAST_JOIN "" CACHE STRING "1 compiles every source alone instead of in units")

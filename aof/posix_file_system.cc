@@ -301,7 +301,8 @@ Result<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, Ope
 
 Status PosixFileSystem::Rename(const std::string& from, const std::string& to) {
   if (::rename(from.c_str(), to.c_str()) != 0) {
-    return SystemError("rename", fmt::format("{} to {}", from, to), errno);
+    const int error = errno;
+    return SystemError("rename", fmt::format("{} to {}", from, to), error);
   }
   return {};
 }

@@ -244,8 +244,9 @@ Status Listener::OpenMissing(const std::vector<Wanted>& missing, int backlog,
       if (InTheWay(socket->endpoint, wanted.endpoint)) socket->Close();
     }
     auto socket = Adopt(OpenTcp(wanted.endpoint, backlog));
-    if (socket == nullptr && MayBeMissing(errno, wanted.optional)) continue;
-    if (socket == nullptr) return Refuse(Text(wanted.endpoint), std::strerror(errno));
+    const int error = errno;  // Text() resets it.
+    if (socket == nullptr && MayBeMissing(error, wanted.optional)) continue;
+    if (socket == nullptr) return Refuse(Text(wanted.endpoint), std::strerror(error));
     socket->endpoint = wanted.endpoint;
     opened.push_back(std::move(socket));
   }
@@ -259,8 +260,9 @@ void Listener::OpenAgain(int backlog) {
     const Endpoint endpoint = socket->endpoint;
     auto again = Adopt(OpenTcp(endpoint, backlog));
     if (again == nullptr) {
+      const int error = errno;
       logger_.Write(LogLevel::kWarning, fmt::format("no longer listening on {}: {}", Text(endpoint),
-                                                    std::strerror(errno)));
+                                                    std::strerror(error)));
       continue;
     }
     again->endpoint = endpoint;

@@ -13,7 +13,9 @@
 #include <array>
 #include <asio/executor_work_guard.hpp>
 #include <asio/ip/address.hpp>
+#include <asio/steady_timer.hpp>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -189,6 +191,13 @@ TEST_F(ListenerTest, WithoutAFreeFileItSaysSoOnceAndTriesAgainLater) {
   const int client = NewSocket(AF_INET);
   if (client < 0) FAIL() << "cannot make a socket";
   open_.push_back(client);
+  // UBSan needs free descriptors when it first checks a virtual call, so these are made beforehand.
+  asio::steady_timer timer(context_, std::chrono::seconds(0));
+  timer.async_wait([](asio::error_code) {});
+  context_.poll();
+  Logger& logger = log_;
+  logger.Write(LogLevel::kDebug, "");
+  log_.lines.clear();
   rlimit before{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   const int next = ::dup(client);

@@ -4,5 +4,7 @@
 #include <string>
 #include <string_view>
 
+// NOLINTBEGIN(bugprone-std-namespace-modification): these only instantiate existing templates.
 template class std::basic_string<char>;
 template class std::basic_string_view<char>;
+// NOLINTEND(bugprone-std-namespace-modification)

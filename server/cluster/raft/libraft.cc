@@ -91,12 +91,14 @@ bool AnswersMessages(const Functions& functions) {
   const auto instance = std::make_unique<raft>();
   if (functions.init(instance.get(), nullptr, nullptr, 1, kNoAddress) != 0) return false;
   instance->tracer = nullptr;
+  // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the type is set before use.
   raft_message message{};
   message.type = RAFT_REQUEST_VOTE;
   message.server_id = 2;
   message.server_address = kNoAddress;
   message.request_vote.term = 1;
   message.request_vote.pre_vote = true;
+  // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the type is set before use.
   raft_event event{};
   event.type = RAFT_RECEIVE;
   event.receive.message = &message;
@@ -141,6 +143,7 @@ Result<Functions> LoadFunctions() {
 
 const Result<Functions>& LoadedFunctions() {
   // It is never destroyed, because a node may be used while the process exits.
+  // NOLINTNEXTLINE(readability-identifier-naming): the reference is to a constant.
   static const Result<Functions>& kFunctions = *new Result<Functions>(LoadFunctions());
   return kFunctions;
 }
@@ -260,6 +263,7 @@ class LibraftCore final : public RaftCore {
   }
 
   Result<CoreUpdate> Receive(NodeId from, const Message& message) override {
+    // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the type is set before use.
     raft_message translated{};
     translated.server_id = from;
     translated.server_address = kNoAddress;
@@ -356,6 +360,7 @@ class LibraftCore final : public RaftCore {
 
  private:
   raft_event NewEvent(raft_event_type type) const {
+    // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): the type is set before use.
     raft_event event{};
     event.time = now_ms_;
     event.type = type;

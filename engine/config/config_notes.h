@@ -62,7 +62,6 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"always-show-logo", "The server has no logo."},
     {"set-proc-title", kNoTitle},
     {"proc-title-template", kNoTitle},
-    {"shutdown-timeout", "A shutdown does not wait for replicas. Use WAIT before it."},
     {"crash-memcheck-enabled", kNoReport},
     {"use-exit-on-panic", kNoReport},
     {"watchdog-period", "There is no watchdog. Use SLOWLOG and LATENCY to find slow commands."},

@@ -55,6 +55,7 @@ enum class ConfigRule : uint8_t {
   kOfMachine,  // a percentage is of the machine's memory
   kPaths,      // without white space
   kPathPairs,
+  kTerabytes,  // The units t and tb are allowed too.
 };
 
 // Redis's. Whoever sets others wants the size of the log to decide when it is cut short.
@@ -190,8 +191,8 @@ inline constexpr ConfigRow kRows[] = {
     Scalar("shutdown-on-sigint", ConfigKind::kEnumSet, ConfigRule::kShutdownFlags, 0, 15, 0,
            kShutdownNames, 0,
            "SHUTDOWN options to use on SIGINT: `save`, `nosave`, `now`, `force`."),
-    Int("shutdown-timeout", "", 0, INT_MAX, 10, kInert,
-        "seconds that a shutdown waits for replicas"),
+    Int("shutdown-timeout", "", 0, INT_MAX, 10, 0,
+        "Seconds for which a shutdown pauses writes and waits for replicas that are behind."),
     Bool("crash-log-enabled", "", true, 0,
          "Write a crash report to the server log if the server crashes."),
     Bool("crash-memcheck-enabled", "", true, kInert, "check memory on a crash"),
@@ -311,7 +312,8 @@ inline constexpr ConfigRow kRows[] = {
          "ratio to expect with more or less memory and under other policies."),
     Memory("max-disk", "", 0, 0, 0,
            "Maximum disk space for the AOF, the snapshots and the cold tier. Above it, "
-           "`max-disk-policy` applies. 0 means no limit."),
+           "`max-disk-policy` applies. 0 means no limit. The units `t` and `tb` are allowed too.",
+           ConfigRule::kTerabytes),
     Enum("max-disk-policy", "", kMaxDiskPolicyNames, V(MaxDiskPolicy::kRefuse), 0,
          "What happens above `max-disk`: `refuse` rejects writes that add data, and `drop-coldest` "
          "deletes the coldest keys from the cold tier."),
@@ -423,7 +425,8 @@ inline constexpr ConfigRow kRows[] = {
     Bool("replica-ignore-disk-write-errors", "", false, kInert,
          "go on when the log of a replica cannot be written"),
     Int("replica-priority", "slave-priority", 0, INT_MAX, 100, 0,
-        "Reported by a replica as `slave_priority` in INFO, for Sentinel. It has no other effect."),
+        "Sentinel promotes the replica with the lowest priority, and never one with 0. A replica "
+        "that has only a part of its primary's data reports 0."),
     Text("replica-announce-ip", "slave-announce-ip", "", 0,
          "The address that a replica reports to its primary."),
     Int("replica-announce-port", "slave-announce-port", 0, 65535, 0, 0,
@@ -447,6 +450,9 @@ inline constexpr ConfigRow kRows[] = {
     Memory("repl-spool-limit", "", 0, 0, 0,
            "The size of the largest RDB file that a replica accepts, and of the stream that it "
            "keeps on disk while it is behind. 0 means half of the free disk space."),
+    Bool("repl-allow-unsafe-sync", "", true, 0,
+         "Let a full synchronization go on, with a warning, if the disk has no room to keep a "
+         "whole copy of the data until the new data is durable."),
     Enum("repl-field-expiry", "", kFieldExpiryNames, 0, 0,
          "The format in which hash fields with an expiry time are sent to a replica that does not "
          "announce its version: `redis` for Redis 7.4 or `valkey` for Valkey 9. With `auto` such a "
@@ -482,6 +488,11 @@ inline constexpr ConfigRow kRows[] = {
         "long. The leader sends ten heartbeats in this time."),
     Int("cluster-leader-wait-ms", "", 0, INT_MAX, 3000, 0,
         "How long a command waits for a leader before it is answered with CLUSTERDOWN."),
+    Int("cluster-stall-timeout-ms", "", 0, INT_MAX, 10000, 0,
+        "A leader whose disk or script has held up its clients for this long hands over to "
+        "another node. 0 means never."),
+    Bool("cluster-allow-replicaof-with-data", "", true, 0,
+         "Let REPLICAOF replace the data of a cluster that has keys."),
     Memory("cluster-log-retention", "", 0, int64_t{1} << 30, 0,
            "The most log that a node keeps from before its newest snapshot for members that are "
            "behind. A member that needs more receives a snapshot."),

@@ -138,6 +138,7 @@ std::string AdviceFor(const Error& error, const config::Config& config) {
     case ErrorCode::kInvalidArgument:
     case ErrorCode::kUnavailable:
     case ErrorCode::kDenied:
+    case ErrorCode::kUncertain:
       break;
   }
   return {};

@@ -32,6 +32,7 @@ enum class ErrorCode {
   kBusy,             // someone else holds it (data directory lock)
   kUnavailable,      // refused for now; may work later
   kDenied,           // the session's user lacks the permission
+  kUncertain,        // The write may or may not have taken effect.
 };
 
 struct Error {

@@ -304,6 +304,7 @@ Status Store::Close() {
   }
   if (warm_up_ != nullptr) warm_up_->Stop();
   if (execution_ != nullptr) execution_->Stop();
+  if (replication_ != nullptr) replication_->Close();
   Status closed = persistence_ != nullptr ? persistence_->Close() : Status{};
   // Whoever waits for the directory finds nobody at work in it.
   if (cold_tier_ != nullptr) cold_tier_->Close();

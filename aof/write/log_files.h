@@ -115,6 +115,7 @@ class LogFiles {
   // Somebody waits for that place: for a fill, and for a sync.
   void WantPlace(uint64_t bytes, bool frees);
   // Once for each WantPlace, or several.
+  void WantSync() { sync_wanted_.store(true, std::memory_order_release); }
   bool TakeSyncWanted() { return sync_wanted_.exchange(false, std::memory_order_acq_rel); }
   Error last_error() const;
   // Why a write is refused now.

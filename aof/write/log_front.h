@@ -113,6 +113,8 @@ class LogFront {
   // ---- who waits for what
   // This much of the log survives a power failure.
   virtual LogPosition synced() const = 0;
+  // Starts the next periodic sync now. It does nothing if the log is not synced periodically.
+  virtual void RequestSync() {}
   // Replies may show this much. It never moves back.
   LogPosition covered() const { return watermark_.Get(); }
   void AddListener(WatermarkListener& listener) { watermark_.Add(listener); }

@@ -372,6 +372,12 @@ void LogWriter::WriterTurn() {
   if (Stale() != stale || GivesUp() != GivenUp()) UpdateAdmission();
 }
 
+void LogWriter::RequestSync() {
+  if (policy() != SyncPolicy::kEverysec) return;
+  files_.WantSync();
+  sync_wakeup_.Notify();
+}
+
 // A write that waits for its place waits for all that is retained, at any policy.
 bool LogWriter::SyncDue() {
   const bool wanted = files_.TakeSyncWanted();

@@ -71,6 +71,7 @@ class LogWriter final : public LogFront {
   LogPosition written() const { return files_.written(); }
   // The watermark is synced() with kAlways, and otherwise written().
   LogPosition synced() const override { return files_.synced(); }
+  void RequestSync() override;
   Status WaitFor(LogPosition position) override;
   // The log is given up when it has failed for over a second, and until it works again. What was
   // appended stays in memory, and is written then.

@@ -102,12 +102,14 @@ class Persistence {
   // WAITAOF: what a crash of the machine leaves, as a position of the log. Nothing while there is
   // no log that holds the data set.
   virtual std::optional<uint64_t> SyncedPosition() const = 0;
+  // A client waits for that position to move.
+  virtual void RequestSync() = 0;
   // DEBUG SPILL: moves every key to the tier, whatever memory there is. The caller holds no locks.
   virtual Status SpillAll() = 0;
   // Asks whoever runs the store to stop. False if no one listens (embedded), or if what no log has
   // could not be saved: then the store goes on.
   virtual bool RequestShutdown(const ShutdownRequest& request) = 0;
-  // True: the above may take as long as a snapshot. The caller of both holds no locks.
+  // True: the above may wait for a snapshot or for replicas. The caller of both holds no locks.
   virtual bool ShutdownSaves(const ShutdownRequest& request) const = 0;
   virtual bool AbortShutdown() = 0;
   // Nothing hinders any write now. For commands that read, and leave out what they would note down.

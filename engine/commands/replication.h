@@ -1,6 +1,6 @@
 // What commands ask of replication in Redis's protocol: the link to a primary, the replicas that
 // follow this store, and the connections of MIGRATE. The engine implements it. Any thread may call
-// it with any locks held, and only Connect blocks.
+// it with any locks held, and only Connect and AwaitReplicas block.
 #pragma once
 
 #include <cstdint>
@@ -76,12 +76,25 @@ struct ReplicaFigures {
 struct BacklogFigures {
   bool active = false;
   std::string id;
+  std::string previous_id;  // The stream had it up to `previous_end`. It may be empty.
+  uint64_t previous_end = 0;
   uint64_t first_offset = 0;
   uint64_t offset = 0;
   uint64_t memory_bytes = 0;
 };
 
+// The options of FAILOVER.
+struct FailoverRequest {
+  std::optional<std::string> host;
+  int64_t port = 0;
+  int64_t timeout_ms = 0;  // 0 means no limit.
+  bool force = false;
+};
+
+enum class FailoverState : uint8_t { kNone, kWaitingForSync, kInProgress };
+
 struct ReplicationFigures {
+  FailoverState failover = FailoverState::kNone;
   LinkFigures link;
   BacklogFigures backlog;
   std::vector<ReplicaFigures> replicas;
@@ -115,7 +128,17 @@ class Replication {
   virtual std::optional<uint64_t> ChangesEnd() const = 0;
   // Counts the replicas that have applied the stream up to `offset`, or have synced it to a log.
   virtual int64_t CountReplicas(uint64_t offset, bool synced) const = 0;
-  virtual void RequestAcknowledgements() = 0;
+  // With `synced`, Holdfast replicas also sync their logs at once.
+  virtual void RequestAcknowledgements(bool synced) = 0;
+
+  virtual bool HasReplicas() const = 0;
+  // Waits until all replicas have the whole stream, or the timeout has passed, and names the others
+  // in the server's log. The caller holds the clients' writes, and no lock.
+  virtual void AwaitReplicas(const Patience& patience) = 0;
+  // FAILOVER on a standalone store. The message of an error is the reply.
+  virtual Status BeginFailover(const FailoverRequest& request) = 0;
+  // Returns false if there is none.
+  virtual bool AbortFailover() = 0;
 
   // Returns a connection that KeepLink has kept, or a new one.
   virtual Result<std::unique_ptr<Link>> Connect(const Endpoint& endpoint,

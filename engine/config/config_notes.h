@@ -101,10 +101,10 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"active-expire-effort", kOwnPace},
     {"list-compress-depth", "Lists are not compressed."},
     {"lua-enable-deprecated-api", "The deprecated Lua functions are not available."},
-    {"propagation-error-behavior", "A command that fails on a replica always stops the link."},
+    {"propagation-error-behavior", "A replica never skips a command that fails."},
     {"replica-lazy-flush", "The old data is always freed in the background."},
     {"replica-ignore-disk-write-errors", "A replica always waits until its log can be written."},
-    {"repl-disable-tcp-nodelay", "The stream is always sent within a millisecond."},
+    {"repl-disable-tcp-nodelay", "The stream is always sent at once."},
 };
 
 constexpr const ConfigSection& SectionOf(size_t row) {

@@ -73,6 +73,10 @@ bool LogHandle::WriterIsBehind() const {
   return log != nullptr && !log->AdmitsAll();
 }
 
+void LogHandle::RequestSync() {
+  if (aof::LogFront* log = active()) log->RequestSync();
+}
+
 void LogHandle::FlushTurn() {
   if (aof::LogFront* log = writer()) log->FlushTurn();
 }

@@ -39,7 +39,10 @@ class LogHandle {
   void set_active(aof::LogFront* writer) { active_.store(writer, std::memory_order_release); }
   // Whether changes also go to the ChangeFeed. It is turned on like the log, and off at any time.
   bool feeds_replicas() const { return feeds_replicas_.load(std::memory_order_relaxed); }
-  void set_feeds_replicas(bool feeds) { feeds_replicas_.store(feeds, std::memory_order_relaxed); }
+  void set_feeds_replicas(bool feeds) { feeds_replicas_.store(feeds); }
+  // While it feeds replicas, this counts the threads that may have admitted a write. Once writes
+  // are held or refused and the count is 0, the stream has all changes.
+  std::atomic<uint32_t>& running_writers() { return running_writers_; }
 
   // ---- before a write takes its locks
   // Nothing hinders any write.
@@ -62,6 +65,8 @@ class LogHandle {
 
   // By an executing thread at the end of a turn.
   void FlushTurn();
+  // A client waits for the next sync of the log. See aof::LogFront::RequestSync.
+  void RequestSync();
 
   // ---- replies that depend on the log up to a position
   // Until it is written, or synced with appendfsync always. Drives the log itself if it must.
@@ -104,6 +109,7 @@ class LogHandle {
   std::mutex reserve_mutex_;  // serializes ReserveIn
   mail::WakeSignal progress_;
   std::unique_ptr<ProgressRelay> relay_;  // It must outlive the writer.
+  alignas(64) std::atomic<uint32_t> running_writers_{0};
 };
 
 }  // namespace holdfast

@@ -117,8 +117,15 @@ void PositionKeeper::Observe(std::span<const std::string_view> args) {
   ForgetOffset();
 }
 
+void PositionKeeper::set_own_position(std::function<PrimaryPosition()> source) {
+  const MutexLock lock(mutex_);
+  own_position_ = std::move(source);
+}
+
 std::string PositionKeeper::Note() const {
-  const PrimaryPosition position = Get().position;
+  const MutexLock lock(mutex_);
+  PrimaryPosition position = current_.position;
+  if (position == PrimaryPosition{} && own_position_) position = own_position_();
   return position == PrimaryPosition{} ? std::string() : FormatNote(position);
 }
 

@@ -61,10 +61,14 @@ class PositionKeeper {
   // `listener` is called without the lock after `primary` or `incomplete` has changed. It is set
   // before the store serves.
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
+  // `source` returns the position in the stream that the store sends as a primary, which may be
+  // void. A snapshot keeps that one. It is set before the store serves.
+  void set_own_position(std::function<PrimaryPosition()> source) HF_EXCLUDES(mutex_);
 
  private:
   mutable Mutex mutex_;
   Versioned current_ HF_GUARDED_BY(mutex_);
+  std::function<PrimaryPosition()> own_position_ HF_GUARDED_BY(mutex_);
   std::atomic<bool> has_offset_{false};
   std::function<void()> listener_;
 };

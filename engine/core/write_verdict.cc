@@ -31,9 +31,9 @@ std::string_view WriteVerdict::Refusal(const Effects& command) const {
 
 void WriteVerdict::Set(Reason reason, bool holds) {
   if (holds) {
-    reasons_.fetch_or(reason, std::memory_order_relaxed);
+    reasons_.fetch_or(reason);
   } else {
-    reasons_.fetch_and(static_cast<uint8_t>(~reason), std::memory_order_relaxed);
+    reasons_.fetch_and(static_cast<uint8_t>(~reason));
   }
 }
 

@@ -101,6 +101,7 @@ void EvictionCycle::Loop() {
         break;
       }
     }
+    writer.thread.EndTurn();
     core_.statistics().NoteOverLimit(core_.keyspace().budget().AboveLimit(0),
                                      core_.clock().MonotonicNs());
   }

@@ -125,10 +125,10 @@ aof::LogPosition GroupBuffer::AppendTo(aof::LogFront& log, aof::LogSlot& slot) {
   return log.Append(slot, parts);
 }
 
-void GroupBuffer::AppendTo(ChangeFeed& feed, aof::LogPosition position) {
+bool GroupBuffer::AppendTo(ChangeFeed& feed, aof::LogPosition position) {
   HF_DCHECK(for_replicas_);
   const uint64_t commands = earlier_.size() + count_ + message_count_;
-  if (commands == 0) return;
+  if (commands == 0) return false;
   EncodePending();
   feed_parts_.clear();
   for (const EarlierCommand& command : earlier_) {
@@ -151,6 +151,7 @@ void GroupBuffer::AppendTo(ChangeFeed& feed, aof::LogPosition position) {
                .commands = commands,
                .features = features_,
                .log_position = position});
+  return true;
 }
 
 void GroupBuffer::Clear() {

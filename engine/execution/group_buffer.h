@@ -49,8 +49,8 @@ class GroupBuffer final : public keyspace::ChangeLog {
   // behind it. Not to be called when Empty.
   aof::LogPosition AppendTo(aof::LogFront& log, aof::LogSlot& slot);
   // Appends everything to the replication stream, in the form that Redis sends. It follows AppendTo
-  // if the log is on.
-  void AppendTo(ChangeFeed& feed, aof::LogPosition position);
+  // if the log is on. Returns false if there was nothing to append.
+  bool AppendTo(ChangeFeed& feed, aof::LogPosition position);
   void Clear();
   // Between turns: what a long group took is not kept.
   void GiveBackLongBuffers();

@@ -1,6 +1,8 @@
 #include "engine/persistence/shutdown.h"
 
 #include "aof/write/log_front.h"
+#include "engine/commands/replication.h"
+#include "engine/core/change_feed.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
@@ -31,6 +33,50 @@ bool Shutdown::Request(const commands::ShutdownRequest& request) {
   }
   HF_CHECK(execution_ != nullptr);
   core_.Report(LogLevel::kWarning, "User requested shutdown...");
+  if (!WaitsForReplicas(request)) return Finish(request);
+  core_.clients().HoldWrites(true);
+  if (AwaitReplicas() && Finish(request)) return true;
+  core_.clients().HoldWrites(false);
+  return false;
+}
+
+bool Shutdown::MayWait(const commands::ShutdownRequest& request) const {
+  return SavesFirst(request) || WaitsForReplicas(request);
+}
+
+bool Shutdown::WaitsForReplicas(const commands::ShutdownRequest& request) const {
+  if (!handler_ || request.now || core_.config().Integer("shutdown-timeout") == 0) return false;
+  const commands::Replication* replication = execution_->services().replication;
+  return replication != nullptr && replication->HasReplicas();
+}
+
+// Returns false if the shutdown has been aborted.
+bool Shutdown::AwaitReplicas() {
+  uint64_t aborts = 0;
+  {
+    const MutexLock lock(wait_mutex_);
+    ++waiting_;
+    aborts = aborts_;
+  }
+  execution_->services().replication->AwaitReplicas(
+      {.timeout = std::chrono::seconds(core_.config().Integer("shutdown-timeout")),
+       .keep_going = [this, aborts] { return aborts_ == aborts && !ending_; }});
+  const MutexLock lock(wait_mutex_);
+  if (aborts_ != aborts) return false;
+  --waiting_;
+  return true;
+}
+
+bool Shutdown::Abort() {
+  const MutexLock lock(wait_mutex_);
+  if (std::exchange(waiting_, 0) == 0) return false;
+  ++aborts_;
+  core_.Report(LogLevel::kNotice, "Shutdown manually aborted.");
+  return true;
+}
+
+bool Shutdown::Finish(const commands::ShutdownRequest& request) {
+  if (ending_) return true;
   if (!execution_->script_scheduler().EndForStop() && AbandonScript(request)) {
     handler_(Ending::kAtOnce);
     return true;
@@ -47,6 +93,7 @@ bool Shutdown::Request(const commands::ShutdownRequest& request) {
                  "Errors trying to shut down the server. Check the logs for more information.");
     return false;
   }
+  ending_ = true;
   handler_(Ending::kInOrder);
   return true;
 }
@@ -71,12 +118,22 @@ bool Shutdown::AbandonScript(const commands::ShutdownRequest& request) {
   return true;
 }
 
+// Without a log, only a snapshot keeps the position in the replication stream, and that moves even
+// if the data does not. A failure costs only a full synchronization.
+void Shutdown::SavePosition(const commands::ShutdownRequest& request) {
+  const bool saves = request.save || !core_.config().SavePoints().empty();
+  if (saves && core_.log().active() == nullptr && core_.feed().Figures().active &&
+      !scheduler_.HasUnsavedChanges())
+    static_cast<void>(scheduler_.SaveAfterOthers());
+}
+
 // Returns false if the store must keep running. Otherwise writes stay paused until it closes.
 bool Shutdown::SaveBeforeExit(const commands::ShutdownRequest& request) {
   HF_CHECK(!request.nosave);
   const MutexLock lock(save_mutex_);
   scheduler_.SetSaveAtStop(SaveModeOf(request));
   core_.clients().HoldWrites(true);
+  SavePosition(request);
   if (scheduler_.SaveUnloggedChanges()) return true;
   if (request.force) {
     core_.Report(LogLevel::kWarning, "Error trying to save the DB. Exit anyway.");

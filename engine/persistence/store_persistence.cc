@@ -84,6 +84,8 @@ Status StorePersistence::Reload(bool save) {
   return SpillAll();
 }
 
+void StorePersistence::RequestSync() { core_.log().RequestSync(); }
+
 Status StorePersistence::SpillAll() {
   if (!directory_.has_tier())
     return MakeError(ErrorCode::kUnsupported, "ERR there is no cold tier");

@@ -98,14 +98,15 @@ class StorePersistence final : public commands::Persistence {
   void LogPolicyChanged() override { directory_.ApplySyncPolicy(); }
   Status Reload(bool save) override;
   std::optional<uint64_t> SyncedPosition() const override { return scheduler_.SyncedPosition(); }
+  void RequestSync() override;
   Status SpillAll() override;
   bool RequestShutdown(const commands::ShutdownRequest& request) override {
     return shutdown_.Request(request);
   }
   bool ShutdownSaves(const commands::ShutdownRequest& request) const override {
-    return shutdown_.SavesFirst(request);
+    return shutdown_.MayWait(request);
   }
-  bool AbortShutdown() override { return false; }
+  bool AbortShutdown() override { return shutdown_.Abort(); }
   bool AdmitsWrites() const override;
 
  private:

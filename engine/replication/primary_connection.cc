@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "engine/core/change_feed.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -24,6 +25,11 @@ bool AsksForLogin(std::string_view reply) {
          reply.starts_with("-ERR operation not permitted");
 }
 
+// Managed services and proxies word it in their own ways.
+bool LacksPsync(std::string_view reply) {
+  return (reply.starts_with("-ERR") || reply.starts_with("-NOPERM")) && reply.contains("command");
+}
+
 Status ParseFullResync(std::string_view arguments, SyncOffer& offer) {
   const size_t blank = arguments.find(' ');
   offer.id = arguments.substr(0, blank);
@@ -36,14 +42,14 @@ Status ParseFullResync(std::string_view arguments, SyncOffer& offer) {
   return {};
 }
 
-Status ParseRdbHeader(std::string_view line, SyncOffer& offer) {
+Status ParseRdbHeader(std::string_view request, std::string_view line, SyncOffer& offer) {
   constexpr std::string_view kMarked = "$EOF:";
   if (line.starts_with(kMarked) && line.size() == kMarked.size() + kEndMarkBytes) {
     offer.end_mark = line.substr(kMarked.size());
     return {};
   }
   const int64_t bytes = line.starts_with('$') ? ParseInteger(line.substr(1)).value_or(0) : 0;
-  if (bytes <= 0) return UnexpectedReply("PSYNC", line);
+  if (bytes <= 0) return UnexpectedReply(request, line);
   offer.rdb_bytes = static_cast<uint64_t>(bytes);
   return {};
 }
@@ -72,7 +78,7 @@ commands::Patience PrimaryConnection::MakePatience() const {
           .keep_going = [this] { return Wanted(); }};
 }
 
-Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position) {
+Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position, bool promotes) {
   HF_CHECK(link_ == nullptr);
   commands::Dialer* dialer = core_.parts().dialer;
   if (dialer == nullptr) return MakeError(ErrorCode::kUnavailable, "the store has no network");
@@ -85,7 +91,7 @@ Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position) {
   commands::LineReader replies(*link_);
   HF_TRY_STATUS(LogIn(replies));
   HF_TRY_STATUS(Introduce(replies));
-  SyncOffer offer = HF_TRY(RequestStream(replies, position));
+  SyncOffer offer = HF_TRY(RequestStream(replies, position, promotes));
   spool_.Push(replies.TakeRest());
   last_input_ms_ = core_.clock().MonotonicMs();
   control_.UpdateFigures([this](auto& figures) { figures.last_input_ms = last_input_ms_; });
@@ -150,26 +156,50 @@ Status PrimaryConnection::Introduce(commands::LineReader& replies) {
 }
 
 Result<SyncOffer> PrimaryConnection::RequestStream(commands::LineReader& replies,
-                                                   const PrimaryPosition& position) {
+                                                   const PrimaryPosition& position, bool promotes) {
   constexpr std::string_view kFull = "+FULLRESYNC ";
   constexpr std::string_view kContinue = "+CONTINUE";
   const bool resumes = !position.id.empty();
   const std::string next = resumes ? std::to_string(position.offset + 1) : "-1";
-  const std::string reply = HF_TRY(Ask(replies, {"PSYNC", resumes ? position.id : "?", next}));
+  const std::string_view id = resumes ? std::string_view(position.id) : "?";
+  psync_answer_ = "";
+  const std::string reply = HF_TRY(promotes ? Ask(replies, {"PSYNC", id, next, "FAILOVER"})
+                                            : Ask(replies, {"PSYNC", id, next}));
+  psync_answer_ = reply;
   SyncOffer offer{.full = reply.starts_with(kFull), .id = position.id, .offset = position.offset};
   if (offer.full) {
     HF_TRY_STATUS(ParseFullResync(std::string_view(reply).substr(kFull.size()), offer));
-    control_.UpdateFigures([](auto& figures) { figures.state = commands::LinkState::kTransfer; });
-    const Result<std::string> header = NextReply(replies);
-    if (!header)
-      return MakeError(ErrorCode::kUnavailable, "no RDB file came: " + header.error().message);
-    HF_TRY_STATUS(ParseRdbHeader(*header, offer));
+    HF_TRY_STATUS(AwaitFile(replies, "PSYNC", offer));
     return offer;
+  }
+  if (!promotes && LacksPsync(reply)) {
+    // The stream of SYNC has no ID, so it gets one that only this store's own replicas will know.
+    offer = {.full = true, .id = NewStreamId(core_.random()), .offset = 0};
+    Send({"SYNC"});
+    const Status awaited =
+        failure_ ? std::unexpected(*failure_) : AwaitFile(replies, "SYNC", offer);
+    // A primary that ends its file with a mark waits for an acknowledgement. Any other one may not
+    // know the command, and would answer it within the stream.
+    sends_nothing_ = offer.end_mark.empty();
+    if (awaited) return offer;
+    return MakeError(
+        ErrorCode::kUnavailable,
+        fmt::format("{}, and SYNC failed too: {}", UnexpectedReply("PSYNC", reply).error().message,
+                    awaited.error().message));
   }
   if (!resumes || !reply.starts_with(kContinue)) return UnexpectedReply("PSYNC", reply);
   if (reply.size() > kContinue.size()) offer.id = reply.substr(kContinue.size() + 1);
   if (!IsReplicationId(offer.id)) return UnexpectedReply("PSYNC", reply);
   return offer;
+}
+
+Status PrimaryConnection::AwaitFile(commands::LineReader& replies, std::string_view request,
+                                    SyncOffer& offer) {
+  control_.UpdateFigures([](auto& figures) { figures.state = commands::LinkState::kTransfer; });
+  const Result<std::string> header = NextReply(replies);
+  if (!header)
+    return MakeError(ErrorCode::kUnavailable, "no RDB file came: " + header.error().message);
+  return ParseRdbHeader(request, *header, offer);
 }
 
 void PrimaryConnection::Fail(Error error) {
@@ -180,7 +210,7 @@ void PrimaryConnection::Fail(Error error) {
 }
 
 void PrimaryConnection::Send(std::initializer_list<std::string_view> command) {
-  if (failure_) return;
+  if (failure_ || sends_nothing_) return;
   std::string bytes;
   commands::AppendCommand(bytes, {command.begin(), command.size()});
   const Status sent = link_->Write(bytes, MakePatience());

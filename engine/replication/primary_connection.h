@@ -43,8 +43,11 @@ class PrimaryConnection final : private commands::ClientConnection {
   PrimaryConnection(const PrimaryConnection&) = delete;
   PrimaryConnection& operator=(const PrimaryConnection&) = delete;
 
-  // Connects, logs in and asks for the stream after `position`, which may be void.
-  Result<SyncOffer> Open(const PrimaryPosition& position);
+  // Connects, logs in and asks for the stream after `position`, which may be void. With `promotes`
+  // it asks the other server, which is this store's replica, to become the primary.
+  Result<SyncOffer> Open(const PrimaryPosition& position, bool promotes);
+  // It is absent unless PSYNC has been sent, and empty if there was no answer.
+  const std::optional<std::string>& psync_answer() const { return psync_answer_; }
   // Returns 0 if nothing has arrived within `wait`. The error that ended the connection comes only
   // after all bytes that were received before it. Another request ends the connection too.
   Result<size_t> Read(std::span<char> room, std::chrono::milliseconds wait);
@@ -57,7 +60,9 @@ class PrimaryConnection final : private commands::ClientConnection {
  private:
   Status LogIn(commands::LineReader& replies);
   Status Introduce(commands::LineReader& replies);
-  Result<SyncOffer> RequestStream(commands::LineReader& replies, const PrimaryPosition& position);
+  Result<SyncOffer> RequestStream(commands::LineReader& replies, const PrimaryPosition& position,
+                                  bool promotes);
+  Status AwaitFile(commands::LineReader& replies, std::string_view request, SyncOffer& offer);
   Result<std::string> Ask(commands::LineReader& replies,
                           std::initializer_list<std::string_view> command);
   Result<std::string> NextReply(commands::LineReader& replies);
@@ -89,6 +94,8 @@ class PrimaryConnection final : private commands::ClientConnection {
   int64_t last_input_ms_ = 0;
   commands::Session session_;
   bool listed_ = false;
+  std::optional<std::string> psync_answer_;
+  bool sends_nothing_ = false;
 };
 
 }  // namespace holdfast

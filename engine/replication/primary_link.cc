@@ -7,6 +7,7 @@
 
 #include "engine/core/change_feed.h"
 #include "engine/execution/execution.h"
+#include "engine/replication/failover.h"
 #include "engine/replication/full_sync.h"
 #include "engine/replication/primary_connection.h"
 #include "engine/replication/primary_writer.h"
@@ -22,13 +23,16 @@ constexpr std::chrono::milliseconds kFirstRetryDelay{50};
 constexpr std::chrono::milliseconds kLongestConnectDelay{1000};
 // A full synchronization is expensive for the primary, so one that fails is repeated less often.
 constexpr std::chrono::milliseconds kLongestSyncDelay{30'000};
+constexpr std::chrono::milliseconds kLongestRepairDelay{60'000};
 
 }  // namespace
 
-PrimaryLink::PrimaryLink(Execution& execution, LinkControl& control, Callbacks callbacks)
+PrimaryLink::PrimaryLink(Execution& execution, LinkControl& control, Failover& failover,
+                         Callbacks callbacks)
     : execution_(execution),
       core_(execution.core()),
       control_(control),
+      failover_(failover),
       callbacks_(std::move(callbacks)) {}
 
 void PrimaryLink::Start() {
@@ -93,35 +97,49 @@ Status PrimaryLink::Settle(const LinkControl::Job& job, PrimaryWriter& writer) {
   return {};
 }
 
+// A former primary offers its own position to its new primary. That position is known only when the
+// writes that it has admitted are done.
+Status PrimaryLink::EndOwnStream(const LinkControl::Job& job, PrimaryWriter& writer) {
+  constexpr int kLongestWaitMs = 2000;
+  if (core_.role() != nullptr || core_.feed().follows()) return {};
+  const auto is_quiet = [this] {
+    return core_.write_verdict().HasPrimary() && core_.log().running_writers() == 0;
+  };
+  bool quiet = is_quiet();
+  for (int i = 0; i < kLongestWaitMs && !quiet && control_.IsCurrent(job); ++i) {
+    control_.Sleep(job, std::chrono::milliseconds(1));
+    quiet = is_quiet();
+  }
+  if (!control_.BeginChanges(job)) return MakeError(ErrorCode::kUnavailable, "cancelled");
+  if (!quiet) core_.feed().Reset("this store has become a replica while a write was running");
+  if (const PrimaryPosition own = core_.feed().Demote(); !own.id.empty()) core_.position().Set(own);
+  control_.EndChanges();
+  HF_CHECK(writer.Begin());
+  return {};
+}
+
+Result<SyncOffer> PrimaryLink::Connect(const LinkParts& parts) {
+  const bool may_resume =
+      !data_differs_ && (parts.job.may_resume || full_sync_job_ == parts.job.number);
+  const bool promotes = failover_.state() == commands::FailoverState::kInProgress;
+  Result<SyncOffer> offer =
+      parts.connection.Open(may_resume ? parts.writer.position() : PrimaryPosition{}, promotes);
+  const std::optional<std::string>& answer = parts.connection.psync_answer();
+  if (promotes && answer && control_.IsCurrent(parts.job)) failover_.NoteAnswer(*answer);
+  return offer;
+}
+
 Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
   retry_delay_ = std::max(2 * retry_delay_, kFirstRetryDelay);
+  if (const Status ended = EndOwnStream(job, writer); !ended) return ended.error();
   PrimaryConnection connection(core_, control_, job);
   const LinkParts parts{core_, control_, job, writer, connection};
-  const bool may_resume = job.may_resume || full_sync_job_ == job.number;
-  Result<SyncOffer> offer = connection.Open(may_resume ? writer.position() : PrimaryPosition{});
+  Result<SyncOffer> offer = Connect(parts);
   retry_delay_ =
       std::min(retry_delay_, offer && offer->full ? kLongestSyncDelay : kLongestConnectDelay);
   if (!offer) return offer.error();
-  if (offer->full) {
-    const Status synchronized = FullSync(parts, *std::move(offer), callbacks_.make_screen()).Run();
-    if (!synchronized) return synchronized.error();
-    full_sync_job_ = job.number;
-    // With `appendfsync no` nothing else would sync the new data, for which WAITAOF on the primary
-    // may be waiting. If the rewrite cannot start, the data is as safe as that policy promises.
-    const config::Config& config = core_.config();
-    if (core_.role() == nullptr && config.Bool("appendonly") &&
-        config.Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kNo)
-      static_cast<void>(execution_.services().persistence->StartRewrite());
-  } else {
-    if (!control_.BeginChanges(job)) return {ErrorCode::kUnavailable, "cancelled"};
-    PrimaryPosition position = writer.position();
-    position.id = offer->id;  // The primary has a new ID after a failover.
-    const Status recorded = writer.Record(
-        position, [&parts](std::string_view reason) { return KeepWaiting(parts, reason); });
-    if (!recorded) return recorded.error();
-    core_.Report(LogLevel::kNotice,
-                 fmt::format("Replication: resumed the stream at offset {}", position.offset));
-  }
+  if (const Status done = Synchronize(parts, *std::move(offer)); !done) return done.error();
+  if (core_.role() == nullptr) core_.feed().Follow(writer.position());
   reported_error_.clear();
   control_.UpdateFigures([](commands::LinkFigures& figures) {
     figures.state = commands::LinkState::kStreaming;
@@ -130,10 +148,48 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
     figures.error.clear();
   });
   callbacks_.changed();
-  const uint64_t first_offset = writer.position().offset;
+  return Stream(parts);
+}
+
+Status PrimaryLink::Synchronize(const LinkParts& parts, SyncOffer offer) {
+  if (offer.full) {
+    HF_TRY_STATUS(FullSync(parts, std::move(offer), callbacks_.make_screen()).Run());
+    core_.feed().Reset("this store has been synchronized with its own primary");
+    full_sync_job_ = parts.job.number;
+    data_differs_ = false;
+    // With `appendfsync no` nothing else would sync the new data, for which WAITAOF on the primary
+    // may be waiting. If the rewrite cannot start, the data is as safe as that policy promises.
+    const config::Config& config = core_.config();
+    if (core_.role() == nullptr && config.Bool("appendonly") &&
+        config.Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kNo)
+      static_cast<void>(execution_.services().persistence->StartRewrite());
+    return {};
+  }
+  if (!control_.BeginChanges(parts.job)) return MakeError(ErrorCode::kUnavailable, "cancelled");
+  PrimaryPosition position = parts.writer.position();
+  position.id = offer.id;  // The primary has a new ID after a failover.
+  HF_TRY_STATUS(parts.writer.Record(
+      position, [&parts](std::string_view reason) { return KeepWaiting(parts, reason); }));
+  core_.Report(LogLevel::kNotice,
+               fmt::format("Replication: resumed the stream at offset {}", position.offset));
+  return {};
+}
+
+// A command that fails shows that the data differs from the primary's, which a full synchronization
+// repairs. If that happens again and again, the synchronizations become rarer.
+Error PrimaryLink::Stream(const LinkParts& parts) {
+  const uint64_t first_offset = parts.writer.position().offset;
+  const int64_t started_ms = core_.clock().MonotonicMs();
   Error error = StreamFollower(parts, *execution_.services().persistence).Run();
-  if (writer.position().offset != first_offset) retry_delay_ = kFirstRetryDelay;
-  return error;
+  if (parts.writer.position().offset != first_offset) retry_delay_ = kFirstRetryDelay;
+  if (!parts.writer.TakeDataDiffers()) return error;
+  const std::chrono::milliseconds streamed(core_.clock().MonotonicMs() - started_ms);
+  if (streamed > 10 * kLongestRepairDelay) repair_delay_ = {};
+  retry_delay_ = repair_delay_ =
+      std::clamp(4 * repair_delay_, kFirstRetryDelay, kLongestRepairDelay);
+  data_differs_ = true;
+  return {ErrorCode::kUnavailable,
+          error.message + ". The data differs from the primary's, so it is copied again"};
 }
 
 // A failure that repeats itself is written to the server's log only once for each request.

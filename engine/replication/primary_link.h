@@ -18,7 +18,10 @@ namespace holdfast {
 
 class Core;
 class Execution;
+class Failover;
 class PrimaryWriter;
+struct LinkParts;
+struct SyncOffer;
 
 class PrimaryLink {
  public:
@@ -28,7 +31,7 @@ class PrimaryLink {
     std::function<aof::CommandScreen()> make_screen;
   };
 
-  PrimaryLink(Execution& execution, LinkControl& control, Callbacks callbacks);
+  PrimaryLink(Execution& execution, LinkControl& control, Failover& failover, Callbacks callbacks);
 
   // Starts the thread, unless it is running or has been stopped. The store has loaded its data.
   void Start() HF_EXCLUDES(mutex_);
@@ -38,17 +41,24 @@ class PrimaryLink {
   void Loop();
   Status Settle(const LinkControl::Job& job, PrimaryWriter& writer);
   Error Follow(const LinkControl::Job& job, PrimaryWriter& writer);
+  Status EndOwnStream(const LinkControl::Job& job, PrimaryWriter& writer);
+  Result<SyncOffer> Connect(const LinkParts& parts);
+  Status Synchronize(const LinkParts& parts, SyncOffer offer);
+  Error Stream(const LinkParts& parts);
   void ReportEnd(const LinkControl::Job& job, const Error& error);
 
   Execution& execution_;
   Core& core_;
   LinkControl& control_;
+  Failover& failover_;
   const Callbacks callbacks_;
   Mutex mutex_;
   std::thread thread_ HF_GUARDED_BY(mutex_);
   // Only the thread uses the remaining members.
   std::chrono::milliseconds retry_delay_{0};
   uint64_t full_sync_job_ = 0;  // The store has been synchronized for this job.
+  bool data_differs_ = false;   // A command of the primary has failed since the last full sync.
+  std::chrono::milliseconds repair_delay_{0};
   std::string reported_error_;
 };
 

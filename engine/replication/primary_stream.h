@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "aof/read/log_batch.h"
 #include "holdfast/result.h"
@@ -38,6 +39,10 @@ class PrimaryStream {
   // These two describe the end of the last batch.
   uint64_t offset() const { return offset_; }
   uint32_t database() const { return database_; }
+  // Returns the bytes of the last batch, which began after `start`.
+  std::string_view BytesAfter(uint64_t start) const {
+    return {buffer_.data() + begin_ - (offset_ - start), offset_ - start};
+  }
   size_t unparsed_bytes() const { return end_ - begin_; }
 
  private:

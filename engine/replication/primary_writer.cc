@@ -37,6 +37,13 @@ bool IsStreamControl(const commands::CommandEntry& entry) {
   return name == "ping" || name == "replconf" || name == "script|load" || name == "script|flush";
 }
 
+// Such a command comes from a newer server, and would fail on any data.
+bool NamesUnknownSyntax(std::string_view error) {
+  constexpr std::string_view kStarts[] = {"ERR syntax error", "ERR unknown", "ERR Unknown",
+                                          "ERR Unsupported", "ERR wrong number"};
+  return std::ranges::any_of(kStarts, [error](auto start) { return error.starts_with(start); });
+}
+
 std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
                                    std::string_view reason) {
   return MakeError(
@@ -281,8 +288,9 @@ Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, U
   Invoke(thread_, context);
   HF_CHECK(!context.must_wait && !context.run_again && context.unknown_keys.empty());
   thread_.notifier.EndNested();
-  if (reply.errors() != 0) return CannotApply(command.args, reply.text());
-  return {};
+  if (reply.errors() == 0) return {};
+  data_differs_ = !position_.position.incomplete && !NamesUnknownSyntax(reply.text());
+  return CannotApply(command.args, reply.text());
 }
 
 // The position is set before the script lock is released, and so before a snapshot can begin.

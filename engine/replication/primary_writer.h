@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "aof/read/log_batch.h"
@@ -49,6 +50,9 @@ class PrimaryWriter {
   // Applies the groups in order. kUnsupported names a command that cannot be applied, and the
   // groups before it have been applied. If a transaction fails halfway, its position is void.
   Status Apply(const aof::LogBatch& batch, const PositionAfter& after, const Waiting& waiting);
+  // Whether the last error came from a command that this store knows, but that does not fit its
+  // data.
+  bool TakeDataDiffers() { return std::exchange(data_differs_, false); }
   // Logs a new position without a change of the data.
   Status Record(const PrimaryPosition& position, const Waiting& waiting);
   // Deletes all keys and functions, and logs `position`.
@@ -83,6 +87,7 @@ class PrimaryWriter {
   PrimaryPosition noted_;  // This is the position that the log has.
   uint64_t log_position_ = 0;
   bool libraries_changed_ = false;
+  bool data_differs_ = false;
 };
 
 }  // namespace holdfast

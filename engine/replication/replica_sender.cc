@@ -11,6 +11,7 @@
 #include "engine/core/core.h"
 #include "engine/persistence/rdb_image.h"
 #include "engine/persistence/store_persistence.h"
+#include "engine/replication/stream_history.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -19,8 +20,6 @@ namespace holdfast {
 namespace {
 
 constexpr size_t kSentBlockBytes = 128 << 10;
-constexpr uint64_t kWindowBytes = 1 << 20;
-constexpr uint64_t kCopiedWindowBytes = 32 << 10;
 constexpr int64_t kMsInSecond = 1000;
 
 std::unexpected<Error> Disconnect(std::string reason) {
@@ -36,6 +35,7 @@ ReplicaSender::ReplicaSender(Core& core, StorePersistence& persistence, SenderTo
       totals_(totals),
       plan_(std::move(plan)),
       acknowledged_ms_(core.clock().MonotonicMs()),
+      output_(core, plan_.session_id, plan_.socket),
       attached_(!plan_.resumed_id.empty()) {
   if (attached_) state_ = State::kOnline;
 }
@@ -78,6 +78,12 @@ commands::ReplicaFigures ReplicaSender::Figures() const {
 void ReplicaSender::Run() {
   NameThisThread("replica-sender");
   const Status served = Serve();
+  {
+    const MutexLock lock(mutex_);
+    idle_ = false;
+    piece_.Reset();
+  }
+  output_.Close();
   core_.feed().Detach(plan_.session_id);
   const bool at_once = !served && served.error().code == ErrorCode::kUnavailable;
   core_.clients().Visit(plan_.session_id, [at_once](commands::Session& session) {
@@ -88,12 +94,12 @@ void ReplicaSender::Run() {
                  fmt::format("Replication to {}:{} has ended: {}", plan_.offer.address,
                              plan_.offer.port, served.error().message));
   }
-  unsent_.clear();
   state_ = State::kFinished;
 }
 
 Status ReplicaSender::Serve() {
   if (attached_) {
+    totals_.history.ProtectOffset();
     HF_TRY_STATUS(Send(plan_.offer.takes_new_id ? fmt::format("+CONTINUE {}\r\n", plan_.resumed_id)
                                                 : "+CONTINUE\r\n"));
   } else {
@@ -112,15 +118,15 @@ Status ReplicaSender::Serve() {
 // PSYNC is answered only when the file is whole, because a replica deletes its data as soon as a
 // file arrives, even one that it cannot read.
 Status ReplicaSender::SendSnapshot() {
-  ChangeFeed::Start start;
+  PrimaryPosition start;
   bool incomplete = false;
   Status healthy;
   int64_t next_line_ms = core_.clock().MonotonicMs() + kMsInSecond;
   const auto at_cut = [&]() -> std::vector<std::pair<std::string, std::string>> {
     incomplete = core_.write_verdict().IsIncomplete();
     if (plan_.offer.only_rdb) return {};
-    start = core_.feed().Attach(plan_.session_id, plan_.features);
-    return {{"repl-stream-db", "0"},
+    start = core_.feed().Attach(plan_.session_id, plan_.features, core_.position().Get().position);
+    return {{"repl-stream-db", std::to_string(start.database)},
             {"repl-id", start.id},
             {"repl-offset", std::to_string(start.offset)}};
   };
@@ -154,6 +160,7 @@ Status ReplicaSender::SendSnapshot() {
     return MakeError(ErrorCode::kDenied, refusal);
   }
   HF_TRY_STATUS(Check());
+  totals_.history.ProtectOffset();
   if (plan_.acknowledges) {
     if (!attached_) start.id = std::string(40, '0');
     HF_TRY_STATUS(Send(fmt::format("+FULLRESYNC {} {}\r\n", start.id, start.offset)));
@@ -170,8 +177,8 @@ Status ReplicaSender::SendFile(const RdbImage& image) {
     block->size = HF_TRY(image.file->ReadAt(done, {block->data(), size}));
     if (block->size != size) return Disconnect("the RDB file is cut short");
     done += size;
-    HF_TRY_STATUS(AwaitWindow());
-    HF_TRY_STATUS(Send(std::move(block), 0));
+    HF_TRY_STATUS(Check());
+    HF_TRY_STATUS(Send(block));
   }
   return {};
 }
@@ -179,13 +186,53 @@ Status ReplicaSender::SendFile(const RdbImage& image) {
 Status ReplicaSender::SendStream() {
   HF_CHECK(attached_);
   while (true) {
-    HF_TRY_STATUS(AwaitWindow());
-    ChangeFeed::Piece piece = HF_TRY(
-        core_.feed().Read(plan_.session_id, kSentBlockBytes, commands::Patience::kCheckInterval));
-    if (!piece.bytes) continue;
-    HF_TRY_STATUS(Send(std::move(piece.bytes), piece.log_position));
-    if (piece.unread_bytes == 0) core_.feed().Gather(plan_.session_id);
+    HF_TRY_STATUS(Check());
+    Obstacle obstacle = Obstacle::kNone;
+    uint64_t log_position = 0;
+    {
+      const MutexLock lock(mutex_);
+      obstacle = HF_TRY(SendPiece());
+      log_position = piece_log_position_;
+      idle_ = obstacle == Obstacle::kNone;
+    }
+    if (obstacle == Obstacle::kNone) {
+      core_.feed().Await(plan_.session_id, commands::Patience::kCheckInterval);
+    } else if (obstacle == Obstacle::kNoRoom) {
+      output_.AwaitRoom();
+    } else if (obstacle == Obstacle::kLog && !core_.log().WaitFor(log_position)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
   }
+}
+
+// A thread that is not idle looks at the feed again by itself. It also meets any error again.
+bool ReplicaSender::TrySend() {
+  if (!mutex_.TryLock()) return false;
+  const bool done = !idle_ || SendPiece() == Obstacle::kNone;
+  idle_ &= done;
+  mutex_.Unlock();
+  return done;
+}
+
+// A replica gets a change when the log has it. Like a reader, it does not wait for a log that
+// cannot be written.
+Result<ReplicaSender::Obstacle> ReplicaSender::SendPiece() {
+  bool more_follows = true;
+  if (!piece_) {
+    ChangeFeed::Piece piece = HF_TRY(core_.feed().Read(plan_.session_id, kSentBlockBytes));
+    if (!piece.bytes) return Obstacle::kNone;
+    piece_ = std::move(piece.bytes);
+    piece_sent_bytes_ = 0;
+    piece_log_position_ = piece.log_position;
+    more_follows = piece.unread_bytes > 0;
+  }
+  const LogHandle& log = core_.log();
+  if (!log.GivenUp() && log.Covered() < piece_log_position_) return Obstacle::kLog;
+  piece_sent_bytes_ += HF_TRY(Write(piece_, piece_sent_bytes_));
+  HF_CHECK(piece_sent_bytes_ <= piece_->size);
+  if (piece_sent_bytes_ < piece_->size) return Obstacle::kNoRoom;
+  piece_.Reset();
+  return more_follows ? Obstacle::kMoreToRead : Obstacle::kNone;
 }
 
 // A Redis replica acknowledges nothing while it loads, so the timeout begins with its first word.
@@ -198,7 +245,7 @@ Status ReplicaSender::Check() {
       silent_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
     return Disconnect("it has acknowledged nothing within 'repl-timeout'");
   if (!attached_) return {};
-  return CheckSoftLimit(HF_TRY(core_.feed().Read(plan_.session_id, 0, {})).unread_bytes);
+  return CheckSoftLimit(HF_TRY(core_.feed().Read(plan_.session_id, 0)).unread_bytes);
 }
 
 Status ReplicaSender::CheckSoftLimit(uint64_t unread_bytes) {
@@ -214,42 +261,25 @@ Status ReplicaSender::CheckSoftLimit(uint64_t unread_bytes) {
   return Disconnect("it has exceeded the soft limit of 'client-output-buffer-limit replica'");
 }
 
-uint64_t ReplicaSender::CopiedBytes() const {
-  uint64_t copied = 0;
-  core_.clients().Visit(plan_.session_id, [&copied](commands::Session& session) {
-    const uint64_t all = session.connection->OutputBytes();
-    copied = all - std::min(all, session.connection->SharedOutputBytes());
-  });
-  return copied;
-}
-
-// The connection drops its reference to a large block when it has sent it. It copies a small block
-// at once, and the copy counts against `maxmemory`, so few of those may wait.
-Status ReplicaSender::AwaitWindow() {
-  constexpr std::chrono::microseconds kLongestPause{20'000};
-  const int64_t started_ms = core_.clock().MonotonicMs();
-  for (std::chrono::microseconds pause{250};; pause = std::min(2 * pause, kLongestPause)) {
+// It waits until the whole block has been taken. The stream has not begun yet.
+Status ReplicaSender::Send(const BlockRef& block) {
+  int64_t progress_ms = core_.clock().MonotonicMs();
+  for (size_t sent = 0;; output_.AwaitRoom()) {
+    const size_t taken = HF_TRY(Write(block, sent));
+    sent += taken;
+    if (sent == block->size) return {};
     HF_TRY_STATUS(Check());
-    for (; !unsent_.empty() && !unsent_.front()->Shared(); unsent_.pop_front())
-      unsent_bytes_ -= unsent_.front()->size;
-    if (unsent_bytes_ < kWindowBytes && CopiedBytes() < kCopiedWindowBytes) return {};
-    const int64_t stalled_ms = core_.clock().MonotonicMs() - started_ms;
-    if (!online() && stalled_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
+    const int64_t now_ms = core_.clock().MonotonicMs();
+    if (taken > 0) progress_ms = now_ms;
+    if (now_ms - progress_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
       return Disconnect("it has read nothing of the RDB file within 'repl-timeout'");
-    std::this_thread::sleep_for(pause);
   }
 }
 
-Status ReplicaSender::Send(BlockRef bytes, uint64_t log_position) {
-  HF_CHECK(bytes && bytes->size > 0);
-  const bool connected = core_.clients().Visit(plan_.session_id, [&](commands::Session& session) {
-    session.connection->Push(bytes, log_position);
-  });
-  if (!connected) return Disconnect("the connection was closed");
-  unsent_bytes_ += bytes->size;
-  totals_.output_bytes.fetch_add(bytes->size, std::memory_order_relaxed);
-  unsent_.push_back(std::move(bytes));
-  return {};
+Result<size_t> ReplicaSender::Write(const BlockRef& block, size_t start) {
+  const size_t taken = HF_TRY(output_.Write(block, start));
+  totals_.output_bytes.fetch_add(taken, std::memory_order_relaxed);
+  return taken;
 }
 
 }  // namespace holdfast

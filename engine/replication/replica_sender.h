@@ -1,19 +1,20 @@
-// Sends the data to one replica, on a thread of its own: an RDB file unless the replica can resume,
-// and then the replication stream.
+// Sends the data to one replica: an RDB file unless the replica can resume, and then the
+// replication stream.
 //
-// The replica stays a client of its I/O thread, which encrypts, waits for the log and reads the
-// acknowledgements. The sender passes it blocks of bytes, and waits while too many of them are
-// unsent. ReplicaSet owns it, and any thread may call it.
+// The replica stays a client of its I/O thread, which reads the acknowledgements. A thread that has
+// made changes sends them itself if that needs no waiting. The sender's own thread does the rest.
+// ReplicaSet owns it, and any thread may call it.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <string>
 #include <string_view>
 #include <thread>
 
 #include "engine/commands/replication.h"
+#include "engine/replication/replica_output.h"
+#include "engine/support/mutex.h"
 #include "holdfast/memory.h"
 #include "holdfast/result.h"
 
@@ -21,10 +22,12 @@ namespace holdfast {
 
 class Core;
 class StorePersistence;
+class StreamHistory;
 struct RdbImage;
 
 // What all senders of a store share.
 struct SenderTotals {
+  StreamHistory& history;
   std::atomic<uint64_t> output_bytes{0};
   std::atomic<bool> closing{false};
   // A replica was refused at this time, because it may not support expiring hash fields.
@@ -37,6 +40,7 @@ struct SenderPlan {
   bool acknowledges = false;     // It has sent PSYNC rather than SYNC.
   uint8_t features = 0;          // These are the bits of StreamFeature.
   bool valkey_format = false;
+  int socket = -1;              // See ReplicaOutput, which takes it over.
   std::string resumed_id = {};  // If it is set, the feed has a reader for the replica already.
 };
 
@@ -53,6 +57,8 @@ class ReplicaSender {
   ReplicaSender& operator=(const ReplicaSender&) = delete;
 
   Status Start();
+  // Sends new changes without waiting. Returns false if the sender's thread has to be woken.
+  bool TrySend() HF_EXCLUDES(mutex_);
   void Acknowledge(uint64_t offset, uint64_t synced_offset);
   bool finished() const { return state_ == State::kFinished; }
   // Whether it has its data, and gets the stream.
@@ -63,18 +69,19 @@ class ReplicaSender {
 
  private:
   enum class State : uint8_t { kPreparing, kSendingRdb, kOnline, kFinished };
+  enum class Obstacle : uint8_t { kNone, kMoreToRead, kLog, kNoRoom };
 
   void Run();
   Status Serve();
   Status SendSnapshot();
   Status SendFile(const RdbImage& image);
-  Status SendStream();
+  Status SendStream() HF_EXCLUDES(mutex_);
+  Result<Obstacle> SendPiece() HF_REQUIRES(mutex_);
   Status Check();
   Status CheckSoftLimit(uint64_t unread_bytes);
-  uint64_t CopiedBytes() const;
-  Status AwaitWindow();
-  Status Send(std::string_view text) { return Send(BlockRef::CopyOf(text), 0); }
-  Status Send(BlockRef bytes, uint64_t log_position);
+  Status Send(std::string_view text) { return Send(BlockRef::CopyOf(text)); }
+  Status Send(const BlockRef& block);
+  Result<size_t> Write(const BlockRef& block, size_t start);
 
   Core& core_;
   StorePersistence& persistence_;
@@ -85,10 +92,15 @@ class ReplicaSender {
   std::atomic<uint64_t> offset_{0};
   std::atomic<int64_t> synced_offset_{-1};
   std::atomic<int64_t> acknowledged_ms_{0};
-  // Only the thread uses the next four members.
+  // Other threads use the output only under the mutex, and while the thread is idle.
+  ReplicaOutput output_;
+  Mutex mutex_;
+  bool idle_ HF_GUARDED_BY(mutex_) = false;  // The thread waits for the next changes.
+  BlockRef piece_ HF_GUARDED_BY(mutex_);     // It has been read from the feed, but not wholly sent.
+  size_t piece_sent_bytes_ HF_GUARDED_BY(mutex_) = 0;
+  uint64_t piece_log_position_ HF_GUARDED_BY(mutex_) = 0;
+  // Only the thread uses the next two members.
   bool attached_;
-  std::deque<BlockRef> unsent_;
-  uint64_t unsent_bytes_ = 0;
   int64_t over_soft_limit_since_ms_ = -1;
   std::thread thread_;
 };

@@ -1,7 +1,11 @@
 #include "engine/replication/replica_set.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
+#include <chrono>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "engine/core/change_feed.h"
@@ -21,6 +25,10 @@ bool HasPassed(int64_t since_ms, int64_t now_ms, int64_t seconds) {
   return (now_ms - since_ms) / 1000 >= seconds;
 }
 
+bool IsFollowing(const ReplicaSender& sender) {
+  return !sender.finished() && sender.plan().acknowledges && !sender.plan().offer.only_rdb;
+}
+
 }  // namespace
 
 // Who sends SYNC or wants only the file is a tool rather than a replica, and gets everything.
@@ -37,14 +45,15 @@ SenderPlan ReplicaSet::PlanFor(const commands::Session& session, bool sent_psync
   const auto format = core_.config().Enum<FieldExpiryFormat>("repl-field-expiry");
   const bool known = offer.product != Product::kUnknown;
   if (offer.only_rdb || !sent_psync) {
-    plan.features = kAllStreamFeatures;
+    plan.features = kAllFieldFeatures;
   } else if (known || format != FieldExpiryFormat::kAuto) {
     plan.features = kFieldExpiry;
   }
   // Holdfast reads both formats, and only Valkey's keeps every time as it is.
   plan.valkey_format =
       known ? offer.product != Product::kRedis8 : format == FieldExpiryFormat::kValkey;
-  if (plan.valkey_format) plan.features = kAllStreamFeatures;
+  if (plan.valkey_format) plan.features = kAllFieldFeatures;
+  if (offer.product == Product::kHoldfast) plan.features |= kOriginalNames;
   return plan;
 }
 
@@ -63,15 +72,16 @@ Status ReplicaSet::Serve(commands::Session& session,
   const MutexLock lock(mutex_);
   if (totals_.closing) return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
   HF_CHECK(!senders_.contains(session.id));
-  if (resume && !plan.offer.only_rdb && core_.feed().Resume(session.id, plan.features, *resume))
-    plan.resumed_id = resume->id;
+  if (resume && !plan.offer.only_rdb)
+    plan.resumed_id = core_.feed().Resume(session.id, plan.features, *resume);
   const bool resumed = !plan.resumed_id.empty();
   const int64_t refused_ms = totals_.refused_at_ms;
   if (!resumed && (plan.features & kFieldExpiry) == 0 && refused_ms >= 0 &&
       !HasPassed(refused_ms, now_ms, kRefusalSeconds))
     return MakeError(ErrorCode::kDenied, std::string(ReplicaSender::kFieldExpiryRefusal));
+  plan.socket = session.connection->DuplicateIdleSocket();
   auto sender = std::make_unique<ReplicaSender>(core_, persistence_, totals_, std::move(plan));
-  // The I/O thread that runs this command reads the sender's first bytes only afterwards.
+  // If the sender's bytes go through this I/O thread, it reads them only after this command.
   if (const Status started = sender->Start(); !started) {
     core_.feed().Detach(session.id);
     return MakeError(started.error().code, "ERR " + started.error().message);
@@ -82,7 +92,7 @@ Status ReplicaSet::Serve(commands::Session& session,
   ++(resumed ? partial_syncs_ : full_syncs_);
   if (!resumed && resume && resume->id != "?") ++refused_partial_syncs_;
   if (senders_.empty()) last_ping_ms_ = now_ms;
-  last_replica_ms_ = now_ms;
+  unused_since_ms_.reset();
   senders_.emplace(session.id, std::move(sender));
   return {};
 }
@@ -99,6 +109,67 @@ int64_t ReplicaSet::Count(uint64_t offset, bool synced) const {
                                [=](const auto& each) { return each.second->Has(offset, synced); });
 }
 
+bool ReplicaSet::HasReplicas() const {
+  const MutexLock lock(mutex_);
+  return std::ranges::any_of(senders_, [](const auto& each) { return IsFollowing(*each.second); });
+}
+
+std::vector<commands::ReplicaFigures> ReplicaSet::ListLagging() const {
+  const uint64_t end = core_.feed().Figures().offset;
+  std::vector<commands::ReplicaFigures> lagging;
+  const MutexLock lock(mutex_);
+  for (const auto& [id, sender] : senders_) {
+    if (IsFollowing(*sender) && !sender->Has(end, /*synced=*/false))
+      lagging.push_back(sender->Figures());
+  }
+  return lagging;
+}
+
+// Writes that were admitted before the hold get a second to finish, because one of them may be an
+// endless script.
+void ReplicaSet::AwaitReplicas(const commands::Patience& patience) {
+  using Steady = std::chrono::steady_clock;
+  const Steady::time_point start = Steady::now();
+  bool announced = false;
+  while (patience.keep_going()) {
+    const Steady::duration waited = Steady::now() - start;
+    const bool quiet = core_.log().running_writers() == 0 || waited > std::chrono::seconds(1);
+    const std::vector<commands::ReplicaFigures> lagging = ListLagging();
+    if (quiet && lagging.empty()) return;
+    if (waited >= patience.timeout) {
+      for (const commands::ReplicaFigures& replica : lagging) {
+        core_.Report(LogLevel::kWarning,
+                     fmt::format("Lagging replica {}:{} has confirmed offset {} of {}, so it may "
+                                 "lack acknowledged writes",
+                                 replica.address, replica.port, replica.offset,
+                                 core_.feed().Figures().offset));
+      }
+      return;
+    }
+    if (!lagging.empty() && !std::exchange(announced, true))
+      core_.Report(LogLevel::kNotice, "Waiting for replicas before shutting down.");
+    if (quiet) core_.feed().AppendAckRequest(/*wants_sync=*/false);
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  }
+}
+
+void ReplicaSet::Deliver() {
+  if (!mutex_.TryLock()) return core_.feed().WakeReaders();
+  bool done = true;
+  for (const auto& [id, sender] : senders_) done &= sender->TrySend();
+  mutex_.Unlock();
+  if (!done) core_.feed().WakeReaders();
+}
+
+std::vector<commands::ReplicaFigures> ReplicaSet::List() const {
+  std::vector<commands::ReplicaFigures> replicas;
+  const MutexLock lock(mutex_);
+  for (const auto& [id, sender] : senders_) {
+    if (!sender->finished()) replicas.push_back(sender->Figures());
+  }
+  return replicas;
+}
+
 int64_t ReplicaSet::CountGood() const {
   const int64_t most_seconds = core_.config().Integer("min-replicas-max-lag");
   const MutexLock lock(mutex_);
@@ -110,10 +181,8 @@ int64_t ReplicaSet::CountGood() const {
 void ReplicaSet::AddFigures(commands::ReplicationFigures& figures) const {
   figures.good_replicas = CountGood();
   figures.output_bytes = totals_.output_bytes.load(std::memory_order_relaxed);
+  figures.replicas = List();
   const MutexLock lock(mutex_);
-  for (const auto& [id, sender] : senders_) {
-    if (!sender->finished()) figures.replicas.push_back(sender->Figures());
-  }
   figures.full_syncs = full_syncs_;
   figures.partial_syncs = partial_syncs_;
   figures.refused_partial_syncs = refused_partial_syncs_;
@@ -132,14 +201,15 @@ void ReplicaSet::Tick() {
   const bool paused = core_.clients().PausedAt(now_ms) != commands::PauseMode::kNone;
   const MutexLock lock(mutex_);
   std::erase_if(senders_, [](const auto& each) { return each.second->finished(); });
-  if (senders_.empty()) {
+  if (!senders_.empty() || !core_.log().feeds_replicas()) {
+    unused_since_ms_.reset();
+  } else {
+    const int64_t since_ms = unused_since_ms_.value_or(now_ms);
     const int64_t ttl_seconds = config.Integer("repl-backlog-ttl");
-    if (ttl_seconds > 0 && core_.log().feeds_replicas() &&
-        HasPassed(last_replica_ms_, now_ms, ttl_seconds))
+    unused_since_ms_ = since_ms;
+    if (ttl_seconds > 0 && HasPassed(since_ms, now_ms, ttl_seconds))
       core_.feed().Reset("the backlog has expired");
-    return;
   }
-  last_replica_ms_ = now_ms;
   if (paused || !HasPassed(last_ping_ms_, now_ms, config.Integer("repl-ping-replica-period")))
     return;
   last_ping_ms_ = now_ms;

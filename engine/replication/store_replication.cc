@@ -8,6 +8,7 @@
 #include "engine/core/change_feed.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
+#include "engine/persistence/store_persistence.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -16,11 +17,15 @@ namespace holdfast {
 StoreReplication::StoreReplication(Execution& execution, StorePersistence& persistence,
                                    Callbacks callbacks)
     : core_(execution.core()),
+      persistence_(persistence),
       callbacks_(std::move(callbacks)),
+      history_(core_),
+      replicas_(core_, persistence, history_),
+      failover_(core_, replicas_),
       control_(core_.position(), core_.role() != nullptr),
-      link_(execution, control_,
-            {.changed = [this] { OnRoleChange(); }, .make_screen = callbacks_.make_screen}),
-      replicas_(core_, persistence) {
+      link_(execution, control_, failover_,
+            {.changed = [this] { OnRoleChange(); }, .make_screen = callbacks_.make_screen}) {
+  core_.feed().set_deliver([this] { replicas_.Deliver(); });
   if (core_.role() == nullptr) control_.Request(ConfiguredPrimary());
 }
 
@@ -42,11 +47,8 @@ void StoreReplication::Prepare() {
                  "The store stopped during a full synchronization with a primary, so its data is "
                  "incomplete and commands get LOADING. Use REPLICAOF HOST PORT to synchronize it "
                  "again, or REPLICAOF NO ONE to start empty");
-  } else if (!primary && !position.id.empty() && core_.role() == nullptr) {
-    core_.Report(LogLevel::kNotice,
-                 "The data came from a primary, but 'replicaof' is not set, so this store starts "
-                 "as a primary");
   }
+  if (core_.role() == nullptr) PrepareStream(primary.has_value());
   if (!primary) core_.position().ForgetOffset();
   core_.position().set_listener([this] { OnRoleChange(); });
   config::Config& config = core_.config();
@@ -59,6 +61,17 @@ void StoreReplication::Prepare() {
   OnRoleChange();
 }
 
+void StoreReplication::PrepareStream(bool has_primary) {
+  for (const commands::CommandEntry* entry : core_.table().commands()) {
+    // The stream has these under their original names in Redis too.
+    const bool is_control = entry->spec->group == commands::Group::kConnection ||
+                            entry->spec->group == commands::Group::kTransactions ||
+                            entry->spec->name == "replconf";
+    if (entry->renamed() && !is_control) core_.feed().AddName(entry->spec->name, entry->name);
+  }
+  history_.Open(has_primary, /*has_files=*/persistence_.directory().catalog() != nullptr);
+}
+
 void StoreReplication::Start() {
   started_ = true;
   OnRoleChange();
@@ -67,6 +80,8 @@ void StoreReplication::Start() {
 void StoreReplication::Tick() {
   if (!started_) return;
   replicas_.Tick();
+  failover_.Tick();
+  history_.ProtectOffset();
   migrations_.CloseIdle(core_.clock().MonotonicMs());
   if (core_.config().Integer("min-replicas-to-write") > 0) UpdateVerdict();
 }
@@ -98,8 +113,10 @@ void StoreReplication::UpdateVerdict() {
     WriteVerdict& verdict = core_.write_verdict();
     verdict.Set(WriteVerdict::kLacksReplicas,
                 standalone && !is_replica && wanted > 0 && replicas_.CountGood() < wanted);
-    verdict.Set(WriteVerdict::kHasPrimary, is_replica);
+    // The stream must have the first write of a new primary, and the last one of a demoted primary.
+    if (standalone && !is_replica && !link.incomplete) core_.feed().Promote();
     verdict.Set(WriteVerdict::kReadOnlyReplica, is_replica && config.Bool("replica-read-only"));
+    verdict.Set(WriteVerdict::kHasPrimary, is_replica);
     verdict.Set(WriteVerdict::kLacksPrimary, standalone && is_replica &&
                                                  link.state != commands::LinkState::kStreaming &&
                                                  !config.Bool("replica-serve-stale-data"));
@@ -127,6 +144,7 @@ std::optional<uint64_t> StoreReplication::Settled() const {
 
 commands::ReplicationFigures StoreReplication::Figures() const {
   commands::ReplicationFigures figures;
+  figures.failover = failover_.state();
   figures.link = control_.Figures();
   figures.backlog = core_.feed().Figures();
   figures.cached_links = migrations_.size();
@@ -141,6 +159,8 @@ void StoreReplication::ResetCounters() {
 
 Status StoreReplication::Serve(commands::Session& session,
                                const std::optional<commands::ResumeRequest>& resume) {
+  if (failover_.state() != commands::FailoverState::kNone)
+    return MakeError(ErrorCode::kUnavailable, "NOMASTERLINK Can't SYNC while failing over");
   const commands::LinkFigures link = control_.Figures();
   if (core_.role() == nullptr && link.primary && link.state != commands::LinkState::kStreaming) {
     return MakeError(ErrorCode::kUnavailable,
@@ -158,7 +178,9 @@ void StoreReplication::Acknowledge(uint64_t session_id, uint64_t offset, uint64_
 
 std::optional<uint64_t> StoreReplication::ChangesEnd() const { return core_.feed().ChangesEnd(); }
 
-void StoreReplication::RequestAcknowledgements() { core_.feed().AppendAckRequest(); }
+void StoreReplication::RequestAcknowledgements(bool synced) {
+  core_.feed().AppendAckRequest(synced);
+}
 
 Result<std::unique_ptr<commands::Link>> StoreReplication::Connect(
     const commands::Endpoint& endpoint, const commands::Patience& patience) {

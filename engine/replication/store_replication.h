@@ -3,6 +3,8 @@
 //
 //   LinkControl, PrimaryLink   the link to a primary
 //   ReplicaSet                 the replicas that follow this store
+//   StreamHistory              the stream's ID and offset across restarts
+//   Failover                   the FAILOVER command
 //   LinkCache                  the connections of MIGRATE
 //
 // The Store owns it. Any thread may call it, except where noted.
@@ -17,10 +19,12 @@
 #include "aof/read/log_reader.h"
 #include "engine/commands/replication.h"
 #include "engine/config/config.h"
+#include "engine/replication/failover.h"
 #include "engine/replication/link_cache.h"
 #include "engine/replication/link_control.h"
 #include "engine/replication/primary_link.h"
 #include "engine/replication/replica_set.h"
+#include "engine/replication/stream_history.h"
 #include "engine/support/mutex.h"
 
 namespace holdfast {
@@ -43,6 +47,8 @@ class StoreReplication final : public commands::Replication {
   void Tick();
   // Joins all threads. The caller has ended scripts and released the waiters for saves.
   void Stop();
+  // Stores the position in the stream. Nothing changes the data any more, and the log is open.
+  void Close() { history_.Close(); }
 
   commands::ReplicationFigures Figures() const override;
   void ResetCounters() override;
@@ -55,21 +61,33 @@ class StoreReplication final : public commands::Replication {
   int64_t CountReplicas(uint64_t offset, bool synced) const override {
     return replicas_.Count(offset, synced);
   }
-  void RequestAcknowledgements() override;
+  void RequestAcknowledgements(bool synced) override;
+  bool HasReplicas() const override { return replicas_.HasReplicas(); }
+  void AwaitReplicas(const commands::Patience& patience) override {
+    replicas_.AwaitReplicas(patience);
+  }
+  Status BeginFailover(const commands::FailoverRequest& request) override {
+    return failover_.Begin(request);
+  }
+  bool AbortFailover() override { return failover_.Abort("Failover manually aborted"); }
   Result<std::unique_ptr<commands::Link>> Connect(const commands::Endpoint& endpoint,
                                                   const commands::Patience& patience) override;
   void KeepLink(const commands::Endpoint& endpoint, std::unique_ptr<commands::Link> link) override;
 
  private:
   std::optional<commands::Endpoint> ConfiguredPrimary() const;
+  void PrepareStream(bool has_primary);
   void OnRoleChange();
   void UpdateVerdict() HF_EXCLUDES(mutex_);
 
   Core& core_;
+  StorePersistence& persistence_;
   const Callbacks callbacks_;
+  StreamHistory history_;
+  ReplicaSet replicas_;
+  Failover failover_;
   LinkControl control_;
   PrimaryLink link_;
-  ReplicaSet replicas_;
   LinkCache migrations_;
   std::vector<config::Subscription> subscriptions_;
   std::atomic<bool> started_{false};

@@ -4,21 +4,11 @@
 #include <chrono>
 #include <string>
 
+#include "engine/core/change_feed.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
 namespace holdfast {
-namespace {
-
-bool RequestsAcknowledgement(const aof::LogBatch& batch) {
-  return std::ranges::any_of(batch.commands, [&batch](const aof::LogCommand& command) {
-    const auto args = batch.Args(command);
-    return args.size() == 3 && EqualIgnoringCase(args[0], "replconf") &&
-           EqualIgnoringCase(args[1], "getack");
-  });
-}
-
-}  // namespace
 
 StreamFollower::StreamFollower(const LinkParts& parts, const commands::Persistence& persistence)
     : parts_(parts),
@@ -43,7 +33,10 @@ Status StreamFollower::Step() {
   Acknowledge();
   const bool behind = has_unparsed_input_ || parts_.connection.spooled_bytes() > 0;
   if (!behind) parts_.control.EndChanges();
-  milliseconds wait = requested_offset_ != 0 ? milliseconds(1) : commands::Patience::kCheckInterval;
+  const bool awaits_sync =
+      synced_offset_ < sync_offset_ && parts_.core.clock().MonotonicMs() < awaits_sync_until_ms_;
+  milliseconds wait =
+      requested_offset_ != 0 || awaits_sync ? milliseconds(1) : commands::Patience::kCheckInterval;
   if (behind) wait = {};
   const Result<size_t> read = parts_.connection.Read(stream_.Room(), wait);
   const size_t added = read.value_or(0);
@@ -78,13 +71,16 @@ Status StreamFollower::Apply(const aof::LogBatch& batch) {
     return position;
   };
   bool was_refused = false;
-  HF_TRY_STATUS(writer.Apply(batch, after, [&](std::string_view reason) {
+  const uint64_t start = writer.position().offset;
+  const Status applied = writer.Apply(batch, after, [&](std::string_view reason) {
     was_refused |= !reason.empty();
     parts_.connection.Drain();
     ShowReceived();
     Acknowledge();
     return KeepWaiting(parts_, reason);
-  }));
+  });
+  Relay(batch, start);
+  HF_TRY_STATUS(applied);
   HF_DCHECK(writer.position().offset == stream_.offset());
   if (was_refused) parts_.control.UpdateFigures([](auto& figures) { figures.error.clear(); });
   // With `appendfsync no` the list could grow for long. A coarser one only delays an
@@ -92,8 +88,35 @@ Status StreamFollower::Apply(const aof::LogBatch& batch) {
   constexpr size_t kMostEntries = 4096;
   if (unsynced_.size() == kMostEntries) unsynced_.pop_back();
   unsynced_.push_back({writer.log_position(), stream_.offset()});
-  if (RequestsAcknowledgement(batch)) requested_offset_ = stream_.offset();
+  NoteRequests(batch);
   return {};
+}
+
+// The backlog ends where the data does, even if only a part of the batch has been applied.
+void StreamFollower::Relay(const aof::LogBatch& batch, uint64_t start) {
+  if (parts_.core.role() != nullptr) return;
+  ChangeFeed& feed = parts_.core.feed();
+  const PrimaryPosition& position = parts_.writer.position();
+  if (position.id.empty()) return feed.Reset("this store has applied only a part of a transaction");
+  HF_CHECK(start <= position.offset && position.offset <= stream_.offset());
+  feed.Relay(stream_.BytesAfter(start).substr(0, position.offset - start), batch,
+             parts_.writer.log_position());
+  feed.Deliver();
+}
+
+void StreamFollower::NoteRequests(const aof::LogBatch& batch) {
+  constexpr int64_t kLongestSyncMs = 1000;
+  for (const aof::LogCommand& command : batch.commands) {
+    const auto args = batch.Args(command);
+    if (args.size() != 3 || !EqualIgnoringCase(args[0], "replconf") ||
+        !EqualIgnoringCase(args[1], "getack"))
+      continue;
+    requested_offset_ = stream_.offset();
+    if (args[2] != "fsync") continue;
+    parts_.core.log().RequestSync();
+    sync_offset_ = stream_.offset();
+    awaits_sync_until_ms_ = parts_.core.clock().MonotonicMs() + kLongestSyncMs;
+  }
 }
 
 void StreamFollower::ShowReceived() {

@@ -1,4 +1,5 @@
-// Applies a primary's replication stream until the connection ends, and acknowledges it.
+// Applies a primary's replication stream until the connection ends, and acknowledges it. The
+// applied bytes also become the store's backlog, from which its own replicas get them.
 //
 // An offset is acknowledged only when the store's log covers it, as a client's write would be. The
 // link's thread owns this class.
@@ -33,6 +34,8 @@ class StreamFollower {
   Status Step();
   Status ApplyParsed();
   Status Apply(const aof::LogBatch& batch);
+  void Relay(const aof::LogBatch& batch, uint64_t start);
+  void NoteRequests(const aof::LogBatch& batch);
   void Acknowledge();
   void ShowReceived();
 
@@ -46,6 +49,8 @@ class StreamFollower {
   uint64_t synced_offset_ = 0;
   uint64_t requested_offset_ =
       0;  // The primary waits for an acknowledgement of this, unless it is 0.
+  int64_t awaits_sync_until_ms_ = 0;  // The primary waits for a sync up to `sync_offset_`.
+  uint64_t sync_offset_ = 0;
   int64_t next_ack_ms_ = 0;
 };
 

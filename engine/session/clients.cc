@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/pubsub/subscriber.h"
+#include "holdfast/check.h"
 
 namespace holdfast::commands {
 
@@ -115,14 +116,15 @@ void Clients::Unpause() {
 
 void Clients::HoldWrites(bool hold) {
   const std::lock_guard lock(mutex_);
-  holds_writes_ = hold;
+  write_holds_ += hold ? 1 : -1;
+  HF_CHECK(write_holds_ >= 0);
   SettlePause();
   pause_changed_.Notify();
 }
 
 bool Clients::HoldsWrites() {
   const std::lock_guard lock(mutex_);
-  return holds_writes_;
+  return write_holds_ > 0;
 }
 
 std::optional<int64_t> Clients::PauseEndMs() {
@@ -133,8 +135,8 @@ std::optional<int64_t> Clients::PauseEndMs() {
 
 // Under the mutex.
 void Clients::SettlePause() {
-  const PauseMode held = holds_writes_ ? PauseMode::kWrites : PauseMode::kNone;
-  pause_mode_.store(std::max(client_pause_, held), std::memory_order_relaxed);
+  const PauseMode held = write_holds_ > 0 ? PauseMode::kWrites : PauseMode::kNone;
+  pause_mode_.store(std::max(client_pause_, held));
 }
 
 PauseMode Clients::PausedSlow(int64_t now_ms) {

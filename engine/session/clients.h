@@ -48,8 +48,8 @@ class Clients {
   // CLIENT PAUSE: the later end and the stronger mode win, as in Redis.
   void Pause(PauseMode mode, int64_t until_ms);
   void Unpause();
-  // The store saves for the last time: who writes waits until that has failed, or for ever. CLIENT
-  // UNPAUSE does not end it.
+  // A shutdown or a failover makes writers wait until each call with true has been followed by one
+  // with false. CLIENT UNPAUSE does not end that.
   void HoldWrites(bool hold);
   bool HoldsWrites();
   // What is paused at `now`; ends an elapsed pause. One relaxed load when nothing is.
@@ -91,7 +91,7 @@ class Clients {
   std::atomic<PauseMode> pause_mode_{PauseMode::kNone};  // the stronger of the two below
   PauseMode client_pause_ = PauseMode::kNone;            // under mutex_, as are the next
   int64_t pause_until_ms_ = 0;
-  bool holds_writes_ = false;
+  int write_holds_ = 0;
   mail::WakeSignal pause_changed_;
   std::atomic<uint32_t> monitors_{0};
   std::mutex tracking_mutex_;

@@ -63,6 +63,9 @@ class ClientConnection {
   // Sends bytes that are no reply to a command (MONITOR's, or a replica's stream): they wait for
   // the log like replies do.
   virtual void Push(BlockRef bytes, uint64_t log_position) = 0;
+  // Returns a new descriptor of the socket, through which the caller may send. It returns -1 if the
+  // connection is encrypted or has output of its own. Only the connection's thread may call this.
+  virtual int DuplicateIdleSocket() { return -1; }
 };
 
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkipThis };

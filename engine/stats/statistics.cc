@@ -83,6 +83,7 @@ void Statistics::RetireThread(ThreadStatistics& thread) {
 
 Statistics::Totals Statistics::RawSum() const {
   Totals sum = retired_.totals;
+  sum.output_bytes += direct_output_bytes.load(std::memory_order_relaxed);
   for (const auto& thread : threads_) Add(sum, *thread);
   return sum;
 }

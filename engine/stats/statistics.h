@@ -173,6 +173,7 @@ class Statistics {
   // Plain figures that few threads count, rarely.
   std::atomic<uint64_t> cross_slot_commands{0};  // It is counted only in a cluster.
   std::atomic<uint64_t> forwarded_commands{0};   // A follower has sent them to the leader.
+  std::atomic<uint64_t> direct_output_bytes{0};  // They bypass a replica's connection.
   std::atomic<uint64_t> rejected_connections{0};
   std::atomic<uint64_t> evicted_clients{0};
   std::atomic<uint64_t> expire_cycle_us{0};

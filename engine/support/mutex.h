@@ -22,6 +22,7 @@
 #define HF_REQUIRES(...) HF_THREAD_ANNOTATION(requires_capability(__VA_ARGS__))
 #define HF_EXCLUDES(...) HF_THREAD_ANNOTATION(locks_excluded(__VA_ARGS__))
 #define HF_ACQUIRE(...) HF_THREAD_ANNOTATION(acquire_capability(__VA_ARGS__))
+#define HF_TRY_ACQUIRE(...) HF_THREAD_ANNOTATION(try_acquire_capability(__VA_ARGS__))
 #define HF_RELEASE(...) HF_THREAD_ANNOTATION(release_capability(__VA_ARGS__))
 
 namespace holdfast {
@@ -29,6 +30,7 @@ namespace holdfast {
 class HF_THREAD_ANNOTATION(capability("mutex")) Mutex {
  public:
   void Lock() HF_ACQUIRE() { mutex_.lock(); }
+  bool TryLock() HF_TRY_ACQUIRE(true) { return mutex_.try_lock(); }
   void Unlock() HF_RELEASE() { mutex_.unlock(); }
 
  private:

@@ -7,6 +7,7 @@
 #include <asio/error.hpp>
 #include <exception>
 
+#include "engine/commands/replication.h"
 #include "engine/config/config.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
@@ -138,6 +139,19 @@ void EmbeddedServer::ReportFileLimit() {
                     clients, limit));
 }
 
+// Replicas first get the writes that have been acknowledged. Both steps share the timeout.
+void EmbeddedServer::Drain(Server& server) {
+  using std::chrono::milliseconds;
+  commands::Replication& replication = *store_.services().replication;
+  const milliseconds longest_wait = std::min<milliseconds>(
+      stop_timeout_ / 2, std::chrono::seconds(store_.config().Integer("shutdown-timeout")));
+  if (longest_wait.count() <= 0 || !replication.HasReplicas()) return server.Drain(stop_timeout_);
+  store_.core().clients().HoldWrites(true);
+  replication.AwaitReplicas({.timeout = longest_wait, .keep_going = [] { return true; }});
+  server.Drain(stop_timeout_ - longest_wait);
+  store_.core().clients().HoldWrites(false);
+}
+
 void EmbeddedServer::Stop() {
   const MutexLock lifecycle(lifecycle_mutex_);
   if (std::exchange(stopped_, true)) return;
@@ -146,7 +160,7 @@ void EmbeddedServer::Stop() {
     const MutexLock lock(mutex_);
     server = std::move(server_);
   }
-  if (server != nullptr) server->Drain(stop_timeout_);
+  if (server != nullptr) Drain(*server);
   server.reset();
   for (const auto& [name, words] : overridden_) HF_CHECK(store_.config().SetAtStart(name, words));
   registry_->Remove(*this);

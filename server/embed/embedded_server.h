@@ -46,6 +46,7 @@ class EmbeddedServer final : public ListenerRegistry::Member, private Logger {
                HostProgram& host) HF_EXCLUDES(lifecycle_mutex_, mutex_);
   Status OverrideSettings(const ListenOptions& options) HF_REQUIRES(lifecycle_mutex_);
   void ReportFileLimit();
+  void Drain(Server& server);
 
   Store& store_;  // It may be destroyed once the server has stopped.
   const std::shared_ptr<ListenerRegistry> registry_;

@@ -109,6 +109,9 @@ class Connection final : public commands::ClientConnection,
   uint64_t SharedOutputBytes() const override { return output_.published_shared_bytes(); }
   uint64_t QueryBufferBytes() const override { return input_.published_bytes(); }
   uint64_t QueryBufferFreeBytes() const override { return input_.published_free_bytes(); }
+  int DuplicateIdleSocket() override {
+    return channel_ == nullptr && OutputEmpty() ? KeepSocket() : -1;
+  }
   void Close(bool after_reply) override;
   void Push(BlockRef bytes, uint64_t log_position) override;
   // ShutdownReceiver

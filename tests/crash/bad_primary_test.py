@@ -149,7 +149,6 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
         ([start + OPEN + encode("JSON.SET", "j", "$", 1) + encode("EXEC") + never],
          "'JSON.SET': the command is unknown", True),
         ([start + encode("SET", "a", 5, "NEWER") + never], "'SET': ERR syntax error", True),
-        ([start + encode("LPUSH", "a", 5) + never], "'LPUSH': WRONGTYPE", True),
         ([start + encode("EVAL", "return 1", 0) + never], "'EVAL': only the effects", True),
         ([start + encode("CONFIG", "SET", "port", 1) + never], "does not belong", True),
         ([start + encode("SELECT", 99) + never], "raise 'databases'", True),

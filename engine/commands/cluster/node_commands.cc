@@ -92,25 +92,18 @@ std::string MemberStatusLine(const Topology& topology, const MemberView& member)
   return line + '\n';
 }
 
-struct FailoverOptions {
-  std::optional<std::string_view> host;
-  int64_t port = 0;
-  bool has_timeout = false;
-  bool force = false;
-};
-
-std::optional<FailoverOptions> ParseFailoverOptions(CommandContext& ctx) {
-  FailoverOptions options;
+std::optional<FailoverRequest> ParseFailoverOptions(CommandContext& ctx) {
+  FailoverRequest options;
   for (size_t i = 1; i < ctx.args.size(); ++i) {
     const size_t following = ctx.args.size() - i - 1;
-    if (IsToken(ctx.args[i], "timeout") && following >= 1 && !options.has_timeout) {
+    if (IsToken(ctx.args[i], "timeout") && following >= 1 && options.timeout_ms == 0) {
       const auto timeout_ms = IntegerArgument(ctx, ++i);
       if (!timeout_ms) return std::nullopt;
       if (*timeout_ms <= 0) {
         ctx.reply.Error("ERR FAILOVER timeout must be greater than 0");
         return std::nullopt;
       }
-      options.has_timeout = true;
+      options.timeout_ms = *timeout_ms;
     } else if (IsToken(ctx.args[i], "to") && following >= 2 && !options.host) {
       options.host = ctx.args[++i];
       const auto port = IntegerArgument(ctx, ++i);
@@ -130,13 +123,13 @@ constexpr std::string_view kFailoverOnReplica =
     "ERR FAILOVER is not valid when server is a replica.";
 constexpr std::string_view kFailoverWithoutReplicas = "ERR FAILOVER requires connected replicas.";
 
-void FailOverNode(CommandContext& ctx, const FailoverOptions& options) {
+void FailOverNode(CommandContext& ctx, const FailoverRequest& options) {
   ClusterNode& node = *ctx.services.cluster;
   const Topology topology(node);
   if (!topology.leads()) return ctx.reply.Error(kFailoverOnReplica);
   const std::vector<const MemberView*> replicas = topology.ConnectedReplicas();
   if (replicas.empty()) return ctx.reply.Error(kFailoverWithoutReplicas);
-  if (options.force && (!options.has_timeout || !options.host)) {
+  if (options.force && (options.timeout_ms == 0 || !options.host)) {
     return ctx.reply.Error(
         "ERR FAILOVER with force option requires both a timeout and target HOST and IP.");
   }
@@ -237,19 +230,17 @@ void ClusterForget(CommandContext& ctx) {
 void Failover(CommandContext& ctx) {
   const bool is_node = ctx.services.cluster != nullptr;
   if (ctx.args.size() == 2 && IsToken(ctx.args[1], "abort")) {
-    return ctx.reply.Error(is_node ? "ERR A transfer of the leadership cannot be aborted."
-                                   : "ERR No failover in progress.");
+    if (is_node) return ctx.reply.Error("ERR A transfer of the leadership cannot be aborted.");
+    if (!ctx.services.replication->AbortFailover())
+      return ctx.reply.Error("ERR No failover in progress.");
+    return ctx.reply.Ok();
   }
-  const std::optional<FailoverOptions> options = ParseFailoverOptions(ctx);
+  const std::optional<FailoverRequest> options = ParseFailoverOptions(ctx);
   if (!options) return;
   if (is_node) return FailOverNode(ctx, *options);
-  const bool is_replica = !ctx.services.config->Text("replicaof").empty();
-  if (is_replica) return ctx.reply.Error(kFailoverOnReplica);
-  if (ctx.services.replication->Figures().replicas.empty())
-    return ctx.reply.Error(kFailoverWithoutReplicas);
-  ctx.reply.Error(
-      "ERR FAILOVER is not supported outside a cluster: use CLIENT PAUSE WRITE and WAIT here, and "
-      "then REPLICAOF NO ONE on the replica");
+  const Status begun = ctx.services.replication->BeginFailover(*options);
+  if (!begun) return ctx.reply.Error(begun.error().message);
+  ctx.reply.Ok();
 }
 
 void ClusterConsistency(CommandContext& ctx) {

@@ -260,7 +260,8 @@ constexpr CommandSpec kClusterCommands[] = {
      .flags = kAdmin | kNoScript | kStale,
      .group = Group::kServer,
      .handler = Failover,
-     .summary = "Makes the leader of a cluster hand the leadership to a follower.",
+     .summary =
+         "Makes a primary or a cluster's leader hand over to a replica, without losing writes.",
      .since = "6.2.0",
      .complexity = "O(1)",
      .arguments = kFailoverArguments},

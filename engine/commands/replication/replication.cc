@@ -80,6 +80,8 @@ void Role(CommandContext& ctx) {
 void ReplicaOf(CommandContext& ctx) {
   WaitAttempt attempt(ctx);
   if (attempt.EndedWithError()) return ctx.reply.Error(errors::kUnblocked);
+  if (attempt.is_first() && ctx.services.replication->Figures().failover != FailoverState::kNone)
+    return ctx.reply.Error("ERR REPLICAOF not allowed while failing over.");
   std::optional<Endpoint> primary;
   if (!IsToken(ctx.args[1], "no") || !IsToken(ctx.args[2], "one")) {
     const auto port = RangedIntegerArgument(ctx, 2, 0, UINT16_MAX, "ERR Invalid master port");

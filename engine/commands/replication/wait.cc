@@ -31,13 +31,6 @@ int64_t CountReplicasWithWrites(const CommandContext& ctx, const WaitAttempt& at
   return wait.hopeless ? 0 : replication.CountReplicas(wait.offset, synced);
 }
 
-bool KeepsWaiting(const CommandContext& ctx, WaitAttempt& attempt, const WaitAttempt::Wait& wait,
-                  bool lacks_replicas) {
-  if (!attempt.Continue(wait)) return false;
-  if (lacks_replicas && attempt.offset() == 0) ctx.services.replication->RequestAcknowledgements();
-  return true;
-}
-
 }  // namespace
 
 void Wait(CommandContext& ctx) {
@@ -56,8 +49,8 @@ void Wait(CommandContext& ctx) {
   if (!timeout_ms) return;
   WaitAttempt::Wait wait{.timeout_ms = *timeout_ms};
   const int64_t reached = CountReplicasWithWrites(ctx, attempt, /*synced=*/false, wait);
-  if (reached < *replicas && KeepsWaiting(ctx, attempt, wait, /*lacks_replicas=*/true)) return;
-  ctx.reply.Integer(reached);
+  if (reached >= *replicas || !attempt.Continue(wait)) return ctx.reply.Integer(reached);
+  if (attempt.offset() == 0) ctx.services.replication->RequestAcknowledgements(/*synced=*/false);
 }
 
 // Inside EXEC it tells of what the client wrote before.
@@ -86,7 +79,12 @@ void WaitAof(CommandContext& ctx) {
   WaitAttempt::Wait wait{.timeout_ms = *timeout_ms, .on_log = awaits_log};
   const int64_t reached = CountReplicasWithWrites(ctx, attempt, /*synced=*/true, wait);
   const bool lacks_replicas = reached < *replicas;
-  if ((awaits_log || lacks_replicas) && KeepsWaiting(ctx, attempt, wait, lacks_replicas)) return;
+  if ((awaits_log || lacks_replicas) && attempt.Continue(wait)) {
+    if (awaits_log) ctx.services.persistence->RequestSync();
+    if (lacks_replicas && attempt.offset() == 0)
+      ctx.services.replication->RequestAcknowledgements(/*synced=*/true);
+    return;
+  }
   ctx.reply.Array(2);
   ctx.reply.Integer(is_synced ? 1 : 0);
   ctx.reply.Integer(reached);

@@ -46,6 +46,21 @@ std::string StreamIdOf(View v) {
   return v.replication.backlog.active ? v.replication.backlog.id : v.services->run_id;
 }
 
+std::string PreviousIdOf(View v) {
+  const std::string& id = v.replication.backlog.previous_id;
+  return id.empty() ? "0000000000000000000000000000000000000000" : id;
+}
+
+int64_t OffsetAfterPreviousId(View v) {
+  const BacklogFigures& backlog = v.replication.backlog;
+  return backlog.previous_id.empty() ? -1 : static_cast<int64_t>(backlog.previous_end) + 1;
+}
+
+std::string_view FailoverStateName(View v) {
+  constexpr std::string_view kNames[] = {"no-failover", "waiting-for-sync", "failover-in-progress"};
+  return kNames[static_cast<size_t>(v.replication.failover)];
+}
+
 uint64_t BacklogLength(View v) {
   const BacklogFigures& backlog = v.replication.backlog;
   return backlog.active ? backlog.offset + 1 - backlog.first_offset : 0;
@@ -79,7 +94,9 @@ constexpr InfoFieldSpec kSynchronization[] = {
 
 constexpr InfoFieldSpec kReplicaSettings[] = {
     {"slave_priority", kPlainNumber,
-     [](View v) { return v.services->config->Integer("replica-priority"); }},
+     [](View v) {
+       return LinkOf(v).incomplete ? 0 : v.services->config->Integer("replica-priority");
+     }},
     {"slave_read_only", kFlagGauge,
      [](View v) { return v.services->config->Bool("replica-read-only"); }},
     {"replica_announced", kFlagGauge,
@@ -87,14 +104,14 @@ constexpr InfoFieldSpec kReplicaSettings[] = {
 };
 
 constexpr InfoFieldSpec kOwnStream[] = {
-    {"master_failover_state", kPlainText, "no-failover"},
+    {"master_failover_state", kPlainText, [](View v) { return FailoverStateName(v); }},
     {"master_replid", kPlainText, [](View v) { return StreamIdOf(v); }},
-    {"master_replid2", kPlainText, "0000000000000000000000000000000000000000"},
+    {"master_replid2", kPlainText, [](View v) { return PreviousIdOf(v); }},
     {"master_repl_offset", kBytesGauge,
      [](View v) {
        return ShowsPrimaryStream(v) ? LinkOf(v).applied_offset : v.replication.backlog.offset;
      }},
-    {"second_repl_offset", kBytesGauge, -1},
+    {"second_repl_offset", kBytesGauge, [](View v) { return OffsetAfterPreviousId(v); }},
     {"repl_backlog_active", kFlagGauge, [](View v) { return v.replication.backlog.active; }},
     {"repl_backlog_size", kBytesGauge,
      [](View v) { return v.services->config->Integer("repl-backlog-size"); }},

@@ -3,9 +3,12 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/core/change_feed.h"
+
 namespace holdfast {
 
 LogAppender::~LogAppender() {
+  StopCounting();
   if (slot_ != nullptr) log_.writer()->ReturnSlot(*slot_);
 }
 
@@ -14,11 +17,16 @@ void LogAppender::BorrowSlot() {
   if (aof::LogFront* writer = log_.writer()) slot_ = &writer->BorrowSlot();
 }
 
+void LogAppender::FinishFeeding() {
+  StopCounting();
+  if (std::exchange(fed_, false)) feed_.Deliver();
+}
+
 aof::LogPosition LogAppender::AppendAndFeed(keyspace::LockedShards& locks) {
   const bool logs = !group_.Empty() && log_.active() != nullptr;
   HF_DCHECK(!logs || slot_ != nullptr);
   const aof::LogPosition position = slot_ == nullptr ? 0 : AppendToLog(locks, logs);
-  group_.AppendTo(feed_, position);
+  fed_ |= group_.AppendTo(feed_, position);
   group_.Clear();
   return position;
 }

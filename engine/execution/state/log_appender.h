@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <utility>
 
 #include "aof/write/log_front.h"
 #include "aof/write/log_ring.h"
@@ -27,9 +28,16 @@ class LogAppender {
   // Hands the records of this turn to the log's writer.
   void EndTurn() {
     group_.GiveBackLongBuffers();
-    if (!appended_) return;
-    appended_ = false;
-    log_.FlushTurn();
+    if (std::exchange(appended_, false)) log_.FlushTurn();
+    if (fed_ || counted_) [[unlikely]]
+      FinishFeeding();
+  }
+  // These two keep LogHandle::running_writers. Calling either of them again does nothing.
+  void CountAsWriter() {
+    if (!std::exchange(counted_, true)) log_.running_writers().fetch_add(1);
+  }
+  void StopCounting() {
+    if (std::exchange(counted_, false)) log_.running_writers().fetch_sub(1);
   }
 
   GroupBuffer& group() { return group_; }
@@ -59,6 +67,7 @@ class LogAppender {
   }
 
  private:
+  void FinishFeeding();
   aof::LogPosition AppendAndFeed(keyspace::LockedShards& locks);
   aof::LogPosition AppendToLog(keyspace::LockedShards& locks, bool has_changes) {
     aof::LogFront& writer = *log_.writer();
@@ -83,6 +92,8 @@ class LogAppender {
   ChangeFeed& feed_;
   aof::LogSlot* slot_ = nullptr;
   bool appended_ = false;  // Something was appended in this turn.
+  bool fed_ = false;  // The ChangeFeed has changes of this thread that have not been delivered.
+  bool counted_ = false;
   GroupBuffer group_;
 };
 

@@ -19,7 +19,10 @@ namespace holdfast {
 
 struct ThreadState {
   // The first turn begins here.
-  explicit ThreadState(Execution& shared) : execution(shared) { BeginTurn(); }
+  explicit ThreadState(Execution& shared) : execution(shared) {
+    BeginTurn();
+    log.StopCounting();
+  }
 
   void BeginTurn() {
     if (batch.loading() && !core.loading()) [[unlikely]] {
@@ -28,6 +31,11 @@ struct ThreadState {
     }
     batch.Begin();
     stats.RestartTimer();
+    if (core.log().feeds_replicas()) [[unlikely]] {
+      // The count comes first, so that whoever holds the writes sees either it or its end.
+      log.CountAsWriter();
+      if (batch.paused() || core.write_verdict().HasPrimary()) log.StopCounting();
+    }
   }
   void EndTurn() {
     script.Release();

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "aof/read/log_batch.h"
 #include "engine/execution/group_buffer.h"
 #include "engine/system_clock.h"
 
@@ -46,12 +47,12 @@ class ChangeFeedTest : public testing::Test {
   }
   // Returns all that the reader has not read, or why it was cut off.
   std::string ReadAll(uint64_t reader = kReader) {
-    const auto piece = feed_.Read(reader, SIZE_MAX, {});
+    const auto piece = feed_.Read(reader, SIZE_MAX);
     if (!piece) return piece.error().message;
     return piece->bytes ? std::string(piece->bytes->view()) : "";
   }
   bool Resume(const std::string& id, uint64_t offset, uint8_t features = 0) {
-    return feed_.Resume(kOther, features, {id, static_cast<int64_t>(offset) + 1});
+    return !feed_.Resume(kOther, features, {id, static_cast<int64_t>(offset) + 1}).empty();
   }
 
   config::Config config_;
@@ -92,16 +93,16 @@ TEST_F(ChangeFeedTest, BytesWaitForTheLogAndAcknowledgementsAreRequestedOnce) {
   Group().Record(0, CommandWords{"DEL", "k"});
   Commit(77);
   const uint64_t changes_end = feed_.Figures().offset;
-  EXPECT_EQ(feed_.Read(kReader, SIZE_MAX, {})->log_position, 77U);
-  feed_.AppendAckRequest();
-  feed_.AppendAckRequest();
+  EXPECT_EQ(feed_.Read(kReader, SIZE_MAX)->log_position, 77U);
+  feed_.AppendAckRequest(/*wants_sync=*/false);
+  feed_.AppendAckRequest(/*wants_sync=*/false);
   EXPECT_EQ(ReadAll(), Encoded({{"REPLCONF", "GETACK", "*"}}));
   EXPECT_EQ(feed_.ChangesEnd(), changes_end);
 }
 
 TEST_F(ChangeFeedTest, WhatAReplicaHasNotReadIsFreedWhenItLeaves) {
   Configure("repl-backlog-size", "100000");
-  const ChangeFeed::Start start = feed_.Attach(kReader, 0);
+  const PrimaryPosition start = feed_.Attach(kReader, 0);
   Write({"SET", "k", std::string(1'000'000, 'v')});
   EXPECT_GE(feed_.Figures().memory_bytes, 1'000'000U);
   feed_.Detach(kReader);
@@ -114,7 +115,7 @@ TEST_F(ChangeFeedTest, WhatAReplicaHasNotReadIsFreedWhenItLeaves) {
 
 TEST_F(ChangeFeedTest, AReplicaResumesInsideTheBacklogOnly) {
   Configure("repl-backlog-size", "100000");
-  const ChangeFeed::Start start = feed_.Attach(kReader, 0);
+  const PrimaryPosition start = feed_.Attach(kReader, 0);
   const std::string value(1000, 'v');
   std::string all;
   for (int i = 0; i < 300; ++i) {
@@ -151,7 +152,7 @@ TEST_F(ChangeFeedTest, OnlyTheReaderThatFallsBehindIsCutOff) {
 }
 
 TEST_F(ChangeFeedTest, AReplicaNeverGetsACommandThatItMayLack) {
-  const ChangeFeed::Start start = feed_.Attach(kReader, 0);
+  const PrimaryPosition start = feed_.Attach(kReader, 0);
   Write({"HPEXPIREAT", "h", "5", "FIELDS", "1", "f"});
   EXPECT_THAT(ReadAll(), testing::HasSubstr("repl-field-expiry"));
   EXPECT_FALSE(Resume(start.id, start.offset));
@@ -159,6 +160,69 @@ TEST_F(ChangeFeedTest, AReplicaNeverGetsACommandThatItMayLack) {
   EXPECT_THAT(ReadAll(kOther), testing::HasSubstr("HPEXPIREAT"));
   Write({"HPEXPIREAT", "h", "70368744177664", "FIELDS", "1", "f"});
   EXPECT_THAT(ReadAll(kOther), testing::HasSubstr("later than Redis allows"));
+}
+
+TEST_F(ChangeFeedTest, AReplicaKeepsOnlyItsPrimarysBytes) {
+  const PrimaryPosition position{.id = std::string(40, 'a'), .offset = 100, .database = 3};
+  const std::string bytes = Encoded({{"INCR", "n"}});
+  feed_.Follow(position);
+  EXPECT_EQ(feed_.Attach(kReader, 0, position), position);
+  Write({"SET", "own", "1"});
+  feed_.AppendPing();
+  feed_.Relay(bytes, {}, 0);
+  EXPECT_EQ(ReadAll(), bytes);
+  EXPECT_EQ(feed_.OwnPosition(), PrimaryPosition{});
+
+  // The data may be ahead of the backlog for a moment.
+  feed_.Attach(kOther, 0, {.id = position.id, .offset = position.offset + 2 * bytes.size()});
+  EXPECT_EQ(ReadAll(kOther), "");
+  feed_.Relay(bytes + bytes, {}, 0);
+  EXPECT_EQ(ReadAll(kOther), bytes);
+  feed_.Attach(kOther, 0, {});
+  EXPECT_THAT(ReadAll(kOther), testing::HasSubstr("changing its primary"));
+}
+
+TEST_F(ChangeFeedTest, APromotionAcceptsThePreviousIdOnlyUpToItsEnd) {
+  const std::string previous(40, 'a');
+  const std::string bytes = Encoded({{"INCR", "n"}});
+  feed_.Follow({.id = previous, .offset = 100, .database = 3});
+  feed_.Relay(bytes, {}, 0);
+  ASSERT_TRUE(Resume(previous, 100));
+  feed_.Promote();
+  EXPECT_THAT(ReadAll(kOther), testing::HasSubstr("new ID"));
+  Write({"DEL", "n"}, 3);
+  const uint64_t end = 100 + bytes.size();
+  EXPECT_FALSE(Resume(previous, end + 1));
+  EXPECT_FALSE(Resume("", end));
+  ASSERT_TRUE(Resume(previous, end));
+  ASSERT_TRUE(Resume(previous, 100));
+  EXPECT_EQ(ReadAll(kOther), bytes + Encoded({{"SELECT", "3"}, {"DEL", "n"}}));
+
+  const PrimaryPosition own = feed_.Demote();
+  EXPECT_NE(own.id, previous);
+  EXPECT_EQ(own.offset, feed_.Figures().offset);
+  EXPECT_EQ(own.database, 3U);
+  feed_.Follow({.id = std::string(40, 'b'), .offset = 5});
+  EXPECT_FALSE(Resume(own.id, own.offset));
+  EXPECT_FALSE(Resume(previous, 5));
+}
+
+TEST_F(ChangeFeedTest, ARenamedCommandHasTheNameThatTheReplicasKnow) {
+  feed_.AddName("del", "drop");
+  const PrimaryPosition start = feed_.Attach(kReader, kOriginalNames);
+  Write({"DEL", "k"});
+  EXPECT_EQ(ReadAll(), Encoded({{"SELECT", "0"}, {"DEL", "k"}}));
+  EXPECT_FALSE(Resume(start.id, start.offset));
+  ASSERT_TRUE(Resume(start.id, feed_.Figures().offset));
+
+  const std::string lookalike = Encoded({{"DEL", "k"}});
+  const BlockRef blocks[] = {BlockRef::CopyOf(lookalike)};
+  Group().set_blocks(blocks);
+  Group().Record(0, CommandWords{"SET", "del", blocks[0]->view(), "GET"});
+  Group().Record(0, CommandWords{"DEL", "del"});
+  Commit();
+  EXPECT_EQ(ReadAll(kOther),
+            Encoded({{"MULTI"}, {"SET", "del", lookalike, "GET"}, {"drop", "del"}, {"EXEC"}}));
 }
 
 }  // namespace

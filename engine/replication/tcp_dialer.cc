@@ -1,5 +1,6 @@
 #include "engine/replication/tcp_dialer.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -9,12 +10,11 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <future>
+#include <optional>
 #include <string>
 #include <system_error>
-#include <thread>
 
-#include "holdfast/start_thread.h"
+#include "engine/replication/host_lookup.h"
 
 namespace holdfast {
 namespace {
@@ -36,34 +36,36 @@ Status WaitPatiently(const commands::Patience& patience, const Ready& ready) {
   return {};
 }
 
-Result<AddressList> LookUp(const commands::Endpoint& endpoint, int flags) {
+bool IsNumericHost(const std::string& host) {
+  in6_addr parsed{};
+  return ::inet_pton(AF_INET, host.c_str(), &parsed) == 1 ||
+         ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1;
+}
+
+Result<AddressList> ParseAddress(const std::string& host, uint16_t port) {
   addrinfo hints{};
-  hints.ai_flags = flags | AI_NUMERICSERV;
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  const std::string port = std::to_string(endpoint.port);
-  const int error = ::getaddrinfo(endpoint.host.c_str(), port.c_str(), &hints, &found);
+  const int error = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
   if (error != 0) return MakeError(ErrorCode::kUnavailable, ::gai_strerror(error));
   return AddressList(found, ::freeaddrinfo);
 }
 
-// A lookup of a name cannot be interrupted, so it runs on a thread that may be left behind.
-Result<AddressList> ResolveHost(const commands::Endpoint& endpoint,
-                                const commands::Patience& patience) {
-  if (Result<AddressList> numeric = LookUp(endpoint, AI_NUMERICHOST)) return numeric;
-  std::packaged_task<Result<AddressList>()> task([endpoint] { return LookUp(endpoint, 0); });
-  std::future<Result<AddressList>> result = task.get_future();
-  std::thread thread;
-  HF_TRY_STATUS(StartThread(thread, std::move(task)));
-  const Status finished = WaitPatiently(patience, [&result](std::chrono::milliseconds wait) {
-    return result.wait_for(wait) == std::future_status::ready;
-  });
-  if (!finished) {
-    thread.detach();
-    return std::unexpected(finished.error());
-  }
-  thread.join();
-  return result.get();
+// The old address of a deleted name is not used. Another server may have it by now, and would then
+// replace the data of a replica or receive the keys of MIGRATE.
+Result<HostLookup::Addresses> ResolveHost(const std::string& host,
+                                          const commands::Patience& patience) {
+  constexpr std::chrono::milliseconds kLongestWaitForKnownHost{2000};
+  if (IsNumericHost(host)) return HostLookup::Addresses{host};
+  const HostLookup lookup(
+      host, {.fallback_after = std::min(patience.timeout / 2, kLongestWaitForKnownHost)});
+  std::optional<Result<HostLookup::Addresses>> result;
+  HF_TRY_STATUS(WaitPatiently(patience, [&](std::chrono::milliseconds wait) {
+    result = lookup.Await(wait);
+    return result.has_value();
+  }));
+  return std::move(result).value_or(SocketError(ETIMEDOUT));
 }
 
 Status ConnectSocket(const Socket& socket, const addrinfo& address,
@@ -119,9 +121,10 @@ class TcpLink final : public commands::Link {
 
 Result<Socket> Socket::Connect(const commands::Endpoint& endpoint,
                                const commands::Patience& patience) {
-  const AddressList addresses = HF_TRY(ResolveHost(endpoint, patience));
+  const HostLookup::Addresses hosts = HF_TRY(ResolveHost(endpoint.host, patience));
   Error last{ErrorCode::kUnavailable, "the host has no address"};
-  for (const addrinfo* address = addresses.get(); address != nullptr; address = address->ai_next) {
+  for (const std::string& host : hosts) {
+    const AddressList address = HF_TRY(ParseAddress(host, endpoint.port));
     Socket socket(::socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const Status connected = ConnectSocket(socket, *address, patience);
     if (connected) return socket;

@@ -18,10 +18,28 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replication/host_lookup.h"
 #include "holdfast/check.h"
 
 namespace holdfast::server {
 namespace {
+
+// As in redis-server a name stands for an IPv4 address: ::1 comes first for localhost, and clients
+// try 127.0.0.1. A node listens again whenever it reopens its store, even if no name server
+// answers.
+Result<asio::ip::address> ResolveOwnName(const std::string& host) {
+  constexpr std::chrono::seconds kLongestWait{60};
+  if (host.empty()) return asio::ip::address_v4::any();
+  const auto found = HostLookup(host, {.accepts_deleted_name = true}).Await(kLongestWait);
+  if (!found) return MakeError(ErrorCode::kUnavailable, "the name was not resolved in time");
+  if (!*found) return std::unexpected(found->error());
+  for (const std::string& text : **found) {
+    asio::error_code error;
+    const asio::ip::address_v4 address = asio::ip::make_address_v4(text, error);
+    if (!error) return address;
+  }
+  return MakeError(ErrorCode::kUnavailable, "the name has no IPv4 address");
+}
 
 using Endpoint = asio::ip::tcp::endpoint;
 
@@ -151,16 +169,12 @@ Result<std::vector<Listener::Wanted>> Listener::Resolve(const std::vector<std::s
       wanted.push_back({Endpoint(address, port), optional});
       continue;
     }
-    asio::ip::tcp::resolver resolver(context_);
-    // As in redis-server a name stands for an IPv4 address: ::1 comes first for localhost, and
-    // clients try 127.0.0.1.
-    const auto found = resolver.resolve(asio::ip::tcp::v4(), host, std::to_string(port),
-                                        asio::ip::tcp::resolver::passive, error);
-    if (!error) {
-      wanted.push_back({found.begin()->endpoint(), optional});
+    const Result<asio::ip::address> found = ResolveOwnName(host);
+    if (found) {
+      wanted.push_back({Endpoint(*found, port), optional});
     } else if (!optional) {
       return MakeError(ErrorCode::kIoError,
-                       fmt::format("could not listen on {}: {}", host, error.message()));
+                       fmt::format("could not listen on {}: {}", host, found.error().message));
     }
   }
   return wanted;

@@ -79,7 +79,7 @@ class Listener {
     ConnectionAddresses addresses;
   };
 
-  Result<std::vector<Wanted>> Resolve(const std::vector<std::string>& names, uint16_t port);
+  static Result<std::vector<Wanted>> Resolve(const std::vector<std::string>& names, uint16_t port);
   Result<uint16_t> OpenFreePort(const TcpAddresses& addresses);
   // These are called under the lock.
   Status OpenMissing(const std::vector<Wanted>& missing, int backlog, const Sockets& leaving,

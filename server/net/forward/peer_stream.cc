@@ -17,16 +17,18 @@
 #include <deque>
 #include <optional>
 #include <span>
-#include <system_error>
 #include <utility>
 #include <vector>
 
+#include "engine/replication/host_lookup.h"
 #include "server/tls/channel.h"
 
 namespace holdfast::server {
 namespace {
 
 constexpr auto kPeerOpenTimeout = std::chrono::seconds(5);
+// After this time a peer is dialled at the address that its name had last.
+constexpr auto kWaitForKnownPeer = std::chrono::milliseconds(100);
 // One handler reads or writes about this much at most, so that timers and other sockets get a turn.
 constexpr size_t kPeerBytesPerTurn = 512 << 10;
 constexpr size_t kPeerReadBytes = 64 << 10;
@@ -106,7 +108,7 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
   using Done = std::function<void(int fd, const std::string& reason)>;
 
   PeerConnector(asio::io_context& context, Done done)
-      : resolver_(context), socket_(context), timer_(context), done_(std::move(done)) {}
+      : socket_(context), timer_(context), done_(std::move(done)) {}
 
   void Start(const std::string& host, uint16_t port) {
     if (!done_) return;
@@ -116,18 +118,13 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
       endpoints_.emplace_back(address, port);
       return TryNext("");
     }
-    StartTimer("the host name was not resolved in time");
-    try {
-      Resolve(host, port);
-    } catch (const std::system_error& error) {  // Asio could not start its resolver thread.
-      Finish(-1, error.what());
-    }
+    Resolve(host, port);
   }
 
   void Cancel() {
     done_ = nullptr;
     ++attempt_;
-    resolver_.cancel();
+    lookup_.reset();
     timer_.cancel();
     asio::error_code ignored;
     socket_.close(ignored);
@@ -136,25 +133,44 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
  private:
   using Endpoint = asio::ip::tcp::endpoint;
 
+  // The old address of a deleted name is safe to use, because the peer must show a certificate.
   void Resolve(const std::string& host, uint16_t port) {
-    resolver_.async_resolve(
-        host, std::to_string(port), asio::ip::tcp::resolver::numeric_service,
-        [self = shared_from_this(), attempt = attempt_](
-            asio::error_code error, const asio::ip::tcp::resolver::results_type& found) {
-          if (attempt != self->attempt_) return;
-          for (const auto& entry : found) self->endpoints_.push_back(entry.endpoint());
-          // A name in `bind` stands for an IPv4 address, so those are tried first.
-          std::ranges::stable_partition(self->endpoints_,
-                                        [](const Endpoint& one) { return one.address().is_v4(); });
-          self->TryNext(error ? error.message() : "the host has no address");
-        });
+    port_ = port;
+    lookup_deadline_ = std::chrono::steady_clock::now() + kPeerOpenTimeout;
+    auto wake = [weak = weak_from_this(), executor = timer_.get_executor()] {
+      asio::post(executor, [weak] {
+        if (const auto self = weak.lock()) self->CheckLookup();
+      });
+    };
+    lookup_.emplace(host, HostLookup::Options{.fallback_after = kWaitForKnownPeer,
+                                              .accepts_deleted_name = true,
+                                              .on_finished = std::move(wake)});
+    CheckLookup();
   }
 
-  void StartTimer(const char* reason) {
-    timer_.expires_after(kPeerOpenTimeout);
-    timer_.async_wait([self = shared_from_this(), attempt = attempt_, reason](asio::error_code) {
-      if (attempt == self->attempt_) self->TryNext(reason);
-    });
+  void CheckLookup() {
+    if (!lookup_) return;
+    const auto now = std::chrono::steady_clock::now();
+    const std::optional<Result<HostLookup::Addresses>> found = lookup_->Await({});
+    if (!found) {
+      if (now >= lookup_deadline_) return Finish(-1, "the host name was not resolved in time");
+      const auto fallback_time = lookup_->fallback_time();
+      timer_.expires_at(now < fallback_time ? fallback_time : lookup_deadline_);
+      return timer_.async_wait([self = shared_from_this()](asio::error_code cancelled) {
+        if (!cancelled) self->CheckLookup();
+      });
+    }
+    lookup_.reset();
+    if (!*found) return Finish(-1, "the host name was not resolved: " + found->error().message);
+    for (const std::string& text : **found) {
+      asio::error_code error;
+      const asio::ip::address address = asio::ip::make_address(text, error);
+      if (!error) endpoints_.emplace_back(address, port_);
+    }
+    // A name in `bind` stands for an IPv4 address, so those are tried first.
+    std::ranges::stable_partition(endpoints_,
+                                  [](const Endpoint& one) { return one.address().is_v4(); });
+    TryNext("the host has no address");
   }
 
   void TryNext(std::string reason) {
@@ -188,7 +204,10 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
   }
 
   void AwaitConnection() {
-    StartTimer("the connection timed out");
+    timer_.expires_after(kPeerOpenTimeout);
+    timer_.async_wait([self = shared_from_this(), attempt = attempt_](asio::error_code) {
+      if (attempt == self->attempt_) self->TryNext("the connection timed out");
+    });
     socket_.async_wait(asio::posix::stream_descriptor::wait_write,
                        [self = shared_from_this(), attempt = attempt_](asio::error_code) {
                          if (attempt == self->attempt_) self->OnConnected();
@@ -210,10 +229,12 @@ class PeerConnector : public std::enable_shared_from_this<PeerConnector> {
     done(fd, reason);
   }
 
-  asio::ip::tcp::resolver resolver_;
   asio::posix::stream_descriptor socket_;
   asio::steady_timer timer_;
   Done done_;
+  std::optional<HostLookup> lookup_;
+  std::chrono::steady_clock::time_point lookup_deadline_;
+  uint16_t port_ = 0;
   std::vector<Endpoint> endpoints_;
   size_t next_ = 0;
   uint64_t attempt_ = 0;  // Handlers of earlier attempts do nothing.
@@ -273,6 +294,11 @@ class PeerSession : public std::enable_shared_from_this<PeerSession> {
     Await(asio::posix::stream_descriptor::wait_write, &PeerSession::OnRoom);
   }
 
+  void SetPaused(bool paused) {
+    paused_ = paused;
+    if (!paused && std::exchange(read_postponed_, false)) Post(&PeerSession::Read);
+  }
+
  private:
   using Step = void (PeerSession::*)();
 
@@ -324,6 +350,8 @@ class PeerSession : public std::enable_shared_from_this<PeerSession> {
   }
 
   void Read() {
+    read_postponed_ = paused_;
+    if (paused_) return;
     std::array<char, kPeerReadBytes> room;
     for (size_t total = 0; total < kPeerBytesPerTurn;) {
       const ssize_t read = channel_->Read(room.data(), room.size());
@@ -392,6 +420,8 @@ class PeerSession : public std::enable_shared_from_this<PeerSession> {
   PeerOutput output_;
   int send_error_ = 0;
   bool awaits_room_ = false;
+  bool paused_ = false;
+  bool read_postponed_ = false;  // No handler will call Read until the pause ends.
   bool closed_ = false;
 };
 
@@ -411,6 +441,7 @@ class TlsPeerStream final : public PeerStream {
     if (PeerOutput* output = session_->output()) output->AppendShared(bytes, std::move(owner));
   }
   void Flush() override { session_->Flush(); }
+  void SetReadingPaused(bool paused) override { session_->SetPaused(paused); }
   uint64_t QueuedBytes() const override { return session_->QueuedBytes(); }
 
  private:

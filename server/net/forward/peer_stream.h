@@ -32,7 +32,7 @@ class PeerStream {
     std::function<void(const std::string& reason)> on_closed;
   };
 
-  // A host name is resolved without blocking the thread.
+  // A host name is resolved without blocking the thread. See HostLookup.
   static std::unique_ptr<PeerStream> Dial(asio::io_context& context,
                                           std::shared_ptr<const tls::Context> tls,
                                           const std::string& host, uint16_t port, char mark,
@@ -52,6 +52,8 @@ class PeerStream {
   // Sends what the socket takes now, and the rest later. Nothing is sent before the stream is open.
   virtual void Flush() = 0;
   virtual uint64_t QueuedBytes() const = 0;
+  // A paused stream reads nothing, so it does not notice the end of the connection either.
+  virtual void SetReadingPaused(bool paused) = 0;
 };
 
 }  // namespace holdfast::server

@@ -49,6 +49,9 @@ Status TlsDoor::Load() {
   const bool is_new = context_ == nullptr || context_->credentials() != made->credentials();
   for (const tls::Credentials& shown : made->credentials()) {
     if (is_new) HF_TRY_STATUS(shown.CheckTimes());
+    // Clients that verify nothing can use such a certificate, so it is only worth a warning.
+    if (const Status fits = shown.CheckServerPurpose(); !fits)
+      logger_.Write(LogLevel::kWarning, fits.error().message);
   }
   for (const tls::Credentials& shown : made->credentials())
     logger_.Write(LogLevel::kNotice, "TLS certificate: " + shown.Text());

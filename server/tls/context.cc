@@ -99,6 +99,11 @@ Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
   HF_TRY_STATUS(made->SetCertificates(settings));
   made->SetSessions(settings);
   made->user_from_ = settings.user_from;
+  if (settings.between_peers) {
+    const Status verified =
+        made->credentials_.front().VerifyForPeers(SSL_CTX_get_cert_store(made->context_));
+    if (!verified) made->rejection_by_peers_ = verified.error().message;
+  }
   return made;
 }
 
@@ -213,6 +218,7 @@ std::vector<std::string> Context::Warnings() const {
   if (!has_authority_)
     warnings.emplace_back(
         "no CA certificate is currently valid, so all client certificates are rejected");
+  if (!rejection_by_peers_.empty()) warnings.push_back(rejection_by_peers_);
   return warnings;
 }
 

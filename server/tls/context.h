@@ -43,6 +43,7 @@ class Context {
   std::vector<Credentials> credentials_;
   UserFrom user_from_ = UserFrom::kNowhere;
   bool has_authority_ = true;
+  std::string rejection_by_peers_;  // It is empty unless other nodes would reject the certificate.
   std::vector<std::string> without_effect_;  // warnings
 };
 

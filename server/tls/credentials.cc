@@ -105,6 +105,38 @@ Status Credentials::CheckTimes() const {
   return checked;
 }
 
+Status Credentials::CheckServerPurpose() const {
+  if (X509_check_purpose(leaf_.get(), X509_PURPOSE_SSL_SERVER, 0) == 1) return {};
+  return MakeError(
+      ErrorCode::kInvalidArgument,
+      fmt::format("{}: the key usage of the certificate of '{}' does not allow a server "
+                  "to use it (serverAuth)",
+                  file_, SubjectText(leaf_)));
+}
+
+Status Credentials::VerifyForPeers(x509_store_st* authorities) const {
+  const Stack chain = StackOf(chain_);
+  for (const auto& [purpose, usage] :
+       {std::pair("ssl_server", "serverAuth"), std::pair("ssl_client", "clientAuth")}) {
+    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
+        X509_STORE_CTX_new(), X509_STORE_CTX_free);
+    HF_CHECK(check != nullptr &&
+             X509_STORE_CTX_init(check.get(), authorities, leaf_.get(), chain.get()) == 1 &&
+             X509_STORE_CTX_set_default(check.get(), purpose) == 1);
+    const bool verified = X509_verify_cert(check.get()) == 1;
+    ERR_clear_error();
+    if (verified) continue;
+    const int verdict = X509_STORE_CTX_get_error(check.get());
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("{}: other nodes would reject the certificate of '{}': {}{}",
+                                 file_, SubjectText(leaf_), X509_verify_cert_error_string(verdict),
+                                 verdict == X509_V_ERR_INVALID_PURPOSE
+                                     ? fmt::format(" (it and its issuers must allow {})", usage)
+                                     : ""));
+  }
+  return {};
+}
+
 bool Credentials::operator==(const Credentials& other) const {
   const auto same = [](const Certificate& one, const Certificate& another) {
     return X509_cmp(one.get(), another.get()) == 0;

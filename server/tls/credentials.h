@@ -30,6 +30,10 @@ class Credentials {
   bool SharesNameWith(const Credentials& other) const;
   // Nothing, or why clients will not accept it today: it or who signed it is out of its time.
   Status CheckTimes() const;
+  // Fails if clients will reject the certificate because it is not meant for a server.
+  Status CheckServerPurpose() const;
+  // Verifies the chain as another node would, both as a server's and as a client's.
+  Status VerifyForPeers(x509_store_st* authorities) const;
   bool operator==(const Credentials& other) const;
 
   // `beside`: what the context has for other kinds of keys.

@@ -67,6 +67,7 @@ Settings Settings::ForPeers(CertificateFiles files, std::string authority) {
   peers.protocols = "TLSv1.3";
   peers.caches_sessions = false;
   peers.dials = true;
+  peers.between_peers = true;
   return peers;
 }
 

@@ -36,6 +36,9 @@ struct Settings {
   int64_t cached_sessions = 0;
   int64_t session_seconds = 0;
   bool dials = false;  // The context also serves the side that opens a connection.
+  // The other end trusts the same authorities, and sees the certificate as a server's and a
+  // client's.
+  bool between_peers = false;
 
   static Settings From(const config::Config& config);
   // For both ends of a connection between nodes. Each end verifies the other's chain, but no host

@@ -170,7 +170,8 @@ void Connection::PublishSizes() {
   input_.PublishSizes(session_.shared.argument_bytes);
   const uint64_t shared = output_.SharedBytes();
   const uint64_t bytes = sizeof(Connection) + output_.UnsentBytes() - shared + input_.capacity() +
-                         forwarding_.incoming_bytes + pubsub::Subscriber::bytes() +
+                         forwarding_.incoming_bytes + output_.PostponedBytes() +
+                         pubsub::Subscriber::bytes() +
                          (channel_ == nullptr ? 0 : channel_->HeldBytes()) +
                          session_.shared.queued_bytes.load(std::memory_order_relaxed) +
                          session_.shared.watch_bytes.load(std::memory_order_relaxed) +

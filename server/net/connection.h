@@ -28,6 +28,9 @@ namespace holdfast::server {
 
 class ConnectionSet;
 
+// CLIENT LIST shows this as the local address of a twin.
+inline constexpr std::string_view kTwinLocalAddress = "cluster:0";
+
 struct ConnectionAddresses {
   std::string peer;
   std::string local;
@@ -86,6 +89,12 @@ class Connection final : public commands::ClientConnection,
   // Of what is unsent, what the client would get now if it read.
   uint64_t BytesHeldByClient() const { return UnsentBytes() - output_.BytesWaitingForLog(); }
   bool HearsOthers() const { return total() > 0 || forwarding_.subscribed_on_leader; }
+  // Its forwarded replies wait for the client, which may not read before it has sent all its
+  // requests. So these are received although the connection is parked.
+  bool BuffersRequests() const {
+    return forwarding_.waits_for_client && parked && !closing && !held.client_ended() &&
+           session_.wait.reason == commands::WaitReason::kForwarded;
+  }
   // On its way out.
   using pubsub::Subscriber::Leave;
   // The replies that the log covers up to `covered` are still sent, and `error` takes the place of

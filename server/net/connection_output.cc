@@ -4,6 +4,7 @@
 
 #include "engine/execution/request_pipeline.h"
 #include "engine/pubsub/message_text.h"
+#include "engine/resp/stale_text.h"
 #include "holdfast/check.h"
 
 namespace holdfast::server {
@@ -12,6 +13,18 @@ void ConnectionOutput::AppendMessage(const BlockRef& text) {
   if (held_.HoldMessage(text->view(), RunsOnOtherThread(session_))) return;
   if (text->size >= pubsub::kSharedTextBytes) return queue_.AppendShared(text);
   queue_.Append(text->view());
+}
+
+void ConnectionOutput::AppendInvalidation(const mail::Letter& letter) {
+  if (in_partial_reply_) [[unlikely]] {
+    postponed_ += StaleText(letter, session_.protocol, session_.subscribed);
+    return;
+  }
+  held_.WriteInvalidation(letter, session_.deferred != nullptr);
+}
+
+void ConnectionOutput::EndPartialReply() {
+  if (std::exchange(in_partial_reply_, false)) queue_.Append(std::exchange(postponed_, {}));
 }
 
 void ConnectionOutput::Seal(uint64_t position) {

@@ -37,9 +37,15 @@ class ConnectionOutput {
   void AppendStream(const BlockRef& block) { queue_.AppendBlock(block, block->view()); }
   // These two may hold the push back. See HeldPushes.
   void AppendMessage(const BlockRef& text);
-  void AppendInvalidation(const mail::Letter& letter) {
-    held_.WriteInvalidation(letter, session_.deferred != nullptr);
+  void AppendInvalidation(const mail::Letter& letter);
+  // Writes a part of a reply from the leader. Invalidations are held back until its end.
+  void AppendPartialReply(std::string_view bytes) {
+    in_partial_reply_ = true;
+    queue_.Append(bytes);
   }
+  void EndPartialReply();
+  bool InPartialReply() const { return in_partial_reply_; }
+  size_t PostponedBytes() const { return postponed_.size(); }
 
   // The output that has been written so far may be sent once the log covers `position`.
   void Seal(uint64_t position);
@@ -95,6 +101,8 @@ class ConnectionOutput {
   uint64_t sealed_ = 0;  // This and released_ are positions in the queue.
   uint64_t released_ = 0;
   std::deque<Wait> waits_;
+  bool in_partial_reply_ = false;
+  std::string postponed_;  // These invalidations follow the partial reply.
   bool failed_ = false;
   std::string replacement_;
   std::atomic<uint64_t> published_bytes_{0};

@@ -105,7 +105,8 @@ std::vector<Connection*> ConnectionSet::Sweep() {
     const bool listens = connection->HearsOthers() || shared.IsReplica() ||
                          shared.monitor.load(std::memory_order_relaxed);
     // The timeout of a twin is that of its client, which the client's own node enforces.
-    const bool exempt = connection->parked || listens || connection->forwarding().has_origin();
+    const bool waits = connection->parked && !connection->forwarding().waits_for_client;
+    const bool exempt = waits || listens || connection->forwarding().has_origin();
     const bool idle = timeout_ms > 0 && idle_ms > timeout_ms && !exempt;
     const bool stuck = connection->InHandshake() && idle_ms > kHandshakeMs;
     if (idle || stuck || OverOutputLimit(*connection)) expired.push_back(connection.get());

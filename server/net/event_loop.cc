@@ -40,12 +40,12 @@ void EndAfterReplies(Connection& connection) {
 
 EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context,
                      Poller& poller, const std::shared_ptr<mail::Mailbox>& mailbox,
-                     std::atomic<size_t>& connection_count, HostProgram* host,
-                     PeerTlsSource peer_tls)
+                     ConnectionCounts& counts, HostProgram* host, PeerTlsSource peer_tls,
+                     TwinOutcomes& twin_outcomes)
     : store_(store),
       context_(context),
       poller_(poller),
-      connection_count_(connection_count),
+      counts_(counts),
       executor_(store.execution()),
       inbox_(store.core().pubsub(), mailbox),
       connections_(store, client_memory, executor_.statistics(), inbox_, host),
@@ -59,6 +59,8 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
                   .dials = dials_,
                   .context = context,
                   .peer_tls = std::move(peer_tls),
+                  .outcomes = twin_outcomes,
+                  .failure_log = forwarding_failure_log_,
                   .request_turn = [this] { RequestTurn(); }}),
       runner_(store, executor_, connections_, parked_, forwarder_),
       cron_timer_(context),
@@ -85,8 +87,9 @@ void EventLoop::Close(Connection& connection) {
   parked_.Forget(connection);
   handshakes_.Forget(connection);
   if (connection.reads_on) HF_CHECK(std::erase(unread_, &connection) == 1);
+  std::atomic<size_t>& count = counts_.Of(connection.addresses());
   connections_.Erase(connection);
-  HF_CHECK(connection_count_.fetch_sub(1, std::memory_order_relaxed) > 0);
+  HF_CHECK(count.fetch_sub(1, std::memory_order_relaxed) > 0);
 }
 
 void EventLoop::Drain(std::chrono::steady_clock::time_point deadline) {
@@ -223,7 +226,9 @@ void EventLoop::OnSocket(Connection& connection, uint32_t events) {
   connections_.Touch(connection);
   if ((events & (EPOLLIN | kGoneEvents)) == 0 || connection.has_read) return;
   if (connection.InHandshake() && !handshakes_.Continue(connection)) return;
-  if (!connection.poll().interest().requests) {
+  if (connection.BuffersRequests()) [[unlikely]] {
+    if (!connection.Receive()) parked_.NotePeerGone(connection);
+  } else if (!connection.poll().interest().requests) {
     if ((events & kGoneEvents) != 0) parked_.NotePeerGone(connection);
     if (connection.poll().interest().tls_close) parked_.CheckForTlsClose(connection);
   } else if (!connection.Receive()) {
@@ -311,6 +316,7 @@ void EventLoop::SendReplies(Connection& connection) {
     return Close(connection);
   if (connection.closing && connection.OutputEmpty()) return Close(connection);
   if (connections_.OverOutputLimit(connection)) return Close(connection);
+  if (LeaderLink* link = connection.forwarding().leader_link.get()) link->RegulateReplies();
   poller_.Update(connection);
   if (connection.HasInput() && connection.poll().interest().requests &&
       !std::exchange(connection.reads_on, true))

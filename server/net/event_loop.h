@@ -11,7 +11,6 @@
 
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -25,6 +24,7 @@
 #include "engine/store.h"
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
+#include "server/net/connection_counts.h"
 #include "server/net/connection_set.h"
 #include "server/net/forward/dial_queue.h"
 #include "server/net/forward/forwarder.h"
@@ -42,10 +42,10 @@ namespace holdfast::server {
 
 class EventLoop {
  public:
-  // The loop works while `context` runs. It decrements `connection_count` for each closed socket.
+  // The loop works while `context` runs. It decrements `counts` for each closed socket.
   EventLoop(Store& store, ClientMemory& client_memory, asio::io_context& context, Poller& poller,
-            const std::shared_ptr<mail::Mailbox>& mailbox, std::atomic<size_t>& connection_count,
-            HostProgram* host, PeerTlsSource peer_tls);
+            const std::shared_ptr<mail::Mailbox>& mailbox, ConnectionCounts& counts,
+            HostProgram* host, PeerTlsSource peer_tls, TwinOutcomes& twin_outcomes);
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
@@ -84,11 +84,12 @@ class EventLoop {
   Store& store_;
   asio::io_context& context_;
   Poller& poller_;
-  std::atomic<size_t>& connection_count_;
+  ConnectionCounts& counts_;
   // Each of these parts uses only the parts above it.
   Executor executor_;
   Inbox inbox_;
   DialQueue dials_;
+  Reminder forwarding_failure_log_;
   ConnectionSet connections_;
   TlsHandshakes handshakes_;
   LogWaiters log_waiters_;

@@ -30,11 +30,12 @@ class SocketInTransit {
 }  // namespace
 
 IoThread::IoThread(Store& store, ClientMemory& client_memory, HostProgram* host,
-                   PeerTlsSource peer_tls)
+                   PeerTlsSource peer_tls, std::shared_ptr<TwinOutcomes> twin_outcomes)
     : store_(store),
       client_memory_(client_memory),
       host_(host),
       peer_tls_(std::move(peer_tls)),
+      twin_outcomes_(std::move(twin_outcomes)),
       mailbox_(std::make_shared<ThreadMailbox>()),
       poller_(context_, mailbox_->fd()) {}
 
@@ -45,8 +46,8 @@ IoThread::~IoThread() {
 void IoThread::Run() {
   HF_CHECK(loop_ == nullptr);
   NameThisThread("io");
-  loop_ = std::make_unique<EventLoop>(store_, client_memory_, context_, poller_, mailbox_,
-                                      connection_count_, host_, peer_tls_);
+  loop_ = std::make_unique<EventLoop>(store_, client_memory_, context_, poller_, mailbox_, counts_,
+                                      host_, peer_tls_, *twin_outcomes_);
   context_.run();
   shutdown_sockets_ = loop_->CloseAll();
   loop_.reset();
@@ -60,7 +61,7 @@ void IoThread::Drain(std::chrono::steady_clock::time_point deadline) {
 
 void IoThread::Adopt(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel) {
   HF_CHECK(fd >= 0);
-  connection_count_.fetch_add(1, std::memory_order_relaxed);
+  counts_.Of(addresses).fetch_add(1, std::memory_order_relaxed);
   asio::post(context_, [this, socket = SocketInTransit(fd), addresses = std::move(addresses),
                         channel = std::move(channel)]() mutable {
     loop_->Open(socket.Take(), std::move(addresses), std::move(channel));

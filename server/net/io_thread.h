@@ -14,7 +14,9 @@
 
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
+#include "server/net/connection_counts.h"
 #include "server/net/forward/peer_tls_source.h"
+#include "server/net/forward/twin_outcomes.h"
 #include "server/net/host_program.h"
 #include "server/net/poller.h"
 #include "server/net/thread_mailbox.h"
@@ -33,7 +35,8 @@ class IoThread {
   // This opens all descriptors that the thread needs, so that a shortage fails the start
   // with std::system_error. `host` is null unless the store is embedded.
   IoThread(Store& store, ClientMemory& client_memory, HostProgram* host = nullptr,
-           PeerTlsSource peer_tls = nullptr);
+           PeerTlsSource peer_tls = nullptr,
+           std::shared_ptr<TwinOutcomes> twin_outcomes = std::make_shared<TwinOutcomes>());
   ~IoThread();
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
@@ -51,18 +54,20 @@ class IoThread {
   // Takes ownership of a nonblocking socket.
   void Adopt(int fd, ConnectionAddresses addresses,
              std::unique_ptr<tls::Channel> channel = nullptr);
-  // The count includes adopted sockets that the thread has not seen yet.
-  size_t connections() const { return connection_count_.load(std::memory_order_relaxed); }
+  // The counts include adopted sockets that the thread has not seen yet. Twins are not clients.
+  size_t clients() const { return counts_.clients.load(std::memory_order_relaxed); }
+  size_t connections() const { return clients() + counts_.twins.load(std::memory_order_relaxed); }
 
  private:
   Store& store_;
   ClientMemory& client_memory_;
   HostProgram* const host_;
   const PeerTlsSource peer_tls_;
+  const std::shared_ptr<TwinOutcomes> twin_outcomes_;
   asio::io_context context_{1};
   const std::shared_ptr<ThreadMailbox> mailbox_;
   Poller poller_;
-  std::atomic<size_t> connection_count_{0};
+  ConnectionCounts counts_;
   std::unique_ptr<EventLoop> loop_;
   // The sockets of clients that sent SHUTDOWN. They are closed last, so that whatever follows
   // `redis-cli shutdown` finds the port and the data directory free.

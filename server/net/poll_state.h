@@ -11,6 +11,7 @@ struct PollInterest {
   bool writable = false;    // Its socket is full.
   bool disconnect = false;  // It is parked, and must notice if its client disconnects.
   bool tls_close = false;   // It is parked, and reads only to notice the end of its TLS session.
+  bool buffering = false;   // It is parked, and reads requests without running them.
 
   bool operator==(const PollInterest&) const = default;
 };

@@ -44,7 +44,7 @@ void Poller::Remove(const Connection& connection) const {
 void Poller::Modify(Connection& connection) const {
   const PollInterest& interest = connection.poll().interest();
   epoll_event event{};
-  if (interest.requests || interest.tls_close) event.events |= EPOLLIN;
+  if (interest.requests || interest.tls_close || interest.buffering) event.events |= EPOLLIN;
   if (interest.writable) event.events |= EPOLLOUT;
   // The kernel always reports a hang-up. One report is enough until the parked command has run.
   if (event.events == 0) event.events |= EPOLLET;

@@ -31,16 +31,17 @@ class Poller {
 
   [[nodiscard]] bool Add(Connection& connection) const;
   void Remove(const Connection& connection) const;
-  // Watches the events that the connection needs now. A parked connection is not read, because its
-  // input would only pile up, but it is watched for the departure of its client. Writing is watched
-  // only while the socket is full.
+  // Watches the events that the connection needs now. A parked connection is normally not read,
+  // because its input would only pile up, but it is watched for the departure of its client.
+  // Writing is watched only while the socket is full.
   void Update(Connection& connection) const {
     const bool watching = connection.parked && !connection.held.client_ended();
     const PollInterest wanted{.requests = !connection.parked && !connection.closing,
                               .writable = connection.WantsWrite(),
                               .disconnect = watching,
                               .tls_close = watching && connection.channel() != nullptr &&
-                                           connection.channel()->MayLookAhead()};
+                                           connection.channel()->MayLookAhead(),
+                              .buffering = connection.BuffersRequests()};
     const bool waits_for_cold_keys =
         connection.parked && connection.session().wait.reason == commands::WaitReason::kColdKeys;
     if (connection.poll().Update(wanted, waits_for_cold_keys)) Modify(connection);

@@ -16,6 +16,7 @@
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
+#include "server/net/forward/leader_probe.h"
 #include "server/net/protected_mode.h"
 
 namespace holdfast::server {
@@ -48,8 +49,12 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
       client_memory_(store, logger) {
   HF_CHECK(options_.io_threads > 0);
   for (size_t i = 0; i < options_.io_threads; ++i)
-    threads_.push_back(
-        std::make_unique<IoThread>(store, client_memory_, options_.host, options_.peer_tls));
+    threads_.push_back(std::make_unique<IoThread>(store, client_memory_, options_.host,
+                                                  options_.peer_tls, twin_outcomes_));
+  if (options_.on_forwarding_problem) {
+    leader_probe_ = std::make_unique<LeaderProbe>(threads_[0]->context(), store, options_.peer_tls,
+                                                  *twin_outcomes_, options_.on_forwarding_problem);
+  }
   listener_ = std::make_unique<Listener>(
       threads_[0]->context(), logger,
       [this](int fd, ConnectionAddresses addresses) { Accept(fd, std::move(addresses)); });
@@ -212,7 +217,7 @@ Result<int> Server::Connect(bool full_rights) {
   return theirs;
 }
 
-// A twin is not refused for `maxclients`, which its client's own node has enforced.
+// A twin does not count towards `maxclients`, which its client's own node has enforced.
 void Server::AdoptTwin(int fd, std::string peer_address) {
   std::shared_ptr<const tls::Context> tls = options_.peer_tls ? options_.peer_tls() : nullptr;
   if (tls == nullptr || options_.is_spare_file(fd)) {
@@ -223,14 +228,17 @@ void Server::AdoptTwin(int fd, std::string peer_address) {
   const int on = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   SetKeepAlive(fd, static_cast<int>(config_.Integer("tcp-keepalive")));
-  LeastLoaded().Adopt(
-      fd, {.peer = std::move(peer_address), .local = "cluster:0", .tls = true, .twin = true},
-      std::make_unique<tls::Channel>(std::move(tls), fd));
+  LeastLoaded().Adopt(fd,
+                      {.peer = std::move(peer_address),
+                       .local = std::string(kTwinLocalAddress),
+                       .tls = true,
+                       .twin = true},
+                      std::make_unique<tls::Channel>(std::move(tls), fd));
 }
 
 bool Server::HasMaxClients() const {
   size_t connections = 0;
-  for (const auto& thread : threads_) connections += thread->connections();
+  for (const auto& thread : threads_) connections += thread->clients();
   return connections >= static_cast<size_t>(config_.Integer("maxclients"));
 }
 

@@ -29,6 +29,8 @@
 
 namespace holdfast::server {
 
+class LeaderProbe;
+
 // What the owner of the process decides for a server.
 struct ServerOptions {
   size_t io_threads = 1;
@@ -41,6 +43,9 @@ struct ServerOptions {
   // In a cluster, this returns the current TLS context for connections between nodes. Any thread
   // may call it. It is empty in a standalone server.
   std::function<std::shared_ptr<const tls::Context>()> peer_tls = nullptr;
+  // In a cluster, this receives the reason why commands cannot be forwarded to the leader, or an
+  // empty text once that has ended. It must not block.
+  std::function<void(const std::string& problem)> on_forwarding_problem = nullptr;
 };
 
 class Server {
@@ -110,7 +115,9 @@ class Server {
   Logger& logger_;
   const ServerOptions options_;
   ClientMemory client_memory_;
+  const std::shared_ptr<TwinOutcomes> twin_outcomes_ = std::make_shared<TwinOutcomes>();
   std::vector<std::unique_ptr<IoThread>> threads_;
+  std::unique_ptr<LeaderProbe> leader_probe_;  // It exists only in a cluster.
   std::unique_ptr<TlsDoor> tls_;
   std::unique_ptr<Listener> listener_;
   std::optional<asio::steady_timer> hold_timer_;

@@ -50,6 +50,14 @@ uint64_t FilesWithoutClients(const config::Config& config) {
          (config.KeepsTier() ? kLeastTierFiles : 0);
 }
 
+// In a cluster, each forwarding client needs a second socket on its own node and one on the leader.
+// The result is enough for the leader of five nodes that all have the same `maxclients`.
+uint64_t FilesForTwins(const config::Config& config) {
+  constexpr uint64_t kFollowers = 4;
+  if (config.Text("cluster-tls-cert-file").empty()) return 0;
+  return kFollowers * static_cast<uint64_t>(config.Integer("maxclients"));
+}
+
 uint64_t MostClients(const config::Config& config, uint64_t limit) {
   return FilesForClients(limit, IoThreadCount(config), config.KeepsTier());
 }
@@ -78,7 +86,7 @@ Result<std::string> FitClientsToFiles(config::Config& config) {
   const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
   const uint64_t needed = wanted + FilesWithoutClients(config);
   const uint64_t best = needed + (config.KeepsTier() ? kMostTierFiles - kLeastTierFiles : 0);
-  const uint64_t limit = RaiseFileLimit(best);
+  const uint64_t limit = RaiseFileLimit(best + FilesForTwins(config));
   const uint64_t possible = MostClients(config, limit);
   if (possible >= wanted) return std::string();
   if (possible == 0) {
@@ -98,7 +106,8 @@ Result<std::string> FitClientsToFiles(config::Config& config) {
 
 Status CheckClientsFit(const config::Config& config) {
   const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
-  const uint64_t limit = RaiseFileLimit(wanted + FilesWithoutClients(config));
+  const uint64_t limit =
+      RaiseFileLimit(wanted + FilesWithoutClients(config) + FilesForTwins(config));
   const uint64_t possible = MostClients(config, limit);
   if (possible >= wanted) return {};
   return MakeError(ErrorCode::kInvalidArgument,

@@ -4,10 +4,12 @@
 The cases share one cluster of three nodes. Each begins with all nodes running and no keys.
 """
 
+import contextlib
 import socket
 import sys
 import tempfile
 import threading
+import time
 
 from nodes import Cluster, fields, is_error, wait_for
 from cases import ONLY, cases_in, expect, run_campaign, run_cases
@@ -155,6 +157,115 @@ def case_output_limit(_, leader, follower):
             client.send(encode("GET", "large"))
             expect("no part of the value is sent", b"xxx" not in client.read_until_closed())
         node.must("CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0")
+
+
+@contextlib.contextmanager
+def setting(node, name, value):
+    original = node.must("CONFIG", "GET", name)[1]
+    node.must("CONFIG", "SET", name, value)
+    try:
+        yield
+    finally:
+        node.must("CONFIG", "SET", name, original)
+
+
+def named_client(node, protocol=2):
+    client = node.connect(protocol)
+    client.must("CLIENT", "SETNAME", "slow")
+    return client
+
+
+def client_field(node, field):
+    """A number from the CLIENT LIST line of the named client or its twin, or None."""
+    for line in node.must("CLIENT", "LIST").decode().splitlines():
+        if " name=slow " in line:
+            return int(dict(word.split("=", 1) for word in line.split())[field])
+    return None
+
+
+def expect_output_to_wait_on_leader(leader, follower):
+    def rests():
+        before = client_field(leader, "omem"), client_field(follower, "omem")
+        time.sleep(0.2)
+        held = client_field(follower, "tot-mem")
+        expect("the follower holds %d bytes" % held, held < 24 << 20)
+        return all(before) and before[0] == client_field(leader, "omem")
+    wait_for("the output waits on the leader", rests)
+
+
+VALUE = bytes(range(256)) * 1024
+BULK = b"$%d\r\n%s\r\n" % (len(VALUE), VALUE)
+COPIES = 200  # These are 50 MB, which is more than the sockets can hold.
+
+
+def case_slow_reader(cluster, leader, follower):
+    """The replies wait on the leader, even after it has stopped leading."""
+    leader.must("SET", "large", VALUE)
+    with named_client(follower) as client:
+        client.send((encode("GET", "large") + encode("INCR", "n")) * COPIES)
+        expect_output_to_wait_on_leader(leader, follower)
+        cluster.transfer(cluster.others(leader, follower)[0])
+        time.sleep(1.5)  # A twin of a former leader is normally given up after a second.
+        for number in range(1, COPIES + 1):
+            same((client.read_reply() == BULK, receive(client)), (True, number))
+
+
+def case_slow_reader_of_one_long_reply(_, leader, follower):
+    leader.must("SET", "large", VALUE)
+    with named_client(follower, 3) as client, follower.connect() as tracker:
+        replies(tracker, "READONLY", "CLIENT TRACKING ON REDIRECT %d" % client.must("CLIENT", "ID"),
+                "GET tracked")
+        client.send(encode("MGET", *["large"] * COPIES))
+        expect_output_to_wait_on_leader(leader, follower)
+        leader.must("SET", "tracked", 1)
+        wait_for("the follower has the write", lambda: tracker.must("GET", "tracked"))
+        expect("the reply is whole", client.read_reply() == b"*%d\r\n" % COPIES + BULK * COPIES)
+        same(receive(client), [b"invalidate", [b"tracked"]])
+    wait_for("the twin ends", lambda: client_field(leader, "id") is None)
+    with named_client(follower) as client:
+        client.send(encode("MGET", *["large"] * COPIES))
+        expect_output_to_wait_on_leader(leader, follower)
+        leader.must("CLIENT", "KILL", "ID", client_field(leader, "id"))
+        part = client.read_until_closed()
+        expect("nothing follows a reply that was cut short",
+               (b"*%d\r\n" % COPIES + BULK * COPIES).startswith(part))
+
+
+def case_slow_subscriber(_, leader, follower):
+    unlimited = ("client-output-buffer-limit", "pubsub 0 0 0")
+    with setting(leader, *unlimited), setting(follower, *unlimited), \
+            named_client(follower) as client, leader.connect() as publisher:
+        client.must("SUBSCRIBE", "c")
+        publisher.pipeline([("PUBLISH", "c", VALUE)] * COPIES)
+        expect_output_to_wait_on_leader(leader, follower)
+        for _ in range(COPIES):
+            expect("no message is lost", receive(client) == [b"message", b"c", VALUE])
+
+
+def case_client_that_sends_before_it_reads(_, leader, follower):
+    """Neither its requests nor its replies fit into the sockets."""
+    leader.must("SET", "large", VALUE)
+    commands = [("GET", "large")] * 100 + [("EXISTS", VALUE)] * 100
+    for limit in ("1gb", "2mb"):
+        with setting(follower, "client-query-buffer-limit", limit), follower.connect() as client:
+            expect("all replies arrive",
+                   client.pipeline(commands) == [BULK] * 100 + [b":0\r\n"] * 100)
+
+
+def case_limits_end_a_slow_reader(_, leader, follower):
+    leader.must("SET", "large", VALUE)
+    for name, value in [("client-output-buffer-limit", "normal 4mb 0 0"), ("timeout", 1),
+                        ("client-output-buffer-limit", "normal 0 4mb 0")]:
+        with named_client(follower) as client, setting(follower, name, value):
+            client.send(encode("GET", "large") * COPIES)
+            wait_for("%s closes it" % name, lambda: client_field(follower, "id") is None)
+
+
+def case_twins_do_not_count_towards_maxclients(_, leader, follower):
+    with contextlib.ExitStack() as stack, setting(leader, "maxclients", 5):
+        for _ in range(8):
+            stack.enter_context(follower.connect()).must("GET", "a")
+        same(leader.command("PING"), "PONG")
 
 
 def case_moved(_, leader, follower):

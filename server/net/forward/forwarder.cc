@@ -160,6 +160,8 @@ void Forwarder::CheckLeader() {
   for (Connection* connection : parts_.connections.All()) {
     if (connection->forwarding().leader_link != nullptr)
       connection->forwarding().leader_link->CheckLeader(leader);
+    // The limits that decide about the pause may have been changed.
+    if (connection->forwarding().waits_for_client) parts_.connections.Touch(*connection);
     if (leader.is_self || connection->addresses().twin) continue;
     const commands::Session& session = connection->session();
     const bool tracks_leader =

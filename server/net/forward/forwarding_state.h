@@ -28,7 +28,8 @@ class ForwardingState {
   std::unique_ptr<LeaderLink> leader_link;  // It exists once a command has needed another node.
   std::unique_ptr<TwinServer> twin_server;  // It exists once a twin has sent a request.
   bool subscribed_on_leader = false;
-  uint64_t incoming_bytes = 0;  // The size of the incomplete reply that the leader is sending.
+  bool waits_for_client = false;  // The twin is not read until the client has read more.
+  uint64_t incoming_bytes = 0;    // The size of the incomplete reply that the leader is sending.
 
  private:
   std::string origin_;

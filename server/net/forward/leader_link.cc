@@ -21,6 +21,10 @@ constexpr int64_t kTwinPatienceNs = 1'000'000'000;
 constexpr int64_t kBlockedTwinPatienceNs = 30 * kTwinPatienceNs;
 // A read may itself be what ends its twin, for example by exceeding the leader's output limit.
 constexpr int kMostFruitlessAttempts = 3;
+// The twin is not read while the client has this much left to read.
+constexpr uint64_t kReplyWindowBytes = 1 << 20;
+// A shorter reply is passed on as a whole, so that the client survives the loss of its twin.
+constexpr size_t kLongestWholeReplyBytes = 8 << 20;
 
 std::string WithLocalId(std::string_view reply, const RedirectIds& ids) {
   const std::string remote = ":" + std::to_string(ids.on_leader) + "\r\n";
@@ -97,13 +101,15 @@ bool LeaderLink::CheckLeader(const commands::LeaderView& leader) {
   if (twin_->IsOn(leader)) {
     const int64_t longest_ns = std::max(kTwinPatienceNs, LeaderWaitNs(parts_.store.config()));
     if (ticket_ && now_ns - ticket_->since_ns() < longest_ns) return false;
+    OnBroken(kTwinTimedOut);
   } else {
     // The id means another client on another leader.
     if (leader.id != 0) connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
-    if (!deposed_ns_) deposed_ns_ = now_ns;
+    // The replies of a batch may be waiting only for the client.
+    if (!deposed_ns_ || (batch_ && connection_.forwarding().waits_for_client)) deposed_ns_ = now_ns;
     if (now_ns - *deposed_ns_ < PatienceNs(leader)) return false;
+    GiveUpTwin();
   }
-  OnBroken();
   return true;
 }
 
@@ -119,12 +125,56 @@ void LeaderLink::OnFrame(std::string_view frame, bool is_push) {
   if (!is_push && batch_ && batch_->shows_redirect && redirect_)
     return connection_.output().AppendPush(WithLocalId(frame, *redirect_));
   connection_.output().AppendPush(frame);
+  connection_.output().EndPartialReply();
+}
+
+config::OutputBufferLimit LeaderLink::OutputLimit() const {
+  return parts_.store.config().OutputLimit(
+      connection_.HearsOthers() ? config::ClientClass::kPubsub : config::ClientClass::kNormal);
+}
+
+// A reply that exceeds a hard limit must not be sent at all. A client that monitors or subscribes
+// on this node could get other output between the parts.
+bool LeaderLink::PassesReplyInParts(size_t pending_bytes) const {
+  if (connection_.closing || connection_.broken) return false;
+  if (connection_.output().InPartialReply()) return true;
+  const commands::Session& session = connection_.session();
+  return pending_bytes > kLongestWholeReplyBytes && batch_ && OutputLimit().hard_bytes == 0 &&
+         !session.subscribed && !session.shared.monitor.load(std::memory_order_relaxed);
+}
+
+// The output must be able to exceed `client-output-buffer-limit`, which then bounds it. A client
+// that reads nothing until it has sent a huge pipeline must not be closed for the input that piles
+// up.
+bool LeaderLink::IsClientBehind() const {
+  const uint64_t unread = connection_.BytesHeldByClient();
+  if (unread <= kReplyWindowBytes) [[likely]]
+    return false;
+  const config::OutputBufferLimit limit = OutputLimit();
+  const auto input_limit =
+      static_cast<uint64_t>(parts_.store.config().Integer("client-query-buffer-limit"));
+  const uint64_t input = connection_.input().Pending().size() +
+                         connection_.session().shared.queued_bytes.load(std::memory_order_relaxed);
+  return limit.hard_bytes == 0 && unread - kReplyWindowBytes > limit.soft_bytes &&
+         input < input_limit / 2;
+}
+
+void LeaderLink::RegulateReplies() {
+  const bool behind = IsOpen() && IsClientBehind();
+  if (std::exchange(connection_.forwarding().waits_for_client, behind) != behind)
+    twin_->SetReadingPaused(behind);
 }
 
 void LeaderLink::OnInputHandled(size_t pending_bytes) {
+  if (PassesReplyInParts(pending_bytes)) {
+    const std::string_view part = twin_->TakePartOfReply();
+    if (!part.empty()) connection_.output().AppendPartialReply(part);
+    pending_bytes -= part.size();
+  }
+  // A former leader that is still sending replies gets the time to finish.
+  if (batch_ && !Listens()) deposed_ns_.reset();
   connection_.forwarding().incoming_bytes = pending_bytes;
-  const config::OutputBufferLimit limit = parts_.store.config().OutputLimit(
-      connection_.HearsOthers() ? config::ClientClass::kPubsub : config::ClientClass::kNormal);
+  const config::OutputBufferLimit limit = OutputLimit();
   if ((limit.hard_bytes != 0 && pending_bytes > limit.hard_bytes) ||
       parts_.connections.OverOutputLimit(connection_)) {
     connection_.broken = connection_.closing = true;
@@ -139,17 +189,21 @@ void LeaderLink::OnNotice(const TwinNotice& notice) {
   using Kind = TwinNotice::Kind;
   if (notice.kind == Kind::kGreeting) {
     parts_.dials.NoteOpened(parts_.store.clock().MonotonicNs());
+    parts_.outcomes.opened.fetch_add(1, std::memory_order_relaxed);
     ticket_.reset();
     sent_settings_ = {};
     UpdateSettings();
     connection_.session().shared.twin_id.store(notice.session_id, std::memory_order_relaxed);
     return Wake();
   }
-  if (!batch_ || notice.ran > batch_->count) return OnBroken();
+  if (!batch_ || notice.ran > batch_->count) return OnBroken("the leader has ended the connection");
   if (notice.kind == Kind::kBlocked) return OnBlocked();
   const ForwardedBatch batch = *std::move(batch_);
   batch_.reset();
   OnTrailer(batch, notice);
+  // The loop compacts only the input of a connection that is not parked, which this may never be.
+  if (connection_.input().offset() > connection_.input().Pending().size())
+    connection_.DropParsedInput();
   if (notice.kind == Kind::kEnded) Drop();
   Wake();
 }
@@ -207,7 +261,18 @@ void LeaderLink::Advance(const ForwardedBatch& batch, uint64_t ran) {
   fruitless_attempts_ = 0;
 }
 
-void LeaderLink::OnBroken() {
+// The end of an idle twin is not worth a line, because its client just opens another one.
+void LeaderLink::OnBroken(std::string_view reason) {
+  if (!IsOpen()) parts_.outcomes.failed.fetch_add(1, std::memory_order_relaxed);
+  if ((!IsOpen() || batch_) && parts_.failure_log.Due()) {
+    parts_.store.core().Report(LogLevel::kNotice,
+                               "Forwarding to the leader has failed for the client " +
+                                   connection_.PeerAddress() + ": " + std::string(reason));
+  }
+  GiveUpTwin();
+}
+
+void LeaderLink::GiveUpTwin() {
   if (batch_) SettleLostBatch(*batch_);
   search_.NoteFailure(parts_.store.clock().MonotonicNs());
   Drop();
@@ -217,6 +282,7 @@ void LeaderLink::OnBroken() {
 // Without subscriptions, each request has exactly one reply, so the replies show what has run.
 bool LeaderLink::MayResume(const ForwardedBatch& batch) const {
   if (Listens() || batch.listens || fruitless_attempts_ >= kMostFruitlessAttempts) return false;
+  if (connection_.output().InPartialReply()) return false;
   if (batch.transaction) return replies_ == 0 && batch.unrepeatable == 0;
   return replies_ >= batch.unrepeatable && replies_ <= batch.count;
 }
@@ -233,7 +299,7 @@ void LeaderLink::SettleLostBatch(const ForwardedBatch& batch) {
                         replies_ >= (batch.transaction ? 1 : batch.count);
   // Workers that wait for a queue connect again when their server is gone, but exit at an error.
   const bool was_blocked = session.shared.blocked.load(std::memory_order_relaxed);
-  if (!answered && !was_blocked && !connection_.closing &&
+  if (!answered && !was_blocked && !connection_.closing && !connection_.output().InPartialReply() &&
       session.reply_mode == commands::ReplyMode::kOn) {
     connection_.reply().Error(kLeaderLostText);
     parts_.executor.statistics().errors.Add(1);
@@ -259,6 +325,7 @@ void LeaderLink::Reset() {
   tracking_ = false;
   connection_.forwarding().subscribed_on_leader = false;
   connection_.forwarding().incoming_bytes = 0;
+  connection_.forwarding().waits_for_client = false;
   connection_.session().shared.twin_id.store(0, std::memory_order_relaxed);
 }
 

@@ -6,6 +6,9 @@
 // connection, which routes the others anew. A request that may have changed something is never sent
 // twice. If its outcome is unknown, the client gets an UNCERTAIN error and is closed.
 //
+// The link reads from the twin only as fast as the client reads, and passes a very long reply on in
+// parts. The replies of a slow client therefore wait on the leader, which shares their values.
+//
 // The Connection owns the link, and its I/O thread uses it.
 #pragma once
 
@@ -25,6 +28,8 @@
 #include "server/net/forward/leader_search.h"
 #include "server/net/forward/peer_tls_source.h"
 #include "server/net/forward/twin.h"
+#include "server/net/forward/twin_outcomes.h"
+#include "server/net/reminder.h"
 
 namespace holdfast::server {
 
@@ -41,6 +46,8 @@ struct ForwardingParts {
   DialQueue& dials;
   asio::io_context& context;
   PeerTlsSource peer_tls;
+  TwinOutcomes& outcomes;
+  Reminder& failure_log;
   // Makes the loop run a turn soon, in which it serves the touched and resumed connections.
   std::function<void()> request_turn;
 };
@@ -65,6 +72,8 @@ class LeaderLink final : private Twin::Listener {
   bool CheckLeader(const commands::LeaderView& leader);
   // Tells the twin about new settings that matter before its next batch.
   void UpdateSettings();
+  // Pauses or resumes reading from the twin. It is called after each attempt to send to the client.
+  void RegulateReplies();
   // Ends the twin and its state without consequences for the client.
   void Reset();
 
@@ -72,8 +81,12 @@ class LeaderLink final : private Twin::Listener {
   void OnFrame(std::string_view frame, bool is_push) override;
   void OnNotice(const TwinNotice& notice) override;
   void OnInputHandled(size_t pending_bytes) override;
-  void OnBroken() override;
+  void OnBroken(std::string_view reason) override;
 
+  void GiveUpTwin();
+  config::OutputBufferLimit OutputLimit() const;
+  bool IsClientBehind() const;
+  bool PassesReplyInParts(size_t pending_bytes) const;
   bool Listens() const;
   bool MayResume(const ForwardedBatch& batch) const;
   int64_t PatienceNs(const commands::LeaderView& leader) const;

@@ -1,7 +1,9 @@
 #include "server/net/forward/reply_scanner.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
+#include <utility>
 
 namespace holdfast::server {
 namespace {
@@ -38,9 +40,10 @@ void ReplyScanner::DropReturnedFrames() {
 ReplyScanner::Found ReplyScanner::Next(std::string_view& frame) {
   while (missing_ > 0) {
     // The reply of a transaction that contains CLIENT REPLY has fewer elements than it announces.
-    if (position_ > start_ && position_ < buffer_.size() && buffer_[position_] == kNoticeType)
+    if (type_ != 0 && !bulk_bytes_ && position_ < buffer_.size() &&
+        buffer_[position_] == kNoticeType)
       break;
-    const Step step = ScanValue();
+    const Step step = bulk_bytes_ ? ScanBulk() : ScanValue();
     if (step == Step::kMalformed) return Found::kMalformed;
     if (step == Step::kIncomplete) {
       DropReturnedFrames();
@@ -50,11 +53,33 @@ ReplyScanner::Found ReplyScanner::Next(std::string_view& frame) {
   frame = std::string_view(buffer_).substr(start_, position_ - start_);
   start_ = position_;
   missing_ = 1;
-  if (frame.front() == kNoticeType) return Found::kNotice;
-  return frame.front() == '>' ? Found::kPush : Found::kReply;
+  const char type = std::exchange(type_, 0);
+  if (type == kNoticeType) return Found::kNotice;
+  return type == '>' ? Found::kPush : Found::kReply;
 }
 
-// Passes over one scalar, or over the header of an aggregate.
+std::string_view ReplyScanner::TakePartOfReply() {
+  if (type_ == kNoticeType || type_ == '>') return {};
+  const size_t start = std::exchange(start_, position_);
+  return std::string_view(buffer_).substr(start, position_ - start);
+}
+
+// Passes over as much of a bulk string's content as has arrived.
+ReplyScanner::Step ReplyScanner::ScanBulk() {
+  const size_t wanted = bulk_bytes_.value_or(0);
+  const size_t passed = std::min(wanted, buffer_.size() - position_);
+  position_ += passed;
+  bulk_bytes_ = wanted - passed;
+  if (buffer_.size() - position_ < kRespLineEnd.size()) return Step::kIncomplete;
+  if (!std::string_view(buffer_).substr(position_).starts_with(kRespLineEnd))
+    return Step::kMalformed;
+  position_ += kRespLineEnd.size();
+  bulk_bytes_.reset();
+  --missing_;
+  return Step::kDone;
+}
+
+// Passes over one line, which is a scalar or the header of a bulk string or an aggregate.
 ReplyScanner::Step ReplyScanner::ScanValue() {
   const std::string_view rest = std::string_view(buffer_).substr(position_);
   const size_t line = rest.find(kRespLineEnd, searched_);
@@ -63,16 +88,13 @@ ReplyScanner::Step ReplyScanner::ScanValue() {
     return Step::kIncomplete;
   }
   const char type = rest.front();
-  size_t size = line + kRespLineEnd.size();
   if (!std::string_view("+-:_,#(").contains(type)) {
     const std::optional<int64_t> length =
         line == 0 ? std::nullopt : RespLength(rest.substr(1, line - 1));
     if (!length) return Step::kMalformed;
     const size_t count = *length < 0 ? 0 : static_cast<size_t>(*length);
     if (std::string_view("$=!").contains(type)) {
-      if (*length >= 0) size += count + kRespLineEnd.size();
-      if (rest.size() < size) return Step::kIncomplete;
-      if (!rest.substr(0, size).ends_with(kRespLineEnd)) return Step::kMalformed;
+      if (*length >= 0) bulk_bytes_ = count;
     } else if (type == '*' || type == '~' || type == '>' || type == kNoticeType) {
       missing_ += count;
     } else if (type == '%') {
@@ -83,9 +105,10 @@ ReplyScanner::Step ReplyScanner::ScanValue() {
       return Step::kMalformed;
     }
   }
-  position_ += size;
+  if (type_ == 0) type_ = type;
+  position_ += line + kRespLineEnd.size();
   searched_ = 0;
-  --missing_;
+  if (!bulk_bytes_) --missing_;
   return Step::kDone;
 }
 

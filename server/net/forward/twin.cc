@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/commands/network.h"
 #include "holdfast/check.h"
 
 namespace holdfast::server {
@@ -10,12 +11,12 @@ namespace holdfast::server {
 void Twin::Dial(asio::io_context& context, std::shared_ptr<const tls::Context> tls,
                 const TwinOpening& opening) {
   HF_CHECK(stream_ == nullptr);
-  stream_ = PeerStream::Dial(context, std::move(tls), leader_.address.host,
-                             leader_.address.peer_port, kTwinMark,
-                             {.on_open = [this] { stream_->Flush(); },
-                              .on_data = [this](std::string_view bytes) { OnData(bytes); },
-                              .on_drained = [] {},
-                              .on_closed = [this](const std::string&) { listener_.OnBroken(); }});
+  stream_ = PeerStream::Dial(
+      context, std::move(tls), leader_.address.host, leader_.address.peer_port, kTwinMark,
+      {.on_open = [this] { stream_->Flush(); },
+       .on_data = [this](std::string_view bytes) { OnData(bytes); },
+       .on_drained = [] {},
+       .on_closed = [this](const std::string& reason) { listener_.OnBroken(reason); }});
   std::string request;
   AppendTwinOpening(request, opening);
   stream_->Write(request);
@@ -55,7 +56,8 @@ void Twin::OnData(std::string_view bytes) {
     const ReplyScanner::Found found = scanner->Next(frame);
     if (found == ReplyScanner::Found::kNothing)
       return listener_.OnInputHandled(scanner->pending_bytes());
-    if (found == ReplyScanner::Found::kMalformed) return listener_.OnBroken();
+    if (found == ReplyScanner::Found::kMalformed)
+      return listener_.OnBroken("the leader has sent a malformed reply");
     Dispatch(found, frame);
   }
 }
@@ -63,12 +65,14 @@ void Twin::OnData(std::string_view bytes) {
 void Twin::Dispatch(ReplyScanner::Found found, std::string_view frame) {
   if (found != ReplyScanner::Found::kNotice) {
     // Before the greeting, a reply can only be the refusal of the opening.
-    if (!open_) return listener_.OnBroken();
+    if (!open_)
+      return listener_.OnBroken("the connection was refused: " +
+                                commands::Printable(frame.substr(0, frame.find('\r'))));
     return listener_.OnFrame(frame, found == ReplyScanner::Found::kPush);
   }
   const std::optional<TwinNotice> notice = DecodeTwinNotice(frame);
   if (!notice || (notice->kind == TwinNotice::Kind::kGreeting) == open_)
-    return listener_.OnBroken();
+    return listener_.OnBroken("the leader has sent an unexpected notice");
   open_ = true;
   listener_.OnNotice(*notice);
 }

@@ -1,5 +1,6 @@
 // The follower's end of the connection to one twin. It opens the twin, and sorts its output into
-// frames for the client and notices. A LeaderLink owns it, and the client's I/O thread uses it.
+// frames for the client and notices. A LeaderLink or the LeaderProbe owns it, and one I/O thread
+// uses it.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -17,6 +18,8 @@
 
 namespace holdfast::server {
 
+inline constexpr std::string_view kTwinTimedOut = "the connection was not opened in time";
+
 class Twin {
  public:
   // These methods are called from Asio handlers, never inside a call to the twin. Each of them may
@@ -29,7 +32,7 @@ class Twin {
     // All input has been handled, except for `pending_bytes` of an incomplete frame.
     virtual void OnInputHandled(size_t pending_bytes) = 0;
     // The connection could not be made, has ended, or has carried something malformed.
-    virtual void OnBroken() = 0;
+    virtual void OnBroken(std::string_view reason) = 0;
   };
 
   Twin(commands::LeaderView leader, Listener& listener)
@@ -48,6 +51,10 @@ class Twin {
   }
   void SendSettings(const TwinPreamble& preamble);
   void SendBatch(const TwinPreamble& preamble, std::string requests);
+  // While reading is paused, the twin's output stays on the leader.
+  void SetReadingPaused(bool paused) { stream_->SetReadingPaused(paused); }
+  // OnInputHandled may call this. OnFrame then gets only the rest of the reply.
+  std::string_view TakePartOfReply() { return scanner_->TakePartOfReply(); }
 
  private:
   void OnData(std::string_view bytes);

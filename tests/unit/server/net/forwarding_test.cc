@@ -65,6 +65,31 @@ TEST(ReplyScanner, HoldsBackAnIncompleteFrame) {
   EXPECT_EQ(scanner.pending_bytes(), 23U);
 }
 
+TEST(ReplyScanner, HandsOutRepliesInPartsButNoOtherFrames) {
+  using enum ReplyScanner::Found;
+  const ScannedFrames frames = {{kReply, "*3\r\n$6\r\n@1\r\n>1\r\n>1\r\n:1\r\n$0\r\n\r\n"},
+                                {kPush, ">1\r\n$3\r\nabc\r\n"},
+                                {kReply, "*3\r\n:1\r\n"},
+                                {kNotice, "@1\r\n$2\r\nab\r\n"}};
+  std::string bytes;
+  for (const auto& [kind, frame] : frames) bytes += frame;
+  for (size_t piece = 1; piece <= bytes.size(); ++piece) {
+    ReplyScanner scanner;
+    ScannedFrames scanned;
+    std::string parts;
+    for (size_t at = 0; at < bytes.size(); at += piece) {
+      scanner.Append(std::string_view(bytes).substr(at, piece));
+      std::string_view rest;
+      for (auto found = scanner.Next(rest); found != kNothing; found = scanner.Next(rest)) {
+        ASSERT_TRUE(found == kReply || (found != kMalformed && parts.empty())) << piece;
+        scanned.emplace_back(found, std::exchange(parts, {}).append(rest));
+      }
+      parts += scanner.TakePartOfReply();
+    }
+    ASSERT_EQ(scanned, frames) << piece;
+  }
+}
+
 TEST(ReplyScanner, RejectsWhatIsNotResp) {
   const ScannedFrames malformed = {{ReplyScanner::Found::kMalformed, ""}};
   for (const std::string_view bytes : {"\r\n", "?1\r\n", "$\r\n", "$-2\r\n", "*1x\r\n", "$1\r\nabc",

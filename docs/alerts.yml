@@ -83,6 +83,12 @@ groups:
         annotations:
           summary: "More than 1% of the commands on {{ $labels.instance }} take over 10 ms."
 
+      - alert: HoldfastScriptBusy
+        expr: holdfast_script_busy == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A script on {{ $labels.instance }} makes other clients get the error BUSY."
+
       - alert: HoldfastOutOfMemory
         # The series begins with the first such error, so its appearance counts too.
         expr: >-
@@ -114,6 +120,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no link to its primary or leader."
+
+      - alert: HoldfastReplicationStopped
+        expr: holdfast_master_link_state_info{value="stopped"}
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped following its primary. INFO gives the reason."
+
+      - alert: HoldfastReplicaLagging
+        expr: >-
+          holdfast_master_repl_offset_bytes
+          - on (job, instance) group_right () holdfast_replica_offset_bytes > 16 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.ip }}:{{ $labels.port }} is over 16 MB behind {{ $labels.instance }}."
+
+      - alert: HoldfastReplicaSilent
+        expr: holdfast_replica_lag_seconds > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.ip }}:{{ $labels.port }} does not report to {{ $labels.instance }}."
 
       - alert: HoldfastClusterUnavailable
         expr: holdfast_cluster_state_info{value="fail"}

@@ -5,6 +5,7 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <cstdint>
+#include <utility>
 
 namespace holdfast::monitor {
 namespace {
@@ -30,6 +31,19 @@ bool SplitTarget(std::string_view target, Request& request) {
   }
   request.path = target;
   return target.starts_with('/');
+}
+
+// HAProxy's health check sends OPTIONS unless it is told otherwise.
+std::optional<Response> RefuseMethod(http::verb method, std::string_view path) {
+  const bool is_check = path == kLivenessPath || path == kReadinessPath;
+  if (method == http::verb::get || method == http::verb::head) return std::nullopt;
+  if (is_check && method == http::verb::options) return std::nullopt;
+  Response refusal{HttpStatus::kMethodNotAllowed, "Only GET and HEAD are allowed.\n"};
+  if (is_check) {
+    refusal.body = "Only GET, HEAD and OPTIONS are allowed.\n";
+    refusal.allowed_methods = "GET, HEAD, OPTIONS";
+  }
+  return refusal;
 }
 
 std::optional<std::string> DecodeBase64(std::string_view text) {
@@ -66,18 +80,19 @@ std::variant<IncompleteRequest, Request, Response> ParseRequest(std::string_view
   if (error && error != http::error::body_limit)
     return Response{HttpStatus::kBadRequest, "This is not a valid HTTP request.\n"};
   const auto& message = parser.get();
-  if (message.method() != http::verb::get && message.method() != http::verb::head)
-    return Response{HttpStatus::kMethodNotAllowed, "Only GET and HEAD are allowed.\n"};
-  if (error || !parser.is_done() || message.count(http::field::transfer_encoding) > 0)
-    return Response{HttpStatus::kContentTooLarge, "A request must not have a body.\n"};
   Request request{.path = {},
                   .host = Copy(message[http::field::host]),
                   .authorization = Copy(message[http::field::authorization]),
                   .is_head = message.method() == http::verb::head,
-                  .keep_alive = message.version() >= 11 && parser.keep_alive(),
+                  .keep_alive = message.version() >= 11 && !error && parser.keep_alive(),
                   .size_bytes = size_bytes};
+  const bool has_path = SplitTarget(Copy(message.target()), request);
+  if (std::optional<Response> refusal = RefuseMethod(message.method(), request.path))
+    return *std::move(refusal);
+  if (error || !parser.is_done() || message.count(http::field::transfer_encoding) > 0)
+    return Response{HttpStatus::kContentTooLarge, "A request must not have a body.\n"};
   if (message.count(http::field::host) > 1 || message.count(http::field::authorization) > 1 ||
-      !SplitTarget(Copy(message.target()), request))
+      !has_path)
     return Response{HttpStatus::kBadRequest, "This is not a valid HTTP request.\n"};
   return request;
 }
@@ -90,7 +105,8 @@ std::string SerializeResponse(const Response& response, bool is_head, bool keep_
   fields.set("Content-Security-Policy", kContentSecurityPolicy);
   fields.set("X-Content-Type-Options", "nosniff");
   if (!keep_alive) fields.set(http::field::connection, "close");
-  if (response.status == HttpStatus::kMethodNotAllowed) fields.set(http::field::allow, "GET, HEAD");
+  if (response.status == HttpStatus::kMethodNotAllowed)
+    fields.set(http::field::allow, std::string(response.allowed_methods));
   if (response.status == HttpStatus::kUnauthorized)
     fields.set(http::field::www_authenticate, R"(Basic realm="Holdfast", charset="UTF-8")");
   const http::fields::writer header(fields, 11, static_cast<unsigned>(response.status));

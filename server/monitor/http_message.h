@@ -13,6 +13,9 @@ namespace holdfast::monitor {
 // The limit for the request line and the header fields together.
 inline constexpr size_t kMostRequestBytes = 16 << 10;
 
+inline constexpr std::string_view kLivenessPath = "/healthz";
+inline constexpr std::string_view kReadinessPath = "/readyz";
+
 enum class HttpStatus {
   kOk = 200,
   kBadRequest = 400,
@@ -39,12 +42,14 @@ struct Response {
   HttpStatus status = HttpStatus::kOk;
   std::string body;
   std::string_view content_type = "text/plain; charset=utf-8";
+  std::string_view allowed_methods = "GET, HEAD";  // Only the status 405 shows them.
 };
 
 struct IncompleteRequest {};
 
-// Parses the request at the beginning of `input`. Only GET and HEAD without a body are accepted.
-// For anything else it returns the refusal, after which the connection must be closed.
+// Parses the request at the beginning of `input`. It accepts GET and HEAD, and OPTIONS for a health
+// check, all without a body. For anything else it returns the refusal, after which the connection
+// must be closed.
 std::variant<IncompleteRequest, Request, Response> ParseRequest(std::string_view input);
 
 // Returns the bytes to send. The response to a HEAD request has no body.

@@ -154,6 +154,8 @@ void AddComputedGauges(Exposition& out, const Reading& reading) {
   };
   add("holdfast_ready", reading.why_not_ready.empty() ? 1 : 0,
       "1 if /readyz succeeds, and 0 otherwise.");
+  add("holdfast_script_busy", reading.script_busy ? 1 : 0,
+      "1 while a script makes other clients get the error BUSY, and 0 otherwise.");
   add("holdfast_aof_lag_seconds", reading.log_lag_seconds,
       "The age of the oldest write to the log that has not been synced.");
   add("holdfast_snapshot_age_seconds", reading.snapshot_age_seconds,

@@ -27,24 +27,39 @@ std::vector<CommandLatency> ReadCommandLatencies(Store& store) {
   return latencies;
 }
 
+std::string HostAndPort(const std::string& host, int64_t port) {
+  return fmt::format(fmt::runtime(host.contains(':') ? "[{}]:{}" : "{}:{}"), host, port);
+}
+
+std::vector<Replica> ReadReplicas(const commands::ReplicationFigures& figures) {
+  std::vector<Replica> replicas;
+  for (const commands::ReplicaFigures& replica : figures.replicas) {
+    std::optional<uint64_t> lag;
+    if (replica.state == "online")
+      lag = figures.backlog.offset - std::min(replica.offset, figures.backlog.offset);
+    replicas.push_back({.address = HostAndPort(replica.address, replica.port),
+                        .state = replica.state,
+                        .lag_bytes = lag,
+                        .silent_seconds = replica.lag_seconds});
+  }
+  return replicas;
+}
+
 std::vector<Member> ReadMembers(const commands::ClusterNode& node) {
   const commands::Topology topology(node);
   const commands::ClusterView& view = topology.view();
   std::vector<Member> members;
   for (const commands::MemberView& member : topology.members()) {
-    const std::string& host = member.address.host;
     const bool is_self = member.id == view.self_id;
     std::optional<uint64_t> lag;
     if (topology.leads() && !is_self && member.stored_index)
       lag = view.last_index - std::min(*member.stored_index, view.last_index);
-    members.push_back(
-        {.id = topology.NodeId(member.id),
-         .address = fmt::format(fmt::runtime(host.contains(':') ? "[{}]:{}" : "{}:{}"), host,
-                                member.address.port),
-         .role = topology.RoleOf(member),
-         .is_self = is_self,
-         .connected = member.connected,
-         .lag_entries = lag});
+    members.push_back({.id = topology.NodeId(member.id),
+                       .address = HostAndPort(member.address.host, member.address.port),
+                       .role = topology.RoleOf(member),
+                       .is_self = is_self,
+                       .connected = member.connected,
+                       .lag_entries = lag});
   }
   return members;
 }
@@ -62,6 +77,8 @@ Reading TakeReading(Store& store) {
   reading.unix_ms = store.clock().NowMs();
   reading.monotonic_ms = store.clock().MonotonicMs();
   reading.why_not_ready = WhyNotReady(store);
+  reading.script_busy = IsScriptBusy(store);
+  reading.replicas = ReadReplicas(view.replication);
   reading.command_latencies = ReadCommandLatencies(store);
   if (const aof::LogFront* log = store.core().log().writer()) {
     const aof::LogStats stats = log->Stats();

@@ -45,6 +45,14 @@ struct Member {
   std::optional<uint64_t> lag_entries;  // Only the leader knows it.
 };
 
+// A server that follows this one by Redis's replication protocol.
+struct Replica {
+  std::string address;
+  std::string_view state;
+  std::optional<uint64_t> lag_bytes;  // It is unknown until the replica is online.
+  int64_t silent_seconds = 0;         // The time since its last acknowledgement.
+};
+
 struct Reading {
   // Returns nothing if INFO has no such field, or if the field is text.
   std::optional<double> Number(std::string_view field_name) const {
@@ -59,6 +67,7 @@ struct Reading {
   UnixMs unix_ms = 0;
   int64_t monotonic_ms = 0;
   std::string_view why_not_ready;
+  bool script_busy = false;
   std::vector<commands::InfoSection> sections;
   std::vector<CommandLatency> command_latencies;
   Histogram log_syncs;
@@ -66,6 +75,7 @@ struct Reading {
   double snapshot_age_seconds = 0;
   std::vector<commands::SlowlogEntry> slow_log;  // The newest entries, newest first.
   std::vector<Member> members;                   // It is empty outside a cluster.
+  std::vector<Replica> replicas;
 };
 
 // Any thread may call it. Like INFO it locks each shard in turn, so it may block.

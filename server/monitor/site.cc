@@ -56,8 +56,8 @@ void Site::StartSampling() {
 
 void Site::Handle(const Request& request, const Peer& peer, Responder respond) {
   const std::string_view path = request.path;
-  if (path == "/healthz") return respond({HttpStatus::kOk, "ok\n"});
-  if (path == "/readyz") return respond(Readiness());
+  if (path == kLivenessPath) return respond({HttpStatus::kOk, "ok\n"});
+  if (path == kReadinessPath) return respond(Readiness());
   const std::string_view file_name = path == "/" ? "index.html" : path.substr(1);
   const std::string_view file = PageFile(file_name);
   if (file.empty() && path != "/metrics" && path != "/status.json") {

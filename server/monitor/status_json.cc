@@ -64,6 +64,17 @@ Json MembersJson(const Reading& reading) {
   return members;
 }
 
+Json ReplicasJson(const Reading& reading) {
+  Json replicas = Json::array();
+  for (const Replica& replica : reading.replicas) {
+    replicas.push_back({{"address", Printable(replica.address)},
+                        {"state", replica.state},
+                        {"lag_bytes", replica.lag_bytes ? Json(*replica.lag_bytes) : Json()},
+                        {"silent_seconds", replica.silent_seconds}});
+  }
+  return replicas;
+}
+
 }  // namespace
 
 std::string StatusJson(const Reading& reading, const History& history, Permissions permissions) {
@@ -79,6 +90,7 @@ std::string StatusJson(const Reading& reading, const History& history, Permissio
                        {"why_not_ready", reading.why_not_ready},
                        {"info", std::move(info)},
                        {"advice", std::move(advice)},
+                       {"replicas", ReplicasJson(reading)},
                        {"history", HistoryJson(history, reading)},
                        {"slow_log", permissions.slow_log ? SlowLogJson(reading) : Json()},
                        {"members", permissions.cluster_members ? MembersJson(reading) : Json()}};

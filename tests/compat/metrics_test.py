@@ -342,6 +342,67 @@ def case_replica(binary, folder):
         promtool("check", "metrics", text=server.get("/metrics").text)
 
 
+def reason_of(server):
+    reply = server.get("/readyz")
+    return reply.text if reply.status == 503 else ""
+
+
+def case_replica_that_stands_still(binary, folder):
+    with Monitored(binary, folder, logged("no", ["--databases", "2"])) as server, \
+            server.connect() as client, ServerProcess(binary, tls=False) as primary, \
+            primary.connect() as source:
+        client.must("REPLICAOF", "127.0.0.1", primary.port)
+        eventually("it is ready", lambda: not reason_of(server))
+        client.must("CONFIG", "SET", "max-disk", 1)
+
+        def stalls():
+            source.must("SET", "key", os.urandom(10000))
+            return "cannot apply" in reason_of(server)
+        eventually("it is not ready at max-disk", stalls, 60)
+        client.must("CONFIG", "SET", "max-disk", 0)
+        eventually("it is ready when there is room", lambda: not reason_of(server), 60)
+        source.pipeline([("SELECT", 5), ("SET", "key", 1)])
+        eventually("a stopped link is not ready", lambda: "has stopped" in reason_of(server), 60)
+        expect("the metric of its alert",
+               'holdfast_master_link_state_info{value="stopped"}' in server.metrics())
+
+
+def case_refused_clients(binary, folder):
+    with cache(binary, folder, "--busy-reply-threshold", "10") as server, \
+            server.connect() as client, server.connect() as operator:
+        client.send(encode("EVAL", "while true do end", 0))
+        eventually("a busy script", lambda: "busy-reply-threshold" in reason_of(server))
+        expect("the gauge shows it", server.metrics()["holdfast_script_busy"] == 1)
+        operator.must("SCRIPT", "KILL")
+        client.read_reply()
+        expect("it has ended", server.metrics()["holdfast_script_busy"] == 0)
+        operator.must("CLIENT", "PAUSE", 600000, "WRITE")
+        expect("reads are served during a pause of writes", not reason_of(server))
+        operator.must("CLIENT", "UNPAUSE")
+        operator.must("CLIENT", "PAUSE", 600000, "ALL")
+        expect("but not during a pause of all commands", "CLIENT PAUSE" in reason_of(server))
+        operator.must("CLIENT", "UNPAUSE")
+        operator.must("CONFIG", "SET", "maxclients", 2)
+        expect("a new client would be refused", "maxclients" in reason_of(server))
+        expect("OPTIONS gets the same", server.get("/readyz", method="OPTIONS").status == 503)
+        operator.must("CONFIG", "SET", "maxclients", 100)
+        expect("it is ready again", not reason_of(server))
+
+
+def case_replicas_are_listed(binary, folder):
+    with Monitored(binary, folder, logged("no")) as server:
+        flags = ["--replicaof", "127.0.0.1", server.port]
+        with ServerProcess(binary, flags, tls=False) as replica:
+            expected = [("127.0.0.1:%d" % replica.port, "online", 0)]
+            eventually("the page lists the replica", lambda: expected == [
+                (each["address"], each["state"], each["lag_bytes"])
+                for each in server.status()["replicas"]], 60)
+            names = {series.partition("{")[0] for series in server.metrics()}
+    with open(ALERTS, encoding="utf-8") as rules:
+        used = set(re.findall(r"holdfast_(?:replica_|master_repl_offset)\w*", rules.read()))
+    expect("the rules for replicas use metrics that exist: %s" % used, used and used <= names)
+
+
 def case_requests(binary, folder):
     line = b"GET /healthz HTTP/1.1\r\n"
     with cache(binary, folder) as server:
@@ -349,6 +410,9 @@ def case_requests(binary, folder):
                 (b"GET /healthz?a=b HTTP/1.0\r\n\r\n", 200),
                 (b"GET http://localhost/readyz HTTP/1.0\r\n\r\n", 200),
                 (b"GET http://site.example/ HTTP/1.0\r\nHost: localhost\r\n\r\n", 403),
+                (b"OPTIONS /readyz HTTP/1.0\r\n\r\n", 200),
+                (b"OPTIONS /healthz HTTP/1.0\r\n\r\n", 200),
+                (b"OPTIONS /metrics HTTP/1.0\r\n\r\n", 405),
                 (b"GET /../etc/passwd HTTP/1.0\r\n\r\n", 404),
                 (b"POST /metrics HTTP/1.1\r\nContent-Length: 1\r\n\r\nx", 405),
                 (line + b"Content-Length: 99999999999\r\n\r\n", 413),

@@ -39,6 +39,7 @@ function problemsOf({info, members, why_not_ready: whyNotReady}) {
     info.cold_last_landing_status === 0 && "The cold tier cannot be written.",
     info.disk_full && "The files take more space than max-disk allows.",
     info.master_link_status === "down" && !info.cluster_enabled && "The link to the primary is down.",
+    info.master_link_error,
     info.raft_problem,
     ...(members ?? []).map((member) => !member.connected && `There is no link to ${member.address}.`),
   ].filter(Boolean);
@@ -97,6 +98,15 @@ function showMembers({info, members}) {
             })));
 }
 
+function showReplicas({replicas}) {
+  byId("replicas").hidden = replicas.length === 0;
+  showTable("replicas", "", {"Address": "", "State": "", "Lag": "number", "Time since it reported": "number"},
+            replicas.map((replica) => ({
+              cells: [replica.address, replica.state === "online" ? "online" : "synchronizing",
+                      format.bytes(replica.lag_bytes), format.seconds(replica.silent_seconds)],
+            })));
+}
+
 function showAdvice({info, advice}) {
   if (!info.cache_advice_enabled) {
     return showTable("advice", "Set cache-advice yes to see the hit ratio that you can expect " +
@@ -149,7 +159,8 @@ let plots = null;
 async function refresh() {
   try {
     const status = await fetchStatus();
-    for (const show of [showHeader, showFigures, showMembers, showAdvice, showSlowLog]) show(status);
+    for (const show of [showHeader, showFigures, showMembers, showReplicas, showAdvice, showSlowLog])
+      show(status);
     plots ??= createPlots(byId("plots"), status.info.cluster_enabled);
     for (const plot of plots) plot.update(status.history, status.unix_ms);
   } catch (error) {

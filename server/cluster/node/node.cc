@@ -190,12 +190,18 @@ class RunningNode final : public Node {
   std::shared_ptr<const server::tls::Context> PeerTls() const override {
     return credentials_.context();
   }
+  void SetForwardingProblem(const std::string& problem) override {
+    const MutexLock lock(mutex_);
+    forwarding_problem_ = problem;
+  }
   ClusterView View() const override {
     ClusterView view = raft_->board().View();
     view.store_reopens = std::max<uint64_t>(stores_opened_.load(std::memory_order_relaxed), 1) - 1;
     // Open links outlive an expired certificate, but no new client can be forwarded.
     const std::vector<std::string> warnings = credentials_.context()->Warnings();
     if (view.problem.empty() && !warnings.empty()) view.problem = warnings.front();
+    const MutexLock lock(mutex_);
+    if (view.problem.empty()) view.problem = forwarding_problem_;
     return view;
   }
   commands::LeaderView Leader() const override { return raft_->board().Leader(); }
@@ -264,6 +270,7 @@ class RunningNode final : public Node {
   std::atomic<uint64_t> stores_opened_{0};
   mutable Mutex mutex_;
   std::shared_ptr<StoreRole> role_ HF_GUARDED_BY(mutex_);
+  std::string forwarding_problem_ HF_GUARDED_BY(mutex_);
   // Only the owner uses the next three.
   RetainedState retained_;
   std::unique_ptr<Store> store_;

@@ -54,6 +54,8 @@ class Node : public commands::ClusterNode {
 
   // The context for new connections between nodes.
   virtual std::shared_ptr<const server::tls::Context> PeerTls() const = 0;
+  // View shows this problem of the node's server unless the node has another. It may be empty.
+  virtual void SetForwardingProblem(const std::string& problem) = 0;
 };
 
 }  // namespace holdfast::cluster

@@ -293,6 +293,9 @@ class ReopeningNode final : public ServedNode {
     ShowToViewers(node_.get());
     server_options_ = options_.server;
     server_options_.peer_tls = [node = node_.get()] { return node->PeerTls(); };
+    server_options_.on_forwarding_problem = [node = node_.get()](const std::string& problem) {
+      node->SetForwardingProblem(problem);
+    };
     return {};
   }
 

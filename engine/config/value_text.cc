@@ -66,7 +66,7 @@ Parsed ParseOctal(const ConfigRow& row, std::string_view word) {
 }
 
 Parsed ParseMemoryRow(const ConfigRow& row, std::string_view word) {
-  const auto bytes = ParseMemory(word);
+  const auto bytes = ParseMemory(word, row.rule);
   if (!bytes) return Refuse("argument must be a memory value");
   Parsed value = MemoryInRange(row, *bytes);
   if (value && row.rule == ConfigRule::kClampBacklog) {
@@ -210,6 +210,8 @@ Parsed ParseOne(const ConfigRow& row, const std::string& word) {
 
 constexpr std::string_view kDecimalDigits = "0123456789";
 
+constexpr uint64_t kDecimalTerabyte = 1'000'000'000'000;
+
 struct MemoryUnit {
   std::string_view name;
   uint64_t bytes;
@@ -225,7 +227,10 @@ constexpr MemoryUnit kMemoryUnits[] = {{"", 1},
                                        {"mib", uint64_t{1} << 20, true},
                                        {"g", 1'000'000'000},
                                        {"gb", uint64_t{1} << 30},
-                                       {"gib", uint64_t{1} << 30, true}};
+                                       {"gib", uint64_t{1} << 30, true},
+                                       {"t", kDecimalTerabyte, true},
+                                       {"tb", uint64_t{1} << 40, true},
+                                       {"tib", uint64_t{1} << 40, true}};
 
 // Removes the digits at the start of `text` and returns them.
 std::string_view TakeDigits(std::string_view& text) {
@@ -288,7 +293,7 @@ std::string ValueText(const ConfigRow& row, const Value& value) {
   HF_CHECK(false);
 }
 
-std::optional<uint64_t> ParseMemory(std::string_view text) {
+std::optional<uint64_t> ParseMemory(std::string_view text, ConfigRule rule) {
   constexpr size_t kDigitsLimit = 128;
   text = UntilNul(text);  // Redis reads a C string
   const std::string_view whole = TakeDigits(text);
@@ -298,6 +303,7 @@ std::optional<uint64_t> ParseMemory(std::string_view text) {
   const auto* unit = std::ranges::find_if(
       kMemoryUnits, [&](const MemoryUnit& known) { return EqualIgnoringCase(known.name, text); });
   if (unit == std::end(kMemoryUnits) || whole.size() >= kDigitsLimit) return std::nullopt;
+  if (unit->bytes >= kDecimalTerabyte && rule != ConfigRule::kTerabytes) return std::nullopt;
   if (whole.empty() && (has_point || unit->needs_digits)) return std::nullopt;
   if (has_point && (fraction.empty() || unit->bytes == 1)) return std::nullopt;
   uint64_t number = 0;  // no digits at all is 0, as in Redis
@@ -316,7 +322,7 @@ std::optional<uint64_t> ParseMemory(std::string_view text) {
 std::string MemoryAdvice(const ConfigRow& row, std::span<const std::string> words) {
   const bool takes_percent = row.kind == ConfigKind::kMemoryOrPercent;
   if (row.kind != ConfigKind::kMemory && !takes_percent) return {};
-  if (words.size() != 1 || ParseMemory(words[0])) return {};
+  if (words.size() != 1 || ParseMemory(words[0], row.rule)) return {};
   const bool is_percent = words[0].ends_with('%');
   if (is_percent && takes_percent) return "; write a whole percentage from 0% to 100%";
   return fmt::format("; {}write a number of bytes, or a size such as 100kb, 1536mb, 1.5gb or 1GiB",

@@ -32,6 +32,7 @@ void Add(Statistics::Totals& sum, const ThreadStatistics& thread) {
 void Add(Statistics::CommandTotals& sum, const CommandStatistics& counts) {
   sum.calls += counts.calls.value();
   sum.nanoseconds += counts.nanoseconds.value();
+  sum.tracked_nanoseconds += counts.tracked_nanoseconds.value();
   sum.rejected += counts.rejected.value();
   sum.failed += counts.failed.value();
   for (size_t i = 0; i < kLatencyBuckets; ++i) sum.histogram[i] += counts.histogram[i].value();
@@ -114,6 +115,7 @@ Statistics::CommandTotals Statistics::SumCommand(size_t index) const {
   const CommandTotals base = baseline_.Of(index);
   sum.calls -= base.calls;
   sum.nanoseconds -= base.nanoseconds;
+  sum.tracked_nanoseconds -= base.tracked_nanoseconds;
   sum.rejected -= base.rejected;
   sum.failed -= base.failed;
   for (size_t i = 0; i < kLatencyBuckets; ++i) sum.histogram[i] -= base.histogram[i];

@@ -47,6 +47,8 @@ struct CommandStatistics {
   Counter nanoseconds;
   Counter rejected;  // refused before execution (arity, auth, OOM)
   Counter failed;    // answered with an error by the handler
+  // This is the total time of the calls in the histogram.
+  Counter tracked_nanoseconds;
   std::array<Counter, kLatencyBuckets> histogram;
 };
 
@@ -128,6 +130,7 @@ class Statistics {
   struct CommandTotals {
     uint64_t calls = 0, nanoseconds = 0, rejected = 0, failed = 0;
     std::array<uint64_t, kLatencyBuckets> histogram{};
+    uint64_t tracked_nanoseconds = 0;
     // Calls that are in the histogram: those while latency-tracking was on.
     uint64_t tracked() const {
       return std::accumulate(histogram.begin(), histogram.end(), uint64_t{0});

@@ -22,8 +22,10 @@ inline void CallStats::Count(const CommandEntry& entry, uint64_t nanoseconds, bo
   commands::CommandStatistics& counts = counters_.per_command[entry.index];
   counts.calls.Add(1);
   counts.nanoseconds.Add(nanoseconds);
-  if (core_.config().Bool("latency-tracking")) [[likely]]
+  if (core_.config().Bool("latency-tracking")) [[likely]] {
     counts.histogram[commands::LatencyBucket(nanoseconds)].Add(1);
+    counts.tracked_nanoseconds.Add(nanoseconds);
+  }
   if (failed) counts.failed.Add(1);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "aof/write/log_front.h"
+#include "engine/commands/shared/long_value.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/tier/cold_tier.h"
@@ -36,12 +37,18 @@ bool MayDirtyKeys(const Session& session, const CommandEntry& entry) {
 
 }  // namespace
 
+bool MemoryAdmission::IgnoresLimit() const {
+  return thread_.core.write_verdict().HasPrimary() &&
+         thread_.core.config().Bool("replica-ignore-maxmemory");
+}
+
 MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
                                                const PreparedCommand& command) {
   const CommandEntry& entry = *command.entry;
   Execution& execution = thread_.execution;
+  // The transaction with which Sentinel promotes a replica must not even wait for memory.
   const bool grows = HasFlag(session, entry, commands::kDenyOom) ||
-                     (session.transaction.open && !EndsTransaction(entry));
+                     (session.transaction.open && !EndsTransaction(entry) && !IgnoresLimit());
   if (!grows && (execution.cold_tier() == nullptr || !MayDirtyKeys(session, entry)))
     return MemoryVerdict::kGranted;
   const MemoryVerdict verdict = MakeRoom(session, command.args);
@@ -69,7 +76,23 @@ MemoryVerdict MemoryAdmission::AdmitScript(const Session& session,
                                            std::span<const std::string_view> args) {
   if (!Applies()) return MemoryVerdict::kGranted;
   const MemoryVerdict verdict = MakeRoom(session, args);
-  return verdict == MemoryVerdict::kWait ? WaitOrGiveUp() : verdict;
+  return UnlessReplica(verdict == MemoryVerdict::kWait ? WaitOrGiveUp() : verdict);
+}
+
+// The buffer of a long request counts as used memory, and no eviction can free it. Such a request
+// may run if its value can be spilled afterwards, so that RESTORE accepts what RPUSH could build.
+bool MemoryAdmission::OnlyRequestExceedsLimit(const Session& session,
+                                              std::span<const std::string_view> args) const {
+  const EvictionRules& rules = thread_.batch.rules();
+  const eviction::MemoryBudget& budget = thread_.batch.budget();
+  if (!rules.spills || !thread_.batch.evicts() || rules.policy.expiring_only) return false;
+  // A command on another thread has no connection. The buffer may be twice as long as the request.
+  uint64_t buffered = 2 * ArgumentBytes(args);
+  if (const auto* connection = session.connection) {
+    buffered =
+        std::max(buffered, connection->QueryBufferBytes() + connection->QueryBufferFreeBytes());
+  }
+  return buffered >= commands::kLongValueBytes && budget.used() <= budget.limit() + buffered;
 }
 
 // Waiting frees nothing if the command's value has been read for it and is pinned.
@@ -119,7 +142,9 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   if (evicts && rules.spills && thread_.execution.cold_tier()->Failing())
     return MemoryVerdict::kTierFails;
   const bool nothing_leaves = end == EvictionEnd::kNothingLeft && budget.leaving() == 0;
-  if (nothing_leaves || budget.limit() < kBytesWithoutKeys) return MemoryVerdict::kRefused;
+  if (budget.limit() < kBytesWithoutKeys) return MemoryVerdict::kRefused;
+  if (nothing_leaves)
+    return OnlyRequestExceedsLimit(session, args) ? Grant() : MemoryVerdict::kRefused;
   // Writers that are faster than eviction wait for it.
   const bool gives_way = budget.leaving() > 0 || end == EvictionEnd::kTimeIsUp ||
                          (rules.spills && end == EvictionEnd::kHeld);

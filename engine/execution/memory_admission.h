@@ -4,7 +4,9 @@
 // `maxmemory` a write wakes background eviction, which works down to 98%. Above the limit it evicts
 // keys itself, for as long as `maxmemory-eviction-tenacity` says. A quarter percent above the limit
 // it is parked until there is room, and if no room comes for ten seconds it is refused.
-// The first two marks are lower under heavy spills (MemoryBudget::SetAhead). One thread uses this.
+// The first two marks are lower under heavy spills (MemoryBudget::SetAhead). A replica with
+// `replica-ignore-maxmemory` spills and waits in the same way, but it refuses nothing for lack of
+// memory. One thread uses this class.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +30,7 @@ class MemoryAdmission {
   MemoryVerdict Admit(const commands::Session& session, const PreparedCommand& command) {
     if (!Applies()) [[likely]]
       return MemoryVerdict::kGranted;
-    return AdmitUnderLimit(session, command);
+    return UnlessReplica(AdmitUnderLimit(session, command));
   }
   // What a script adds is not known beforehand, so only its arguments are counted.
   MemoryVerdict AdmitScript(const commands::Session& session,
@@ -48,6 +50,12 @@ class MemoryAdmission {
 
  private:
   bool Applies() const { return thread_.batch.budget().limited() && !thread_.batch.loading(); }
+  bool IgnoresLimit() const;
+  MemoryVerdict UnlessReplica(MemoryVerdict verdict) const {
+    return verdict == MemoryVerdict::kRefused && IgnoresLimit() ? MemoryVerdict::kGranted : verdict;
+  }
+  bool OnlyRequestExceedsLimit(const commands::Session& session,
+                               std::span<const std::string_view> args) const;
   MemoryVerdict AdmitUnderLimit(const commands::Session& session, const PreparedCommand& command);
   MemoryVerdict MakeRoom(const commands::Session& session, std::span<const std::string_view> args);
   MemoryVerdict Grant();

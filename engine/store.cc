@@ -209,6 +209,8 @@ Status Store::RecoverData() {
   FollowConfig();
   HF_TRY_STATUS(persistence_->Recover());
   replication_->Prepare();
+  if (core_.role() == nullptr && persistence_->directory().location() != nullptr)
+    execution_->expire_cycle().KeepLocalExpiriesIn(config().Text("dir"));
   core_.set_loading(false);
   replication_->Start();
   persistence_->LogPolicyChanged();  // it may have changed after the log was opened
@@ -319,8 +321,9 @@ void Store::FollowMemoryConfig(bool has_entries) {
   const int64_t wanted = config().Integer("maxmemory");
   const uint64_t limit = wanted >= 0 ? static_cast<uint64_t>(wanted)
                                      : host_->MemoryAtHand() / 100 * static_cast<uint64_t>(-wanted);
-  const bool ignored = config().Bool("replica-ignore-maxmemory") &&
-                       !config().Text("replicaof").empty() && !WantsSpill(config());
+  const bool refuses_nothing =
+      config().Bool("replica-ignore-maxmemory") && !config().Text("replicaof").empty();
+  const bool ignored = refuses_nothing && !WantsSpill(config());
   budget.SetLimit(ignored ? 0 : limit);  // what a replica deletes only its primary says
   core_.log().ReserveIn(budget);
   if (cold_tier_ != nullptr) cold_tier_->FollowMemoryLimit();
@@ -334,7 +337,7 @@ void Store::FollowMemoryConfig(bool has_entries) {
   TellTimeForRanks();
   if (restate) execution_->eviction_cycle().Restate();
   if (budget.AboveHigh(0)) execution_->eviction_cycle().Wake();
-  if (budget.AboveLimit(0)) {
+  if (budget.AboveLimit(0) && !refuses_nothing) {
     core_.Report(
         LogLevel::kWarning,
         fmt::format("maxmemory is {} bytes, but {} bytes are in use: {}", limit, budget.used(),

@@ -8,6 +8,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/execution/large_key_warnings.h"
+#include "engine/execution/local_expiries.h"
 #include "engine/execution/memory_stall.h"
 #include "engine/execution/overdue_waiters.h"
 
@@ -51,6 +52,7 @@ class Execution {
   Applier& applier() { return *applier_; }
   EvictionCycle& eviction_cycle() { return *eviction_cycle_; }
   ExpireCycle& expire_cycle() { return *expire_cycle_; }
+  LocalExpiries& local_expiries() { return local_expiries_; }
   MemoryStall& memory_stall() { return memory_stall_; }
   LargeKeyWarnings& large_key_warnings() { return large_key_warnings_; }
   OverdueWaiters& overdue_waiters() { return overdue_waiters_; }
@@ -62,6 +64,7 @@ class Execution {
   Core& core_;
   ColdTier* const tier_;
   commands::Services& services_;
+  LocalExpiries local_expiries_;
   MemoryStall memory_stall_;
   LargeKeyWarnings large_key_warnings_;
   OverdueWaiters overdue_waiters_;

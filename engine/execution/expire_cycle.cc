@@ -24,7 +24,10 @@ constexpr int64_t kRoundBudgetNs = 25'000'000;  // a quarter of kPause
 }  // namespace
 
 ExpireCycle::ExpireCycle(Execution& execution)
-    : execution_(execution), core_(execution.core()), cold_(core_) {}
+    : execution_(execution),
+      core_(execution.core()),
+      cold_(core_),
+      local_file_(core_, execution.local_expiries()) {}
 
 void ExpireCycle::Start(std::function<void()> look) {
   look_ = std::move(look);
@@ -47,20 +50,24 @@ void ExpireCycle::Loop() {
   while (true) {
     {
       std::unique_lock lock(mutex_);
-      if (wake_.wait_for(lock, pause, [this] { return stop_; })) return;
+      if (wake_.wait_for(lock, pause, [this] { return stop_; })) break;
     }
     WatchClock();
     look_();
     core_.keyspace().FreeDiscarded();
-    if (!active_.load(std::memory_order_relaxed) || core_.loading()) continue;
-    // What a replica has expires when its primary says so.
-    if (core_.write_verdict().HasPrimary()) continue;
+    if (core_.loading()) continue;
+    const bool is_replica = core_.write_verdict().HasPrimary();
+    if (!is_replica) execution_.local_expiries().Clear();
+    local_file_.SaveIfDue();
+    if (!active_.load(std::memory_order_relaxed)) continue;
     writer.thread.BeginTurn();
     // CLIENT PAUSE promises that the data and the replication offset stand still.
-    const size_t deleted = writer.thread.batch.paused() ? 0 : Round(writer);
+    size_t deleted = 0;
+    if (!writer.thread.batch.paused()) deleted = is_replica ? LocalRound(writer) : Round(writer);
     pause = deleted > kKeysPerLook ? kBusyPause : kPause;
     writer.thread.EndTurn();  // however the round ended: nobody else flushes what it appended
   }
+  if (!core_.loading()) local_file_.Save();
 }
 
 // A wall clock that leaps forward expires keys that nobody expected to go, one that is set back
@@ -124,6 +131,24 @@ size_t ExpireCycle::Delete(BackgroundWriter& writer, keyspace::Shard& shard, Due
   shard.expired_hints.push_back({due.database, std::move(due.key)});
   shard.lock.Unlock();
   return deleted + kKeysPerLook;  // much is due
+}
+
+size_t ExpireCycle::LocalRound(BackgroundWriter& writer) {
+  const int64_t until_ns = core_.clock().MonotonicNs() + kRoundBudgetNs;
+  size_t handled = 0;
+  LocalExpiries::Deadline after;
+  while (core_.clock().MonotonicNs() < until_ns) {
+    const auto due =
+        execution_.local_expiries().List(after, writer.thread.batch.now_ms(), kKeysPerLook);
+    if (due.empty()) break;
+    after = due.back().deadline;
+    for (const LocalExpiries::Record& record : due) {
+      if (!writer.remover.MayDrop()) return handled;
+      if (writer.remover.DeleteLocallyExpired(record) != ExpiryResult::kUnreadable) ++handled;
+    }
+    writer.thread.EndTurn();
+  }
+  return handled;
 }
 
 size_t ExpireCycle::Round(BackgroundWriter& writer) {

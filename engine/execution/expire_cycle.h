@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/execution/cold_expiry.h"
+#include "engine/execution/local_expiry_file.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace holdfast {
@@ -30,6 +31,8 @@ class ExpireCycle {
   // `look`: see Execution.
   void Start(std::function<void()> look);
   void Stop();
+  // Keeps the times that clients set on a replica in this directory. Call it while loading.
+  void KeepLocalExpiriesIn(const std::string& directory) { local_file_.Open(directory); }
   // DEBUG SET-ACTIVE-EXPIRE.
   std::atomic<bool>& active() { return active_; }
 
@@ -42,6 +45,8 @@ class ExpireCycle {
   void WatchClock();
   // One round over all shards, within a turn; returns how many keys were deleted.
   size_t Round(BackgroundWriter& writer);
+  // The round of a replica, which deletes only what its own clients have given a time.
+  size_t LocalRound(BackgroundWriter& writer);
   size_t Delete(BackgroundWriter& writer, keyspace::Shard& shard, Due& due, int64_t budget_ns);
   void CollectDue(keyspace::Shard& shard, UnixMs now_ms);
 
@@ -49,6 +54,7 @@ class ExpireCycle {
   Core& core_;
   std::function<void()> look_;
   ColdExpiry cold_;
+  LocalExpiryFile local_file_;
   std::atomic<bool> active_{true};
   std::mutex mutex_;
   std::condition_variable wake_;

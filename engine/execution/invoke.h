@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "engine/commands/context.h"
+#include "engine/execution/replica_write.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/keyspace/key_access.h"
 #include "engine/keyspace/locked_shards.h"
@@ -66,7 +67,12 @@ inline void Invoke(ThreadState& thread, commands::CommandContext& context) {
   const bool replaces_all = context.entry.spec->locking == commands::Locking::kGate;
   const uint64_t errors = replaces_all ? context.reply.errors() : 0;
   thread.notifier.set_author(context.session.id);
-  context.entry.spec->handler(context);
+  if (thread.core.write_verdict().HasPrimary() && context.entry.Has(commands::kWrite))
+      [[unlikely]] {
+    RunReplicaWrite(thread.execution.local_expiries(), context);
+  } else {
+    context.entry.spec->handler(context);
+  }
   if (replaces_all && context.reply.errors() == errors) [[unlikely]]
     thread.notifier.InvalidateAll();
   thread.notifier.set_author(0);

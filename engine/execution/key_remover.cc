@@ -16,6 +16,7 @@
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
 #include "memtable/field_plans.h"
+#include "memtable/hashed_items.h"
 
 namespace holdfast {
 
@@ -322,6 +323,49 @@ ExpiryResult KeyRemover::Expire(KeyHandle key, std::optional<keyspace::SpaceId> 
   locks.Release();
   committer_.Finish();
   return result;
+}
+
+ExpiryResult KeyRemover::DeleteLocallyExpired(const LocalExpiries::Record& record) {
+  HF_CHECK(record.deadline.expiry_ms <= thread_.batch.now_ms());
+  KeyHandle key = thread_.keyspace.Handle(record.name.database, record.name.key);
+  LockedShards locks(thread_.keyspace);
+  ExpiryResult result = ExpiryResult::kUnreadable;
+  if (LockWithHeader(key, std::nullopt, /*only_cold=*/false, locks) == Lookup::kLocked) {
+    KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+    const bool erased =
+        thread_.execution.local_expiries().Take(record) && EraseIfTimeMatches(access, key, record);
+    result = erased ? ExpiryResult::kDeleted : ExpiryResult::kNotDue;
+    committer_.Commit(access, locks);
+  }
+  locks.Release();
+  committer_.Finish();
+  return result;
+}
+
+// Other times in the same key may be the primary's, so the key is looked up as in a replay, in
+// which nothing expires.
+bool KeyRemover::EraseIfTimeMatches(KeyAccess& access, const KeyHandle& key,
+                                    const LocalExpiries::Record& record) {
+  memtable::Entry* entry = KeyAccess(thread_.keyspace, {.replaying = true}).Peek(key);
+  if (entry == nullptr) return false;
+  if (!record.name.field) {
+    if (entry->expiry_ms() != record.deadline.expiry_ms) return false;
+    access.EraseExpired(key, entry);
+    return true;
+  }
+  if (entry->type() != memtable::ValueType::kHash) return false;
+  const memtable::CollectionView hash(entry);
+  if (!hash.Has(memtable::kFieldsExpire)) return false;
+  const std::string_view names[] = {*record.name.field};
+  const auto field =
+      memtable::FindField(hash, thread_.keyspace.seed(), names[0], memtable::kNoExpiry);
+  if (!field || field->expiry_ms != record.deadline.expiry_ms) return false;
+  if (hash.size() == 1) {
+    access.EraseExpired(key, entry);
+  } else {
+    access.EraseDueFields(key, entry, names);
+  }
+  return true;
 }
 
 bool KeyRemover::DropCold(keyspace::SpaceId space, std::string_view name) {

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "engine/execution/committer.h"
+#include "engine/execution/local_expiries.h"
 #include "engine/execution/page_eviction.h"
 #include "engine/execution/prepared_command.h"
 #include "engine/execution/state/thread_state.h"
@@ -56,6 +57,9 @@ class KeyRemover {
   ExpiryResult DeleteExpired(int database, std::string_view name);
   // The same for a key of the tier. Its space may belong to another database by now, or to none.
   ExpiryResult DeleteExpiredIn(keyspace::SpaceId space, std::string_view name);
+  // Deletes a key or a field on a replica, if it still has the time that a client has given it. The
+  // record is used up unless the result is kUnreadable.
+  ExpiryResult DeleteLocallyExpired(const LocalExpiries::Record& record);
   // Deletes the expired keys that the last command has found, as Redis does. If the log cannot take
   // a deletion now, the expire cycle does it later. In a cluster, RoleGate has this job.
   void DeleteFoundExpired();
@@ -82,6 +86,8 @@ class KeyRemover {
   Lookup LockWithHeader(keyspace::KeyHandle& key, std::optional<keyspace::SpaceId> space,
                         bool only_cold, keyspace::LockedShards& locks);
   bool IsDue(const keyspace::KeyHandle& key);
+  bool EraseIfTimeMatches(keyspace::KeyAccess& access, const keyspace::KeyHandle& key,
+                          const LocalExpiries::Record& record);
   ExpiryResult Expire(keyspace::KeyHandle key, std::optional<keyspace::SpaceId> space);
 
   ThreadState& thread_;

@@ -9,6 +9,7 @@
 #include "aof/read/group_parser.h"
 #include "engine/commands/network.h"
 #include "holdfast/check.h"
+#include "holdfast/memory.h"
 
 namespace holdfast {
 
@@ -65,14 +66,16 @@ Result<bool> PrimaryStream::Next(aof::LogBatch& batch) {
             scan.stop == Stop::kBad ? commands::Printable(scan.reason) : "no command begins there",
             commands::Printable(text.substr(scan.stop_at, kShownBytes))));
   }
-  if (text.size() > most_group_bytes_ || scan.missing > most_group_bytes_ - text.size()) {
+  // A failed allocation would end the process. Until the next check the group may double, and the
+  // buffer may take twice that.
+  constexpr size_t kUncheckedGroupBytes = 16 << 20;
+  if (text.size() > kUncheckedGroupBytes && !CanAllocate(4 * text.size())) {
     return MakeError(ErrorCode::kUnsupported,
-                     fmt::format("the command or transaction at offset {} is longer than the {} "
-                                 "bytes that 'client-query-buffer-limit' allows",
-                                 offset_ + 1, most_group_bytes_));
+                     fmt::format("the system has no memory for the command or transaction at "
+                                 "offset {}, which has more than {} bytes",
+                                 offset_ + 1, text.size()));
   }
-  parse_again_at_ = std::min<uint64_t>(std::max(text.size() + scan.missing, 2 * text.size()),
-                                       most_group_bytes_ + 1);
+  parse_again_at_ = 2 * text.size();
   return false;
 }
 

@@ -1,6 +1,7 @@
 // Parses the replication stream of a primary, which arrives in pieces of any size, into whole
 // groups: single commands and transactions. It trusts no byte, and knows neither sockets nor the
-// store. One thread uses it.
+// store. The primary has already run the commands, so the limits for clients do not apply to them.
+// One thread uses it.
 //
 //   stream.Added(HF_TRY(link.Read(stream.Room(), wait)));
 //   while (HF_TRY(stream.Next(batch))) Apply(batch);
@@ -21,15 +22,14 @@ class PrimaryStream {
   static constexpr size_t kReadBytes = 128 << 10;
 
   // The first byte follows `offset`, where the stream has selected `database`.
-  PrimaryStream(uint64_t offset, uint32_t database, uint64_t most_group_bytes)
-      : offset_(offset), database_(database), most_group_bytes_(most_group_bytes) {}
+  PrimaryStream(uint64_t offset, uint32_t database) : offset_(offset), database_(database) {}
 
   // Returns room for more bytes. The views of the last batch become invalid.
   std::span<char> Room();
   void Added(size_t bytes);
   // Replaces `batch` by the next whole groups. LogGroup::offset is the offset before a group. It
   // returns false if no further bytes could be taken. An error (kCorruption, or kUnsupported for a
-  // group beyond the limit) comes only after all groups before it.
+  // group that the system has no memory for) comes only after all groups before it.
   Result<bool> Next(aof::LogBatch& batch);
   // Whether Next is worth calling although more input is at hand. A long transaction would
   // otherwise be parsed again after each piece.
@@ -45,7 +45,6 @@ class PrimaryStream {
 
   uint64_t offset_;
   uint32_t database_;
-  const uint64_t most_group_bytes_;
   std::string buffer_;
   size_t begin_ = 0;
   size_t end_ = 0;

@@ -154,10 +154,9 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
         ([start + encode("CONFIG", "SET", "port", 1) + never], "does not belong", True),
         ([start + encode("SELECT", 99) + never], "raise 'databases'", True),
         ([start + b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$99999999999\r\n", HANG],
-         "client-query-buffer-limit", True),
-        (endless(start + OPEN, never * 1000), "client-query-buffer-limit", True),
+         "silent for 1 seconds", False),
     )
-    flags = logged("everysec", ["--repl-timeout", 1, "--client-query-buffer-limit", "2mb"])
+    flags = logged("everysec", ["--repl-timeout", 1])
     with ServerProcess(binary, flags) as replica:
         for script, cause, stops in scripts:
             replica.log_start = os.path.getsize(replica.log_path)

@@ -15,7 +15,6 @@
 namespace {
 
 constexpr uint64_t kFirstOffset = 1000;
-constexpr uint64_t kMostGroupBytes = uint64_t{1} << 30;
 
 struct Followed {
   std::vector<std::string>
@@ -36,7 +35,7 @@ void Take(const holdfast::aof::LogBatch& batch, Followed& followed) {
 }
 
 Followed Follow(std::string_view bytes, size_t piece_bytes) {
-  holdfast::PrimaryStream stream(kFirstOffset, 0, kMostGroupBytes);
+  holdfast::PrimaryStream stream(kFirstOffset, 0);
   holdfast::aof::LogBatch batch;
   Followed followed;
   for (size_t given = 0; given < bytes.size() && !followed.failed;) {

@@ -21,6 +21,7 @@
 #include "engine/persistence/replay_failures.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
+#include "holdfast/number.h"
 
 namespace holdfast {
 namespace {
@@ -35,6 +36,20 @@ constexpr uint64_t kUnnotedBytes = 4 << 10;
 bool IsStreamControl(const commands::CommandEntry& entry) {
   const std::string_view name = entry.spec->name;
   return name == "ping" || name == "replconf" || name == "script|load" || name == "script|flush";
+}
+
+bool HasNoEffect(const PreparedCommand& command) {
+  return !command.entry->Has(commands::kWrite) && ChangesNoData(command) &&
+         !command.entry->Has(commands::kTellsOthers);
+}
+
+// MONITOR and the slow log show it as the address of the client.
+std::string AddressOfPrimary(Core& core, const PrimaryPosition& position) {
+  if (position.primary) return position.primary->Text();
+  const std::vector<std::string> words = core.config().Words("replicaof");
+  if (words.size() != 2) return {};
+  const auto port = static_cast<uint16_t>(ParseInteger(words[1]).value_or(0));
+  return commands::Endpoint{words[0], port}.Text();
 }
 
 std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
@@ -58,6 +73,7 @@ bool PrimaryWriter::Begin() {
   if (leads) {
     position_ = thread_.core.position().Get();
     noted_ = position_.position;
+    session_.peer_address = AddressOfPrimary(thread_.core, noted_);
   }
   thread_.EndTurn();
   return leads;
@@ -81,6 +97,7 @@ Status PrimaryWriter::Apply(const aof::LogBatch& batch, const PositionAfter& aft
     thread_.loader.Release(session_);
     claim_.End();
     thread_.EndTurn();
+    slice_ended_ns_ = thread_.core.clock().MonotonicNs();
     HF_TRY_STATUS(applied);
   } while (slice.end < groups);
   return resolved;
@@ -128,10 +145,8 @@ Status PrimaryWriter::ResolveCommand(PreparedCommand& command, uint32_t database
                                          ? "only the effects of scripts can be replicated"
                                          : "it has a wrong number of arguments");
   }
-  if (!ChangesNoData(command) || command.entry->Has(commands::kTellsOthers)) return {};
-  if (!IsStreamControl(*command.entry))
+  if (HasNoEffect(command) && !IsStreamControl(*command.entry))
     return CannotApply(command.args, "it does not belong in a replication stream");
-  command.entry = nullptr;
   return {};
 }
 
@@ -191,10 +206,12 @@ void PrimaryWriter::ReadAhead(const aof::LogBatch& batch, size_t first_command,
       !keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace))
     return;
   session_.loads = std::make_shared<keyspace::LoadSet>(nullptr);
+  const int selected = session_.database;
   for (size_t i = first_command; i < end_command; ++i) {
     session_.SetDatabase(static_cast<int>(batch.commands[i].database));
     thread_.loader.LookAhead(session_, commands_[i]);
   }
+  session_.SetDatabase(selected);
   session_.loads->ReadInPlace(thread_.keyspace);
 }
 
@@ -205,7 +222,7 @@ Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
       return MakeError(ErrorCode::kUnavailable, "this node no longer leads the cluster");
     std::string reason;
     if (IsAdmitted(bytes, reason)) {
-      thread_.keyspace.LetOthersIn();
+      LetReadersIn();
       thread_.script.Hold(thread_.execution.script_scheduler().TryTake());
       if (thread_.script.held()) break;
     }
@@ -218,7 +235,18 @@ Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
   if (thread_.core.position().Get().version != position_.version)
     return MakeError(ErrorCode::kUnavailable, "another node has led the cluster in between");
   thread_.script.BeginSteps(/*on_io_thread=*/false);
+  thread_.stats.RestartTimer();
   return {};
+}
+
+// Readers that have met a slice need a pause only while the slices follow each other without one.
+// At any other time the pause would merely add to the lag.
+void PrimaryWriter::LetReadersIn() {
+  constexpr int64_t kSufficientGapNs = 200'000;
+  constexpr int64_t kLongestBusyNs = 4'000'000;
+  const int64_t now_ns = thread_.core.clock().MonotonicNs();
+  if (now_ns - slice_ended_ns_ >= kSufficientGapNs) busy_since_ns_ = now_ns;
+  if (now_ns - busy_since_ns_ >= kLongestBusyNs) thread_.keyspace.LetOthersIn();
 }
 
 // A command of the primary cannot be refused, so the writer waits where a client would get an
@@ -244,15 +272,42 @@ Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& 
   // Only the commands that stand for a stream in an RDB file bring their own time.
   const bool has_time = batch.frames[group.frame].offset == aof::LogFrame::kNotInFile;
   const UnixMs now_ms = has_time ? batch.TimeOf(group) : thread_.batch.now_ms();
+  const bool is_transaction = group.command_count > 1;
+  Select(static_cast<int>(batch.commands[group.first_command].database));
+  if (is_transaction) CountFraming({"MULTI"});
   for (size_t i = group.first_command; i < group.first_command + group.command_count; ++i) {
     if (i % kMaxPrefetchedCommands == 0) thread_.locker.Prefetch(std::span(commands_).subspan(i));
-    if (commands_[i].entry == nullptr) continue;
-    const Status applied =
-        RunCommand(static_cast<int>(batch.commands[i].database), commands_[i], now_ms);
+    Select(static_cast<int>(batch.commands[i].database));
+    if (HasNoEffect(commands_[i])) {
+      CountCall(commands_[i], DiscardSink());
+      continue;
+    }
+    const Status applied = RunCommand(session_.database, commands_[i], now_ms);
     thread_.loader.Unpin();
     HF_TRY_STATUS(applied);
   }
+  if (is_transaction) CountFraming({"EXEC"});
   return {};
+}
+
+void PrimaryWriter::CountCall(const PreparedCommand& command, const ReplySink& reply) {
+  if (!IsCounted()) return;
+  thread_.stats.EndNested({.started_ticks = thread_.stats.last_ticks(), .errors_before = 0},
+                          session_, command, reply);
+}
+
+// The parser takes SELECT, MULTI and EXEC out of the stream, so they are inferred from its groups.
+void PrimaryWriter::CountFraming(std::initializer_list<std::string_view> args) {
+  PreparedCommand command{.args = args, .entry = nullptr, .key = {}};
+  command.entry = thread_.core.table().ResolveOriginal(command.args);
+  HF_CHECK(command.entry != nullptr);
+  CountCall(command, DiscardSink());
+}
+
+void PrimaryWriter::Select(int database) {
+  if (database == session_.database) return;
+  session_.SetDatabase(database);
+  CountFraming({"SELECT", IntegerText(database).view()});
 }
 
 Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, UnixMs now_ms) {
@@ -264,7 +319,6 @@ Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, U
   } else {
     keys = HF_TRY(LockLoaded(thread_, database, command, locks));
   }
-  session_.SetDatabase(database);
   thread_.notifier.BeginNested();
   thread_.log.group().set_transaction(true);  // This makes the log copy the arguments.
   keyspace::AccessOptions options = OwnAccess(thread_);
@@ -281,6 +335,7 @@ Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, U
   Invoke(thread_, context);
   HF_CHECK(!context.must_wait && !context.run_again && context.unknown_keys.empty());
   thread_.notifier.EndNested();
+  CountCall(command, reply);
   if (reply.errors() != 0) return CannotApply(command.args, reply.text());
   return {};
 }
@@ -306,6 +361,8 @@ void PrimaryWriter::Commit(const PrimaryPosition& position) {
   thread_.script.Unmark();
   locks.Release();
   writer_.committer.Finish();
+  session_.log_position = log_position_;
+  thread_.stats.FlushMonitorLines(session_);
   if (std::exchange(libraries_changed_, false)) {
     thread_.execution.libraries().set_log_position(log_position_);
     thread_.batch.CountBytes(thread_.execution.script_scheduler().NoteFigures());

@@ -4,7 +4,8 @@
 // store's own replicas need to know nothing about it. But its commands run as in a replay: nothing
 // expires, and they are not refused for permissions or memory. A batch of whole groups runs like
 // one script, and is logged as one record that ends with a note of the position after it. The data
-// and the position therefore agree after any crash.
+// and the position therefore agree after any crash. As in Redis, the commands of the stream count
+// in the statistics and are shown by MONITOR, but those that stand for an RDB file are not.
 //
 // The link's thread owns it.
 #pragma once
@@ -12,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,6 +25,7 @@
 #include "engine/execution/background_writer.h"
 #include "engine/execution/prepared_command.h"
 #include "engine/session/session.h"
+#include "holdfast/reply.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -69,8 +72,13 @@ class PrimaryWriter {
   void ReadAhead(const aof::LogBatch& batch, size_t first_command, size_t end_command);
   Status Enter(uint64_t bytes, const Waiting& waiting);
   bool IsAdmitted(uint64_t bytes, std::string& reason);
+  void LetReadersIn();
   Status RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group);
   Status RunCommand(int database, const PreparedCommand& command, UnixMs now_ms);
+  bool IsCounted() const { return !position_.position.incomplete; }
+  void CountCall(const PreparedCommand& command, const ReplySink& reply);
+  void CountFraming(std::initializer_list<std::string_view> args);
+  void Select(int database);
   void Commit(const PrimaryPosition& position);
 
   const std::function<bool()> is_awaited_;
@@ -78,10 +86,12 @@ class PrimaryWriter {
   ThreadState& thread_ = writer_.thread;
   commands::Session session_;
   aof::PlaceClaim claim_;
-  std::vector<PreparedCommand> commands_;  // The entry is null for those that change nothing.
+  std::vector<PreparedCommand> commands_;
   PositionKeeper::Versioned position_;
   PrimaryPosition noted_;  // This is the position that the log has.
   uint64_t log_position_ = 0;
+  int64_t busy_since_ns_ = 0;  // Slices have followed each other closely since then.
+  int64_t slice_ended_ns_ = 0;
   bool libraries_changed_ = false;
 };
 

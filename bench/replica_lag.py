@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Measures the lag and the processor time of a replica whose primary redis-benchmark saturates.
+"""Measures the lag of a replica under a pipelined load, and its stale reads when it is idle.
 
-Holdfast and the peer take turns as the only replica of the same kind of primary, and both log with
-`appendfsync everysec`. A probe writes a key to the primary ten times a second, and the lag is the
-time from the primary's reply until the replica shows it. With --reverse they take turns as the
-primary of a peer instead. The table has the medians of the rounds.
+Holdfast and the peer take turns as the primary and as its only replica, and all servers log with
+`appendfsync everysec`. First a client reads each of its writes from the replica as soon as the
+primary has replied. Then redis-benchmark saturates the primary while a probe writes a key to it,
+and the lag is the time from the primary's reply until the replica shows that key. The table has
+the medians of the rounds, and the CPU times are those of all threads.
 """
 
 import argparse
@@ -18,14 +19,28 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
                                 "tests", "compat"))
 
 from compare import machine, ratio, table  # noqa: E402
-from replication import catch_up, follow, peer, syncs  # noqa: E402
+from replication import catch_up, follow, peer, run, syncs  # noqa: E402
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged,  # noqa: E402
                             server_under_test)
 
-PROBE_INTERVAL_S = 0.1
-POLL_INTERVAL_S = 0.001
-COLUMNS = ("commands a second", "median lag, ms", "worst lag, ms",
-           "CPU of the replica, µs a command", "CPU of the primary, µs a command")
+PROBE_INTERVAL_S = 0.02
+POLL_INTERVAL_S = 0.0002
+# An application does other work between its writes.
+WRITE_INTERVAL_S = 0.002
+# Each pair is a primary and its replica. The first one is the reference.
+PAIRS = (("peer", "peer"), ("peer", "Holdfast"), ("Holdfast", "Holdfast"), ("Holdfast", "peer"))
+COLUMNS = ("median lag, ms", "worst lag, ms", "stale reads, %", "commands a second",
+           "CPU of the primary, µs a command", "CPU of the replica, µs a command")
+
+
+def stale_percent(primary: ServerProcess, replica: ServerProcess, reads: int) -> float:
+    stale = 0
+    with primary.connect() as writer, replica.connect() as reader:
+        for number in range(reads):
+            writer.must("SET", "fresh", number)
+            stale += reader.must("GET", "fresh") != b"%d" % number
+            time.sleep(WRITE_INTERVAL_S)
+    return 100 * stale / reads
 
 
 def probe_lags(primary: ServerProcess, replica: ServerProcess,
@@ -43,10 +58,14 @@ def probe_lags(primary: ServerProcess, replica: ServerProcess,
     return lags
 
 
-def measure(primary: ServerProcess, replica: ServerProcess, test: str,
-            requests: int) -> list[float]:
+def measure(primary: ServerProcess, replica: ServerProcess,
+            arguments: argparse.Namespace) -> list[float]:
+    test, requests = arguments.test, arguments.requests
     follow(replica, primary)
-    before = replica.cpu_seconds(), primary.cpu_seconds()
+    run(primary, "SET", "fresh", "none")
+    catch_up(primary, replica)
+    stale = stale_percent(primary, replica, arguments.reads)
+    before = primary.cpu_seconds(), replica.cpu_seconds()
     started_at = time.monotonic()
     with subprocess.Popen(["redis-benchmark", *primary.tool_flags(), "-t", test, "-P", "16", "-q",
                            "-r", "1000000", "-d", "32", "-n", str(requests)],
@@ -56,9 +75,9 @@ def measure(primary: ServerProcess, replica: ServerProcess, test: str,
     catch_up(primary, replica)
     if load.returncode != 0 or syncs(primary) != (1, 0):
         sys.exit("the load has failed, or the replica was disconnected")
-    return [requests / seconds, statistics.median(lags), max(lags),
-            (replica.cpu_seconds() - before[0]) / requests * 1e6,
-            (primary.cpu_seconds() - before[1]) / requests * 1e6]
+    return [statistics.median(lags), max(lags), stale, requests / seconds,
+            (primary.cpu_seconds() - before[0]) / requests * 1e6,
+            (replica.cpu_seconds() - before[1]) / requests * 1e6]
 
 
 def main() -> None:
@@ -66,24 +85,22 @@ def main() -> None:
     add_server_argument(parser)
     parser.add_argument("--peer", default=REDIS_SERVER)
     parser.add_argument("--test", default="set", help="a test of redis-benchmark")
-    parser.add_argument("--requests", type=int, default=2_000_000)
+    parser.add_argument("--requests", type=int, default=1_000_000)
+    parser.add_argument("--reads", type=int, default=400, help="reads directly after a write")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--reverse", action="store_true")
     arguments = parser.parse_args()
-    binaries = {"Holdfast": server_under_test(arguments), "the peer": arguments.peer}
-    rounds: dict[str, list[list[float]]] = {name: [] for name in binaries}
+    binaries = {"Holdfast": server_under_test(arguments), "peer": arguments.peer}
+    rounds: list[list[list[float]]] = [[] for _ in PAIRS]
     for _ in range(arguments.rounds):
-        for name, binary in binaries.items():
-            with peer(arguments.peer) as fixed, peer(binary, *logged("everysec")) as compared:
-                pair = (compared, fixed) if arguments.reverse else (fixed, compared)
-                rounds[name].append(measure(*pair, arguments.test, arguments.requests))
-    ours, theirs = ([statistics.median(column) for column in zip(*each)]
-                    for each in rounds.values())
-    role = "primary" if arguments.reverse else "replica"
-    table("%s as the %s, on %s" % (arguments.test.upper(), role, machine()),
-          ["", *binaries, "ratio"],
-          [[name, "%.2f" % first, "%.2f" % second, ratio(first, second)]
-           for name, first, second in zip(COLUMNS, ours, theirs)])
+        for (first, second), results in zip(PAIRS, rounds):
+            with peer(binaries[first], *logged("everysec")) as primary, \
+                    peer(binaries[second], *logged("everysec")) as replica:
+                results.append(measure(primary, replica, arguments))
+    medians = [[statistics.median(column) for column in zip(*each)] for each in rounds]
+    table("%s with one replica, on %s" % (arguments.test.upper(), machine()),
+          ["primary", "replica", "lag relative to the first row", *COLUMNS],
+          [[*pair, ratio(row[0], medians[0][0]), *("%.2f" % value for value in row)]
+           for pair, row in zip(PAIRS, medians)])
 
 
 if __name__ == "__main__":

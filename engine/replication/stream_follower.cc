@@ -13,8 +13,7 @@ namespace holdfast {
 StreamFollower::StreamFollower(const LinkParts& parts, const commands::Persistence& persistence)
     : parts_(parts),
       persistence_(persistence),
-      stream_(parts.writer.position().offset, parts.writer.position().database,
-              static_cast<uint64_t>(parts.core.config().Integer("client-query-buffer-limit"))) {
+      stream_(parts.writer.position().offset, parts.writer.position().database) {
   HF_CHECK(!parts.writer.position().id.empty());
   unsynced_.push_back({parts.writer.log_position(), stream_.offset()});
   requested_offset_ = stream_.offset();

@@ -22,7 +22,8 @@ std::vector<CommandLatency> ReadCommandLatencies(Store& store) {
   for (const commands::CommandEntry* entry : store.core().table().entries()) {
     const auto totals = store.statistics().SumCommand(entry->index);
     if (totals.tracked() == 0) continue;
-    latencies.push_back({std::string(entry->spec->name), {totals.histogram, totals.nanoseconds}});
+    latencies.push_back(
+        {std::string(entry->spec->name), {totals.histogram, totals.tracked_nanoseconds}});
   }
   return latencies;
 }

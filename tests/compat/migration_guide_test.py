@@ -281,4 +281,5 @@ def self_test(_):
 
 if __name__ == "__main__":
     sys.exit(run_suite(__doc__, cases_in(globals()), run_case, self_test=self_test, options=[
-        option("--page", default=Path(REPOSITORY, "docs", "migrate.md"), help="the file to follow")]))
+        option("--page", default=Path(REPOSITORY, "docs", "migrate.md"),
+               help="the file to follow")]))

@@ -128,7 +128,7 @@ class Group:
         self.primary = self.servers[0]
         self.quorum = sentinels // 2 + 1
         watch = ["sentinel monitor %s 127.0.0.1 %d %d" % (NAME, self.primary.port, self.quorum)]
-        watch += ["sentinel %s %s %s" % (name, NAME, self.settings[name]) for name in self.settings]
+        watch += [f"sentinel {name} {NAME} {value}" for name, value in self.settings.items()]
         for number in range(sentinels):
             self.sentinels.append(Sentinel(os.path.join(folder, "sentinel-%d" % number), watch))
 

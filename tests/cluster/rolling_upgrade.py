@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""Upgrades a cluster, and a primary with replicas, one server at a time while clients write.
+
+    rolling_upgrade.py --old-server PATH [--server PATH]
+
+The servers begin as the older program, with data of several times `maxmemory`. Each case checks
+that no acknowledged write is lost or doubled, and that all servers end with the same data.
+"""
+
+import os
+import signal
+import sys
+
+from nodes import PATIENCE_S, Cluster, wait_for
+from cases import ONLY, cases_in, expect, option, run_campaign, run_cases
+from replication import run
+from sentinel_group import Group
+from workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill
+
+VALUE_BYTES = 16 << 10
+
+
+class Upgrade:
+    """The options, the data and the clients of one case."""
+
+    def __init__(self, options, folder):
+        self.options, self.folder = options, folder
+        self.old, self.new = os.path.abspath(options.old_server), options.server
+        self.maxmemory = "%dmb" % options.maxmemory_mb
+        self.addresses = []  # The clients connect to these.
+        self.load = Load(self.addresses, rate=options.rate)
+        self.filled = 0
+
+    def fill(self, server):
+        self.filled = fill(server, self.options.maxmemory_mb * self.options.times, VALUE_BYTES)
+
+    def advance(self):
+        self.load.advance(self.options.writes)
+
+    def verify(self, servers):
+        for server in servers:
+            expect("%s runs the new program" % server,
+                   os.path.samefile("/proc/%d/exe" % server.pid, self.new))
+            self.load.appends.verify(server)
+            expect_filled(server, self.filled, VALUE_BYTES)
+
+
+def upgrade_cluster(upgrade, leader_first):
+    """While the versions are mixed, every node takes a snapshot, leads and is killed as leader."""
+    flags = ["--maxmemory", upgrade.maxmemory]
+    with Cluster(upgrade.old, upgrade.folder, flags=flags, names=3) as cluster:
+        upgrade.fill(cluster.leader())
+        upgrade.addresses[:] = cluster.nodes
+        with upgrade.load:
+            for node in list(cluster.nodes):
+                cluster.transfer(node if leader_first else cluster.others(node)[0])
+                upgrade.advance()
+                node.stop()
+                upgrade.advance()
+                node.binary = upgrade.new
+                cluster.settle()
+                for leader in cluster.nodes if node is not cluster.nodes[-1] else ():
+                    leader.save()
+                    cluster.transfer(leader)
+                    upgrade.advance()
+                    leader.kill()
+                    upgrade.advance()
+                    cluster.settle()
+            upgrade.advance()
+        cluster.expect_equal_digests()
+        upgrade.verify(cluster.nodes)
+
+
+def case_cluster_as_followers(upgrade):
+    upgrade_cluster(upgrade, leader_first=False)
+
+
+def case_cluster_as_leaders(upgrade):
+    upgrade_cluster(upgrade, leader_first=True)
+
+
+def upgrade_replicas(upgrade, group):
+    for replica in group.replicas():
+        replica.shut_down()
+        upgrade.advance()
+        replica.binary = upgrade.new
+        replica.start()
+        group.settle()
+        upgrade.advance()
+
+
+def restart_primary(upgrade, group):
+    group.primary.shut_down()
+    group.primary.binary = upgrade.new
+    group.primary.start()
+    group.settle()
+    upgrade.advance()
+
+
+def replace_primary(upgrade, group):
+    """These are the steps of docs/sentinel.md for a primary that does not wait for its replicas."""
+    old = group.primary
+    run(old, "CLIENT", "PAUSE", 1000 * PATIENCE_S, "WRITE")
+    wait_for("both replicas have all writes", lambda: run(old, "WAIT", 2, 1000) == 2)
+    old.shut_down()
+    upgrade.addresses[:] = [group.force_failover()]
+    upgrade.advance()
+    old.binary = upgrade.new
+    group.rejoin(old)
+    upgrade.advance()
+
+
+def upgrade_group(upgrade, *steps):
+    lines = ["maxmemory " + upgrade.maxmemory, "enable-debug-command yes"]
+    with Group(upgrade.folder, [upgrade.old] * 3, lines=lines) as group:
+        upgrade.fill(group.primary)
+        group.catch_up()
+        upgrade.addresses[:] = [group.primary]
+        with upgrade.load:
+            upgrade.advance()
+            for step in steps:
+                step(upgrade, group)
+        group.catch_up()
+        expect("the digests are equal",
+               len({server.retry("DEBUG", "DIGEST") for server in group.servers}) == 1)
+        upgrade.verify(group.servers)
+
+
+def case_replicas_then_failover(upgrade):
+    upgrade_group(upgrade, upgrade_replicas, replace_primary)
+
+
+def case_replicas_then_primary(upgrade):
+    upgrade_group(upgrade, upgrade_replicas, restart_primary)
+
+
+def case_primary_then_replicas(upgrade):
+    upgrade_group(upgrade, restart_primary, upgrade_replicas)
+
+
+def run_upgrades(options):
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The servers are stopped.
+    rows = []
+
+    def run_case(case, folder):
+        upgrade, verdict = Upgrade(options, folder), "failed"
+        try:
+            case(upgrade)
+            verdict = "nothing is lost"
+        finally:
+            counts = upgrade.load.appends.counts
+            rows.append("| %s | %d | %d | %d | %s |" % (case.__name__.removeprefix("case_"),
+                        counts[DONE], counts[REFUSED], counts[UNKNOWN], verdict))
+    problems = run_cases(cases_in(globals()), run_case, options.only)
+    print("\n| Upgrade | Acknowledged writes | Refused | Outcome unknown | Result |",
+          "|---|---|---|---|---|", *rows, sep="\n")
+    return problems
+
+
+OPTIONS = [
+    ONLY,
+    option("--old-server", required=True, help="the holdfast-server of version 0.3.0 or later"),
+    option("--maxmemory-mb", type=int, default=8),
+    option("--times", type=int, default=3, help="the data as a multiple of maxmemory"),
+    option("--rate", type=int, default=400, help="commands a second"),
+    option("--writes", type=int, default=100, help="acknowledged writes between two steps"),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_campaign(__doc__, run_upgrades, options=OPTIONS))

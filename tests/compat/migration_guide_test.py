@@ -16,7 +16,7 @@ import tempfile
 from pathlib import Path
 
 from cases import Failed, cases_in, expect, option, run_suite
-from replication import info, run
+from replication import attempt, info, run
 from sentinel_group import NAME, NEVER_MS, Group, Member, follows, read_page
 from server_process import REDIS_SERVER, REPOSITORY
 
@@ -42,7 +42,7 @@ def steps_of(page, heading):
 def run_command(words, ports, folder):
     """Runs a command with other ports, and repeats it if an election in a cluster got in the way.
     `ports` returns the replacement for each port of the page."""
-    def attempt():
+    def succeeds():
         replacements = ports()
         command = [str(replacements.get(word, word)) for word in words]
         done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True,
@@ -53,7 +53,7 @@ def run_command(words, ports, folder):
         expect("`%s` succeeds: %s" % (" ".join(words), said),
                done.returncode == 0 and not ERROR.match(said))
         return True
-    wait_for("`%s` is answered" % " ".join(words), attempt)
+    wait_for("`%s` is answered" % " ".join(words), succeeds)
 
 
 class Move:
@@ -130,9 +130,14 @@ class Move:
     def let_sentinel_act(self):
         """If Sentinel still watches the stopped source, it fails over now."""
         watched = self.sentinel.primary()
-        if watched and watched["port"] == str(self.source.primary.port):
-            self.source.force_failover()
-            self.await_link()
+        if not watched or watched["port"] != str(self.source.primary.port):
+            return
+
+        def redirected():
+            if self.sentinel.primary()["port"] == watched["port"]:
+                attempt(self.sentinel, "SENTINEL", "FAILOVER", NAME)
+            return any(follows(self.entry(), replica) for replica in self.source.replicas())
+        wait_for("Sentinel makes the target follow a replica of the source", redirected)
 
     def follow(self, page):
         filled = fill(self.source.primary, 1)

@@ -108,7 +108,8 @@ class Sentinel(Member):
                 if state["flags"] == "slave" and state["runid"]}
 
     def set_periods(self, milliseconds):
-        run(self, "SENTINEL", "DEBUG", "info-period", milliseconds, "publish-period", milliseconds)
+        run(self, "SENTINEL", "DEBUG", "info-period", milliseconds,
+            "publish-period", milliseconds)
 
 
 class Group:
@@ -116,7 +117,8 @@ class Group:
     and the Sentinels. Those detect no failure until `detect_failures_after` is called, and they
     poll the servers much more often than usual."""
 
-    def __init__(self, folder, binaries, sentinels=3, lines=(), sentinel_settings=(), password=None):
+    def __init__(self, folder, binaries, sentinels=3, lines=(), sentinel_settings=(),
+                 password=None):
         self.folder = folder
         self.settings = dict(sentinel_settings) | {"down-after-milliseconds": NEVER_MS}
         self.servers, self.sentinels = [], []

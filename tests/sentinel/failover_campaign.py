@@ -3,10 +3,10 @@
 Holdfast with Redis.
 
 Each group has a primary and two replicas, with the configuration of docs/sentinel.md. Holdfast has
-data of several times its `maxmemory`, and Redis has the same data in memory. Redis saves a dump.rdb,
-because it needs that file to resume after a restart. A killed primary is started again as it was,
-and Sentinel turns it into a replica. The Sentinels poll every second, so that this takes less time
-than usual. Planned operations follow the kills.
+data of several times its `maxmemory`, and Redis has the same data in memory. Redis saves an RDB
+file, because it needs that file to resume after a restart. A killed primary is started again as it
+was, and Sentinel turns it into a replica. The Sentinels poll every second, so that this takes less
+time than usual. Planned operations follow the kills.
 
 The campaign fails if a write is lost that WAIT confirmed on both replicas, if an operation that is
 meant to be safe loses any write, or if Holdfast needs more full synchronizations than Redis.
@@ -95,13 +95,16 @@ class Campaign:
                                        for writer, mark in zip(self.writers, marks))
 
     def kill_primary(self):
+        """Sentinel detects failures only here, so that a busy machine causes no other failover."""
         old = self.group.primary
+        self.group.detect_failures_after(self.options.down_after_ms)
         self.end(old, kill=True)
         killed_ms = now_ms()
+        self.group.await_failover()
+        self.group.detect_failures_after(NEVER_MS)
         for writer in self.writers:
             write = writer.await_write(killed_ms)
             self.results.failover_ms[writer.name].append(write.ended_ms - killed_ms)
-        self.group.await_failover()
         old.start()
 
     def restart_replica(self):
@@ -133,13 +136,12 @@ class Campaign:
             run(replica, "REPLICAOF", "127.0.0.1", new.port)
         group.await_links()
         group.monitor()
+        time.sleep(10)  # Jedis asks for the address after 5 s, and may keep an old connection.
         run(old, "CLIENT", "KILL", "TYPE", "normal")
 
     def run(self):
-        self.group.detect_failures_after(self.options.down_after_ms)
         for _ in range(self.options.kills):
             self.measure(KILL, self.kill_primary)
-        self.group.detect_failures_after(NEVER_MS)
         self.measure("A clean restart of a replica", self.restart_replica)
         self.measure("A clean restart of the primary", self.restart_primary)
         self.measure("A clean stop of the primary, the failover and its return",

@@ -9,7 +9,7 @@ import os
 import subprocess
 import threading
 
-from cases import expect
+from cases import Failed, expect
 from installing import install
 from nodes import PATIENCE_S, wait_for
 
@@ -56,15 +56,18 @@ class Writer:
     def await_write(self, after_ms, replicas=0):
         """The first write that began after that time, and that so many replicas confirmed."""
         def find():
-            expect("%s goes on: %s" % (self.name, "".join(self._other_lines)),
-                   self._process.poll() is None)
+            expect("%s is running" % self.name, self._process.poll() is None)
             first = None
             for write in reversed(self.writes):
                 if write.began_ms <= after_ms:
                     break
                 first = write if write.replicas >= replicas else first
             return first
-        return wait_for("%s has a write that %d replicas confirm" % (self.name, replicas), find)
+        try:
+            return wait_for("%s has a write that %d replicas confirm" % (self.name, replicas), find)
+        except Failed as failed:
+            raise Failed("%s. Its last write is %s, and its last messages are:\n%s"
+                         % (failed, self.writes[-1:], "".join(self._other_lines))) from None
 
     def finish(self):
         self._process.stdin.close()

@@ -13,6 +13,7 @@ set(ARGUMENTS_compat/eviction --megabytes 16)
 set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
 if(NOT HOLDFAST_CLUSTER)
   set(ARGUMENTS_crash/swarm --cluster none)
+  set(ARGUMENTS_compat/migration_guide --only standalone)
 endif()
 # Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
 # difference between the two shows up in a campaign and not in the run for an unrelated change.

@@ -95,6 +95,7 @@ enum class FailoverState : uint8_t { kNone, kWaitingForSync, kInProgress };
 
 struct ReplicationFigures {
   FailoverState failover = FailoverState::kNone;
+  std::optional<int64_t> stop_in_ms;  // A stop waits for replicas for at most so long.
   LinkFigures link;
   BacklogFigures backlog;
   std::vector<ReplicaFigures> replicas;

@@ -86,7 +86,6 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"key-load-delay", kRedisTests},
     {"lazyfree-lazy-eviction", kFreedLater},
     {"lazyfree-lazy-expire", kFreedLater},
-    {"lazyfree-lazy-server-del", kFreedLater},
     {"lazyfree-lazy-user-del", kFreedLater},
     {"activerehashing", "Hash tables grow one small segment at a time."},
     {"activedefrag", kNoDefragmentation},

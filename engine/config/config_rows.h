@@ -336,8 +336,9 @@ inline constexpr ConfigRow kRows[] = {
         "Minutes after which the LFU counter is decremented by one. 0 means never."),
     Bool("lazyfree-lazy-eviction", "", false, kInert, "free evicted values in the background"),
     Bool("lazyfree-lazy-expire", "", false, kInert, "free expired values in the background"),
-    Bool("lazyfree-lazy-server-del", "", false, kInert,
-         "free overwritten values in the background"),
+    Bool("lazyfree-lazy-server-del", "", false, 0,
+         "Send UNLINK instead of DEL to replicas when SPOP or RESTORE deletes a key. Large values "
+         "are always freed in the background."),
     Bool("lazyfree-lazy-user-del", "", false, kInert, "DEL works as UNLINK"),
     Bool("lazyfree-lazy-user-flush", "", false, 0,
          "Make ASYNC the default for FLUSHALL and FLUSHDB."),

@@ -79,8 +79,10 @@ void ChangeFeed::PutParts(const FeedGroup& group) {
     return (each.second.features & kOriginalNames) == 0;
   });
   for (const FeedPart& part : group.parts) {
-    if (part.database != FeedPart::kAnyDatabase && part.database != database_)
-      Select(part.database);
+    // As in Redis, even a stream that begins with a message selects a database first.
+    const int database =
+        part.database == FeedPart::kAnyDatabase ? std::max(database_, 0) : part.database;
+    if (database != database_) Select(database);
     if (part.database_after != FeedPart::kAnyDatabase) database_ = part.database_after;
     if (names_.empty()) [[likely]] {
       Put(part.bytes);

@@ -171,6 +171,8 @@ class KeyAccess {
 
   // Changes of keys so far; a command that made none is not logged.
   uint64_t changes() const { return changes_; }
+  // The last two changes have moved one element, which Redis counts as one change.
+  void CountMoveOnce() { --changes_; }
   // What of a hash expires then or before is due; kNoExpiry: nothing is, the log is replayed.
   UnixMs due_ms() const { return options_.replaying ? memtable::kNoExpiry : options_.now_ms; }
   bool replaying() const { return options_.replaying; }

@@ -78,8 +78,9 @@ void Failover::Tick() {
   if (request_.timeout_ms == 0 || core_.clock().MonotonicMs() - started_ms_ < request_.timeout_ms)
     return;
   if (!request_.force) return GiveUp("Replica never caught up before timeout");
-  core_.Report(LogLevel::kWarning,
-               "FAILOVER has timed out and is forced, so writes that the target lacks are lost");
+  core_.Report(
+      LogLevel::kWarning,
+      "FAILOVER time out exceeded, failing over. The writes that the target lacks are lost");
   HandOver({request_.host.value_or(""), static_cast<uint16_t>(request_.port)});
 }
 

@@ -130,27 +130,39 @@ std::vector<commands::ReplicaFigures> ReplicaSet::ListLagging() const {
 void ReplicaSet::AwaitReplicas(const commands::Patience& patience) {
   using Steady = std::chrono::steady_clock;
   const Steady::time_point start = Steady::now();
-  bool announced = false;
+  const int64_t deadline_ms = core_.clock().MonotonicMs() + patience.timeout.count();
+  {
+    const MutexLock lock(mutex_);
+    stop_deadlines_ms_.insert(deadline_ms);
+  }
+  if (!ListLagging().empty())
+    core_.Report(LogLevel::kNotice, "Waiting for replicas before shutting down.");
   while (patience.keep_going()) {
     const Steady::duration waited = Steady::now() - start;
     const bool quiet = core_.log().running_writers() == 0 || waited > std::chrono::seconds(1);
-    const std::vector<commands::ReplicaFigures> lagging = ListLagging();
-    if (quiet && lagging.empty()) return;
-    if (waited >= patience.timeout) {
-      for (const commands::ReplicaFigures& replica : lagging) {
-        core_.Report(LogLevel::kWarning,
-                     fmt::format("Lagging replica {}:{} has confirmed offset {} of {}, so it may "
-                                 "lack acknowledged writes",
-                                 replica.address, replica.port, replica.offset,
-                                 core_.feed().Figures().offset));
-      }
-      return;
+    if (waited >= patience.timeout || (quiet && ListLagging().empty())) {
+      ReportLagging();
+      break;
     }
-    if (!lagging.empty() && !std::exchange(announced, true))
-      core_.Report(LogLevel::kNotice, "Waiting for replicas before shutting down.");
     if (quiet) core_.feed().AppendAckRequest(/*wants_sync=*/false);
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
+  const MutexLock lock(mutex_);
+  stop_deadlines_ms_.erase(stop_deadlines_ms_.find(deadline_ms));
+}
+
+void ReplicaSet::ReportLagging() const {
+  const std::vector<commands::ReplicaFigures> lagging = ListLagging();
+  for (const commands::ReplicaFigures& replica : lagging) {
+    core_.Report(
+        LogLevel::kWarning,
+        fmt::format("Lagging replica {}:{} has confirmed offset {} of {}, so it may lack "
+                    "acknowledged writes",
+                    replica.address, replica.port, replica.offset, core_.feed().Figures().offset));
+  }
+  const size_t count = std::max(List().size(), lagging.size());
+  core_.Report(LogLevel::kNotice, fmt::format("{} of {} replicas are in sync when shutting down.",
+                                              count - lagging.size(), count));
 }
 
 void ReplicaSet::Deliver() {
@@ -183,6 +195,9 @@ void ReplicaSet::AddFigures(commands::ReplicationFigures& figures) const {
   figures.output_bytes = totals_.output_bytes.load(std::memory_order_relaxed);
   figures.replicas = List();
   const MutexLock lock(mutex_);
+  if (!stop_deadlines_ms_.empty())
+    figures.stop_in_ms =
+        std::max<int64_t>(*stop_deadlines_ms_.begin() - core_.clock().MonotonicMs(), 0);
   figures.full_syncs = full_syncs_;
   figures.partial_syncs = partial_syncs_;
   figures.refused_partial_syncs = refused_partial_syncs_;

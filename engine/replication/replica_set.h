@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "engine/commands/replication.h"
@@ -46,6 +47,7 @@ class ReplicaSet {
  private:
   SenderPlan PlanFor(const commands::Session& session, bool sent_psync) const;
   std::vector<commands::ReplicaFigures> ListLagging() const HF_EXCLUDES(mutex_);
+  void ReportLagging() const HF_EXCLUDES(mutex_);
 
   Core& core_;
   StorePersistence& persistence_;
@@ -55,6 +57,7 @@ class ReplicaSet {
   uint64_t full_syncs_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t partial_syncs_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t refused_partial_syncs_ HF_GUARDED_BY(mutex_) = 0;
+  std::multiset<int64_t> stop_deadlines_ms_ HF_GUARDED_BY(mutex_);
   int64_t last_ping_ms_ HF_GUARDED_BY(mutex_) = 0;
   // The store has kept its own stream without a replica since this time.
   std::optional<int64_t> unused_since_ms_ HF_GUARDED_BY(mutex_);

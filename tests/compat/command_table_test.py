@@ -33,7 +33,7 @@ OWN = {"backup", "cluster|consistency", "cluster|status", "cluster|transfer"}
 # These subcommands assign slots or belong to the gossip protocol of Redis Cluster.
 ABSENT = {"cluster|" + name for name in (
     "addslots", "addslotsrange", "bumpepoch", "count-failure-reports", "delslots", "delslotsrange",
-    "flushslots", "links", "meet", "replicate", "reset", "saveconfig", "set-config-epoch", "setslot")}
+    "flushslots", "links", "meet", "replicate", "saveconfig", "set-config-epoch", "setslot")}
 
 # Deprecated by the documentation of 7.2: (command, what).
 ON_PURPOSE = {(command, what) for command in ("setex", "psetex", "setnx")

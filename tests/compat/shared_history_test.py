@@ -8,8 +8,8 @@ import sys
 import threading
 
 from cases import cases_in, eventually, expect, run_suite
-from replication import (PATIENCE_S, MixedLoad, attempt, await_link, catch_up, expect_equal, follow,
-                         info, peer, run, syncs)
+from replication import (FAR_FUTURE_MS, PATIENCE_S, MixedLoad, attempt, await_link, catch_up,
+                         expect_equal, follow, info, peer, run, syncs)
 from resp import ConnectionLost, ReplyError, encode
 from server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 
@@ -145,7 +145,7 @@ def case_stop_waits_for_a_lagging_replica(binary, _folder):
             expect("the client is told", b"Errors trying to SHUTDOWN" in stopper.read_reply())
             run(primary, "SET", "writes", "go on")
             os.kill(primary.pid, signal.SIGTERM)
-            eventually("it waits", lambda: "Received SIGTERM" in primary.output())
+            eventually("it waits", lambda: "shutdown_in_milliseconds" in info(primary, "server"))
         expect("it stops", primary.process.wait(PATIENCE_S) == 0)
         expect("the replica has every write", run(replica, "DBSIZE") == 601)
 
@@ -298,6 +298,21 @@ def case_change_leaves_before_its_reply(binary, _folder):
             with contextlib.suppress(BlockingIOError):
                 prompt += b"value-%d\r\n" % i in replica.socket.recv(1 << 20)
         expect("%d of 200 changes had arrived" % prompt, prompt >= 100)
+
+
+def case_stream_has_the_commands_that_redis_sends(binary, _folder):
+    flags = NO_PINGS + ["--lazyfree-lazy-server-del", "yes"]
+    sent = [["publish", "c", "m"], ["set", "k", "v", "pxat", FAR_FUTURE_MS], ["sadd", "s", "m"]]
+    with ServerProcess(binary, flags) as primary, primary.connect() as replica, \
+            primary.connect() as client:
+        replica.send(encode("SYNC"))
+        eventually("it is online", lambda: "state=online" in info(primary).get("slave0", ""))
+        client.pipeline(sent + [["spop", "s", 2]])
+        stream = b""
+        while not stream.endswith(b"$1\r\ns\r\n"):
+            stream += replica.socket.recv(1 << 20)
+        expected = b"".join(encode(*each) for each in [["SELECT", 0], *sent, ["UNLINK", "s"]])
+        expect("the stream ends with %r" % stream[-200:], stream.endswith(expected))
 
 
 def case_pipelined_handshake(binary, _folder):

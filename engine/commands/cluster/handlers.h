@@ -11,6 +11,7 @@ void Asking(CommandContext& ctx);
 void ClusterConsistency(CommandContext& ctx);
 void ClusterFailover(CommandContext& ctx);
 void ClusterForget(CommandContext& ctx);
+void ClusterReset(CommandContext& ctx);
 void ClusterHelp(CommandContext& ctx);
 void ClusterInfo(CommandContext& ctx);
 void ClusterMyId(CommandContext& ctx);

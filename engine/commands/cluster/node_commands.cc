@@ -221,6 +221,12 @@ void ClusterTransfer(CommandContext& ctx) {
   if (target != nullptr) ReplyToRequest(ctx, node.RequestTransfer(target->id));
 }
 
+void ClusterReset(CommandContext& ctx) {
+  ctx.reply.Error(
+      "ERR a node cannot be reset. Run 'holdfast-server cluster leave', and then stop the node and "
+      "delete its data directory");
+}
+
 void ClusterForget(CommandContext& ctx) {
   const Topology topology(*ctx.services.cluster);
   const MemberView* member = MemberArgument(ctx, 2, topology);

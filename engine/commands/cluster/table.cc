@@ -70,6 +70,14 @@ constexpr HistoryNote kSlotsHistory[] = {{"4.0.0", "Each node has its ID."},
 constexpr std::string_view kOutputVaries[] = {"nondeterministic_output"};
 
 // Clients and operators need the topology most while a node has no leader or is loading.
+constexpr ArgumentSpec kClusterResetKinds[] = {
+    {.name = "hard", .type = ArgumentType::kPureToken, .token = "HARD"},
+    {.name = "soft", .type = ArgumentType::kPureToken, .token = "SOFT"}};
+constexpr ArgumentSpec kClusterResetArguments[] = {{.name = "reset-type",
+                                                    .type = ArgumentType::kOneOf,
+                                                    .flags = kOptional,
+                                                    .arguments = kClusterResetKinds}};
+
 constexpr uint32_t kTopologyFlags = kLoading | kStale;
 constexpr uint32_t kChangeFlags = kAdmin | kStale | kNoAsyncLoading;
 
@@ -185,6 +193,15 @@ constexpr CommandSpec kClusterSubcommands[] = {
      .complexity = "O(N), where N is the number of nodes.",
      .arguments = kNodeIdArguments,
      .tips = kOutputVaries},
+    {.name = "cluster|reset",
+     .arity = -2,
+     .flags = kAdmin | kStale | kNoScript,
+     .group = Group::kCluster,
+     .handler = OnNode<ClusterReset>,
+     .summary = "Is refused with advice, because a node cannot forget its cluster.",
+     .since = "3.0.0",
+     .complexity = "O(1)",
+     .arguments = kClusterResetArguments},
     {.name = "cluster|shards",
      .arity = 2,
      .flags = kTopologyFlags,

@@ -262,7 +262,8 @@ void Restore(CommandContext& ctx) {
     ctx.access.Erase(ctx.keys[0], existing);
     ctx.Notify(EventClass::kGeneric, "del", ctx.keys[0]);
     ctx.effects_only = true;
-    ctx.LogEffect({"DEL", ctx.args[1]});
+    const bool unlinks = ctx.services.config->Bool("lazyfree-lazy-server-del");
+    ctx.LogEffect({unlinks ? "UNLINK" : "DEL", ctx.args[1]});
   }
   ctx.reply.Ok();
 }

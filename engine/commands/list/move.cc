@@ -54,6 +54,7 @@ bool MoveElement(CommandContext& ctx, ListEnd from, ListEnd to) {
     CollectionChange change(ctx.access, target, ctx.access.ForWrite(target), ValueType::kList);
     Put(ctx, change.Edit(), to, element);
   }
+  if (!same) ctx.access.CountMoveOnce();
   ctx.Notify(EventClass::kList, PushEvent(to), target);
   ctx.Notify(EventClass::kList, PopEvent(from), source);
   if (emptied) ctx.Notify(EventClass::kGeneric, "del", source);

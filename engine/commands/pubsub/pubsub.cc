@@ -27,7 +27,7 @@ void Tell(CommandContext& ctx, Kind kind) {
     receivers = registry.Publish(kind, ctx.args[1], ctx.args[2], ctx.session.log_position, wakeups);
   }
   if (ctx.access.log() != nullptr) {
-    // A replica knows the command by its original name, whatever rename-command says here.
+    // The stream takes the original name, and renames it for the replicas that need that.
     const std::string_view command[] = {ctx.entry.spec->name, ctx.args[1], ctx.args[2]};
     ctx.access.log()->RecordForReplicas(command);
   }

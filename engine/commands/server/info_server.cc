@@ -193,6 +193,8 @@ void AddListeners(const config::Config& config, std::vector<InfoRecord>& records
 
 void FillServerSection(const InfoView& view, InfoSection& section) {
   AddInfoFields(kServer, view, section);
+  if (const std::optional<int64_t>& left_ms = view.replication.stop_in_ms)
+    section.fields.emplace_back("shutdown_in_milliseconds", kMillisecondsGauge, *left_ms);
   AddListeners(ConfigOf(view), section.records);
 }
 

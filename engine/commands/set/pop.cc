@@ -8,6 +8,7 @@
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/sampling.h"
+#include "engine/config/config.h"
 #include "holdfast/check.h"
 #include "memtable/hashed_items.h"
 
@@ -103,7 +104,8 @@ void PopAll(CommandContext& ctx, Entry* entry) {
   ctx.access.Erase(ctx.keys[0], entry);
   ctx.Notify(EventClass::kSet, "spop", ctx.keys[0]);
   ctx.Notify(EventClass::kGeneric, "del", ctx.keys[0]);
-  ctx.LogEffect({"DEL", ctx.args[1]});
+  ctx.LogEffect(
+      {ctx.services.config->Bool("lazyfree-lazy-server-del") ? "UNLINK" : "DEL", ctx.args[1]});
 }
 
 }  // namespace

@@ -112,7 +112,10 @@ void SetWithOptions(CommandContext& ctx, const SetOptions& options) {
   if (!*allowed) return;
   const UnixMs expiry_ms = NewExpiry(options, entry, *requested_ms);
   SetToArgument(ctx, key, entry, 2, expiry_ms);
-  if (options.expiration.number != 0 || options.comparison) {
+  // As in Redis, SET key value PXAT time is logged as it was sent.
+  const bool is_absolute = options.expiration.kind == Expiration::kMillisAt &&
+                           ctx.args.size() == 5 && expiry_ms > ctx.now_ms;
+  if ((options.expiration.number != 0 && !is_absolute) || options.comparison) {
     ctx.effects_only = true;
     LogSet(ctx, ctx.args[1], ctx.args[2], expiry_ms);
   }

@@ -219,6 +219,9 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
   if (thread_.role.in_cluster()) [[unlikely]] {
     if (const std::optional<Outcome> outcome = gate_.Enter(session, command, reply)) return outcome;
   }
+  // The thread must count as a writer before it learns that the store is still a primary.
+  if (thread_.core.log().feeds_replicas()) [[unlikely]]
+    static_cast<void>(thread_.batch.pause());
   const aof::AdmissionState log = AskLog(session, command);
   if (RejectIfUnavailable(session, command, log, reply)) [[unlikely]]
     return Outcome::kReplied;

@@ -53,7 +53,7 @@ void ColdExpiry::WantHeaders(std::span<const keyspace::ColdHint> hints,
 bool ColdExpiry::Delete(BackgroundWriter& writer, std::span<const keyspace::ColdHint> hints) {
   dealt_with_.clear();
   for (const keyspace::ColdHint& hint : hints) {
-    if (!core_.log().AdmitsDeletes()) return false;
+    if (!writer.remover.MayExpire()) return false;
     const ExpiryResult expiry = writer.remover.DeleteExpiredIn(hint.space, hint.name);
     if (expiry == ExpiryResult::kUnreadable) continue;
     dealt_with_.push_back(hint);

@@ -286,11 +286,11 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
   if (command.entry().one_key) prepared.key = thread_.keyspace.Handle(session.database, args[1]);
   session.wait = {};
   const uint64_t written_before = session.written_position;
-  // BACKUP and SHUTDOWN change no data, and a failover must not wait for them.
-  if (command.entry().Has(commands::kAdmin)) thread_.log.StopCounting();
   thread_.role.Adopt(session.permit);
   std::optional<Outcome> outcome = admission_.Admit(session, prepared, command.sink());
   if (outcome == Outcome::kReplied) command.MarkRefused();
+  // BACKUP and SHUTDOWN change no data, and a failover must not wait for them.
+  if (command.entry().Has(commands::kAdmin)) thread_.batch.EndWrites();
   if (!outcome)
     outcome = command.stepwise()
                   ? transactions_.RunStepwise(session, command.entry(), command.sink())

@@ -157,7 +157,7 @@ size_t ExpireCycle::Round(BackgroundWriter& writer) {
   for (keyspace::Shard& shard : core_.keyspace().shards()) {
     CollectDue(shard, writer.thread.batch.now_ms());
     for (Due& due : due_) {
-      if (!core_.log().AdmitsDeletes() || writer.thread.batch.paused()) return deleted;
+      if (!writer.remover.MayExpire()) return deleted;
       const int64_t left_ns = started_ns + kRoundBudgetNs - core_.clock().MonotonicNs();
       deleted += Delete(writer, shard, due, left_ns);
     }

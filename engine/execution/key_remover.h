@@ -68,6 +68,11 @@ class KeyRemover {
   bool DropCold(keyspace::SpaceId space, std::string_view name);
   // A key must not be deleted while the log cannot record that.
   bool MayDrop() const;
+  // Whether a round of the expire cycle may go on.
+  bool MayExpire() const {
+    return thread_.core.log().AdmitsDeletes() && !thread_.batch.paused() &&
+           !thread_.core.write_verdict().HasPrimary();
+  }
 
  private:
   // kPassed: a hand has moved on through a large collection, but has evicted nothing yet.

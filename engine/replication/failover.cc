@@ -106,6 +106,11 @@ void Failover::NoteAnswer(std::string_view reply) {
   }
 }
 
+void Failover::NoteUnreachable(std::string_view reason) {
+  const MutexLock lock(mutex_);
+  if (state_ == FailoverState::kInProgress && !answer_was_lost_) GiveUp(reason);
+}
+
 bool Failover::Abort(std::string_view reason) {
   const MutexLock lock(mutex_);
   if (state_ == FailoverState::kNone) return false;

@@ -31,6 +31,8 @@ class Failover {
   void Tick() HF_EXCLUDES(mutex_);
   // The link reports the target's answer to PSYNC, which is empty if the answer was lost.
   void NoteAnswer(std::string_view reply) HF_EXCLUDES(mutex_);
+  // The link has failed before it could send PSYNC.
+  void NoteUnreachable(std::string_view reason) HF_EXCLUDES(mutex_);
   commands::FailoverState state() const { return state_; }
 
  private:

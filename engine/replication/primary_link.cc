@@ -125,7 +125,12 @@ Result<SyncOffer> PrimaryLink::Connect(const LinkParts& parts) {
   Result<SyncOffer> offer =
       parts.connection.Open(may_resume ? parts.writer.position() : PrimaryPosition{}, promotes);
   const std::optional<std::string>& answer = parts.connection.psync_answer();
-  if (promotes && answer && control_.IsCurrent(parts.job)) failover_.NoteAnswer(*answer);
+  if (!promotes || !control_.IsCurrent(parts.job)) return offer;
+  if (answer) {
+    failover_.NoteAnswer(*answer);
+  } else {
+    failover_.NoteUnreachable(offer.error().message);
+  }
   return offer;
 }
 

@@ -228,6 +228,28 @@ def case_failover_that_cannot_finish(binary, _folder):
         expect_equal(primary, replica)
 
 
+def case_failover_waits_for_a_write_after_a_pause(binary, _folder):
+    flags = ["--enable-debug-command", "yes"]
+    with ServerProcess(binary, flags) as old, ServerProcess(binary) as new, old.connect() as client:
+        follow(new, old)
+        eventually("it is online", lambda: "state=online" in info(old)["slave0"])
+        client.must("CLIENT", "PAUSE", 600_000, "WRITE")
+        replies = client.pipeline([["CLIENT", "UNPAUSE"], ["MULTI"], ["FAILOVER"],
+                                   ["DEBUG", "SLEEP", 0.5], ["SET", "k", "v"], ["EXEC"]])
+        expect("the transaction has run", replies[-1] == b"*3\r\n+OK\r\n+OK\r\n+OK\r\n")
+        await_link(old)
+        expect("the new primary has its write", run(new, "GET", "k") == b"v")
+
+
+def case_failover_without_the_password(binary, _folder):
+    with ServerProcess(binary) as primary, ServerProcess(binary) as replica:
+        follow(replica, primary)
+        run(replica, "CONFIG", "SET", "requirepass", "secret")
+        run(primary, "FAILOVER")
+        run(primary, "SET", "k", "v")
+        expect("the log gives advice", "set 'masterauth'" in primary.output())
+
+
 def case_renamed_commands(binary, _folder):
     renames = ["--rename-command", "FLUSHDB", "wipe", "--rename-command", "DEL", "drop"]
     with ServerProcess(binary, renames) as primary, ServerProcess(binary, renames) as middle, \

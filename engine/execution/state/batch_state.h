@@ -8,6 +8,7 @@
 #include "engine/core/core.h"
 #include "engine/core/eviction_rules.h"
 #include "engine/execution/cycle_clock.h"
+#include "engine/execution/state/writer_count.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"
 #include "holdfast/clock.h"
@@ -55,7 +56,13 @@ class BatchState {
   SeededRandom& eviction_random() { return eviction_random_; }
   // While the store is loading, nothing may be written to the log.
   bool loading() const { return loading_; }
-  commands::PauseMode pause() const { return core_.clients().PausedAt(monotonic_ms_); }
+  // Every writer asks this first, so a thread that finds no pause counts as a running writer.
+  commands::PauseMode pause() const {
+    const commands::PauseMode mode = core_.clients().PausedAt(monotonic_ms_);
+    if (mode != commands::PauseMode::kNone || !writer_count_.Begin()) return mode;
+    return core_.clients().PausedAt(monotonic_ms_);
+  }
+  void EndWrites() { writer_count_.End(); }
   bool paused() const { return pause() != commands::PauseMode::kNone; }
 
   const EvictionRules& rules() const { return rules_; }
@@ -68,6 +75,7 @@ class BatchState {
 
  private:
   Core& core_;
+  mutable WriterCount writer_count_{core_};
   CycleClock cycles_;
   SeededRandom random_;
   SeededRandom eviction_random_;

@@ -8,7 +8,6 @@
 namespace holdfast {
 
 LogAppender::~LogAppender() {
-  StopCounting();
   if (slot_ != nullptr) log_.writer()->ReturnSlot(*slot_);
 }
 
@@ -17,10 +16,7 @@ void LogAppender::BorrowSlot() {
   if (aof::LogFront* writer = log_.writer()) slot_ = &writer->BorrowSlot();
 }
 
-void LogAppender::FinishFeeding() {
-  StopCounting();
-  if (std::exchange(fed_, false)) feed_.Deliver();
-}
+void LogAppender::Deliver() { feed_.Deliver(); }
 
 aof::LogPosition LogAppender::AppendAndFeed(keyspace::LockedShards& locks) {
   const bool logs = !group_.Empty() && log_.active() != nullptr;

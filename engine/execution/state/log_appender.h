@@ -29,15 +29,8 @@ class LogAppender {
   void EndTurn() {
     group_.GiveBackLongBuffers();
     if (std::exchange(appended_, false)) log_.FlushTurn();
-    if (fed_ || counted_) [[unlikely]]
-      FinishFeeding();
-  }
-  // These two keep LogHandle::running_writers. Calling either of them again does nothing.
-  void CountAsWriter() {
-    if (!std::exchange(counted_, true)) log_.running_writers().fetch_add(1);
-  }
-  void StopCounting() {
-    if (std::exchange(counted_, false)) log_.running_writers().fetch_sub(1);
+    if (std::exchange(fed_, false)) [[unlikely]]
+      Deliver();
   }
 
   GroupBuffer& group() { return group_; }
@@ -67,7 +60,7 @@ class LogAppender {
   }
 
  private:
-  void FinishFeeding();
+  void Deliver();
   aof::LogPosition AppendAndFeed(keyspace::LockedShards& locks);
   aof::LogPosition AppendToLog(keyspace::LockedShards& locks, bool has_changes) {
     aof::LogFront& writer = *log_.writer();
@@ -93,7 +86,6 @@ class LogAppender {
   aof::LogSlot* slot_ = nullptr;
   bool appended_ = false;  // Something was appended in this turn.
   bool fed_ = false;  // The ChangeFeed has changes of this thread that have not been delivered.
-  bool counted_ = false;
   GroupBuffer group_;
 };
 

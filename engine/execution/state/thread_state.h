@@ -19,10 +19,7 @@ namespace holdfast {
 
 struct ThreadState {
   // The first turn begins here.
-  explicit ThreadState(Execution& shared) : execution(shared) {
-    BeginTurn();
-    log.StopCounting();
-  }
+  explicit ThreadState(Execution& shared) : execution(shared) { BeginTurn(); }
 
   void BeginTurn() {
     if (batch.loading() && !core.loading()) [[unlikely]] {
@@ -31,17 +28,13 @@ struct ThreadState {
     }
     batch.Begin();
     stats.RestartTimer();
-    if (core.log().feeds_replicas()) [[unlikely]] {
-      // The count comes first, so that whoever holds the writes sees either it or its end.
-      log.CountAsWriter();
-      if (batch.paused() || core.write_verdict().HasPrimary()) log.StopCounting();
-    }
   }
   void EndTurn() {
     script.Release();
     locker.ShrinkBuffers();
     expired_keys.Clear();
     log.EndTurn();
+    batch.EndWrites();
     role.EndTurn();
   }
 

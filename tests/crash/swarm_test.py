@@ -27,7 +27,7 @@ A seed sends the same commands every time, but threads race differently, so a ra
   replicas                a replica that follows the server for a round
   model, durability       what the keys may hold now, and after a restart
   invariants, contents    the checks, with the bound for replies and the memory margin
-  round, life             the course of a round and of a seed
+  round, life, campaign   the course of a round and of a seed; seeds side by side
   server, directory       the process; failed starts, aof-check and damage
   embedding               the host program, and the routes of its clients
   cluster, members        the course of a seed with a cluster; its nodes
@@ -36,9 +36,7 @@ A seed sends the same commands every time, but threads race differently, so a ra
 
 import argparse
 import collections
-import concurrent.futures
 import gc
-import itertools
 import os
 import shlex
 import shutil
@@ -52,6 +50,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from resp import ConnectionLost  # noqa: E402
 from server_process import add_server_argument, aof_check, built, server_under_test  # noqa: E402
+from swarm.campaign import Result, leave, parse_seeds, run_seeds  # noqa: E402
 from swarm.cluster import ClusterLife, is_clustered  # noqa: E402
 from swarm.embedding import is_embedded  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
@@ -61,20 +60,6 @@ from swarm.server import log_tail  # noqa: E402
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
          "embedded": "some", "cluster": "some"}
-
-Result = collections.namedtuple("Result", "seed kind report counts")
-
-
-def parse_seeds(text):
-    """N means 1 to N, A-B a range, and A- every seed from A on."""
-    first, dash, last = text.partition("-")
-    if not dash:
-        first, last = "1", first
-    if not last:
-        return itertools.count(int(first))
-    if int(last) < int(first):
-        raise argparse.ArgumentTypeError("%s names no seed" % text)
-    return range(int(first), int(last) + 1)
 
 
 def parse_options():
@@ -184,30 +169,6 @@ def run_seed(seed, options):
         gc.collect()
 
 
-def run_seeds(seeds, options):
-    """Yields each result, and starts no more seeds after a finding or when the time is up."""
-    deadline = time.monotonic() + (options.seconds or float("inf"))
-    running = set()
-    with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:
-        while True:
-            if time.monotonic() < deadline:
-                running |= {pool.submit(run_seed, seed, options)
-                            for seed in itertools.islice(seeds, options.jobs - len(running))}
-            if not running:
-                return
-            done, running = concurrent.futures.wait(running, return_when="FIRST_COMPLETED")
-            for future in done:
-                if future.result().kind and not options.keep_going:
-                    deadline = 0
-                yield future.result()
-
-
-def leave(*_):
-    """Lets running seeds kill their servers and remove their files, undisturbed by more signals."""
-    signal.signal(signal.SIGTERM, lambda *_: None)
-    sys.exit(1)
-
-
 def main():
     options = parse_options()
     signal.signal(signal.SIGTERM, leave)
@@ -216,7 +177,7 @@ def main():
         chosen = [options.seed]
     seeds = (seed for seed in chosen for _ in range(options.repeat))
     started, counts, found = time.monotonic(), collections.Counter(), collections.defaultdict(list)
-    for result in run_seeds(seeds, options):
+    for result in run_seeds(run_seed, seeds, options):
         counts.update(result.counts, seeds=1)
         if result.kind:
             found[result.kind].append(result.seed)

@@ -59,7 +59,7 @@ class Deployment:
         self.load = Load(self.ledger, seed, self.find_server, self.REPLICAS)
         self.backups = Backups(self)
         self.plan = []
-        self._started = time.monotonic()
+        self._started = self.operation_began = time.monotonic()
 
     def run(self):
         self.draw_plan()
@@ -69,6 +69,7 @@ class Deployment:
             self.note("== " + operation.__name__)
             self.counts[operation.__name__] += 1
             self.await_writes()
+            self.operation_began = time.monotonic()
             operation(self, random.Random(seed))
             self.verify()
         for process in self.processes:

@@ -3,7 +3,7 @@
 from operator_swarm import group_operations
 from operator_swarm.deployment import FIXED, MEMORY, Deployment
 from operator_swarm.ledger import State
-from operator_swarm.sentinels import NEVER_MS, Sentinels
+from operator_swarm.sentinels import Sentinels
 from operator_swarm.servers import Standalone
 from server_process import REDIS_SERVER, is_redis
 from swarm.finding import Finding
@@ -136,7 +136,7 @@ class Group(Deployment):
 
         old, self.promise = self.primary, State.CONFIRMED
         self.note("SENTINEL FAILOVER on %s" % sentinel)
-        self.sentinels.await_failover(done, NEVER_MS)
+        self.sentinels.await_failover(done, automatic=False)
         self.counts["failovers"] += 1
 
     def _note_successor(self, old):

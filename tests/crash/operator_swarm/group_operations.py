@@ -8,6 +8,7 @@ The functions do nothing that loses confirmed writes with Redis too. In particul
 has lost data never returns as the primary, and cannot be promoted before it has synchronized.
 """
 
+import contextlib
 import time
 
 from nodes import BROKEN, fields, is_error
@@ -15,8 +16,8 @@ from operator_swarm.ledger import State
 from swarm.finding import Finding
 
 SYNC_STAGES = ("transfer", "loading", "loading", "loading")
-LONGEST_WATCH_S = 1.5
-PROMOTION_CHANCE_S = 4
+LONGEST_WATCH_S = 20
+PROMOTION_CHANCE_S = 8
 
 
 def restart(group, rng):
@@ -128,23 +129,29 @@ def failover_command(group, rng):
 
 
 def catch_synchronization(group, replica, stage):
-    """Starts a full synchronization, and returns in the given stage if that can be observed."""
+    """Starts a full synchronization, and returns in the given stage unless it passes unseen."""
     group.force_full_sync(replica)
     deadline = time.monotonic() + LONGEST_WATCH_S
-    try:
-        with replica.connect() as client:
-            while time.monotonic() < deadline:
-                link = fields(client.command("INFO", "replication"))
-                if link.get("master_link_status") == "up":
-                    break
-                if (link.get("master_sync_in_progress") if stage == "transfer"
-                        else is_error(client.command("DBSIZE"), "LOADING")):
-                    group.note("%s is in the stage %s" % (replica, stage))
-                    group.counts["interrupted synchronizations"] += 1
-                    return
-                time.sleep(0.001)
-    except BROKEN:  # A Sentinel closes the clients of a server that it reconfigures.
-        pass
+    # A Sentinel closes the clients of a server that it reconfigures.
+    with contextlib.suppress(*BROKEN), replica.connect() as client:
+        while time.monotonic() < deadline:
+            link = fields(client.command("INFO", "replication"))
+            if link.get("master_link_status") == "up":
+                return
+            if link.get("master_sync_in_progress") if stage == "transfer" else is_loading(client):
+                group.note("%s is in the stage %s" % (replica, stage))
+                group.counts["interrupted synchronizations"] += 1
+                return
+            time.sleep(0.001)
+
+
+def is_loading(client):
+    """A load takes only milliseconds, so this asks often, and with a cheaper command than INFO."""
+    for _ in range(30):
+        if is_error(client.command("PING"), "LOADING"):
+            return True
+        time.sleep(0.001)
+    return False
 
 
 def interrupt_synchronization(group, rng):

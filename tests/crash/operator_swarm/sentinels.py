@@ -33,7 +33,11 @@ class Sentinels:
             sentinel.retry("SENTINEL", *words)
 
     def monitor(self, primary):
-        self._tell("MONITOR", NAME, primary.host, primary.port, QUORUM)
+        """All Sentinels vote, but only the first has a quorum that lets it start a failover by
+        itself. This avoids split votes, each of which would cost several seconds."""
+        for sentinel in self.all:
+            sentinel.retry("SENTINEL", "MONITOR", NAME, primary.host, primary.port,
+                           QUORUM if sentinel is self.all[0] else COUNT + 1)
         self.set_timers(NEVER_MS)
 
     def remove(self):
@@ -68,22 +72,24 @@ class Sentinels:
             ports.add(int(view["port"]))
         return ports.pop() if len(ports) == 1 else None
 
-    def await_failover(self, probe, down_after_ms=DOWN_AFTER_MS, at_most_s=None):
+    def await_failover(self, probe, automatic=True, at_most_s=None):
         """Lets the Sentinels fail over until `probe` is true, and returns whether it became so.
 
-        On a slow machine, short timers can prevent every failover, because the replicas seem to be
-        down or to have been disconnected for too long. The timers therefore grow with the wait."""
-        began, factor = time.monotonic(), 1
+        Sentinel promotes no replica that seems down, or whose link has been down for ten times
+        `down-after-milliseconds`. With fixed short timers, a slow machine could thus prevent every
+        failover. The timers therefore grow with the duration of the operation."""
+        next_change = 0
 
         def done():
-            nonlocal factor
-            if time.monotonic() - began > factor * SLOWER_AFTER_S:
-                factor *= 2
-                self.set_timers(min(NEVER_MS, down_after_ms * factor * 2),
-                                FAILOVER_TIMEOUT_MS * factor)
+            nonlocal next_change
+            elapsed_s = time.monotonic() - self.deployment.operation_began
+            if elapsed_s >= next_change:
+                next_change = max(2 * elapsed_s, elapsed_s + SLOWER_AFTER_S)
+                share_ms = int(elapsed_s * 1000 / 4)
+                self.set_timers(max(DOWN_AFTER_MS, share_ms) if automatic else NEVER_MS,
+                                max(FAILOVER_TIMEOUT_MS, share_ms))
             return probe()
 
-        self.set_timers(down_after_ms)
         if at_most_s:
             result = self.deployment.within(at_most_s, done)
         else:

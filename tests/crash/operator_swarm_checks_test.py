@@ -145,7 +145,7 @@ def plant_wrong_service(group):
     group.wait("the primary is ready", primary.is_ready)
     primary.must("ACL", "SETUSER", "default", "-exists", "-mget")
     expect_lasting(group, "ready", group.check_readiness_of, primary)
-    expect_finding("unreadable", group.ledger.read, primary)
+    expect_finding("unreadable", group.ledger.read, lambda: primary)
 
     primary.must("CONFIG", "SET", "min-replicas-to-write", 3)
     primary.must("ACL", "SETUSER", "default", "+@all")

@@ -50,7 +50,7 @@ from swarm.campaign import Result, leave, parse_seeds, run_seeds  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
 from swarm.server import log_tail  # noqa: E402
 
-DEFAULT_SEEDS = "1-6"
+DEFAULT_SEEDS = "5-10"  # Between them, these have most of the operations that risk data.
 TOPOLOGIES = {"cluster": RaftCluster, "sentinel": Group}
 OPERATIONS = {name: {operation.__name__ for operation in topology.OPERATIONS}
               for name, topology in TOPOLOGIES.items()}

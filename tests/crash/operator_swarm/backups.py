@@ -71,7 +71,7 @@ class Backups:
             server = self.open(path)
         except Finding as crash:
             raise Finding("backup", "%s does not open: %s" % (what, crash)) from None
-        contents = self.deployment.ledger.read(server)
+        contents = self.deployment.ledger.read(lambda: server)
         self.deployment.report_all(
             self.deployment.ledger.findings(contents, required, what, "backup"))
         self.deployment.dismiss(server)

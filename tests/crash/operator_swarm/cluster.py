@@ -61,10 +61,10 @@ class RaftCluster(Deployment):
 
     def back_up_without_majority(self, node, as_rdb):
         """The node would wait for a leader in vain, so its time limit is lowered meanwhile."""
-        node.retry("CONFIG", "SET", "cluster-leader-wait-ms", SHORT_LEADER_WAIT_MS)
+        node.insist("CONFIG", "SET", "cluster-leader-wait-ms", SHORT_LEADER_WAIT_MS)
         self.check_readiness()
         self.backups.attempt(node, as_rdb)
-        node.retry("CONFIG", "SET", "cluster-leader-wait-ms", LEADER_WAIT_MS)
+        node.insist("CONFIG", "SET", "cluster-leader-wait-ms", LEADER_WAIT_MS)
 
     def on_leader(self, *command):
         """Repeats an idempotent command until a leader has accepted it."""
@@ -107,7 +107,7 @@ class RaftCluster(Deployment):
             self.report(Finding("restore", "the restored cluster follows the old primary, refuses "
                                 "writes, and has %s keys" % self.leader().ask("DBSIZE")))
             self.on_leader("REPLICAOF", "NO", "ONE")
-            self.ledger.start_again_from(self.ledger.read(self.leader()), State.UNCERTAIN)
+            self.ledger.start_again_from(self.ledger.read(self.leader), State.UNCERTAIN)
 
     def expect_service(self, damaged):
         """With one damaged node, the cluster must come to serve every key and to take writes."""

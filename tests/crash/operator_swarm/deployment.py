@@ -100,7 +100,7 @@ class Deployment:
         with self.primary.connect() as client:
             replies = client.pipeline([write.commands()[0] for write in writes])
         if first_error([parse(reply) for reply in replies]):
-            self.primary = self.settle()
+            self.find_primary()
             return False
         for write in writes:
             write.state = State.ACKNOWLEDGED
@@ -214,7 +214,7 @@ class Deployment:
         for server in self.servers:
             if rng.random() < 0.5 and server.parameters.get("eviction-action") == "spill":
                 self.note("DEBUG SPILL on %s" % server)
-                server.retry("DEBUG", "SPILL")
+                server.ask("DEBUG", "SPILL")
 
     @contextlib.contextmanager
     def full_disk(self, server):
@@ -268,13 +268,16 @@ class Deployment:
         self.expect_soon("diverged", "all servers have the same data", equal,
                          lambda: "; their digests are %s" % digests)
 
+    def find_primary(self):
+        self.primary = self.settle()
+        return self.primary
+
     def verify(self):
         """Ends all faults, and checks the data. Afterwards, every server has every write that has
         survived, so all of those count as confirmed."""
-        self.primary = self.settle()
+        self.find_primary()
         with self.load.held():
-            self.primary = self.settle()
-            contents = self.ledger.read(self.primary)
+            contents = self.ledger.read(self.find_primary)
             required = self.ledger.at_least(self.promise)
             self.report_all(self.ledger.findings(contents, required, self.describe(self.primary)))
             self.check_convergence()

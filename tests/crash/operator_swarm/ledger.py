@@ -18,6 +18,7 @@ LISTS = 3
 COUNTER_DATABASE = 1
 COUNTER, INCREMENTS = "counter", "increments"
 KEYS_PER_READ = 500
+PASSING_ERRORS = TRANSIENT + ("EXECABORT", "ERR the store is closing")
 
 
 class Kind(enum.Enum):
@@ -82,15 +83,17 @@ class Ledger:
         for write in self.writes:
             write.state = State.CONFIRMED if write.number in present else min(write.state, others)
 
-    def read(self, server):
-        """The contents of a primary, a leader or an opened backup."""
+    def read(self, find_server):
+        """The contents of a primary, a leader or an opened backup. Each attempt asks for the server
+        anew, because a slow machine can cause an election at any time."""
         def attempt():
+            server = find_server()
             server.check()
             contents = self.try_read(server)
-            if is_error(contents) and not is_error(contents, *TRANSIENT, "EXECABORT"):
+            if is_error(contents) and not is_error(contents, *PASSING_ERRORS):
                 raise Finding("unreadable", "%s answers a read with %s" % (server, contents))
             return not is_error(contents) and contents
-        return wait_for("%s can be read" % server, attempt)
+        return wait_for("the data can be read", attempt)
 
     def try_read(self, server, consistency="linearizable"):
         """Returns the contents or an error reply. A write whose client has given up may still be

@@ -40,6 +40,13 @@ class Server(Node):
         except BROKEN:
             return None
 
+    def insist(self, *arguments):
+        """Repeats a command until it succeeds. A node refuses some while it reopens its store."""
+        def succeeds():
+            self.check()
+            return not is_error(self.command(*arguments))
+        wait_for("%s accepts %s" % (self, " ".join(map(str, arguments))), succeeds)
+
     def section(self, *names):
         """The fields of these sections of INFO. There are none while the server does not answer."""
         reply = self.ask("INFO", *names)
@@ -61,7 +68,7 @@ class Server(Node):
 
     def damage_tables(self):
         """Moves all keys to the cold tier and damages its larger files. Returns their number."""
-        self.retry("DEBUG", "SPILL")
+        self.insist("DEBUG", "SPILL")
         self.save()
         self.may_end = True
         damaged = set()

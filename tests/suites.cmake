@@ -14,6 +14,8 @@ set(ARGUMENTS_crash/large_collections --times 3 --kills 2)
 if(NOT HOLDFAST_CLUSTER)
   set(ARGUMENTS_crash/swarm --cluster none)
   set(ARGUMENTS_compat/migration_guide --only standalone)
+  set(ARGUMENTS_crash/operator_swarm --topology sentinel)
+  set(ARGUMENTS_crash/operator_swarm_checks --only replicas)
 endif()
 # Valkey 9.1 is newer than the Redis that we follow. These use a fixed seed, so that a rare
 # difference between the two shows up in a campaign and not in the run for an unrelated change.
@@ -54,7 +56,7 @@ add_suite(libraries libraries/run --quick --strict)
 set_cost(100 cluster/situations compat/harnesses crash/full_disk crash/swarm libraries
          "compat/differential tiered")
 set_cost(50 cluster/clients cluster/nemesis "cluster/nemesis stale" compat/eviction compat/events
-         crash/large_collections)
+         crash/large_collections crash/operator_swarm)
 # These suites limit the time of a reply, so fewer others run beside them.
 set_tests_properties(compat/clients crash/full_disk crash/hostile_clients crash/swarm
                      PROPERTIES PROCESSORS 2)

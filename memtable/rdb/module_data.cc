@@ -29,7 +29,7 @@ Status SkipModuleFields(RdbDecoder& in) {
   while (true) {
     const uint64_t field = HF_TRY(in.GetLength());
     if (field > static_cast<uint64_t>(ModuleField::kString))
-      return MakeError(ErrorCode::kCorruption, "the metadata of a key has an unknown field type");
+      return MakeError(ErrorCode::kCorruption, "the data of a module has an unknown field type");
     switch (static_cast<ModuleField>(field)) {
       case ModuleField::kEnd:
         return {};
@@ -55,6 +55,14 @@ Status SkipModuleFields(RdbDecoder& in) {
 Result<std::string> ReadModuleName(RdbDecoder& in) {
   constexpr int kVersionBits = 10;
   return UnpackName(HF_TRY(in.GetLength()) >> kVersionBits, 9, "-_");
+}
+
+// The first field says whether the record was written before or after the keys.
+Status SkipModuleAux(RdbDecoder& in) {
+  if (HF_TRY(in.GetLength()) != static_cast<uint64_t>(ModuleField::kUnsigned))
+    return MakeError(ErrorCode::kCorruption, "an auxiliary record of a module has a wrong header");
+  HF_TRY(in.GetLength());
+  return SkipModuleFields(in);
 }
 
 Status SkipKeyMetadata(RdbDecoder& in) {

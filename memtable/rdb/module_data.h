@@ -24,6 +24,9 @@ inline constexpr int kFirstVersionWithKeyMetadata = 13;
 // type, such as "vectorset".
 Result<std::string> ReadModuleName(RdbDecoder& in);
 
+// Skips the rest of an auxiliary record, which follows its ID and belongs to no key.
+Status SkipModuleAux(RdbDecoder& in);
+
 // Skips what follows kRdbKeyMetadata. Like a Redis that lacks the module, it refuses metadata
 // unless the module has marked it as optional.
 Status SkipKeyMetadata(RdbDecoder& in);

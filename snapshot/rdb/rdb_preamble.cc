@@ -69,6 +69,10 @@ class RdbPreamble final : public aof::Preamble {
           "count instead",
           streams, streams == 1 ? "" : "s");
     }
+    std::string_view separator =
+        "; warning: auxiliary data of modules, such as search indexes, is skipped: ";
+    for (const std::string& name : reader_->skipped_modules())
+      text.append(std::exchange(separator, ", ")).append(name);
     return text;
   }
 

@@ -156,7 +156,7 @@ Result<bool> RdbReader::ReadItem(uint8_t opcode, RdbEntry& entry) {
       HF_TRY_STATUS(in_.GetString(entry.value));
       return true;
     case kModuleAux:
-      HF_TRY_STATUS(RefuseModule());
+      HF_TRY_STATUS(SkipModuleRecord());
       return false;
     case kEnd:
       HF_TRY_STATUS(ReadEnd());
@@ -290,10 +290,14 @@ std::unexpected<Error> RdbReader::RefuseOldLibrary() {
                   Shown(*name)));
 }
 
-Status RdbReader::RefuseModule() {
-  const std::string name = HF_TRY(memtable::ReadModuleName(in_));
-  return Unsupported(
-      fmt::format("it contains data of the module type {}; modules are not supported", name));
+// Some modules write such a record into every file, even if nobody has used them.
+Status RdbReader::SkipModuleRecord() {
+  constexpr size_t kMostNames = 16;
+  std::string name = HF_TRY(memtable::ReadModuleName(in_));
+  HF_TRY_STATUS(memtable::SkipModuleAux(in_));
+  if (skipped_modules_.size() < kMostNames && std::ranges::count(skipped_modules_, name) == 0)
+    skipped_modules_.push_back(std::move(name));
+  return {};
 }
 
 std::unexpected<Error> RdbReader::RefuseValue(uint8_t type, std::string_view key) {

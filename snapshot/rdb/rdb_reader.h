@@ -15,7 +15,7 @@
 //
 // Owned by whoever loads or checks, one thread. Errors name no file; offset() says where:
 //   kCorruption   cut short or damaged
-//   kUnsupported  a newer version, or what this store cannot hold, by name: data of modules
+//   kUnsupported  a newer version, or what this store cannot hold, by name: keys of modules
 //   kIoError
 #pragma once
 
@@ -24,6 +24,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
@@ -81,6 +82,8 @@ class RdbReader {
   bool log_base() const { return log_base_; }  // says that it is the base of an append-only file
   // So many of the streams that have been read had a wrong number of entries recorded.
   uint64_t recounted_streams() const { return recounted_streams_; }
+  // The first few module types whose auxiliary records have been skipped.
+  const std::vector<std::string>& skipped_modules() const { return skipped_modules_; }
   // The database that the replication stream after this file has selected.
   uint32_t stream_database() const { return stream_database_; }
 
@@ -101,7 +104,7 @@ class RdbReader {
   Status ReadAux();
   Status ReadEnd();
   std::unexpected<Error> RefuseOldLibrary();
-  Status RefuseModule();
+  Status SkipModuleRecord();
   std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key);
   std::string_view TypeName(uint8_t type) const;
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
@@ -116,6 +119,7 @@ class RdbReader {
   UnixMs written_ms_ = 0;
   bool log_base_ = false;
   uint64_t recounted_streams_ = 0;
+  std::vector<std::string> skipped_modules_;
   uint32_t stream_database_ = 0;
   // Of the key that follows.
   UnixMs expiry_ms_ = memtable::kNoExpiry;

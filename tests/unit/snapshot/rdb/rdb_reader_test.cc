@@ -367,16 +367,31 @@ TEST(RdbReaderTest, GivesLibrariesOfFunctions) {
   EXPECT_EQ(read.entries, (Entries{"library " + code, "3:k=v", "library b"}));
 }
 
-TEST(RdbReaderTest, NamesOldLibrariesAndModules) {
+TEST(RdbReaderTest, NamesOldLibraries) {
   const ReadOutcome library = Read(RdbText().Byte(246).Text("old").End());
   EXPECT_EQ(library.error->code, ErrorCode::kUnsupported);
   EXPECT_TRUE(library.Says("function library 'old'")) << library.ErrorText();
+}
+
+TEST(RdbReaderTest, SkipsAuxiliaryRecordsOfModules) {
   // "ABCDEFGHI", version 1: six bits for each character.
   uint64_t id = 0;
   for (uint64_t i = 0; i < 9; ++i) id = id << 6 | i;
-  const ReadOutcome module = Read(RdbText().Byte(247).Length(id << 10 | 1).End());
-  EXPECT_EQ(module.error->code, ErrorCode::kUnsupported);
-  EXPECT_TRUE(module.Says("module type ABCDEFGHI;")) << module.ErrorText();
+  id = id << 10 | 1;
+  RdbText text;
+  text.Byte(247).Length(id).Length(2).Length(1).Length(0).String("a", "1");
+  text.Byte(247).Length(id).Length(2).Length(2);
+  text.Length(1).Length(UINT64_MAX).Length(2).Length(300).Length(3).Bytes("1234");
+  text.Length(4).Bytes("12345678").Length(5).Text(std::string(5000, 'x')).Length(0);
+  const ReadOutcome read = Read(text.String("b", "2").End());
+  EXPECT_EQ(read.ErrorText(), "");
+  EXPECT_EQ(read.entries, (Entries{"0:a=1", "0:b=2"}));
+
+  const ReadOutcome key = Read(text.Byte(7).Text("doc").Length(id).Length(0).End());
+  EXPECT_TRUE(key.Says("the key 'doc'") && key.Says("module type ABCDEFGHI")) << key.ErrorText();
+  EXPECT_TRUE(Read(RdbText().Byte(247).Length(id).Length(5).End()).Says("wrong header"));
+  EXPECT_TRUE(Read(RdbText().Byte(247).Length(id).Length(2).Length(1).Length(6).End())
+                  .Says("unknown field type"));
 }
 
 TEST(RdbReaderTest, EveryCutIsFound) {

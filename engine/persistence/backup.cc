@@ -6,25 +6,28 @@
 #include "aof/read/log_recovery.h"
 #include "engine/commands/persistence.h"
 #include "engine/core/core.h"
+#include "engine/core/primary_position.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/log_catalog.h"
 #include "engine/persistence/save_scheduler.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/backup.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/position_file.h"
 
 namespace holdfast {
 namespace {
 
-// Ends the backup that the scheduler has admitted, even if an allocation throws.
+// Ends the backup that has been admitted, even if an allocation throws.
 class AdmittedBackup {
  public:
-  explicit AdmittedBackup(SaveScheduler& scheduler) : scheduler_(scheduler) {}
-  ~AdmittedBackup() { scheduler_.EndBackup(); }
+  explicit AdmittedBackup(std::atomic<bool>& running) : running_(running) {}
+  ~AdmittedBackup() { running_ = false; }
   AdmittedBackup(const AdmittedBackup&) = delete;
   AdmittedBackup& operator=(const AdmittedBackup&) = delete;
 
  private:
-  SaveScheduler& scheduler_;
+  std::atomic<bool>& running_;
 };
 
 }  // namespace
@@ -44,9 +47,8 @@ Status Backup::Run(std::string_view target) {
   while (target.size() > 1 && target.ends_with('/')) target.remove_suffix(1);
   const std::string path(target);
   HF_TRY_STATUS(CheckTarget(path));
-  if (!scheduler_.TryBeginBackup())
-    return MakeError(ErrorCode::kBusy, "ERR a backup is in progress");
-  const AdmittedBackup admitted(scheduler_);
+  if (running_.exchange(true)) return MakeError(ErrorCode::kBusy, "ERR a backup is in progress");
+  const AdmittedBackup admitted(running_);
   core_.Report(LogLevel::kNotice, fmt::format("Backup to {} started", path));
   const ProgressMeter::Task task(progress_, "Backup to " + path, ProgressUnit::kShare);
   Status copied = SaveAndCopy(path);
@@ -96,6 +98,17 @@ Status Backup::CheckTarget(const std::string& target) const {
   return {};
 }
 
+// A full synchronization may begin between the admission of the command and the snapshot point.
+Status Backup::CheckWhole(const std::string& checkpoint) const {
+  FileSystem& files = core_.file_system();
+  const snapshot::CheckpointMetadata metadata = HF_TRY(snapshot::ReadCheckpoint(files, checkpoint));
+  const std::string note = HF_TRY(snapshot::ReadPosition(files, checkpoint, metadata));
+  if (!ParseNote(note).value_or(PrimaryPosition()).incomplete) return {};
+  return MakeError(ErrorCode::kUnavailable,
+                   "the data is incomplete, because a full synchronization is replacing it: "
+                   "repeat the backup when that has finished");
+}
+
 // The target is opened first, so that an unusable one costs no snapshot. The checkpoint is pinned,
 // so that a newer snapshot does not remove it during the copy.
 Status Backup::SaveAndCopy(const std::string& target) {
@@ -113,12 +126,13 @@ Status Backup::SaveAndCopy(const std::string& target) {
                                     .lock_name = std::string(DataDirectory::kLockName)},
                                    target, on_progress));
   HF_TRY_STATUS(scheduler_.SaveAfterOthers());
-  HF_CHECK(catalog == directory_.catalog());  // No log can be opened during a backup.
+  HF_CHECK(catalog == directory_.catalog());
   const auto checkpoint = catalog->PinNewestCheckpoint();
   HF_CHECK(checkpoint.has_value());
-  Status copied = backup->Take(aof::JoinPath(directory_.LogDirectory(), checkpoint->name),
-                               checkpoint->id, scheduler_.closing());
-  catalog->Unpin();
+  const std::string path = aof::JoinPath(directory_.LogDirectory(), checkpoint->name);
+  Status copied = CheckWhole(path);
+  if (copied) copied = backup->Take(path, checkpoint->id, scheduler_.closing());
+  catalog->Unpin(checkpoint->name);
   return copied;
 }
 

@@ -1,9 +1,10 @@
 // BACKUP TO: takes a snapshot and copies its checkpoint to a new data directory.
 //
-// Any thread that holds no lock may run a backup. The SaveScheduler admits one at a time. Any
-// thread may ask for the figures.
+// Any thread that holds no lock may run a backup. A second one is refused meanwhile, but saves and
+// RDB images go on. Any thread may ask for the figures.
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <string_view>
 
@@ -30,12 +31,14 @@ class Backup {
  private:
   Status CheckTarget(const std::string& target) const;
   Status SaveAndCopy(const std::string& target);
+  Status CheckWhole(const std::string& checkpoint) const;
   void RecordOutcome(bool succeeded) HF_EXCLUDES(mutex_);
 
   Core& core_;
   const DataDirectory& directory_;
   SaveScheduler& scheduler_;
   ProgressMeter progress_;
+  std::atomic<bool> running_{false};
   mutable Mutex mutex_;
   // Only the members that describe finished backups are used.
   commands::BackupFigures history_ HF_GUARDED_BY(mutex_);

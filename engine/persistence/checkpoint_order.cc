@@ -7,11 +7,13 @@
 
 namespace holdfast {
 
-void CheckpointOrder::Place(std::function<void()> at_cut) {
+bool CheckpointOrder::TryPlace(std::function<void()> at_cut) {
   const MutexLock lock(mutex_);
-  HF_CHECK(state_ == State::kNone && at_cut != nullptr);
+  HF_CHECK(at_cut != nullptr);
+  if (state_ != State::kNone) return false;
   at_cut_ = std::move(at_cut);
   state_ = State::kPlaced;
+  return true;
 }
 
 bool CheckpointOrder::TakeNeedForSnapshot() {
@@ -34,7 +36,7 @@ std::optional<Result<std::string>> CheckpointOrder::Wait(std::chrono::millisecon
 void CheckpointOrder::Withdraw(LogCatalog& catalog) {
   const MutexLock lock(mutex_);
   HF_CHECK(state_ != State::kNone);
-  if (state_ == State::kEnded && checkpoint_) catalog.Unpin();
+  if (state_ == State::kEnded && checkpoint_) catalog.Unpin(*checkpoint_);
   at_cut_ = nullptr;
   state_ = State::kNone;
 }

@@ -2,8 +2,7 @@
 // snapshot that starts: its owner is called at the snapshot point, and the checkpoint is pinned
 // before any later snapshot can replace it.
 //
-// StorePersistence owns it. The thread that places an order must have been admitted by
-// SaveScheduler::TryBeginBackup, because only one checkpoint can be pinned.
+// StorePersistence owns it. It holds one order at a time.
 #pragma once
 
 #include <chrono>
@@ -23,7 +22,8 @@ class LogCatalog;
 class CheckpointOrder {
  public:
   // The ordering thread calls the next four methods.
-  void Place(std::function<void()> at_cut) HF_EXCLUDES(mutex_);
+  // Returns false if another thread's order has not been withdrawn yet.
+  bool TryPlace(std::function<void()> at_cut) HF_EXCLUDES(mutex_);
   // Returns true once each time that the caller has to request a snapshot.
   bool TakeNeedForSnapshot() HF_EXCLUDES(mutex_);
   // Returns the name of the pinned checkpoint or the snapshot's error, or nothing after a timeout.

@@ -327,15 +327,21 @@ Status DataDirectory::OpenLogAtRunTime() {
   return created;
 }
 
-// A log that is already in the directory belongs to another data set. It stays in place until the
-// new log is complete.
-Status DataDirectory::CreateLog() {
+Status DataDirectory::ReplaceCatalog() {
+  HF_CHECK(!has_tier());
   HF_TRY_STATUS(ReadLocation());
   // A later start would refuse log files that have no manifest.
   if (!location_->has_manifest) HF_TRY_STATUS(catalog_->Write());
   aof::Manifest manifest = location_->manifest;
   manifest.hash_key = MakeHashKey(seed_.k0, seed_.k1);
   MakeCatalog(std::move(manifest), false);
+  return {};
+}
+
+// A log that is already in the directory belongs to another data set. It stays in place until the
+// new log is complete.
+Status DataDirectory::CreateLog() {
+  if (!has_tier()) HF_TRY_STATUS(ReplaceCatalog());
   HF_TRY_STATUS(WithholdLog());
   return OpenWriter({});
 }

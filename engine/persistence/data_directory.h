@@ -3,7 +3,8 @@
 //
 // This class has no lock. The thread that opens the store fills it in, and the thread that closes
 // the store empties it. In between, only OpenLogAtRunTime changes it, and the SaveScheduler keeps
-// saves and backups from running during that call.
+// saves from running during that call. The catalog of a store with a cold tier is never replaced
+// while it serves, so backups and RDB images may use it at any time.
 #pragma once
 
 #include <chrono>
@@ -106,6 +107,7 @@ class DataDirectory {
   void AdoptSingleFile();
   void MakeCatalog(aof::Manifest manifest, bool written);
   Status RestoreKeyCounts();
+  Status ReplaceCatalog();
   Status CreateLog();
   Status OpenWriter(const aof::LogEnd& end);
 

@@ -81,10 +81,16 @@ DiskBudget DiskLimit::BudgetLocked() const {
           .can_drop = can_drop_};
 }
 
+void DiskLimit::CountSuspension(int change) {
+  suspensions_ += change;
+  Follow();
+}
+
 void DiskLimit::Follow() {
   const std::lock_guard lock(mutex_);
   const DiskBudget budget = BudgetLocked();
-  DiskAdmission admission = budget.limit == 0 ? DiskAdmission::kOpen : budget.Admission();
+  DiskAdmission admission =
+      budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
   const Steady::time_point now = Steady::now();
   const Steady::duration waited = now - waiting_since_.value_or(now);
   if (admission == DiskAdmission::kSlowed && waited >= kLongestSlowedWait)

@@ -34,6 +34,18 @@ class TierReclaimer;
 
 class DiskLimit {
  public:
+  // Writes are admitted whatever the limit says for as long as such an object exists.
+  class Suspension {
+   public:
+    explicit Suspension(DiskLimit& limit) : limit_(limit) { limit_.CountSuspension(1); }
+    ~Suspension() { limit_.CountSuspension(-1); }
+    Suspension(const Suspension&) = delete;
+    Suspension& operator=(const Suspension&) = delete;
+
+   private:
+    DiskLimit& limit_;
+  };
+
   DiskLimit(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
       : core_(core), directory_(directory), scheduler_(scheduler) {}
   ~DiskLimit() { Stop(); }
@@ -59,6 +71,7 @@ class DiskLimit {
   // The smallest of this many figures shows what snapshots cannot release.
   static constexpr size_t kSnapshotsRemembered = 4;
 
+  void CountSuspension(int change);
   DiskBudget Budget() const;
   DiskBudget BudgetLocked() const;
   void Measure();
@@ -81,6 +94,7 @@ class DiskLimit {
   std::atomic<bool> full_{false};
   std::atomic<bool> refuses_{false};
   std::atomic<bool> compacting_{false};
+  std::atomic<int> suspensions_{0};
   std::atomic<uint64_t> snapshots_{0};  // completed while there was a limit
   bool announced_refusal_ = false;      // belongs to Look, like the next
   std::optional<int64_t> looked_ns_;

@@ -159,15 +159,16 @@ std::string LogCatalog::NextCheckpointName() {
 
 std::optional<aof::CheckpointEntry> LogCatalog::PinNewestCheckpoint() {
   const std::lock_guard lock(mutex_);
-  HF_CHECK(pinned_checkpoint_.empty());
   if (manifest_.checkpoints.empty()) return std::nullopt;
-  pinned_checkpoint_ = manifest_.checkpoints.back().name;
+  pins_.push_back(manifest_.checkpoints.back().name);
   return manifest_.checkpoints.back();
 }
 
-void LogCatalog::Unpin() {
+void LogCatalog::Unpin(const std::string& name) {
   const std::lock_guard lock(mutex_);
-  pinned_checkpoint_.clear();
+  const auto pin = std::ranges::find(pins_, name);
+  HF_CHECK(pin != pins_.end());
+  pins_.erase(pin);
 }
 
 Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint64_t id,
@@ -211,8 +212,9 @@ Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint6
   void_bases_.clear();
   void_checkpoints_.clear();
   // Goes with the next switch, or at the next start.
-  if (std::erase(superseded.checkpoints, pinned_checkpoint_) > 0)
-    void_checkpoints_.push_back(pinned_checkpoint_);
+  for (const std::string& pinned : pins_) {
+    if (std::erase(superseded.checkpoints, pinned) > 0) void_checkpoints_.push_back(pinned);
+  }
   withheld_ = false;
   least_sequence_ = 0;
   return superseded;

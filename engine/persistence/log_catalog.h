@@ -68,10 +68,10 @@ class LogCatalog final : public aof::SegmentCatalog {
   Result<Superseded> ReplaceBase(const std::string& name, uint64_t file_id,
                                  const std::string& first_incremental);
 
-  // The newest checkpoint, which from now on stays when it is superseded; none: there is none. One
-  // at a time is pinned.
+  // The newest checkpoint, which from now on stays when it is superseded; none: there is none.
+  // Each pin is ended by one call of Unpin.
   std::optional<aof::CheckpointEntry> PinNewestCheckpoint();
-  void Unpin();
+  void Unpin(const std::string& name);
   // The name that the next checkpoint will have.
   std::string NextCheckpointName();
   // One rename: checkpoint `name` with the log from `first_incremental` on (empty: there is no log)
@@ -98,7 +98,7 @@ class LogCatalog final : public aof::SegmentCatalog {
   int64_t least_sequence_ = 0;              // of the next incremental file
   int64_t newest_base_sequence_ = 0;        // tried so far
   int64_t newest_checkpoint_sequence_ = 0;  // as well
-  std::string pinned_checkpoint_;           // empty: none
+  std::vector<std::string> pins_;           // the name of a checkpoint for each pin
   // Of switches that failed, or pinned when they were superseded; removed after one that works.
   std::vector<std::string> void_bases_;
   std::vector<std::string> void_checkpoints_;

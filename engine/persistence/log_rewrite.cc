@@ -43,17 +43,21 @@ Result<RewriteOutcome> LogRewrite::Rewrite(const std::string& temporary) {
   CutWalk walk(core.keyspace(), base_);
   WalkProgress progress(core.keyspace(), *environment_.progress);
   std::string position_note;
+  bool has_all_data = false;
   {
     LockedShards gate(core.keyspace());
     const auto turn = core.keyspace().LockWhole(gate);
     HF_TRY_STATUS(environment_.writer->Rotate());
     if (environment_.turns_log_on) core.log().set_active(environment_.writer);
     position_note = core.position().Note();
+    has_all_data = !core.loading();
     base_.AddLibraries(environment_.libraries->Codes());
     walk.Begin(gate);
     progress.CountKeys();
   }
   const aof::RotationPoint point = HF_TRY(environment_.writer->FinishRotation());
+  // After a DEBUG RELOAD that has failed, the log is the only whole copy.
+  if (!has_all_data) return MakeError(ErrorCode::kUnavailable, "the data has not been loaded");
   if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(base_.AddPosition(position_note));

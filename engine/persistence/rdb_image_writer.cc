@@ -105,12 +105,10 @@ class RdbImageWriter::Job {
 
   Status AddFromSnapshot() {
     SaveScheduler& scheduler = owner_.scheduler_;
-    while (!scheduler.TryBeginBackup()) HF_TRY_STATUS(Pause());
-    const AtScopeExit end_backup([&scheduler] { scheduler.EndBackup(); });
-    LogCatalog* catalog = owner_.directory_.catalog();  // It cannot change during a backup.
+    LogCatalog* catalog = owner_.directory_.catalog();
     HF_CHECK(catalog != nullptr);
     CheckpointOrder& order = owner_.order_;
-    order.Place([this] { NoteCut(); });
+    while (!order.TryPlace([this] { NoteCut(); })) HF_TRY_STATUS(Pause());
     const AtScopeExit withdraw([&order, catalog] { order.Withdraw(*catalog); });
     std::optional<Result<std::string>> checkpoint;
     while (!checkpoint) {

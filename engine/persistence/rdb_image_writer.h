@@ -1,6 +1,6 @@
 // Writes the contents of a running store at one instant to an unlinked RDB file. A store with a
-// cold tier takes a snapshot and reads its checkpoint, and counts as making a backup meanwhile. Any
-// other store walks its keyspace on the calling thread, and starts no log rewrite meanwhile.
+// cold tier takes a snapshot and reads its checkpoint. Any other store walks its keyspace on the
+// calling thread, and starts no log rewrite meanwhile.
 //
 // StorePersistence owns it. Any thread that holds no lock may call Write, and callers take turns.
 // Errors: kUnavailable if the store is loading or closing or the caller gives up; otherwise the

@@ -22,6 +22,7 @@
 #include "engine/persistence/log_rewrite.h"
 #include "engine/persistence/save_scheduler.h"
 #include "engine/persistence/start_findings.h"
+#include "engine/persistence/sync_file.h"
 #include "engine/persistence/walk_progress.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
@@ -302,8 +303,8 @@ Status Recovery::LoadImport() {
   if (core_.position().Get().position.incomplete) {
     return MakeError(ErrorCode::kInvalidArgument,
                      fmt::format("import {}: it holds only a part of a full synchronization with a "
-                                 "primary",
-                                 import_->path));
+                                 "primary; if its directory has a file {}, import that file",
+                                 import_->path, SyncFile::kName));
   }
   core_.position().Set({});  // The new store follows no primary until it is told to.
   core_.Report(LogLevel::kNotice,
@@ -433,6 +434,15 @@ void Recovery::ReportProgress() {
   write_meter_.Tick();
 }
 
+Status Recovery::VerifyLog(const aof::LogLocation& location) {
+  aof::LogReader reader(core_.file_system(), location.sources,
+                        {.open_preamble = snapshot::RdbPreambles()});
+  aof::LogBatch batch;
+  while (HF_TRY(reader.Next(batch))) continue;
+  if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};
+  return MakeError(ErrorCode::kCorruption, reader.verdict().Text());
+}
+
 Status Recovery::ReloadLog() {
   HF_CHECK(!directory_.has_tier() && !core_.loading());
   if (core_.log().active() == nullptr || directory_.catalog()->withheld())
@@ -443,13 +453,23 @@ Status Recovery::ReloadLog() {
   aof::LogWriter& writer = *directory_.writer();
   HF_TRY_STATUS(writer.WaitFor(writer.tail()));
   const aof::LogLocation location = HF_TRY(directory_.Locate());
+  HF_TRY_STATUS(VerifyLog(location));
   for (int i = 0; i < keyspace.databases(); ++i) keyspace.Flush(all_shards, i, false);
   execution_->libraries().Flush();
   aof::LogReader reader(core_.file_system(), location.sources,
                         {.open_preamble = snapshot::RdbPreambles()});
-  HF_TRY_STATUS(ReplayLogUnderGate(*execution_, reader));
-  if (reader.verdict().kind == aof::LogVerdict::Kind::kSound) return {};
-  return MakeError(ErrorCode::kCorruption, reader.verdict().Text());
+  Status replayed = ReplayLogUnderGate(*execution_, reader);
+  if (replayed && reader.verdict().kind != aof::LogVerdict::Kind::kSound)
+    replayed = MakeError(ErrorCode::kCorruption, reader.verdict().Text());
+  if (replayed) return {};
+  // The first flag keeps a rewrite from replacing the log, and the position refuses commands.
+  core_.set_loading(true);
+  core_.position().Set({.incomplete = true});
+  core_.Report(LogLevel::kWarning,
+               fmt::format("The log was reloaded only in part: {}. Commands get LOADING until you "
+                           "restart the server",
+                           replayed.error().message));
+  return replayed;
 }
 
 }  // namespace holdfast

@@ -48,7 +48,8 @@ class Recovery {
   void ReportProgress();
 
   // Empties the keyspace and replays the log, under the global lock. The store must not have a cold
-  // tier, and the caller must hold no lock.
+  // tier, and the caller must hold no lock. A log that cannot be read leaves the keyspace as it
+  // was. If the replay fails all the same, the store stays in the loading state until a restart.
   Status ReloadLog();
 
  private:
@@ -61,6 +62,7 @@ class Recovery {
   Status Replay(aof::LogReader& reader, std::string task_name);
   Status ReplayAndTruncate(aof::LogEnd& end);
   Status CheckVerdict(const aof::LogReader& reader, std::string_view torn_tail_note);
+  Status VerifyLog(const aof::LogLocation& location);
   void WarnIfClockIsBehind();
   void ReportLoaded();
 

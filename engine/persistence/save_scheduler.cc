@@ -134,18 +134,28 @@ SaveScheduler::Task SaveScheduler::WaitForTask(std::optional<uint64_t> free_byte
   return LogNeedsBase() || policy_.LogTooLong(free_bytes) ? Task::kSave : Task::kNone;
 }
 
+// The log is not open yet if it was turned on during another save.
+Result<std::unique_ptr<BackgroundRewrite>> SaveScheduler::MakeSave(const SaveOptions& options) {
+  if (options.turns_log_on && core_.log().writer() == nullptr)
+    HF_TRY_STATUS(directory_.OpenLogAtRunTime());
+  return runner_.Make(options);
+}
+
 void SaveScheduler::RunSave(const SaveOptions& options) {
   SavePolicy::Baseline baseline = SavePolicy::TakeBaseline(core_, directory_);
-  std::unique_ptr<BackgroundRewrite> save = runner_.Make(options);
+  Result<std::unique_ptr<BackgroundRewrite>> made = MakeSave(options);
+  std::unique_ptr<BackgroundRewrite> save = made ? std::move(*made) : nullptr;
   {
     const MutexLock lock(mutex_);
     HF_CHECK(busy_ && !opening_log_ && current_save_ == nullptr);
     save_requested_ = false;
     current_save_ = save.get();
+    ++saves_begun_;
     policy_.RecordStart();
   }
   core_.Report(LogLevel::kNotice, fmt::format("{} started", runner_.Name()));
-  const Result<RewriteOutcome> outcome = runner_.Run(*save, options);
+  const Result<RewriteOutcome> outcome =
+      made ? runner_.Run(*save, options) : std::unexpected(made.error());
   core_.log().congested().store(false, std::memory_order_relaxed);
   if (outcome && *outcome == RewriteOutcome::kDone) disk_guard_->limit().NoteSnapshot();
 
@@ -156,7 +166,10 @@ void SaveScheduler::RunSave(const SaveOptions& options) {
   save.reset();  // This closes its files, so that they do not count as used disk space below.
   RecordOutcome(outcome, std::move(baseline));
   const bool disk_full = !outcome && outcome.error().code == ErrorCode::kNoSpace;
-  if (disk_full) disk_guard_->NoteLackOfRoom();
+  if (disk_full) {
+    last_save_without_space_ = saves_begun_;
+    disk_guard_->NoteLackOfRoom();
+  }
   snapshots_fail_.store(policy_.consecutive_failures() > 0 && directory_.has_tier(),
                         std::memory_order_relaxed);
   disk_was_full_.store(disk_full, std::memory_order_relaxed);
@@ -175,6 +188,7 @@ void SaveScheduler::RecordOutcome(const Result<RewriteOutcome>& outcome,
   switch (*outcome) {
     case RewriteOutcome::kDone:
       policy_.RecordSuccess(std::move(baseline));
+      last_successful_save_ = saves_begun_;
       last_save_ms_ = core_.clock().NowMs();
       core_.Report(LogLevel::kNotice, fmt::format("{} finished successfully", runner_.Name()));
       return;
@@ -260,7 +274,7 @@ void SaveScheduler::RetryAfterDiskFull() {
 Status SaveScheduler::SetLogEnabled(bool enabled) {
   const Status opened = enabled && core_.log().writer() == nullptr ? OpenLog() : Status{};
   const MutexLock lock(mutex_);
-  HF_CHECK(!opening_log_ || (!backing_up_ && !busy_));
+  HF_CHECK(!opening_log_ || !busy_);
   opening_log_ = false;
   if (!opened) {
     return MakeError(opened.error().code,
@@ -274,35 +288,20 @@ Status SaveScheduler::SetLogEnabled(bool enabled) {
   return {};
 }
 
-// Opening the log replaces the catalog, which saves and backups use. This cannot wait for them to
-// finish, because the caller may hold locks that a snapshot needs. The caller clears `opening_log_`
-// in the same step in which it enables the log.
+// The log cannot be opened during a save. This cannot wait for one to finish, because the caller
+// may hold locks that a snapshot needs, so it leaves the work to the next save. The caller clears
+// `opening_log_` in the same step in which it enables the log.
 Status SaveScheduler::OpenLog() {
   if (core_.in_memory())
     return MakeError(ErrorCode::kUnsupported, "the store was opened without a data directory");
   {
     const MutexLock lock(mutex_);
-    HF_CHECK(!log_enabled_);
-    if (backing_up_ || busy_)
-      return MakeError(ErrorCode::kBusy, "a snapshot or a backup is in progress, try again later");
+    if (log_enabled_ || busy_) return {};
     opening_log_ = true;
   }
   // A store that persisted nothing has no thread yet. The thread idles until the log is open.
   if (!running()) HF_TRY_STATUS(StartMaintenance());
   return directory_.OpenLogAtRunTime();
-}
-
-bool SaveScheduler::TryBeginBackup() {
-  const MutexLock lock(mutex_);
-  if (backing_up_ || opening_log_) return false;
-  backing_up_ = true;
-  return true;
-}
-
-void SaveScheduler::EndBackup() {
-  const MutexLock lock(mutex_);
-  HF_CHECK(backing_up_);
-  backing_up_ = false;
 }
 
 bool SaveScheduler::TrySuspendSaves() {
@@ -405,6 +404,24 @@ std::optional<uint64_t> SaveScheduler::SyncedPosition() const {
   const aof::LogFront* log = core_.log().active();
   if (log == nullptr || !log_enabled_ || LogNeedsBase()) return std::nullopt;
   return log->synced();
+}
+
+SaveScheduler::Mark SaveScheduler::TakeMark() const {
+  const MutexLock lock(mutex_);
+  const aof::LogFront* log = core_.log().writer();
+  return {.log_position = log != nullptr ? log->tail() : 0, .saves_begun = saves_begun_};
+}
+
+bool SaveScheduler::IsDurable(const Mark& mark) const {
+  const std::optional<uint64_t> synced = SyncedPosition();
+  const MutexLock lock(mutex_);
+  HF_CHECK(mark.saves_begun <= saves_begun_);
+  return (synced && *synced >= mark.log_position) || last_successful_save_ > mark.saves_begun;
+}
+
+bool SaveScheduler::RanOutOfSpaceSince(const Mark& mark) const {
+  const MutexLock lock(mutex_);
+  return last_save_without_space_ > mark.saves_begun;
 }
 
 void SaveScheduler::FillFigures(commands::LogFigures& figures) const {

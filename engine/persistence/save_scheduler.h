@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -30,6 +31,12 @@ class DiskGuard;
 
 class SaveScheduler {
  public:
+  // A moment in the history of the store's changes.
+  struct Mark {
+    uint64_t log_position = 0;
+    uint64_t saves_begun = 0;
+  };
+
   // The constructor only stores `disk_guard`, which may be constructed later.
   SaveScheduler(Core& core, DataDirectory& directory, SaveRunner& runner, DiskGuard* disk_guard);
 
@@ -53,9 +60,6 @@ class SaveScheduler {
   void RetryAfterDiskFull() HF_EXCLUDES(mutex_);
   // CONFIG SET appendonly. The configuration's lock serializes the calls.
   Status SetLogEnabled(bool enabled) HF_EXCLUDES(mutex_);
-  // A backup excludes other backups and the opening of a log. Returns false if one is in progress.
-  bool TryBeginBackup() HF_EXCLUDES(mutex_);
-  void EndBackup() HF_EXCLUDES(mutex_);
   // Keeps saves from starting, for a caller that walks the keyspace itself. Returns false if
   // another caller does so already. A save that has started goes on while SaveIsRunning is true.
   bool TrySuspendSaves() HF_EXCLUDES(mutex_);
@@ -78,6 +82,11 @@ class SaveScheduler {
 
   // The synced position of the log, or nothing while no log holds the whole data set.
   std::optional<uint64_t> SyncedPosition() const HF_EXCLUDES(mutex_);
+  Mark TakeMark() const HF_EXCLUDES(mutex_);
+  // Whether the changes before the mark survive a power failure, in the log or in a save.
+  bool IsDurable(const Mark& mark) const HF_EXCLUDES(mutex_);
+  // Whether a save that began after the mark has run out of disk space.
+  bool RanOutOfSpaceSince(const Mark& mark) const HF_EXCLUDES(mutex_);
   // Fills in the fields of INFO that describe saves and whether the log is on.
   void FillFigures(commands::LogFigures& figures) const HF_EXCLUDES(mutex_);
   bool HasUnsavedChanges() const HF_EXCLUDES(mutex_);
@@ -108,6 +117,7 @@ class SaveScheduler {
   Status CheckCanSave() const HF_REQUIRES(mutex_);
   Result<std::string> RequestBackgroundSave(bool schedule) HF_REQUIRES(mutex_);
   bool RequestSave() HF_REQUIRES(mutex_);
+  Result<std::unique_ptr<BackgroundRewrite>> MakeSave(const SaveOptions& options);
   Status OpenLog() HF_EXCLUDES(mutex_);
   bool LogNeedsBase() const HF_REQUIRES(mutex_);
   bool StopWouldLoseChanges() const HF_REQUIRES(mutex_);
@@ -129,9 +139,12 @@ class SaveScheduler {
   // The thread has chosen to save. This is set before `current_save_` is.
   bool busy_ HF_GUARDED_BY(mutex_) = false;
   BackgroundRewrite* current_save_ HF_GUARDED_BY(mutex_) = nullptr;
-  bool opening_log_ HF_GUARDED_BY(mutex_) = false;  // no save or backup may start meanwhile
-  bool backing_up_ HF_GUARDED_BY(mutex_) = false;
+  bool opening_log_ HF_GUARDED_BY(mutex_) = false;  // no save may start meanwhile
   bool suspended_ HF_GUARDED_BY(mutex_) = false;
+  // Saves are numbered from 1 in the order in which they begin.
+  uint64_t saves_begun_ HF_GUARDED_BY(mutex_) = 0;
+  uint64_t last_successful_save_ HF_GUARDED_BY(mutex_) = 0;
+  uint64_t last_save_without_space_ HF_GUARDED_BY(mutex_) = 0;
 
   // These are written under the mutex and read without it.
   std::atomic<bool> closing_{false};

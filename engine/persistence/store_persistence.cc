@@ -15,12 +15,14 @@ StorePersistence::StorePersistence(Core& core)
       scheduler_(core, directory_, runner_, &disk_guard_),
       disk_guard_(core, directory_, scheduler_),
       recovery_(core, directory_, scheduler_),
+      sync_file_(core, directory_, scheduler_),
       backup_(core, directory_, scheduler_),
       rdb_image_writer_(core, directory_, scheduler_, checkpoint_order_),
       shutdown_(core, scheduler_) {}
 
 Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
   HF_TRY_STATUS(directory_.Open());
+  HF_TRY_STATUS(sync_file_.Find());
   HF_TRY_STATUS(recovery_.Prepare());  // An imported checkpoint brings its own seed.
   return directory_.ChooseSeed();
 }

@@ -8,6 +8,7 @@
 //   SaveScheduler   the maintenance thread and the requests to it; its SavePolicy says what is due
 //   DiskGuard       refuses writes, or frees space, when snapshots fail or the disk is full
 //   Recovery        replay and import
+//   SyncFile        the RDB file of a full synchronization, until its data is durable
 //   Backup          BACKUP TO
 //   RdbImageWriter  the contents of the running store as an RDB file
 //   Shutdown        SHUTDOWN and the stop signals
@@ -34,6 +35,7 @@
 #include "engine/persistence/save_runner.h"
 #include "engine/persistence/save_scheduler.h"
 #include "engine/persistence/shutdown.h"
+#include "engine/persistence/sync_file.h"
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
 #include "memtable/key.h"
@@ -86,6 +88,7 @@ class StorePersistence final : public commands::Persistence {
   const DataDirectory& directory() const { return directory_; }
   const SaveScheduler& scheduler() const { return scheduler_; }
   DiskGuard& disk_guard() { return disk_guard_; }
+  SyncFile& sync_file() { return sync_file_; }
 
   commands::LogFigures Log() const override;
   commands::LoadFigures Load() const override { return recovery_.Progress(); }
@@ -119,6 +122,7 @@ class StorePersistence final : public commands::Persistence {
   SaveScheduler scheduler_;
   DiskGuard disk_guard_;
   Recovery recovery_;
+  SyncFile sync_file_;
   Backup backup_;
   RdbImageWriter rdb_image_writer_;
   Shutdown shutdown_;

@@ -7,7 +7,8 @@
 #include <utility>
 
 #include "aof/read/preamble.h"
-#include "engine/core/change_feed.h"
+#include "engine/persistence/store_persistence.h"
+#include "engine/replication/sync_load.h"
 #include "holdfast/check.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
@@ -39,26 +40,54 @@ Status FullSync::Run() {
   Core& core = parts_.core;
   const int64_t started_ms = core.clock().MonotonicMs();
   core.Report(LogLevel::kNotice, "Replication: a full synchronization has begun");
-  Result<SpoolFile> file = SpoolFile::Create(core);
+  keeps_file_ = persistence_.sync_file().IsWanted();
+  Status replaced = Replace();
+  if (keeps_file_) persistence_.sync_file().EndTransfer();
+  HF_TRY_STATUS(std::move(replaced));
+  core.Report(LogLevel::kNotice, fmt::format("Replication: the full synchronization took {} ms",
+                                             core.clock().MonotonicMs() - started_ms));
+  return {};
+}
+
+Status FullSync::Replace() {
+  Core& core = parts_.core;
+  Result<SpoolFile> file = CreateFile();
   if (!file) return AboutRdb("cannot be stored", file.error());
   const Result<uint64_t> bytes = Receive(*file);
   if (!bytes) return AboutRdb("was not received", bytes.error());
   if (const Status verified = Verify(*file, *bytes); !verified)
     return AboutRdb("was rejected, and the data is unchanged", verified.error());
   if (!parts_.control.BeginChanges(parts_.job)) return SyncCancelled();
+  SyncLabel label{.rdb_bytes = *bytes, .id = offer_.id, .offset = offer_.offset};
+  const Status kept = keeps_file_ ? persistence_.sync_file().Keep(file->file(), label) : Status();
+  if (!kept) return AboutRdb("cannot be kept, and the data is unchanged", kept.error());
   core.Report(LogLevel::kNotice,
               fmt::format("Replication: replacing the data by an RDB file of {} bytes", *bytes));
-  if (const Status loaded = Load(*file, *bytes); !loaded)
+  // The load goes on if the connection breaks or another request comes, because half of the data is
+  // worth nothing.
+  const auto waiting = [this](std::string_view reason) {
+    KeepAlive();
+    return KeepWaiting(parts_, reason);
+  };
+  SyncLoad load(core, persistence_, parts_.control, parts_.writer);
+  if (const Status loaded = load.Run(file->file(), label, waiting); !loaded)
     return AboutRdb("was loaded only in part", loaded.error());
-  core.Report(LogLevel::kNotice, fmt::format("Replication: the full synchronization took {} ms",
-                                             core.clock().MonotonicMs() - started_ms));
   return {};
+}
+
+Result<SpoolFile> FullSync::CreateFile() {
+  Core& core = parts_.core;
+  if (!keeps_file_) return SpoolFile::Create(core);
+  return SpoolFile::Adopt(core, HF_TRY(persistence_.sync_file().BeginTransfer(offer_.rdb_bytes)),
+                          core.config().Text("dir"));
 }
 
 // Returns the size of the file without its end mark. Nothing follows the mark until the replica has
 // acknowledged it, so it is found at the end of what has arrived.
 Result<uint64_t> FullSync::Receive(SpoolFile& file) {
   constexpr size_t kPieceBytes = 256 << 10;
+  // A single sync at the end could take so long that the primary closes the connection.
+  constexpr uint64_t kBytesPerSync = 32 << 20;
   const std::string& mark = offer_.end_mark;
   HF_CHECK(mark.empty() != (offer_.rdb_bytes == 0));
   HF_TRY_STATUS(file.CheckSize(offer_.rdb_bytes));
@@ -77,6 +106,7 @@ Result<uint64_t> FullSync::Receive(SpoolFile& file) {
     if (head.size() == aof::kPreambleStartBytes && !aof::BeginsPreamble(head))
       return MakeError(ErrorCode::kCorruption, "it does not begin like an RDB file");
     HF_TRY_STATUS(file.Append(piece));
+    if (keeps_file_ && file.size() % kBytesPerSync < read) HF_TRY_STATUS(file.file().Sync());
     progress_.Update(file.size());
     tail += piece.substr(read - std::min(read, mark.size()));
     tail.erase(0, tail.size() - std::min(tail.size(), mark.size()));
@@ -123,49 +153,11 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
     progress_.Update(rdb->offset());
     KeepAlive();
   }
-  if (rdb->offset() == bytes) return {};
-  return MakeError(ErrorCode::kCorruption, "other bytes follow its end");
-}
-
-// The load goes on if the connection breaks or another request comes, because half of the data is
-// worth nothing. Keys that have expired are loaded too: only the primary may delete them.
-Status FullSync::Load(SpoolFile& file, uint64_t bytes) {
-  const ProgressMeter::Task task(progress_, "Replication: loading the RDB file",
-                                 ProgressUnit::kBytes, bytes);
-  PrimaryWriter& writer = parts_.writer;
-  const UnixMs now_ms = parts_.core.clock().NowMs();
-  parts_.control.UpdateFigures([now_ms](LinkFigures& figures) {
-    figures.state = LinkState::kLoading;
-    figures.rdb_done_bytes = 0;
-    figures.load_started_ms = now_ms;
-  });
-  const PrimaryWriter::Waiting waiting = [this](std::string_view reason) {
-    progress_.Tick();
-    KeepAlive();
-    return KeepWaiting(parts_, reason);
-  };
-  snapshot::RdbCounts counts;
-  const auto rdb = HF_TRY(snapshot::RdbPreambles({.counts = &counts})(file.file(), bytes));
-  const PrimaryPosition incomplete{.primary = writer.position().primary, .incomplete = true};
-  HF_TRY_STATUS(writer.Record(incomplete, waiting));
-  parts_.core.feed().Reset("this store is being synchronized with its own primary");
-  HF_TRY_STATUS(writer.Clear(incomplete, waiting));
-  for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
-    if (parts_.control.closing()) return SyncCancelled();
-    // NOLINTNEXTLINE(performance-no-automatic-move): a captured variable cannot be moved.
-    HF_TRY_STATUS(writer.Apply(batch, [&incomplete](size_t) { return incomplete; }, waiting));
-    parts_.control.UpdateFigures([&rdb](LinkFigures& figures) {
-      figures.rdb_done_bytes = rdb->offset();
-      figures.error.clear();
-    });
-    progress_.Update(rdb->offset());
-    KeepAlive();
-  }
-  return writer.Record({.primary = incomplete.primary,
-                        .id = offer_.id,
-                        .offset = offer_.offset,
-                        .database = counts.stream_database},
-                       waiting);
+  if (rdb->offset() != bytes)
+    return MakeError(ErrorCode::kCorruption, "other bytes follow its end");
+  if (const std::string description = rdb->Describe(); description.contains("warning: "))
+    parts_.core.Report(LogLevel::kWarning, "Replication: the primary's RDB file: " + description);
+  return {};
 }
 
 }  // namespace holdfast

@@ -1,8 +1,8 @@
 // Replaces the store's data by a primary's RDB file.
 //
-// The file is received and verified as a whole before anything is deleted, so a bad file leaves the
-// data as it was. From the deletion until the end of the load the position says that the data is
-// incomplete, and clients get LOADING, even after a crash. The link's thread owns this class.
+// The file is received, verified and made durable before anything is deleted, so a bad file leaves
+// the data as it was, and an interrupted load can be completed without the primary. The link's
+// thread owns this class.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,8 @@
 #include "holdfast/result.h"
 
 namespace holdfast {
+
+class StorePersistence;
 
 // What the stages of one connection to a primary share.
 struct LinkParts {
@@ -35,8 +37,10 @@ bool KeepWaiting(const LinkParts& parts, std::string_view reason);
 class FullSync {
  public:
   // `screen` tells whether a library of functions can be loaded.
-  FullSync(const LinkParts& parts, SyncOffer offer, aof::CommandScreen screen)
+  FullSync(const LinkParts& parts, StorePersistence& persistence, SyncOffer offer,
+           aof::CommandScreen screen)
       : parts_(parts),
+        persistence_(persistence),
         offer_(std::move(offer)),
         screen_(std::move(screen)),
         progress_(parts.core.clock(), parts.core.logger()) {}
@@ -45,14 +49,17 @@ class FullSync {
   Status Run();
 
  private:
+  Status Replace();
+  Result<SpoolFile> CreateFile();
   Result<uint64_t> Receive(SpoolFile& file);
   Status Verify(SpoolFile& file, uint64_t bytes);
-  Status Load(SpoolFile& file, uint64_t bytes);
   void KeepAlive();
 
   const LinkParts parts_;
+  StorePersistence& persistence_;
   const SyncOffer offer_;
   const aof::CommandScreen screen_;
+  bool keeps_file_ = false;
   ProgressMeter progress_;
   int64_t next_ping_ms_ = 0;
 };

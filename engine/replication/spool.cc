@@ -31,9 +31,14 @@ Result<SpoolFile> SpoolFile::Create(Core& core) {
     file = CreateNamelessFile(core, directory);
   }
   if (!file) return std::unexpected(file.error());
+  return Adopt(core, *std::move(file), directory);
+}
+
+Result<SpoolFile> SpoolFile::Adopt(Core& core, std::unique_ptr<File> file,
+                                   const std::string& directory) {
   auto limit = static_cast<uint64_t>(core.config().Integer("repl-spool-limit"));
   if (limit == 0) limit = HF_TRY(core.file_system().FreeBytes(directory)) / 2;
-  return SpoolFile(*std::move(file), limit);
+  return SpoolFile(std::move(file), limit);
 }
 
 Status SpoolFile::CheckSize(uint64_t bytes) const {

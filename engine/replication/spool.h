@@ -15,11 +15,15 @@
 
 namespace holdfast {
 
-// A file that only grows. It has no name, so a crash leaves nothing behind.
+// A file that only grows.
 class SpoolFile {
  public:
-  // The file is in the data directory, or in the system's temporary directory if there is none.
+  // The file is in the data directory, or in the system's temporary directory if there is none. It
+  // has no name, so a crash leaves nothing behind.
   static Result<SpoolFile> Create(Core& core);
+  // Takes over an empty file in `directory`.
+  static Result<SpoolFile> Adopt(Core& core, std::unique_ptr<File> file,
+                                 const std::string& directory);
 
   // Fails with kNoSpace beyond the limit that `repl-spool-limit` sets.
   Status Append(std::string_view bytes);

@@ -6,7 +6,7 @@ import subprocess
 from nodes import is_error, wait_for
 from cases import expect
 from replication import (MixedLoad, catch_up, expect_equal, expect_key_outlives_its_time, follow,
-                         peer, run, syncs)
+                         info, peer, run, syncs)
 from server_process import REDIS_SERVER
 
 
@@ -43,6 +43,35 @@ def case_cluster_follows_redis_across_leaders(stage):
     cluster.leader().kill()
     cluster.leader().retry("SET", "k", 1)
     expect("the next leader follows nobody", cluster.leader().retry("GET", "too late") is None)
+
+
+def case_leader_dies_while_it_fills_the_cluster(stage):
+    cluster = stage.own_cluster()
+    leader = cluster.leader()
+    leader.retry("SET", "from before", 1)
+    # The limit holds the load up after the deletion, so the kill does not depend on timing.
+    for node in cluster.nodes:
+        node.must("CONFIG", "SET", "max-disk", 1)
+    wait_for("the limit applies", lambda: is_error(leader.command("SET", "k", 1), "MAXDISK"))
+    with peer(REDIS_SERVER, "--enable-debug-command", "yes") as primary:
+        run(primary, "DEBUG", "POPULATE", 5000)
+        leader.retry("REPLICAOF", "127.0.0.1", primary.port)
+        holder = wait_for("the load waits", lambda: next(
+            (each for each in cluster.nodes
+             if "MAXDISK" in info(each).get("master_link_error", "")), None))
+        wait_for("all nodes have incomplete data", lambda: all(
+            info(node, "persistence")["loading"] == "1" for node in cluster.nodes))
+    holder.kill()
+    for node in cluster.others(holder):
+        node.must("CONFIG", "SET", "max-disk", 0)
+    expect("no part is served", is_error(cluster.leader().command("DBSIZE")))
+    holder.start()
+    cluster.transfer(holder)
+    holder.retry("REPLICAOF", "NO", "ONE")
+    expect("the cluster has all keys", holder.retry("DBSIZE") == 5000)
+    cluster.expect_equal_digests()
+    wait_for("the RDB file is removed",
+             lambda: not [name for name in os.listdir(holder.folder) if "full-sync" in name])
 
 
 def case_node_gives_an_rdb_file_but_no_stream(stage):

@@ -1,0 +1,64 @@
+#include "engine/replication/sync_load.h"
+
+#include <string_view>
+
+#include "engine/core/change_feed.h"
+#include "snapshot/rdb/rdb_preamble.h"
+
+namespace holdfast {
+
+// Deleting the data is what makes room, so `max-disk` must not hold it up.
+Status SyncLoad::Clear(const PrimaryPosition& incomplete, const PrimaryWriter::Waiting& waiting) {
+  const DiskLimit::Suspension unlimited(persistence_.disk_guard().limit());
+  HF_TRY_STATUS(writer_.Record(incomplete, waiting));
+  core_.feed().Reset("this store is being synchronized with its own primary");
+  HF_TRY_STATUS(writer_.Clear(incomplete, waiting));
+  persistence_.sync_file().NoteCleared();
+  return {};
+}
+
+// Keys that have expired are loaded too, because only the primary may delete them.
+Status SyncLoad::Run(File& file, const SyncLabel& label, const PrimaryWriter::Waiting& waiting) {
+  const ProgressMeter::Task task(progress_, "Replication: loading the RDB file",
+                                 ProgressUnit::kBytes, label.rdb_bytes);
+  snapshot::RdbCounts counts;
+  const auto rdb = HF_TRY(snapshot::RdbPreambles({.counts = &counts})(file, label.rdb_bytes));
+  const UnixMs now_ms = core_.clock().NowMs();
+  control_.UpdateFigures([&](commands::LinkFigures& figures) {
+    figures.state = commands::LinkState::kLoading;
+    figures.rdb_bytes = figures.rdb_received_bytes = label.rdb_bytes;
+    figures.rdb_done_bytes = 0;
+    figures.load_started_ms = now_ms;
+  });
+  const PrimaryWriter::Waiting reporting = [&](std::string_view reason) {
+    progress_.Tick();
+    if (!reason.empty()) {
+      control_.UpdateFigures([reason](commands::LinkFigures& figures) {
+        figures.error = "the store takes no writes: " + commands::Printable(reason);
+      });
+    }
+    return waiting(reason);
+  };
+  const PrimaryPosition incomplete{
+      .primary = writer_.position().primary, .incomplete = true, .database = label.tag};
+  HF_TRY_STATUS(Clear(incomplete, reporting));
+  for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
+    if (!waiting({})) return MakeError(ErrorCode::kUnavailable, "cancelled");
+    // NOLINTNEXTLINE(performance-no-automatic-move): a captured variable cannot be moved.
+    HF_TRY_STATUS(writer_.Apply(batch, [&incomplete](size_t) { return incomplete; }, reporting));
+    control_.UpdateFigures([&rdb](commands::LinkFigures& figures) {
+      figures.rdb_done_bytes = rdb->offset();
+      figures.error.clear();
+    });
+    progress_.Update(rdb->offset());
+  }
+  const PrimaryPosition whole{.primary = incomplete.primary,
+                              .id = label.id,
+                              .offset = label.offset,
+                              .database = counts.stream_database};
+  HF_TRY_STATUS(writer_.Record(whole, reporting));
+  persistence_.sync_file().NoteLoaded();
+  return {};
+}
+
+}  // namespace holdfast

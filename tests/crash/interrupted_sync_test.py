@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""A replica of Redis is stopped while it loads its primary's data, and the primary goes away.
+
+The replica must end with a whole data set, and aof-check must not export a part of one.
+"""
+
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from cases import cases_in, eventually, expect, run_suite  # noqa: E402
+from replication import attempt, await_error, peer, run  # noqa: E402
+from server_process import REDIS_SERVER, ServerProcess, aof_check, logged  # noqa: E402
+
+KEYS = 5000
+
+
+def hold_in_load(replica):
+    """`max-disk` holds the load up after the deletion, so the stop does not depend on timing."""
+    run(replica, "SET", "old", 1)
+    run(replica, "CONFIG", "SET", "max-disk", 1)
+    eventually("the limit applies", lambda: "MAXDISK" in str(attempt(replica, "SET", "old", 1)))
+    with peer(REDIS_SERVER, "--enable-debug-command", "yes") as primary:
+        run(primary, "DEBUG", "POPULATE", KEYS)
+        run(replica, "REPLICAOF", "127.0.0.1", primary.port)
+        await_error(replica, "MAXDISK")
+    expect("clients get no part", attempt(replica, "DBSIZE").startswith("LOADING"))
+
+
+def run_checker(*arguments):
+    return subprocess.run([aof_check(), *arguments], capture_output=True, text=True, timeout=120)
+
+
+def expect_no_export(replica, target):
+    for option in ("--export", "--export-rdb"):
+        result = run_checker(option, target, replica.folder)
+        expect("%s is refused: %s" % (option, result),
+               result.returncode != 0 and "full-sync.rdb" in result.stderr)
+        expect("no file is left", not os.listdir(os.path.dirname(target)))
+    result = run_checker(replica.folder)
+    expect("a check warns: %s" % result,
+           result.returncode == 0 and "the data is incomplete" in result.stderr)
+
+
+def check_stop(binary, folder, flags, stop):
+    target = os.path.join(folder, "dump.rdb")
+    with ServerProcess(binary, flags) as replica:
+        hold_in_load(replica)
+        stop(replica)
+        expect_no_export(replica, target)
+        kept = os.path.join(replica.folder, "full-sync.rdb")
+        result = run_checker("--export-rdb", target, kept)
+        expect("the advice works: %s" % result, result.returncode == 0)
+        with peer(REDIS_SERVER, folder=folder) as redis:
+            expect("the export has all keys", run(redis, "DBSIZE") == KEYS)
+        expect("the start completes the load", run(replica.start(), "DBSIZE") == KEYS)
+        run(replica, "SET", "new", 1)
+        eventually("the file is removed", lambda: not os.path.exists(kept))
+        result = run_checker("--export", os.path.join(folder, "whole.aof"), replica.folder)
+        expect("whole data is exported: %s" % result, result.returncode == 0)
+
+
+def case_kill_with_a_log(binary, folder):
+    check_stop(binary, folder, logged("always"), ServerProcess.kill)
+
+
+def case_sigterm_without_a_log(binary, folder):
+    check_stop(binary, folder, ["--appendonly", "no"], ServerProcess.terminate)
+
+
+def case_promotion_at_max_disk(binary, _folder):
+    with ServerProcess(binary, logged("no")) as replica:
+        hold_in_load(replica)
+        run(replica, "REPLICAOF", "NO", "ONE")
+        expect("it has all keys", run(replica, "DBSIZE") == KEYS)
+        eventually("the limit applies again",
+                   lambda: "MAXDISK" in str(attempt(replica, "SET", "k", 1)))
+
+
+if __name__ == "__main__":
+    sys.exit(run_suite(__doc__, cases_in(globals())))

@@ -385,6 +385,7 @@ void Store::SampleFigures() {
   keyspace().advice().Follow(keyspace(), clock().NowMs());
   statistics().NoteOverLimit(keyspace().budget().AboveLimit(0), now_ns);
   persistence_->disk_guard().Look();
+  persistence_->sync_file().Tick();
   persistence_->ReportProgress();
   replication_->Tick();
   LimitReaders(keyspace(), core_.clients(), config().Integer("tracking-table-max-keys"),

@@ -14,6 +14,7 @@
 #include "aof/check/log_export.h"
 #include "aof/check/log_target.h"
 #include "aof/check/moving_log.h"
+#include "aof/check/partial_data.h"
 #include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
 
@@ -120,6 +121,10 @@ class Checker {
     const LogReader& reader = *reader_;
     if (!options_.json) Print(report_.Lines(reader, options_.stats));
     if (IsNode()) DescribeNode();
+    if (partial_.found() && !options_.export_path.empty() && !Damaged(reader))
+      return MakeError(ErrorCode::kUnsupported,
+                       fmt::format("nothing was exported: {}", PartialData::kFinding));
+    if (partial_.found()) console_.PrintError(fmt::format("warning: {}", PartialData::kFinding));
     outcome_.path = options_.path;
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
     if (!Changes()) SayWhatFixDoes(reader);
@@ -189,12 +194,12 @@ class Checker {
     } else {
       return {};
     }
-    if (tools_.rdb_export != nullptr) {
-      const LogLocation& location = target_.location;
-      tools_.rdb_export->StartFrom(location.checkpoint
+    const LogLocation& location = target_.location;
+    const std::string checkpoint = location.checkpoint
                                        ? JoinPath(location.directory, location.checkpoint->name)
-                                       : target_.checkpoint);
-    }
+                                       : target_.checkpoint;
+    if (tools_.rdb_export != nullptr) tools_.rdb_export->StartFrom(checkpoint);
+    HF_TRY_STATUS(partial_.StartFrom(fs_, checkpoint));
     report_.AddCheckpoints(checkpoints_.checked(), std::move(rows).TakeStatistics());
     return {};
   }
@@ -300,6 +305,7 @@ class Checker {
     LogBatch batch;
     while (HF_TRY(reader.Next(batch))) {
       report_.Count(batch, HoldsKeys(reader, batch.source));
+      partial_.Observe(batch);
       if (!HoldsKeys(reader, batch.source))
         last_write_ms_ = std::max(last_write_ms_, batch.TimeOf(batch.groups.back()));
       if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
@@ -466,6 +472,7 @@ class Checker {
   CheckpointCheck checkpoints_;
   LogTarget target_;
   std::vector<std::unique_ptr<FileLock>> locks_;
+  PartialData partial_;
   CheckReport report_;
   CheckReport::Outcome outcome_;
   std::unique_ptr<LogExporter> exporter_;

@@ -38,10 +38,13 @@ bool ShowsData(const Session& session, const CommandEntry& entry) {
                  [](const CommandEntry& part) { return !part.Has(commands::kStale); });
 }
 
-// REPLICAOF is the way out if the primary does not come back to complete the data.
+// REPLICAOF is the way out if the primary does not come back to complete the data. In a cluster,
+// the node that has the primary's RDB file may have to be made the leader first.
 bool NeedsWholeData(const Session& session, const CommandEntry& entry) {
   return AnyPart(session, entry, [](const CommandEntry& part) {
-    return !part.Has(commands::kLoading) && !IsReplicaOf(part);
+    const bool administers_cluster = part.Has(commands::kAdmin) && part.parent != nullptr &&
+                                     part.parent->spec->name == "cluster";
+    return !part.Has(commands::kLoading) && !IsReplicaOf(part) && !administers_cluster;
   });
 }
 

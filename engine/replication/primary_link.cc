@@ -27,10 +27,11 @@ constexpr std::chrono::milliseconds kLongestRepairDelay{60'000};
 
 }  // namespace
 
-PrimaryLink::PrimaryLink(Execution& execution, LinkControl& control, Failover& failover,
-                         Callbacks callbacks)
+PrimaryLink::PrimaryLink(Execution& execution, StorePersistence& persistence, LinkControl& control,
+                         Failover& failover, Callbacks callbacks)
     : execution_(execution),
       core_(execution.core()),
+      persistence_(persistence),
       control_(control),
       failover_(failover),
       callbacks_(std::move(callbacks)) {}
@@ -75,19 +76,16 @@ void PrimaryLink::Loop() {
   }
 }
 
-// A part of an RDB file is not a state that the primary ever had, so it is never served.
 Status PrimaryLink::Settle(const LinkControl::Job& job, PrimaryWriter& writer) {
   if (!control_.BeginChanges(job)) return {};
+  if (!job.primary && writer.position().incomplete)
+    HF_TRY_STATUS(interrupted_sync_.CompleteForPromotion(job, writer));
   const PrimaryWriter::Waiting waiting = [&](std::string_view) { return control_.IsCurrent(job); };
   PrimaryPosition position = writer.position();
   if (job.primary) {
     HF_CHECK(core_.role() != nullptr);
     position.primary = job.primary;
     HF_TRY_STATUS(writer.Record(position, waiting));
-  } else if (position.incomplete) {
-    core_.Report(LogLevel::kWarning,
-                 "Replication: the incomplete data of a full synchronization is deleted");
-    HF_TRY_STATUS(writer.Clear({}, waiting));
   } else if (core_.role() != nullptr) {
     HF_TRY_STATUS(writer.Record({}, waiting));
   } else {
@@ -137,6 +135,7 @@ Result<SyncOffer> PrimaryLink::Connect(const LinkParts& parts) {
 Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
   retry_delay_ = std::max(2 * retry_delay_, kFirstRetryDelay);
   if (const Status ended = EndOwnStream(job, writer); !ended) return ended.error();
+  interrupted_sync_.CompleteBeforeConnecting(job, writer);
   PrimaryConnection connection(core_, control_, job);
   const LinkParts parts{core_, control_, job, writer, connection};
   Result<SyncOffer> offer = Connect(parts);
@@ -144,7 +143,6 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
       std::min(retry_delay_, offer && offer->full ? kLongestSyncDelay : kLongestConnectDelay);
   if (!offer) return offer.error();
   if (const Status done = Synchronize(parts, *std::move(offer)); !done) return done.error();
-  if (core_.role() == nullptr) core_.feed().Follow(writer.position());
   reported_error_.clear();
   control_.UpdateFigures([](commands::LinkFigures& figures) {
     figures.state = commands::LinkState::kStreaming;
@@ -158,16 +156,9 @@ Error PrimaryLink::Follow(const LinkControl::Job& job, PrimaryWriter& writer) {
 
 Status PrimaryLink::Synchronize(const LinkParts& parts, SyncOffer offer) {
   if (offer.full) {
-    HF_TRY_STATUS(FullSync(parts, std::move(offer), callbacks_.make_screen()).Run());
-    core_.feed().Reset("this store has been synchronized with its own primary");
+    HF_TRY_STATUS(FullSync(parts, persistence_, std::move(offer), callbacks_.make_screen()).Run());
     full_sync_job_ = parts.job.number;
     data_differs_ = false;
-    // With `appendfsync no` nothing else would sync the new data, for which WAITAOF on the primary
-    // may be waiting. If the rewrite cannot start, the data is as safe as that policy promises.
-    const config::Config& config = core_.config();
-    if (core_.role() == nullptr && config.Bool("appendonly") &&
-        config.Enum<config::AppendFsync>("appendfsync") == config::AppendFsync::kNo)
-      static_cast<void>(execution_.services().persistence->StartRewrite());
     return {};
   }
   if (!control_.BeginChanges(parts.job)) return MakeError(ErrorCode::kUnavailable, "cancelled");
@@ -175,6 +166,7 @@ Status PrimaryLink::Synchronize(const LinkParts& parts, SyncOffer offer) {
   position.id = offer.id;  // The primary has a new ID after a failover.
   HF_TRY_STATUS(parts.writer.Record(
       position, [&parts](std::string_view reason) { return KeepWaiting(parts, reason); }));
+  if (core_.role() == nullptr) core_.feed().Follow(position);
   core_.Report(LogLevel::kNotice,
                fmt::format("Replication: resumed the stream at offset {}", position.offset));
   return {};

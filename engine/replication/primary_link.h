@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "aof/read/log_reader.h"
+#include "engine/replication/interrupted_sync.h"
 #include "engine/replication/link_control.h"
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
@@ -31,11 +32,13 @@ class PrimaryLink {
     std::function<aof::CommandScreen()> make_screen;
   };
 
-  PrimaryLink(Execution& execution, LinkControl& control, Failover& failover, Callbacks callbacks);
+  PrimaryLink(Execution& execution, StorePersistence& persistence, LinkControl& control,
+              Failover& failover, Callbacks callbacks);
 
   // Starts the thread, unless it is running or has been stopped. The store has loaded its data.
   void Start() HF_EXCLUDES(mutex_);
   void Stop() HF_EXCLUDES(mutex_);
+  InterruptedSync& interrupted_sync() { return interrupted_sync_; }
 
  private:
   void Loop();
@@ -49,9 +52,11 @@ class PrimaryLink {
 
   Execution& execution_;
   Core& core_;
+  StorePersistence& persistence_;
   LinkControl& control_;
   Failover& failover_;
   const Callbacks callbacks_;
+  InterruptedSync interrupted_sync_{core_, persistence_, control_};
   Mutex mutex_;
   std::thread thread_ HF_GUARDED_BY(mutex_);
   // Only the thread uses the remaining members.

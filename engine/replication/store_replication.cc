@@ -23,7 +23,7 @@ StoreReplication::StoreReplication(Execution& execution, StorePersistence& persi
       replicas_(core_, persistence, history_),
       failover_(core_, replicas_),
       control_(core_.position(), core_.role() != nullptr),
-      link_(execution, control_, failover_,
+      link_(execution, persistence, control_, failover_,
             {.changed = [this] { OnRoleChange(); }, .make_screen = callbacks_.make_screen}) {
   core_.feed().set_deliver([this] { replicas_.Deliver(); });
   if (core_.role() == nullptr) control_.Request(ConfiguredPrimary());
@@ -43,10 +43,7 @@ void StoreReplication::Prepare() {
   if (primary)
     core_.Report(LogLevel::kNotice, fmt::format("Replication: the primary is {}", primary->Text()));
   if (!primary && position.incomplete) {
-    core_.Report(LogLevel::kWarning,
-                 "The store stopped during a full synchronization with a primary, so its data is "
-                 "incomplete and commands get LOADING. Use REPLICAOF HOST PORT to synchronize it "
-                 "again, or REPLICAOF NO ONE to start empty");
+    link_.interrupted_sync().CompleteAtStart();
   }
   if (core_.role() == nullptr) PrepareStream(primary.has_value());
   if (!primary) core_.position().ForgetOffset();

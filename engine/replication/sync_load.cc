@@ -58,6 +58,9 @@ Status SyncLoad::Run(File& file, const SyncLabel& label, const PrimaryWriter::Wa
                               .database = counts.stream_database};
   HF_TRY_STATUS(writer_.Record(whole, reporting));
   persistence_.sync_file().NoteLoaded();
+  if (core_.role() != nullptr) return {};
+  core_.feed().Reset("this store has been synchronized with its own primary");
+  core_.feed().Follow(whole);
   return {};
 }
 

@@ -205,6 +205,7 @@ def kill_during_load(replica, primary):
     expect("it is loading: %s" % fields, fields["master_link_state"] == "loading")
     expect("clients get no half data", attempt(replica, "DBSIZE").startswith("LOADING"))
     replica.kill()
+    os.unlink(os.path.join(replica.folder, "full-sync.rdb"))  # It would complete the data.
     replica.launch()
     eventually("it starts", lambda: "Ready to accept" in replica.output())
     expect("the log explains", "REPLICAOF NO ONE to start empty" in replica.output())

@@ -404,6 +404,7 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
         "engine/persistence/save_scheduler.*",
         "engine/persistence/shutdown.*",
         "engine/persistence/store_persistence.*",
+        "engine/persistence/sync_file.*",
     ),
 }
 

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <memory>
 
+#include "engine/core/catch_up_tickets.h"
+
 namespace holdfast {
 
 namespace aof {
@@ -34,6 +36,11 @@ class ClusterRole {
   // Asks the log to cover `position`, which is one more than its tail was after a read. The log
   // does so only after a majority has confirmed that this node still led after that read.
   virtual void RequestConfirmation(uint64_t position) = 0;
+
+  CatchUpTickets& catch_up() { return catch_up_; }
+
+ private:
+  CatchUpTickets catch_up_;
 };
 
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 #include "engine/execution/deferred_command.h"
 #include "engine/execution/park.h"
 #include "engine/execution/reject.h"
+#include "engine/session/tracking.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -28,12 +29,14 @@ std::optional<Outcome> RoleGate::Enter(Session& session, const PreparedCommand& 
   // Inside a transaction a command is only queued, or refused.
   if (session.transaction.open && !is_exec) return std::nullopt;
   const Route route = RouteOf(session, *command.entry);
-  if (route == Route::kAnyNode) return std::nullopt;
+  if (route == Route::kAnyNode) return catch_up_.HoldExport(session, command, reply);
   const bool leads = thread_.role.TryLead();
   // Watches do not survive a change of the leader, and they stay on the node that has set them.
   if (is_exec && (leads ? session.watches_on_leader : !session.watches.empty()))
     session.watch_mark.changed.store(true, std::memory_order_relaxed);
   if (leads) {
+    if (const auto held = catch_up_.HoldExport(session, command, reply)) return held;
+    if (const auto held = primaries_.Hold(session, command, reply)) return held;
     session.permit = thread_.role.permit();
     CountIfCrossSlot(session, command);
     return std::nullopt;
@@ -46,11 +49,48 @@ std::optional<Outcome> RoleGate::Enter(Session& session, const PreparedCommand& 
   const bool may_be_stale =
       route == Route::kRead &&
       ConsistencyOf(session, thread_.core.config()) == ReadConsistency::kStale;
-  if (may_be_stale && thread_.role.role().ServesStaleReads()) return std::nullopt;
+  if (may_be_stale && thread_.role.role().ServesStaleReads())
+    return EnterStaleRead(session, command, reply);
+  if (scripts_.ConcernsBusyScript(*command.entry)) return std::nullopt;
+  if (!scripts_.PrepareForwarding(session, command, reply)) return ParkForScripts(session);
   return Park(thread_.core, session, WaitReason::kLeader);
 }
 
+std::optional<Outcome> RoleGate::EnterStaleRead(Session& session, const PreparedCommand& command,
+                                                ReplySink& reply) {
+  using Otherwise = CatchUpGate::Otherwise;
+  // EXEC only notices changes after WATCH, so a read must not show an older state than WATCH saw.
+  if (IsWatching(session) && command.entry->Has(commands::kReadonly)) [[unlikely]] {
+    if (commands::TrackingFlags(session) == 0)
+      return Park(thread_.core, session, WaitReason::kLeader);
+    // This node can track only the keys that are read here.
+    return catch_up_.Hold(session, command, reply, Otherwise::kRefuse);
+  }
+  if (scripts_.AwaitsLibraries(session, *command.entry)) [[unlikely]] {
+    if (const auto held = catch_up_.Hold(session, command, reply, Otherwise::kRun)) return held;
+    scripts_.NoteLibrariesArrived(session);
+  }
+  const FollowerScripts::Place place = scripts_.Locate(session, command);
+  if (place == FollowerScripts::Place::kHere) [[likely]]
+    return std::nullopt;
+  if (place == FollowerScripts::Place::kNotKnownYet) return ParkForScripts(session);
+  return Park(thread_.core, session, WaitReason::kLeader);
+}
+
+// The script thread reports that a command is done only after it has released the script lock, so
+// the wake-up by that release may come too early.
+Outcome RoleGate::ParkForScripts(Session& session) {
+  constexpr int64_t kRetryNs = 1'000'000;
+  return Park(thread_.core, session, WaitReason::kScript,
+              thread_.core.clock().MonotonicNs() + kRetryNs);
+}
+
 void RoleGate::Leave(Session& session, Outcome outcome, uint64_t written_before) {
+  if (outcome == Outcome::kReplied || session.wait.reason == WaitReason::kLeader) {
+    catch_up_.Forget(session);
+    primaries_.Forget(session);
+    scripts_.Forget(session);
+  }
   const bool ran_on_leader = std::exchange(session.permit, nullptr) != nullptr;
   const bool deleted = thread_.role.HasDueKeys() && DeleteDueKeys();
   if (!ran_on_leader) return;

@@ -7,8 +7,11 @@
 #include <optional>
 #include <vector>
 
+#include "engine/execution/catch_up_gate.h"
+#include "engine/execution/follower_scripts.h"
 #include "engine/execution/key_remover.h"
 #include "engine/execution/prepared_command.h"
+#include "engine/execution/primary_gate.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"
@@ -19,8 +22,8 @@ class RoleGate {
  public:
   RoleGate(ThreadState& thread, KeyRemover& remover) : thread_(thread), remover_(remover) {}
 
-  // Returns nothing if the command may run here. Otherwise it has been answered, or it is parked
-  // with WaitReason::kLeader, and the caller may send it to the leader.
+  // Returns nothing if the command may run here. Otherwise it has been answered, or it is parked.
+  // If it waits with WaitReason::kLeader, the caller may send it to the leader.
   std::optional<Outcome> Enter(commands::Session& session, const PreparedCommand& command,
                                ReplySink& reply);
   // Follows each attempt to execute a command, whether Enter was called or not. `written_before` is
@@ -28,11 +31,17 @@ class RoleGate {
   void Leave(commands::Session& session, Outcome outcome, uint64_t written_before);
 
  private:
+  std::optional<Outcome> EnterStaleRead(commands::Session& session, const PreparedCommand& command,
+                                        ReplySink& reply);
+  Outcome ParkForScripts(commands::Session& session);
   bool DeleteDueKeys();
   void CountIfCrossSlot(const commands::Session& session, const PreparedCommand& command);
 
   ThreadState& thread_;
   KeyRemover& remover_;
+  CatchUpGate catch_up_{thread_};
+  PrimaryGate primaries_{thread_};
+  FollowerScripts scripts_{thread_};
   std::vector<keyspace::KeyHandle> keys_;
 };
 

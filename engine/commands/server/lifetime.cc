@@ -81,12 +81,16 @@ void Save(CommandContext& ctx) {
 // It may take as long as the disk needs for all of the data: others are served meanwhile.
 void Backup(CommandContext& ctx) {
   static constexpr std::string_view kHelp[] = {
-      "TO <directory>",
+      "TO <directory> [STALE]",
       "    Take a snapshot and copy it to <directory>, which is an absolute path on the server.",
       "    The directory must be new or empty, or hold an earlier backup of this data set.",
+      "    With STALE, a node of a cluster makes the backup even if it may lack acknowledged "
+      "writes.",
   };
   if (ctx.args.size() == 2 && IsToken(ctx.args[1], "help")) return ReplyHelp(ctx, kHelp);
-  if (ctx.args.size() != 3 || !IsToken(ctx.args[1], "to"))
+  // The CatchUpGate has acted on STALE already.
+  const bool stale = ctx.args.size() == 4 && IsToken(ctx.args[3], "stale");
+  if ((ctx.args.size() != 3 && !stale) || !IsToken(ctx.args[1], "to"))
     return ctx.reply.Error("ERR syntax error. Use BACKUP TO <directory>, or try BACKUP HELP.");
   if (!ctx.may_wait) {
     ctx.must_wait = true;

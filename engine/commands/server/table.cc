@@ -341,8 +341,12 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .keys = kMemoryUsageKeys,
      .arguments = kMemoryUsageArguments}};
 
-constexpr ArgumentSpec kBackupActionArguments[] = {
+constexpr ArgumentSpec kBackupTargetArguments[] = {
     {.name = "directory", .type = ArgumentType::kString, .token = "TO"},
+    {.name = "stale", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "STALE"}};
+
+constexpr ArgumentSpec kBackupActionArguments[] = {
+    {.name = "target", .type = ArgumentType::kBlock, .arguments = kBackupTargetArguments},
     {.name = "help", .type = ArgumentType::kPureToken, .token = "HELP"}};
 
 constexpr ArgumentSpec kBackupArguments[] = {

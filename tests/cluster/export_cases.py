@@ -1,0 +1,125 @@
+"""A node exports its data only if it has every write that was acknowledged before."""
+
+import os
+import socket
+import time
+
+from nodes import BROKEN, is_error, wait_for
+from cases import expect
+from replication import peer, run
+from resp import encode, parse
+from stage import configured, without_election
+
+LIBRARY = "#!lua name=exported\nredis.register_function('exported', function() return 1 end)"
+# These are the requests of redis-cli --rdb and --functions-rdb, and of other tools.
+FILE_REQUESTS = ([["SYNC"]],
+                 [["REPLCONF", "rdb-filter-only", "functions"], ["SYNC"]],
+                 [["REPLCONF", "rdb-only", 1], ["PSYNC", "?", -1]])
+
+
+def keys_of_backup(stage, path):
+    with peer(stage.binary, "--import", path) as restored:
+        wait_for("the backup is loaded", lambda: run(restored, "INFO").count(b"\nloading:0"))
+        return sorted(run(restored, "KEYS", "*"))
+
+
+def expect_refusal(reply):
+    expect("the export is refused with advice, not with %.200r" % (reply,),
+           is_error(reply, "CLUSTERDOWN") and "STALE" in reply)
+
+
+def ask_for_file(stage, node, requests):
+    client = stage.enter(node.connect())
+    for request in requests[:-1]:
+        client.must(*request)
+    client.send(encode(*requests[-1]))
+    return client
+
+
+def receive_file(client):
+    """The node closes the connection after the file. A refusal is one line."""
+    with client.socket.makefile("rb") as stream:
+        first = stream.readline()
+        return first if first.startswith(b"-") else stream.read()
+
+
+def case_lagging_follower_waits_before_it_exports(stage):
+    cluster = stage.shared_cluster(cuttable=True)
+    backup = os.path.join(stage.folder, "backup")
+
+    def export_while_behind():
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        cluster.links.cut(leader, follower)
+        leader.must("SET", "newest", 1)
+        leader.must("FUNCTION", "LOAD", "REPLACE", LIBRARY)
+        files = [ask_for_file(stage, follower, requests) for requests in FILE_REQUESTS]
+        with follower.connect() as client:
+            client.send(encode("BACKUP", "TO", backup))
+            time.sleep(0.3)  # A node that did not wait would export its old data in this time.
+            cluster.links.heal()
+            expect("the backup is made", parse(client.read_reply()) == "OK")
+        for client, wanted in zip(files, (b"newest", b"exported", b"newest")):
+            expect("the RDB file has %r" % wanted, wanted in receive_file(client))
+        expect("the backup has the write", keys_of_backup(stage, backup) == [b"newest"])
+    with configured(cluster, "cluster-leader-wait-ms", 60000), \
+            configured(cluster, "rdbcompression", "no"):
+        without_election(cluster, export_while_behind)
+    cluster.leader().retry("FUNCTION", "FLUSH")
+
+
+def case_cut_off_leader_exports_nothing(stage):
+    """It is asked while it still believes that it leads, and its own reads may be stale."""
+    cluster = stage.shared_cluster(cuttable=True)
+    backup = os.path.join(stage.folder, "backup")
+    target = stage.enter(socket.create_server(("127.0.0.1", 0)))
+    leader = cluster.leader()
+    leader.retry("SET", "key", "old")
+    requests = [["BACKUP", "TO", backup], ["SYNC"], ["FUNCTION", "DUMP"],
+                ["MIGRATE", "127.0.0.1", target.getsockname()[1], "key", 0, 100, "COPY"]]
+    clients = [stage.enter(leader.connect()) for _ in requests]
+    for client in clients:
+        client.must("READONLY")
+    cluster.links.isolate(leader)
+    for client, request in zip(clients, requests):
+        client.send(encode(*request))
+    for client, request in zip(clients, requests):
+        try:
+            reply = parse(client.read_reply())
+        except BROKEN:  # The node may reopen its store.
+            continue
+        expect("%s is refused, not answered with %.100r" % (request[0], reply),
+               is_error(reply, "CLUSTERDOWN"))
+    expect("there is no backup", not os.path.exists(backup))
+    target.setblocking(False)
+    try:
+        target.accept()
+    except BlockingIOError:
+        return
+    expect("MIGRATE has not connected to its target", False)
+
+
+def case_node_without_a_leader_keeps_the_good_backup(stage):
+    cluster = stage.own_cluster(flags=["--cluster-leader-wait-ms", 0])
+    usual, known, restarted = (os.path.join(stage.folder, name) for name in "abc")
+    leader = cluster.leader()
+    leader.retry("SET", "first", 1)
+    survivor, other = cluster.others(leader)
+    survivor.retry("BACKUP", "TO", usual)
+    leader.retry("SET", "second", 2)
+    leader.retry("BACKUP", "TO", usual)
+    cluster.expect_equal_digests()
+    leader.kill()
+    other.kill()
+    survivor.must("BACKUP", "TO", known, "STALE")
+    expect("STALE exports all that is known to be committed",
+           keys_of_backup(stage, known) == [b"first", b"second"])
+    survivor.kill()
+    leader.start()
+    files = [ask_for_file(stage, leader, requests) for requests in FILE_REQUESTS]
+    with leader.connect() as client:
+        client.send(encode("BACKUP", "TO", restarted, "stale"))
+        expect_refusal(leader.command("BACKUP", "TO", usual))
+        expect("STALE works after a restart", parse(client.read_reply()) == "OK")
+    for client in files:
+        expect_refusal(parse(client.read_reply()))
+    expect("the usual backup is whole", keys_of_backup(stage, usual) == [b"first", b"second"])

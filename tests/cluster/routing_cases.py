@@ -1,0 +1,205 @@
+"""The commands of one connection agree with each other, although some of them run on the leader."""
+
+import hashlib
+import socket
+import threading
+import time
+
+from nodes import is_error, wait_for
+from cases import expect
+from replication import peer, run
+from resp import encode, parse
+from server_process import REDIS_SERVER
+from stage import configured, without_election
+
+GET = "return redis.call('GET', KEYS[1])"
+
+
+def same(actual, expected):
+    expect("got %.300r instead of %.300r" % (actual, expected), actual == expected)
+
+
+def digest_of(text):
+    return hashlib.sha1(text.encode()).hexdigest()
+
+
+def replies_while_behind(cluster, follower, write, clients):
+    """Sends each client's commands while the follower lacks `write`, and returns their replies."""
+    leader = cluster.leader()
+    cluster.links.cut(leader, follower)
+    if write:
+        leader.must(*write)
+    for client, commands in clients:
+        client.send(b"".join(encode(*command) for command in commands))
+    time.sleep(0.3)  # A follower that answered by itself would show its old data in this time.
+    cluster.links.heal()
+    return [[parse(client.read_reply()) for _ in commands] for client, commands in clients]
+
+
+def case_reads_after_watch_are_current(stage):
+    cluster = stage.shared_cluster(cuttable=True)
+    reads = [["GET", "n"], ["EVAL_RO", GET, 1, "n"], ["GETRANGE", "n", 0, -1]]
+
+    def read_while_behind():
+        follower = cluster.followers()[0]
+        cluster.leader().must("SET", "n", "old")
+        cluster.expect_equal_digests()
+        with follower.connect() as plain, follower.connect(3) as tracking:
+            for client in plain, tracking:
+                client.must("READONLY")
+            tracking.must("CLIENT", "TRACKING", "ON")
+            commands = [["WATCH", "n"], *reads]
+            same(replies_while_behind(cluster, follower, ["SET", "n", "new"],
+                                      [(plain, commands), (tracking, commands)]),
+                 [["OK", b"new", b"new", b"new"]] * 2)
+            cluster.leader().must("SET", "n", "newer")
+            expect("the key is still tracked", b"invalidate" in tracking.read_reply())
+            plain.must("UNWATCH")
+            forwarded = follower.info()["forwarded_commands"]
+            plain.must("GET", "n")
+            same(follower.info()["forwarded_commands"], forwarded)
+            commands = [["MULTI"], ["READWRITE"], ["GET", "n"], ["EXEC"]]
+            replies, = replies_while_behind(cluster, follower, ["SET", "n", "newest"],
+                                            [(plain, commands)])
+            same(replies[-1], ["OK", b"newest"])
+    with configured(cluster, "cluster-leader-wait-ms", 60000):
+        without_election(cluster, read_while_behind)
+
+
+def case_watch_with_stale_reads_ends_with_its_leader(stage):
+    cluster = stage.shared_cluster()
+    with configured(cluster, "read-consistency", "stale"), \
+            configured(cluster, "cluster-leader-wait-ms", 60000):
+        clients = [stage.enter(node.connect()) for node in cluster.nodes]
+        for client in clients:
+            client.must("WATCH", "n")
+        successor = cluster.followers()[0]
+        cluster.transfer(successor)
+        successor.retry("SET", "n", 1)
+        for client in clients:
+            same(client.must("GET", "n"), b"1")
+            same(parse(client.pipeline([["MULTI"], ["INCR", "n"], ["EXEC"]])[-1]), None)
+
+
+def check_script_calls(cluster):
+    leader, follower = cluster.leader(), cluster.followers()[0]
+    leader.must("SET", "a", 1)
+    cluster.expect_equal_digests()
+    loaded, queued, evaluated, foreign, local = ("%s -- %d" % (GET, n) for n in range(5))
+    evaluated = "if #KEYS == 0 then return end " + evaluated
+    with follower.connect() as client:
+        def call(text):
+            return client.command("EVALSHA_RO", digest_of(text), 1, "a")
+        client.must("READONLY")
+        client.pipeline([["EVAL", evaluated, 0], ["SCRIPT", "LOAD", loaded],
+                         ["MULTI"], ["SCRIPT", "LOAD", queued], ["EXEC"]])
+        leader.must("SCRIPT", "LOAD", foreign)
+        forwarded = follower.info()["forwarded_commands"]
+        same([call(loaded), call(queued), client.command("EVAL_RO", local, 1, "a"), call(local)],
+             [b"1"] * 4)
+        same(follower.info()["forwarded_commands"], forwarded)
+        same([call(evaluated), call(foreign)], [b"1"] * 2)
+        replies = client.pipeline([["MULTI"], ["EVALSHA_RO", digest_of(foreign), 1, "a"], ["EXEC"]])
+        same(parse(replies[-1]), [b"1"])
+        texts = [loaded, queued, evaluated, foreign, local]
+        same(client.must("SCRIPT", "EXISTS", *map(digest_of, texts)), [1] * 5)
+        client.must("EVAL_RO", "return 7", 0)
+        same(client.command("EVALSHA", digest_of("return 7"), 0), 7)
+        client.must("EVAL_RO", local, 1, "a")
+        client.pipeline([["PUBLISH", "channel", "first in the batch"], ["SCRIPT", "FLUSH"]])
+        same(client.must("SCRIPT", "EXISTS", *map(digest_of, texts)), [0] * 5)
+        expect("no script is left", all(is_error(call(text), "NOSCRIPT") for text in texts))
+
+
+def case_loaded_script_can_be_called_on_a_follower(stage):
+    cluster = stage.shared_cluster()
+    for redirect in ("forward", "moved"):
+        with configured(cluster, "cluster-redirect", redirect):
+            without_election(cluster, lambda: check_script_calls(cluster))
+
+
+def case_loaded_function_can_be_called_on_a_follower(stage):
+    cluster = stage.shared_cluster(cuttable=True)
+    library = ("#!lua name=versions\nredis.register_function{function_name='version', "
+               "callback=function() return %d end, flags={'no-writes'}}")
+
+    def call_while_behind():
+        follower = cluster.followers()[0]
+        cluster.leader().must("FUNCTION", "FLUSH")
+        with follower.connect() as client:
+            client.must("READONLY")
+            for version in (1, 2):
+                cluster.expect_equal_digests()
+                commands = [["FUNCTION", "LOAD", "REPLACE", library % version],
+                            ["FCALL_RO", "version", 0]]
+                start = time.monotonic()
+                replies, = replies_while_behind(cluster, follower, None, [(client, commands)])
+                # After two election timeouts, a stale read runs with what the follower has.
+                if time.monotonic() - start < 2:
+                    same(replies, [b"versions", version])
+    with configured(cluster, "cluster-leader-wait-ms", 60000):
+        without_election(cluster, call_while_behind)
+    cluster.leader().retry("FUNCTION", "FLUSH")
+
+
+def case_script_on_a_follower_can_be_killed_there(stage):
+    cluster = stage.shared_cluster()
+    with configured(cluster, "busy-reply-threshold", 10):
+        cluster.expect_equal_digests()
+        follower = cluster.followers()[0]
+        with follower.connect() as client:
+            client.must("READONLY")
+            client.send(encode("EVAL_RO", "while true do end", 0))
+            wait_for("the script is killed", lambda: follower.command("SCRIPT", "KILL") == "OK")
+            expect("its client is told", b"killed" in client.read_reply())
+
+
+def start_proxy(stage, node):
+    """Returns a port whose connections lead to the node."""
+    listener = stage.enter(socket.create_server(("127.0.0.1", 0)))
+    stage.defer(listener.shutdown, socket.SHUT_RDWR)
+
+    def serve():
+        try:
+            while True:
+                with listener.accept()[0] as near, node.connect() as far:
+                    far.send(near.recv(4096))
+                    near.sendall(far.read_reply())
+                    near.recv(1)
+        except OSError:
+            pass
+    threading.Thread(target=serve, daemon=True).start()
+    return listener.getsockname()[1]
+
+
+def case_cluster_refuses_a_harmful_primary(stage):
+    cluster = stage.shared_cluster()
+    leader, follower = cluster.leader(), cluster.followers()[0]
+
+    def expect_refusal(node, words, *commands):
+        def attempt():
+            with node.connect() as client:
+                reply = parse(client.pipeline(commands)[-1])
+            return not is_error(reply, "CLUSTERDOWN", "UNCERTAIN") and [reply]
+        reply, = wait_for("REPLICAOF is answered", attempt)
+        expect("%s is refused, not answered with %r" % (commands, reply),
+               is_error(reply) and words in reply)
+
+    for host in ("127.0.0.1", "LOCALHOST", "127.1"):
+        for member in leader, follower:
+            expect_refusal(follower, "itself", ["REPLICAOF", host, member.port])
+    expect_refusal(leader, "itself", ["SLAVEOF", "localhost", follower.peer_port])
+    expect_refusal(leader, "itself", ["MULTI"], ["REPLICAOF", "localhost", leader.port], ["EXEC"])
+    expect_refusal(leader, "itself", ["REPLICAOF", "127.0.0.1", start_proxy(stage, follower)])
+
+    primary = stage.enter(peer(REDIS_SERVER))
+    run(primary, "SET", "theirs", 1)
+    follow = ["REPLICAOF", "127.0.0.1", primary.port]
+    with configured(cluster, "cluster-allow-replicaof-with-data", "no"):
+        leader.retry("EVAL", "redis.call('SELECT', 9) redis.call('SET', 'ours', 1)", 0)
+        expect_refusal(follower, "cluster-allow-replicaof-with-data", follow)
+        leader.retry("FLUSHALL")
+        follower.retry(*follow)
+        wait_for("the empty cluster is filled", lambda: leader.command("GET", "theirs") == b"1")
+        follower.retry(*follow)
+        follower.retry("REPLICAOF", "NO", "ONE")

@@ -13,6 +13,7 @@
 #include "engine/embed/c_open.h"
 #include "holdfast/c.h"
 #include "holdfast/check.h"
+#include "holdfast/command_answer.h"
 #include "holdfast/db.h"
 #include "holdfast/logger.h"
 
@@ -236,6 +237,26 @@ const char* hf_reply_text(const hf_reply* reply, size_t* length) {
   if (const Reply* value = Unwrap(reply)) text = value->text;
   if (length != nullptr) *length = text.size();
   return text.data();
+}
+
+int hf_error_code(const char* text) {
+  using holdfast::ErrorCode;
+  switch (holdfast::ErrorCodeOf(text != nullptr ? text : "")) {
+    case ErrorCode::kUnavailable:
+      return HF_ERROR_UNAVAILABLE;
+    case ErrorCode::kUncertain:
+      return HF_ERROR_UNCERTAIN;
+    case ErrorCode::kNoSpace:
+      return HF_ERROR_NO_SPACE;
+    case ErrorCode::kIoError:
+      return HF_ERROR_IO;
+    case ErrorCode::kDenied:
+      return HF_ERROR_DENIED;
+    case ErrorCode::kNotFound:
+      return HF_ERROR_NOT_FOUND;
+    default:
+      return HF_ERROR_OTHER;
+  }
 }
 
 size_t hf_reply_count(const hf_reply* reply) {

@@ -257,6 +257,12 @@ inline ErrorCode ErrorCodeOf(std::string_view message) {
       {"UNBLOCKED", ErrorCode::kUnavailable},
       {"CLOSED", ErrorCode::kUnavailable},
       {"FORKED", ErrorCode::kUnavailable},
+      {"CLUSTERDOWN", ErrorCode::kUnavailable},
+      {"MOVED", ErrorCode::kUnavailable},
+      {"TRYAGAIN", ErrorCode::kUnavailable},
+      {"NOMASTERLINK", ErrorCode::kUnavailable},
+      {"DISCONNECTED", ErrorCode::kUnavailable},
+      {"UNCERTAIN", ErrorCode::kUncertain},
       {"NOPERM", ErrorCode::kDenied},
       {"NOAUTH", ErrorCode::kDenied},
       {"WRONGPASS", ErrorCode::kDenied},
@@ -267,6 +273,9 @@ inline ErrorCode ErrorCodeOf(std::string_view message) {
   constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
   if (message.starts_with(kAborted)) message.remove_prefix(kAborted.size());
   const std::string_view first_word = message.substr(0, message.find(' '));
+  // A node of a cluster may be closed after it has sent a command to the leader.
+  if (first_word == "CLOSED" && message.ends_with("may or may not have run"))
+    return ErrorCode::kUncertain;
   for (const auto& [word, code] : kCodes) {
     if (word == first_word) return code;
   }

@@ -11,6 +11,7 @@ import unittest
 from pathlib import Path
 
 import holdfast
+import redis
 from harness import Case, wait_for_blocked
 
 HERE = Path(__file__).resolve().parent
@@ -76,6 +77,21 @@ class ClusterTest(Case):
         self.assertIsNone(events.pop(1))
         self.assertGreater(events.popitem()[1], first_term)
         self.assertEqual([second.incr("n"), third.incr("n")], [4, 5])
+
+    def test_an_uncertain_outcome_has_an_exception_of_its_own(self):
+        client = self.node(1)
+        fail = "return redis.error_reply(ARGV[1] .. ' for the test')"
+
+        async def fail_asynchronously():
+            async with holdfast.asyncio.Redis(client.store) as other:
+                await other.eval(fail, 0, "UNCERTAIN")
+
+        self.assertRaises(holdfast.UncertainError, client.eval, fail, 0, "UNCERTAIN")
+        self.assertRaises(holdfast.UncertainError, asyncio.run, fail_asynchronously())
+        pipeline = client.pipeline(transaction=False).ping().eval(fail, 0, "UNCERTAIN")
+        self.assertRaises(holdfast.UncertainError, pipeline.execute)
+        self.assertRaises(redis.exceptions.ClusterDownError, client.eval, fail, 0, "CLUSTERDOWN")
+        self.assertTrue(issubclass(holdfast.UncertainError, redis.ResponseError))
 
     def test_wrong_options_are_refused(self):
         with self.assertRaisesRegex(holdfast.StoreError, "no peer admitted"):

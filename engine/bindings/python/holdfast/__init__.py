@@ -11,7 +11,7 @@
 from . import asyncio as asyncio  # noqa: F401
 from ._client import Connection, Redis
 from ._cluster import Cluster, make_certificates
-from ._errors import ForkedError, StoreClosedError, StoreError
+from ._errors import ForkedError, StoreClosedError, StoreError, UncertainError
 from ._library import library as _c_library
 from ._listener import Listener
 from ._store import Store
@@ -27,5 +27,6 @@ __all__ = [
     "Store",
     "StoreClosedError",
     "StoreError",
+    "UncertainError",
     "make_certificates",
 ]

@@ -9,6 +9,7 @@ import redis
 import redis.connection
 
 from ._cluster import Cluster
+from ._errors import raise_if_uncertain
 from ._listener import Listener
 from ._options import NO_URL, pool_options, store_of_pool
 from ._session import Session
@@ -63,6 +64,9 @@ class Connection(redis.connection.UnixDomainSocketConnection):
         self.store._database.check_process()  # A child must not take its parent's replies.
         try:
             return super().read_response(*args, **kwargs)
+        except redis.ResponseError as error:
+            raise_if_uncertain(error)
+            raise
         except redis.ConnectionError:
             self.store._check_open()
             raise

@@ -4,7 +4,7 @@ None of them is a ConnectionError, because redis-py and the libraries on top of 
 those, and a retry cannot help here.
 """
 
-from redis.exceptions import RedisError
+from redis.exceptions import RedisError, ResponseError
 
 
 class StoreError(RedisError):
@@ -27,3 +27,15 @@ class ForkedError(StoreError):
     """A child process used a store that its parent had opened before fork()."""
 
     __module__ = "holdfast"
+
+
+class UncertainError(ResponseError):
+    """The leader of the cluster has failed, and the command may or may not have taken effect."""
+
+    __module__ = "holdfast"
+
+
+def raise_if_uncertain(error: ResponseError) -> None:
+    """redis-py has no class for this reply. It raises ClusterDownError if nothing has run."""
+    if str(error).startswith("UNCERTAIN "):
+        raise UncertainError(*error.args) from None

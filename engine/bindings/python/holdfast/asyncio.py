@@ -19,6 +19,7 @@ import redis.asyncio
 import redis.asyncio.connection
 
 from ._cluster import Cluster
+from ._errors import raise_if_uncertain
 from ._listener import Listener
 from ._options import NO_URL, pool_options, store_of_pool
 from ._store import Location, Settings, Store
@@ -101,6 +102,9 @@ class Connection(redis.asyncio.connection.UnixDomainSocketConnection):
         self.store._database.check_process()
         try:
             return await super().read_response(*args, **kwargs)
+        except redis.ResponseError as error:
+            raise_if_uncertain(error)
+            raise
         except redis.ConnectionError:
             self.store._check_open()
             raise

@@ -1,12 +1,10 @@
 // Implements holdfast/cluster.h: the Db of a node, which outlives the node's stores.
-#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -48,19 +46,6 @@ Status CheckNodeOptions(const Options& options, const ClusterOptions& cluster) {
   return {};
 }
 
-// A new node that catches up slowly is no error, so this only ends at the deadline.
-void AwaitFirstVote(const ServedNode& node, std::chrono::steady_clock::time_point deadline) {
-  while (std::chrono::steady_clock::now() < deadline) {
-    const Result<commands::ClusterView> view = node.View();
-    if (!view) return;
-    const auto is_own_vote = [&](const commands::MemberView& member) {
-      return member.id == view->self_id && member.votes;
-    };
-    if (view->leader_id != 0 && std::ranges::any_of(view->members, is_own_vote)) return;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  }
-}
-
 // A running node with all that it needs.
 class EmbeddedNode final : private server::HostProgram {
  public:
@@ -78,10 +63,12 @@ class EmbeddedNode final : private server::HostProgram {
     const StoreParts& parts = parts_.parts();
     std::optional<NodeIdentity> identity =
         HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config));
-    const bool is_new = !identity;
-    if (is_new) identity = HF_TRY(FoundOrJoin(parts, cluster, deadline));
+    // An earlier attempt may have prepared the directory without being admitted.
+    const bool is_new =
+        !identity || HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config)) == 0;
+    if (!identity) identity = HF_TRY(FoundOrJoin(parts, cluster, deadline));
     auto node = HF_TRY(ServedNode::Start(parts, *std::move(identity), ServingOptions()));
-    if (is_new) AwaitFirstVote(*node, deadline);
+    if (is_new) HF_TRY_STATUS(AwaitFirstVote(*node, deadline));
     access_->Attach(std::move(node));
     // The node saves its state while it stops, and the Raft log has its acknowledged writes.
     HF_TRY_STATUS(exit_.Register({.stop_clients = [this] { StopAtExit(); }, .save = [] {}}));

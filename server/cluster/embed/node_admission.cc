@@ -2,7 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -30,6 +33,27 @@ Result<std::vector<NodeAddress>> OtherPeers(const ClusterOptions& options, const
   return others;
 }
 
+// The leader refuses a node with a sentence. If that is about the node's address, this returns the
+// ID of the member that has the address.
+std::optional<std::string_view> MemberWithSameAddress(std::string_view refusal) {
+  constexpr size_t kIdDigits = 16;
+  const size_t end = refusal.find(" has the same address");
+  if (end == std::string_view::npos || end < kIdDigits) return std::nullopt;
+  return refusal.substr(end - kIdDigits, kIdDigits);
+}
+
+// The leader's own advice names a program that the user of a library may not have.
+std::unexpected<Error> NotAdmitted(const std::string& refusal) {
+  const std::optional<std::string_view> id = MemberWithSameAddress(refusal);
+  if (!id) return MakeError(ErrorCode::kUnavailable, "this node was not admitted: " + refusal);
+  return MakeError(
+      ErrorCode::kBusy,
+      fmt::format("this directory is new, but the cluster's member {0} has the same address. If "
+                  "that member's directory is lost, run the command CLUSTER FORGET {0} on another "
+                  "node, and then open this node again",
+                  *id));
+}
+
 }  // namespace
 
 Result<NodeIdentity> FoundOrJoin(const StoreParts& parts, const ClusterOptions& options,
@@ -53,6 +77,27 @@ Result<NodeIdentity> FoundOrJoin(const StoreParts& parts, const ClusterOptions& 
                        "no peer admitted this node in time: " + joined.error().message);
     }
     std::this_thread::sleep_for(kRetryPause);
+  }
+}
+
+Status AwaitFirstVote(const ServedNode& node, std::chrono::steady_clock::time_point deadline) {
+  // CLUSTER FORGET replies before the member is removed, so one refusal is not final.
+  constexpr std::chrono::seconds kRemovalTime(2);
+  std::optional<std::chrono::steady_clock::time_point> refused_at;
+  while (true) {
+    const commands::ClusterView view = HF_TRY(node.View());
+    const auto self = std::ranges::find(view.members, view.self_id, &commands::MemberView::id);
+    const bool is_member = self != view.members.end();
+    if (view.leader_id != 0 && is_member && self->votes) return {};
+    const auto now = std::chrono::steady_clock::now();
+    if (!MemberWithSameAddress(view.problem)) {
+      refused_at.reset();
+    } else if (!refused_at) {
+      refused_at = now;
+    }
+    if (now >= deadline || (refused_at && now - *refused_at >= kRemovalTime))
+      return is_member || view.problem.empty() ? Status() : NotAdmitted(view.problem);
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
 }
 

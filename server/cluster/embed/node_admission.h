@@ -1,5 +1,5 @@
 // Turns the directory of an embedded store into a node's, by founding a cluster or joining one.
-// The thread that opens the Db calls it.
+// The thread that opens the Db calls these functions.
 #pragma once
 
 #include <chrono>
@@ -8,11 +8,16 @@
 #include "holdfast/cluster.h"
 #include "holdfast/result.h"
 #include "server/cluster/files/node_directory.h"
+#include "server/cluster/node/served_node.h"
 
 namespace holdfast::cluster {
 
 // It repeats its request until `deadline` while no peer answers.
 Result<NodeIdentity> FoundOrJoin(const StoreParts& parts, const ClusterOptions& options,
                                  std::chrono::steady_clock::time_point deadline);
+
+// Waits until a new node votes. It fails if the cluster refuses the node. A node that is still
+// catching up at `deadline` is no error.
+Status AwaitFirstVote(const ServedNode& node, std::chrono::steady_clock::time_point deadline);
 
 }  // namespace holdfast::cluster

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <atomic>
+#include <filesystem>
 #include <future>
 #include <memory>
 #include <string>
@@ -241,14 +242,61 @@ TEST_F(EmbeddedNodeTest, SessionsAndAddedCommandsSurviveTheReplacementOfTheStore
     session->Execute({"SELECT", "2"});
     if (session->Execute({"SET", "kept", "v"}).IsError()) return false;
     nodes_[other].reset();
-    return session->Execute({"SET", "doubtful", "v"}).text.starts_with("UNCERTAIN ");
+    return ErrorCodeOf(session->Execute({"SET", "doubtful", "v"}).text) == ErrorCode::kUncertain;
   }));
   ASSERT_TRUE(Eventually(
       [&] { return session->Execute({"CLUSTER", "INFO"}).text.contains("raft_store_reopens:1"); }));
+  const Reply refused = session->Execute({"INCR", "n"});
+  EXPECT_EQ(ErrorCodeOf(refused.text), ErrorCode::kUnavailable) << refused.text;
   ASSERT_EQ(Open(other, OptionsOf(other)), "");
   EXPECT_TRUE(Eventually([&] { return session->Execute({"GET", "kept"}).text == "v"; }));
   EXPECT_EQ(session->Execute({"COMMAND", "INFO", "seven"}).elements.at(0).elements.at(0).text,
             "seven");
+}
+
+TEST_F(EmbeddedNodeTest, AFollowerWithStaleReadsCountsRightAndCallsItsScripts) {
+  ASSERT_EQ(OpenAll(), "");
+  const auto session = nodes_[2]->NewSession();
+  session->Execute({"READONLY"});
+  int64_t successes = 0;
+  while (successes < 50) {
+    ASSERT_EQ(session->Execute({"WATCH", "n"}).text, "OK");
+    ASSERT_EQ(session->Execute({"STRLEN", "n"}).integer, successes);
+    session->Execute({"MULTI"});
+    session->Execute({"APPEND", "n", "x"});
+    successes += std::ssize(session->Execute({"EXEC"}).elements);
+  }
+  const std::string digest = session->Execute({"SCRIPT", "LOAD", "return 7"}).text;
+  EXPECT_EQ(session->Execute({"EVALSHA_RO", digest, "0"}).integer, 7);
+  EXPECT_EQ(session->Execute({"BACKUP", "TO", Path("backup")}).text, "OK");
+}
+
+TEST_F(EmbeddedNodeTest, ANodeThatLostItsDirectoryFailsWithAdviceThatWorks) {
+  ASSERT_EQ(OpenAll(), "");
+  const auto other = nodes_[1]->NewSession();
+  ASSERT_EQ(other->Execute({"SET", "k", "v"}).text, "OK");
+  const std::string id = nodes_[2]->NewSession()->Execute({"CLUSTER", "MYID"}).text.substr(0, 16);
+  nodes_[2].reset();
+  std::filesystem::remove_all(Path("2"));
+  ClusterOptions options = OptionsOf(2);
+  options.join_timeout = std::chrono::hours(1);
+  // The second attempt finds the directory that the first one has prepared.
+  for (int attempt = 0; attempt < 2; ++attempt)
+    ASSERT_THAT(Open(2, options), HasSubstr("CLUSTER FORGET " + id + " "));
+  ASSERT_TRUE(Eventually([&] { return other->Execute({"CLUSTER", "FORGET", id}).text == "OK"; }));
+  ASSERT_TRUE(Eventually([&] { return Open(2, options).empty(); }));
+  EXPECT_EQ(nodes_[2]->NewSession()->Execute({"GET", "k"}).text, "v");
+}
+
+TEST(ErrorCodeOfTheCInterfaceTest, TellsUncertainFromUnavailable) {
+  EXPECT_EQ(hf_error_code("UNCERTAIN this node is no longer the leader"), HF_ERROR_UNCERTAIN);
+  EXPECT_EQ(hf_error_code("CLUSTERDOWN The cluster is down"), HF_ERROR_UNAVAILABLE);
+  EXPECT_EQ(hf_error_code("OOM command not allowed"), HF_ERROR_NO_SPACE);
+  EXPECT_EQ(hf_error_code("IOERR a key cannot be read"), HF_ERROR_IO);
+  EXPECT_EQ(hf_error_code("NOAUTH Authentication required."), HF_ERROR_DENIED);
+  EXPECT_EQ(hf_error_code("NOSCRIPT No matching script."), HF_ERROR_NOT_FOUND);
+  EXPECT_EQ(hf_error_code("ERR UNCERTAIN"), HF_ERROR_OTHER);
+  EXPECT_EQ(hf_error_code(nullptr), HF_ERROR_OTHER);
 }
 
 TEST_F(EmbeddedNodeTest, OnlyTheFirstPeerFounds) {

@@ -241,7 +241,7 @@ const char* hf_reply_text(const hf_reply* reply, size_t* length) {
 
 int hf_error_code(const char* text) {
   using holdfast::ErrorCode;
-  switch (holdfast::ErrorCodeOf(text != nullptr ? text : "")) {
+  switch (holdfast::cmd::ErrorCodeOf(text != nullptr ? text : "")) {
     case ErrorCode::kUnavailable:
       return HF_ERROR_UNAVAILABLE;
     case ErrorCode::kUncertain:

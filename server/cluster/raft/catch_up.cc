@@ -34,8 +34,8 @@ void CatchUp::Turn(StoreRole* store) {
   const uint64_t applied_index = AppliedIndexOf(*store);
   if (!round_ || round_->probe.term != consensus_.term()) {
     // The number differs from those of the leader's rounds, which count from 1, and from those that
-    // this node used before a restart.
-    constexpr uint64_t kHighBit = uint64_t{1} << 62;
+    // this node used before a restart. Peers accept only numbers below 2 to the power of 62.
+    constexpr uint64_t kHighBit = uint64_t{1} << 61;
     round_ = Round{.ticket = newest,
                    .probe = {consensus_.term(), kHighBit | (random_.NextRandom() % kHighBit)},
                    .answered = {consensus_.id()},

@@ -242,12 +242,13 @@ TEST_F(EmbeddedNodeTest, SessionsAndAddedCommandsSurviveTheReplacementOfTheStore
     session->Execute({"SELECT", "2"});
     if (session->Execute({"SET", "kept", "v"}).IsError()) return false;
     nodes_[other].reset();
-    return ErrorCodeOf(session->Execute({"SET", "doubtful", "v"}).text) == ErrorCode::kUncertain;
+    return cmd::ErrorCodeOf(session->Execute({"SET", "doubtful", "v"}).text) ==
+           ErrorCode::kUncertain;
   }));
   ASSERT_TRUE(Eventually(
       [&] { return session->Execute({"CLUSTER", "INFO"}).text.contains("raft_store_reopens:1"); }));
   const Reply refused = session->Execute({"INCR", "n"});
-  EXPECT_EQ(ErrorCodeOf(refused.text), ErrorCode::kUnavailable) << refused.text;
+  EXPECT_EQ(cmd::ErrorCodeOf(refused.text), ErrorCode::kUnavailable) << refused.text;
   ASSERT_EQ(Open(other, OptionsOf(other)), "");
   EXPECT_TRUE(Eventually([&] { return session->Execute({"GET", "kept"}).text == "v"; }));
   EXPECT_EQ(session->Execute({"COMMAND", "INFO", "seven"}).elements.at(0).elements.at(0).text,

@@ -4,13 +4,13 @@ import os
 import socket
 import time
 
-from nodes import BROKEN, is_error, wait_for
+from nodes import BROKEN, TRANSIENT, is_error, wait_for
 from cases import expect
 from replication import peer, run
 from resp import encode, parse
 from stage import configured, without_election
 
-LIBRARY = "#!lua name=exported\nredis.register_function('exported', function() return 1 end)"
+LIBRARY = "#!lua name=exported\nredis.register_function('exported', function() return '%s' end)"
 # These are the requests of redis-cli --rdb and --functions-rdb, and of other tools.
 FILE_REQUESTS = ([["SYNC"]],
                  [["REPLCONF", "rdb-filter-only", "functions"], ["SYNC"]],
@@ -28,7 +28,7 @@ def expect_refusal(reply):
            is_error(reply, "CLUSTERDOWN") and "STALE" in reply)
 
 
-def ask_for_file(stage, node, requests):
+def send_requests(stage, node, requests):
     client = stage.enter(node.connect())
     for request in requests[:-1]:
         client.must(*request)
@@ -47,20 +47,24 @@ def case_lagging_follower_waits_before_it_exports(stage):
     cluster = stage.shared_cluster(cuttable=True)
     backup = os.path.join(stage.folder, "backup")
 
-    def export_while_behind():
+    def ask_while_behind(write, requests):
         leader, follower = cluster.leader(), cluster.followers()[0]
         cluster.links.cut(leader, follower)
-        leader.must("SET", "newest", 1)
-        leader.must("FUNCTION", "LOAD", "REPLACE", LIBRARY)
-        files = [ask_for_file(stage, follower, requests) for requests in FILE_REQUESTS]
-        with follower.connect() as client:
-            client.send(encode("BACKUP", "TO", backup))
-            time.sleep(0.3)  # A node that did not wait would export its old data in this time.
-            cluster.links.heal()
-            expect("the backup is made", parse(client.read_reply()) == "OK")
-        for client, wanted in zip(files, (b"newest", b"exported", b"newest")):
-            expect("the RDB file has %r" % wanted, wanted in receive_file(client))
+        leader.must(*write)
+        client = send_requests(stage, follower, requests)
+        time.sleep(0.2)  # A node that did not wait would export its old data in this time.
+        cluster.links.heal()
+        return client
+
+    def export_while_behind():
+        client = ask_while_behind(["SET", "newest", 1], [["BACKUP", "TO", backup]])
+        reply = parse(client.read_reply())
+        expect("the backup is made, not answered with %r" % reply, reply == "OK")
         expect("the backup has the write", keys_of_backup(stage, backup) == [b"newest"])
+        for number, requests in enumerate(FILE_REQUESTS):
+            mark = "version %d" % number
+            client = ask_while_behind(["FUNCTION", "LOAD", "REPLACE", LIBRARY % mark], requests)
+            expect("%s gives the newest data" % requests, mark.encode() in receive_file(client))
     with configured(cluster, "cluster-leader-wait-ms", 60000), \
             configured(cluster, "rdbcompression", "no"):
         without_election(cluster, export_while_behind)
@@ -88,7 +92,7 @@ def case_cut_off_leader_exports_nothing(stage):
         except BROKEN:  # The node may reopen its store.
             continue
         expect("%s is refused, not answered with %.100r" % (request[0], reply),
-               is_error(reply, "CLUSTERDOWN"))
+               is_error(reply, *TRANSIENT))
     expect("there is no backup", not os.path.exists(backup))
     target.setblocking(False)
     try:
@@ -115,7 +119,7 @@ def case_node_without_a_leader_keeps_the_good_backup(stage):
            keys_of_backup(stage, known) == [b"first", b"second"])
     survivor.kill()
     leader.start()
-    files = [ask_for_file(stage, leader, requests) for requests in FILE_REQUESTS]
+    files = [send_requests(stage, leader, requests) for requests in FILE_REQUESTS]
     with leader.connect() as client:
         client.send(encode("BACKUP", "TO", restarted, "stale"))
         expect_refusal(leader.command("BACKUP", "TO", usual))

@@ -68,8 +68,9 @@ def case_reads_after_watch_are_current(stage):
 
 def case_watch_with_stale_reads_ends_with_its_leader(stage):
     cluster = stage.shared_cluster()
-    with configured(cluster, "read-consistency", "stale"), \
-            configured(cluster, "cluster-leader-wait-ms", 60000):
+
+    def watch_across_a_transfer():
+        cluster.leader().retry("DEL", "n")
         clients = [stage.enter(node.connect()) for node in cluster.nodes]
         for client in clients:
             client.must("WATCH", "n")
@@ -79,6 +80,9 @@ def case_watch_with_stale_reads_ends_with_its_leader(stage):
         for client in clients:
             same(client.must("GET", "n"), b"1")
             same(parse(client.pipeline([["MULTI"], ["INCR", "n"], ["EXEC"]])[-1]), None)
+    with configured(cluster, "read-consistency", "stale"), \
+            configured(cluster, "cluster-leader-wait-ms", 60000):
+        without_election(cluster, watch_across_a_transfer)
 
 
 def check_script_calls(cluster):

@@ -18,6 +18,7 @@
 #include "aof/check/scratch_directory.h"
 #include "holdfast/c_cluster.h"
 #include "holdfast/cluster.h"
+#include "holdfast/command_answer.h"
 #include "holdfast/listen.h"
 #include "holdfast/subscription.h"
 #include "server/cluster/embed/reply_reader.h"

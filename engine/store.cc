@@ -277,17 +277,24 @@ void Store::MakeReplication() {
   services_.replication = replication_.get();
 }
 
-// As redis-server does: nobody will fill the keys that they wait for.
+// As redis-server does: nobody will fill the keys that they wait for. The clients of a standalone
+// server are disconnected too, so that they look for the new primary.
 void Store::LetWaitersOfKeysGo() {
-  std::vector<std::shared_ptr<commands::BlockedCommand>> waiting;
+  std::vector<std::pair<uint64_t, std::shared_ptr<commands::BlockedCommand>>> waiting;
   core_.clients().ForEach([&waiting](commands::Session& session) {
     const std::lock_guard lock(session.shared.mutex);
-    if (session.shared.awaiting != nullptr) waiting.push_back(session.shared.awaiting);
+    if (session.shared.awaiting != nullptr)
+      waiting.emplace_back(session.id, session.shared.awaiting);
   });
-  for (const auto& command : waiting) {
-    static_cast<void>(
-        command->Unblock("UNBLOCKED force unblock from blocking operation, instance state changed "
-                         "(master -> replica?)"));
+  for (const auto& [id, command] : waiting) {
+    const bool unblocked = command->Unblock(
+        "UNBLOCKED force unblock from blocking operation, instance state changed "
+        "(master -> replica?)");
+    if (!unblocked || core_.role() != nullptr) continue;
+    core_.clients().Visit(id, [](commands::Session& session) {
+      if (session.connection != nullptr && session.connection->FileDescriptor() >= 0)
+        session.connection->Close(/*after_reply=*/true);
+    });
   }
 }
 

@@ -6,10 +6,16 @@
 
 namespace holdfast {
 
+// Sentinel judges by the time without a link whether a replica is too stale to be promoted, so that
+// time goes on when one primary replaces another.
 void LinkControl::Replace(const std::optional<commands::Endpoint>& primary) {
+  const bool was_up = figures_.state == commands::LinkState::kStreaming;
+  std::optional<int64_t> down_since_ms;
+  if (primary && job_.primary)
+    down_since_ms = was_up ? figures_.last_input_ms : figures_.down_since_ms;
   job_ = {.number = job_.number + 1, .primary = primary};
   halted_ = false;
-  figures_ = {.input_bytes = figures_.input_bytes};
+  figures_ = {.down_since_ms = down_since_ms, .input_bytes = figures_.input_bytes};
   changed_.NotifyAll();
 }
 

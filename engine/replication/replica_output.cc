@@ -30,6 +30,12 @@ Result<size_t> ReplicaOutput::Write(const BlockRef& block, size_t start) {
 }
 
 Result<size_t> ReplicaOutput::WriteToSocket(const BlockRef& block, size_t start) {
+  // The socket outlives the connection, but nothing is sent after CLIENT KILL.
+  bool connected = false;
+  core_.clients().Visit(session_id_, [&connected](const commands::Session& session) {
+    connected = !session.shared.Leaves();
+  });
+  if (!connected) return ReplicaIsGone();
   const std::string_view bytes = block->view().substr(start);
   const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (sent < 0) return errno == EAGAIN || errno == EINTR ? Result<size_t>(0) : ReplicaIsGone();

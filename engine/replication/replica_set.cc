@@ -165,6 +165,13 @@ void ReplicaSet::ReportLagging() const {
                                               count - lagging.size(), count));
 }
 
+void ReplicaSet::RequestAcknowledgements(bool synced) {
+  if (core_.clients().PausedAt(core_.clock().MonotonicMs()) == commands::PauseMode::kNone)
+    return core_.feed().AppendAckRequest(synced);
+  const MutexLock lock(mutex_);
+  deferred_request_ = synced || deferred_request_.value_or(false);
+}
+
 void ReplicaSet::Deliver() {
   if (!mutex_.TryLock()) return core_.feed().WakeReaders();
   bool done = true;
@@ -225,8 +232,10 @@ void ReplicaSet::Tick() {
     if (ttl_seconds > 0 && HasPassed(since_ms, now_ms, ttl_seconds))
       core_.feed().Reset("the backlog has expired");
   }
-  if (paused || !HasPassed(last_ping_ms_, now_ms, config.Integer("repl-ping-replica-period")))
-    return;
+  if (paused) return;
+  if (const std::optional<bool> synced = std::exchange(deferred_request_, std::nullopt))
+    core_.feed().AppendAckRequest(*synced);
+  if (!HasPassed(last_ping_ms_, now_ms, config.Integer("repl-ping-replica-period"))) return;
   last_ping_ms_ = now_ms;
   core_.feed().AppendPing();
 }

@@ -33,6 +33,8 @@ class ReplicaSet {
   // The same goes for these two. Tools that acknowledge nothing are not waited for.
   bool HasReplicas() const HF_EXCLUDES(mutex_);
   void AwaitReplicas(const commands::Patience& patience) HF_EXCLUDES(mutex_);
+  // During a pause the request is put off, because it moves the offset.
+  void RequestAcknowledgements(bool synced) HF_EXCLUDES(mutex_);
   // Sends new changes as far as that needs no waiting, and leaves the rest to the senders' threads.
   void Deliver() HF_EXCLUDES(mutex_);
   std::vector<commands::ReplicaFigures> List() const HF_EXCLUDES(mutex_);
@@ -58,6 +60,7 @@ class ReplicaSet {
   uint64_t partial_syncs_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t refused_partial_syncs_ HF_GUARDED_BY(mutex_) = 0;
   std::multiset<int64_t> stop_deadlines_ms_ HF_GUARDED_BY(mutex_);
+  std::optional<bool> deferred_request_ HF_GUARDED_BY(mutex_);  // It is true if it asks for a sync.
   int64_t last_ping_ms_ HF_GUARDED_BY(mutex_) = 0;
   // The store has kept its own stream without a replica since this time.
   std::optional<int64_t> unused_since_ms_ HF_GUARDED_BY(mutex_);

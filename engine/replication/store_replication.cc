@@ -176,7 +176,7 @@ void StoreReplication::Acknowledge(uint64_t session_id, uint64_t offset, uint64_
 std::optional<uint64_t> StoreReplication::ChangesEnd() const { return core_.feed().ChangesEnd(); }
 
 void StoreReplication::RequestAcknowledgements(bool synced) {
-  core_.feed().AppendAckRequest(synced);
+  replicas_.RequestAcknowledgements(synced);
 }
 
 Result<std::unique_ptr<commands::Link>> StoreReplication::Connect(

@@ -102,6 +102,7 @@ def case_promotion_keeps_the_backlog(binary, _folder):
         eventually("the offsets are equal", lambda: offset(old) == offset(new) == offset(below))
         run(new, "PUBLISH", "__sentinel__:hello", "this stays out of the stream")
         end = offset(old)
+        run(old, "WAIT", 9, 1)  # This must not move the offset.
         run(new, "REPLICAOF", "NO", "ONE")
         run(new, "SET", "after", 1)
         expect("the old ID ends there", info(new)["second_repl_offset"] == str(end + 1))
@@ -123,6 +124,24 @@ def case_primary_that_went_on_is_copied_again(binary, _folder):
         follow(old, new)
         expect("it does not resume", syncs(new) == (1, 0))
         expect_equal(new, old)
+
+
+def case_time_without_a_link_goes_on_with_another_primary(binary, _folder):
+    with peer(REDIS_SERVER) as primary, ServerProcess(binary) as replica:
+        follow(replica, primary)
+        run(replica, "REPLICAOF", "127.0.0.1", 1)
+        expect("Sentinel can see how stale it is",
+               int(info(replica)["master_link_down_since_seconds"]) >= 0)
+
+
+def case_demotion_disconnects_blocked_clients(binary, _folder):
+    with ServerProcess(binary) as server, server.connect() as popper, server.connect() as waiter:
+        popper.send(encode("BLPOP", "list", 0))
+        waiter.send(encode("WAIT", 1, 0))
+        eventually("both wait", lambda: info(server, "clients")["blocked_clients"] == "2")
+        run(server, "REPLICAOF", "127.0.0.1", 1)
+        for client in (popper, waiter):
+            expect("it is told why", client.read_until_closed().startswith(b"-UNBLOCKED"))
 
 
 def case_servers_that_follow_each_other(binary, _folder):

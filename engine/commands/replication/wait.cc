@@ -14,8 +14,15 @@
 namespace holdfast::commands {
 namespace {
 
-constexpr std::string_view kBecameReplica =
-    "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
+// As in Redis, a client with a socket is disconnected, so that it looks for the new primary.
+void ReplyBecameReplica(CommandContext& ctx) {
+  const ClientConnection* connection = ctx.session.connection;
+  if (connection != nullptr && connection->FileDescriptor() >= 0)
+    ctx.session.close_after_reply = true;
+  ctx.reply.Error(
+      "UNBLOCKED force unblock from blocking operation, instance state changed (master -> "
+      "replica?)");
+}
 
 // Returns the number of replicas that have all of the session's writes, and fills in what to wait
 // for. A standalone store asks for the changes of all clients before the first attempt.
@@ -36,7 +43,7 @@ int64_t CountReplicasWithWrites(const CommandContext& ctx, const WaitAttempt& at
 void Wait(CommandContext& ctx) {
   WaitAttempt attempt(ctx);
   if (!ctx.services.config->Text("replicaof").empty()) {
-    if (!attempt.is_first()) return ctx.reply.Error(kBecameReplica);
+    if (!attempt.is_first()) return ReplyBecameReplica(ctx);
     return ctx.reply.Error(
         "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if "
         "a replica is configured to be writable (which is not the default) writes to replicas are "
@@ -57,7 +64,7 @@ void Wait(CommandContext& ctx) {
 void WaitAof(CommandContext& ctx) {
   WaitAttempt attempt(ctx);
   if (!ctx.services.config->Text("replicaof").empty()) {
-    if (!attempt.is_first()) return ctx.reply.Error(kBecameReplica);
+    if (!attempt.is_first()) return ReplyBecameReplica(ctx);
     return ctx.reply.Error(
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
         "replicas are just local and are not propagated.");

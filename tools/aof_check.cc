@@ -12,7 +12,9 @@
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
 #include "engine/scratch/command_trial.h"
+#include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
+#include "server/cluster/files/node_inspection.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
@@ -70,6 +72,10 @@ int main(int argc, char** argv) {
   Terminal terminal;
   holdfast::CommandTrial trial(fs);
   holdfast::RdbFileExport rdb_export(fs);
+  holdfast::PositionTracker position(fs);
+  const holdfast::aof::StoreTools store_tools{.rdb_export = &rdb_export,
+                                              .sync_tracker = &position,
+                                              .open_node = holdfast::cluster::InspectNode};
   return holdfast::aof::RunAofCheck(fs, args, terminal, holdfast::snapshot::RdbPreambles(),
-                                    holdfast::snapshot::Checkpoints(), trial.Screen(), &rdb_export);
+                                    holdfast::snapshot::Checkpoints(), trial.Screen(), store_tools);
 }

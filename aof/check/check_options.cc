@@ -18,6 +18,9 @@ file, a checkpoint or a dump.rdb. Stop the server before using --fix or --trunca
 the other options work while it is running. Before --truncate-to-timestamp, stop it with
 SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you need.
 
+The directory of a cluster node is checked with its Raft log and its other files. It can be
+exported, but it is never changed.
+
   --fix                      Repair the data, after asking for confirmation. Truncates the log after
                              its last valid command or transaction, and saves the removed bytes in
                              side files. Replaces a damaged checkpoint with an older one and the log
@@ -26,8 +29,10 @@ SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you ne
                              need. Rebuilds a lost or damaged manifest from the other files.
   --yes                      Do not ask for confirmation.
   --truncate-to-timestamp T  Point-in-time recovery: remove everything written after Unix time T (in
-                             seconds), after asking for confirmation. T can be any time since the
-                             oldest checkpoint that was kept.
+                             seconds, optionally with three decimals), after asking for
+                             confirmation. T can be any time since the oldest checkpoint that was
+                             kept. With --export or --export-rdb, the export ends at T instead, and
+                             PATH is not changed.
   --export FILE              Write the data to one plain RESP file that Redis can load.
   --export-rdb FILE          Write the data to an RDB file (a dump.rdb) that Redis 7.0 or later and
                              Valkey can load. A log is replayed in a temporary directory next to
@@ -38,6 +43,7 @@ SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you ne
   --stats                    Print the contents of each file, the count of each command and the
                              biggest writes. For the checkpoint, base file or RDB file that the log
                              starts from, also print keys and bytes by type, and the biggest keys.
+                             For a node, also print the times of FLUSHALL and FLUSHDB commands.
   --json                     Print the result as one JSON object.
   --version                  Print the version.
   --help                     Print this text.
@@ -65,6 +71,21 @@ Status ParseExportOption(std::string_view option, std::string_view value, CheckO
     return WrongUsage("--export and --export-rdb cannot be used together");
   options.export_path = value;
   options.export_rdb = rdb;
+  return {};
+}
+
+// The time is either whole seconds, or seconds with exactly three decimals.
+Status ParseTimestampOption(std::string_view value, CheckOptions& options) {
+  const size_t dot = value.find('.');
+  const std::string_view decimals = dot == std::string_view::npos ? "999" : value.substr(dot + 1);
+  const auto seconds = ParseInteger(value.substr(0, dot));
+  if (!seconds || *seconds <= 0 || *seconds > INT64_MAX / 1000 - 1 || decimals.size() != 3 ||
+      decimals.find_first_not_of("0123456789") != std::string_view::npos)
+    return WrongUsage(fmt::format("not a unix time in seconds: {}", value));
+  options.truncate_to_timestamp = *seconds;
+  options.last_millisecond = 0;
+  for (const char digit : decimals)
+    options.last_millisecond = 10 * options.last_millisecond + (digit - '0');
   return {};
 }
 
@@ -116,11 +137,7 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
     } else if (arg == "--truncate-to-timestamp") {
       if (++i == words.size())
         return WrongUsage("--truncate-to-timestamp needs a Unix time in seconds");
-      const auto seconds = ParseInteger(words[i]);
-      if (!seconds || *seconds <= 0 || *seconds > INT64_MAX / 1000 - 1) {
-        return WrongUsage(fmt::format("not a unix time in seconds: {}", words[i]));
-      }
-      options.truncate_to_timestamp = *seconds;
+      HF_TRY_STATUS(ParseTimestampOption(words[i], options));
     } else if (arg == "--export" || arg == "--export-rdb" || arg == "--rdb-format") {
       HF_TRY_STATUS(ParseExportOption(arg, ++i < words.size() ? words[i] : "", options));
       has_rdb_format |= arg == "--rdb-format";
@@ -133,10 +150,9 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
   if (options.fix && options.truncate_to_timestamp) {
     return WrongUsage("--fix and --truncate-to-timestamp cannot be used together");
   }
-  if (!options.export_path.empty() && (options.fix || options.truncate_to_timestamp)) {
-    return WrongUsage(
-        fmt::format("{} cannot be used together with --fix or --truncate-to-timestamp",
-                    options.export_rdb ? "--export-rdb" : "--export"));
+  if (options.exports() && options.fix) {
+    return WrongUsage(fmt::format("{} cannot be used together with --fix",
+                                  options.export_rdb ? "--export-rdb" : "--export"));
   }
   if (has_rdb_format && !options.export_rdb) return WrongUsage("--rdb-format needs --export-rdb");
   return options;

@@ -68,6 +68,10 @@ std::string Printable(std::string_view text) {
   return out;
 }
 
+LogSummary SummaryOf(const LogReader& reader) {
+  return {reader.sources(), reader.states(), reader.verdict(), reader.next_frame()};
+}
+
 void CheckReport::Count(const LogBatch& batch, bool holds_keys) {
   groups_ += batch.groups.size();
   commands_ += batch.commands.size();
@@ -184,14 +188,15 @@ void CheckReport::AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, Row
     highest_database_ = rows_.keys_by_database().rbegin()->first;
 }
 
-std::vector<std::string> CheckReport::CheckpointLines() const {
-  constexpr std::string_view kNotNeeded =
-      "; the current data set does not need it (--fix removes it)";
+std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
+  const std::string_view not_needed =
+      of_node ? "; the node does not need it to start, and later snapshots replace it"
+              : "; the current data set does not need it (--fix removes it)";
   std::vector<std::string> lines;
   for (const CheckedCheckpoint& checkpoint : checkpoints_) {
     if (!checkpoint.damage.empty()) {
       lines.push_back(Printable(checkpoint.damage));
-      if (checkpoint.older) lines.back() += kNotNeeded;
+      if (checkpoint.older) lines.back() += not_needed;
       continue;
     }
     const std::string path = Printable(checkpoint.path);
@@ -206,7 +211,7 @@ std::vector<std::string> CheckReport::CheckpointLines() const {
     }
     if (!checkpoint.damaged_log.empty()) {
       lines.push_back(fmt::format("{}: in the log that follows this checkpoint: {}{}", path,
-                                  Printable(checkpoint.damaged_log), kNotNeeded));
+                                  Printable(checkpoint.damaged_log), not_needed));
     }
   }
   return lines;
@@ -285,13 +290,13 @@ std::string CheckReport::KeyJson() const {
   return out;
 }
 
-std::vector<std::string> CheckReport::Lines(const LogReader& reader, bool stats) const {
-  HF_CHECK(reader.sources().size() == reader.states().size());
-  std::vector<std::string> lines = CheckpointLines();
+std::vector<std::string> CheckReport::Lines(const LogSummary& log, bool stats) const {
+  HF_CHECK(log.sources.size() == log.states.size());
+  std::vector<std::string> lines = CheckpointLines(log.of_node);
   if (stats) {
     std::ranges::copy(KeyLines(), std::back_inserter(lines));
-    for (size_t i = 0; i < reader.sources().size(); ++i) {
-      lines.push_back(FileLine(reader.sources()[i], reader.states()[i]));
+    for (size_t i = 0; i < log.sources.size(); ++i) {
+      lines.push_back(FileLine(log.sources[i], log.states[i]));
     }
     for (const auto& [name, count] : ByCount()) {
       lines.push_back(fmt::format("{:>12}  {}", count, Printable(name)));
@@ -302,34 +307,34 @@ std::vector<std::string> CheckReport::Lines(const LogReader& reader, bool stats)
                                   newest_ms_ % 1000));
     }
   }
-  for (size_t i = 0; i < reader.states().size(); ++i) {
-    const LogSourceState& state = reader.states()[i];
+  for (size_t i = 0; i < log.states.size(); ++i) {
+    const LogSourceState& state = log.states[i];
     const bool stopped_here =
-        reader.verdict().kind != LogVerdict::Kind::kSound && i >= reader.verdict().source;
-    if (stopped_here || state.end == state.size) continue;
+        log.verdict.kind != LogVerdict::Kind::kSound && i >= log.verdict.source;
+    if (log.of_node || stopped_here || state.end == state.size) continue;
     lines.push_back(fmt::format(
         "{}: ends with {} zero bytes, which redis-server cannot load (--fix removes them)",
-        Printable(reader.sources()[i].path), state.size - state.end));
+        Printable(log.sources[i].path), state.size - state.end));
   }
   if (highest_database_ >= kDefaultDatabases) {
     lines.push_back(fmt::format(
         "database {} is in use: set 'databases' to a higher number than that to load this data",
         highest_database_));
   }
-  if (reader.sources().empty() && !checkpoints_.empty()) {
+  if (log.sources.empty() && !checkpoints_.empty()) {
     // No log: the checkpoint is all there is.
-  } else if (reader.verdict().kind == LogVerdict::Kind::kSound) {
+  } else if (log.verdict.kind == LogVerdict::Kind::kSound) {
     lines.push_back(fmt::format("sound: {} files, {} groups, {} commands, next frame {}",
-                                reader.sources().size(), groups_, commands_, reader.next_frame()));
+                                log.sources.size(), groups_, commands_, log.next_frame));
   } else {
-    lines.push_back(Printable(reader.verdict().Text()));
+    lines.push_back(Printable(log.verdict.Text()));
     lines.push_back(fmt::format("{} groups, {} commands before it are good", groups_, commands_));
   }
   return lines;
 }
 
-std::string CheckReport::Json(const LogReader& reader, bool stats, const Outcome& outcome) const {
-  const LogVerdict& verdict = reader.verdict();
+std::string CheckReport::Json(const LogSummary& log, bool stats, const Outcome& outcome) const {
+  const LogVerdict& verdict = log.verdict;
   std::string out = fmt::format(R"({{"path":{},"verdict":"{}","exit_code":{},"fixed":{})",
                                 JsonString(outcome.path),
                                 verdict.unsupported ? "unsupported" : KindName(verdict.kind),
@@ -344,14 +349,14 @@ std::string CheckReport::Json(const LogReader& reader, bool stats, const Outcome
         cut->commands, cut->exact, cut->bytes, cut->oldest_ms, cut->newest_ms);
   }
   out += fmt::format(R"(,"groups":{},"commands":{},"next_frame":{},"side_files":[)", groups_,
-                     commands_, reader.next_frame());
+                     commands_, log.next_frame);
   std::vector<std::string> items;
   for (const std::string& path : outcome.side_files) items.push_back(JsonString(path));
   out += fmt::format("{}],\"files\":[", fmt::join(items, ","));
   items.clear();
-  for (size_t i = 0; i < reader.sources().size(); ++i) {
-    const LogSource& source = reader.sources()[i];
-    const LogSourceState& state = reader.states()[i];
+  for (size_t i = 0; i < log.sources.size(); ++i) {
+    const LogSource& source = log.sources[i];
+    const LogSourceState& state = log.states[i];
     items.push_back(fmt::format(
         R"({{"path":{},"base":{},"listed":{},"framed":{},"size":{},"end":{},"frames":{},)"
         R"("groups":{},"commands":{},"preamble":{}}})",

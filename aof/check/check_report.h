@@ -19,6 +19,17 @@ namespace holdfast::aof {
 // Text from a file, safe on a terminal: bytes that are not printable ASCII as \xHH.
 std::string Printable(std::string_view text);
 
+// What was found in the files of a log.
+struct LogSummary {
+  std::vector<LogSource> sources = {};
+  std::vector<LogSourceState> states = {};
+  LogVerdict verdict = {};
+  uint64_t next_frame = 1;
+  bool of_node = false;  // The files belong to a cluster node, so --fix does not apply to them.
+};
+
+LogSummary SummaryOf(const LogReader& reader);
+
 class CheckReport {
  public:
   explicit CheckReport(bool per_command) : per_command_(per_command) {}
@@ -31,7 +42,7 @@ class CheckReport {
   void AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, RowStatistics rows);
 
   // The verdict, and what was counted if `stats`.
-  std::vector<std::string> Lines(const LogReader& reader, bool stats) const;
+  std::vector<std::string> Lines(const LogSummary& log, bool stats) const;
   struct Outcome {
     std::string path;
     bool fixed = false;
@@ -39,13 +50,13 @@ class CheckReport {
     int exit_code = 0;
     std::optional<CutCost> cut = std::nullopt;  // This is set if a cut was made or offered.
   };
-  std::string Json(const LogReader& reader, bool stats, const Outcome& outcome) const;
+  std::string Json(const LogSummary& log, bool stats, const Outcome& outcome) const;
   static std::string JsonError(const std::string& path, std::string_view message, int exit_code);
 
  private:
   bool CountKey(std::string_view name, uint32_t database, std::span<const std::string_view> args);
   void CountFilled();
-  std::vector<std::string> CheckpointLines() const;
+  std::vector<std::string> CheckpointLines(bool of_node) const;
   std::vector<std::string> KeyLines() const;
   std::string CheckpointJson() const;
   std::string KeyJson() const;

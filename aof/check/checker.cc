@@ -10,10 +10,11 @@
 #include "aof/check/check_report.h"
 #include "aof/check/checkpoint_check.h"
 #include "aof/check/cut_cost.h"
+#include "aof/check/data_sink.h"
 #include "aof/check/layout_repair.h"
-#include "aof/check/log_export.h"
 #include "aof/check/log_target.h"
 #include "aof/check/moving_log.h"
+#include "aof/check/node_checker.h"
 #include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
 
@@ -23,39 +24,6 @@ namespace {
 constexpr int kMostReadings = 10;
 // As seconds, this is in the year 5138. As milliseconds, it is in 1973.
 constexpr int64_t kLeastMillisecondTimestamp = 100'000'000'000;
-
-// The parts of the check that come from other layers.
-struct CheckTools {
-  const PreambleOpener& preambles;
-  const CheckpointOpener& checkpoints;
-  const CommandScreen& screen;
-  RdbExport* rdb_export;  // It is null unless an RDB file is to be written.
-};
-
-// Rows of the checkpoint that the log goes on from, counted and, if there is an exporter, exported.
-class RowTaker final : public CheckpointVisitor {
- public:
-  explicit RowTaker(LogExporter* exporter) : exporter_(exporter) {}
-
-  Status Row(const CheckpointRow& row) override {
-    HF_TRY_STATUS(statistics_.Row(row));
-    database_ = row.database;
-    if (exporter_ == nullptr || row.type != "string") return {};
-    return exporter_->AddString(row.database, row.key, row.payload_bytes, row.expiry_ms);
-  }
-  Status Piece(std::string_view piece) override {
-    return exporter_ == nullptr ? Status() : exporter_->AddPiece(piece);
-  }
-  Status Command(std::span<const std::string_view> args) override {
-    return exporter_ == nullptr ? Status() : exporter_->AddCommand(database_, args);
-  }
-  RowStatistics TakeStatistics() && { return std::move(statistics_); }
-
- private:
-  LogExporter* exporter_;
-  uint32_t database_ = 0;  // of the row
-  RowStatistics statistics_;
-};
 
 class Checker {
  public:
@@ -70,7 +38,8 @@ class Checker {
                        console_.Progress(done, all);
                        return Status();
                      }),
-        report_(options_.stats) {
+        report_(options_.stats),
+        sink_(fs, options_, console, tools.store) {
     outcome_.fixed = layout.changed();
     outcome_.side_files = layout.side_files();
   }
@@ -88,16 +57,17 @@ class Checker {
       target_ = HF_TRY(FindLog(fs_, options_.path));  // a server may have ended meanwhile
       HF_TRY_STATUS(RefuseToChangeNode());
     }
-    HF_TRY_STATUS(BeginExport());
+    HF_TRY_STATUS(sink_.Begin());
     HF_TRY_STATUS(ReadCheckpoints());
     LogReadOptions read{.first_frame = target_.first_frame, .open_preamble = tools_.preambles};
     // Another server may well load an export with commands that this one does not have.
-    if (exporter_ == nullptr && !options_.truncate_to_timestamp) read.screen = tools_.screen;
-    if (options_.truncate_to_timestamp) read.until_ms = UntilMs();
+    const bool exports_commands = options_.exports() && !options_.export_rdb;
+    if (!exports_commands && !options_.truncate_to_timestamp) read.screen = tools_.screen;
+    read.until_ms = options_.until_ms();
     reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
     HF_TRY_STATUS(ReadAll(*reader_));
-    if (tools_.rdb_export == nullptr || Damaged(*reader_)) return {};
-    return tools_.rdb_export->EndOfSource();
+    HF_TRY_STATUS(RefuseTimeBeforeBase(*reader_));
+    return Damaged(*reader_) ? Status() : sink_.EndOfSource();
   }
 
   // What Read found wrong, in words; empty: nothing.
@@ -118,98 +88,97 @@ class Checker {
   // After Read: prints, changes, exports. The exit code.
   Result<int> Conclude() {
     const LogReader& reader = *reader_;
-    if (!options_.json) Print(report_.Lines(reader, options_.stats));
-    if (IsNode()) DescribeNode();
+    if (!options_.json) Print(report_.Lines(SummaryOf(reader), options_.stats));
     outcome_.path = options_.path;
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
-    if (!Changes()) SayWhatFixDoes(reader);
+    if (!Changes() && !options_.truncate_to_timestamp) SayWhatFixDoes(reader);
     if (options_.fix) HF_TRY_STATUS(RemoveDamagedOlder());
     if (Changes()) HF_TRY_STATUS(Change(reader));
     // Nothing is lost by it, but it is damage.
     if (!std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
       outcome_.exit_code = kCheckDamaged;
-    if (!options_.export_path.empty()) HF_TRY_STATUS(FinishExport(reader));
-    if (options_.json) console_.Print(report_.Json(reader, options_.stats, outcome_));
+    if (!Changes()) HF_TRY_STATUS(sink_.Finish(Damaged(reader)));
+    if (options_.json) console_.Print(report_.Json(SummaryOf(reader), options_.stats, outcome_));
     return outcome_.exit_code;
   }
 
  private:
-  bool Changes() const { return options_.fix || options_.truncate_to_timestamp; }
-  UnixMs UntilMs() const { return *options_.truncate_to_timestamp * 1000 + 999; }
+  bool Changes() const { return options_.changes_files(); }
 
-  bool IsNode() const { return target_.location.manifest.cluster.has_value(); }
-
-  // Only the cluster knows which entries of a node's log are committed, and it relies on the node
-  // to keep all of them. This also holds for a single segment, which lies beside raft.node.
+  // A segment of a node's log, which lies beside raft.node, can only be checked by itself. A whole
+  // node gets here only if the directory has become one just now.
   Status RefuseToChangeNode() const {
-    if (!Changes() && options_.export_path.empty()) return {};
+    if (!Changes() && !options_.exports()) return {};
     const std::string& directory = target_.location.directory;
     const bool is_segment =
         !directory.empty() && HF_TRY(fs_.Exists(JoinPath(directory, "raft.node")));
-    if (!IsNode() && !is_segment) return {};
+    if (!target_.location.manifest.cluster && !is_segment) return {};
     const std::string_view refusal =
         Changes() ? "repaired or truncated: run 'cluster replace' on an empty directory to replace "
                     "a damaged node, or work on a backup that BACKUP TO has made"
-                  : "exported: make a backup with BACKUP TO, and export the backup";
+                  : "exported by itself: export the node's data directory, or a backup that "
+                    "BACKUP TO has made";
     return MakeError(
         ErrorCode::kUnsupported,
         fmt::format("{} belongs to a node of a cluster, and cannot be {}", options_.path, refusal));
   }
 
-  void DescribeNode() {
-    const std::string line = fmt::format(
-        "this directory belongs to a node of a cluster{}; its log in {} was not read, because the "
-        "node checks it when it starts",
-        target_.location.checkpoint ? "" : " that has no checkpoint yet",
-        Printable(JoinPath(target_.location.directory, "raft")));
-    if (options_.json) return console_.PrintError(line);
-    console_.Print(line);
+  // Returns the time of the first frame of a base file, which was written just after its snapshot
+  // point, or 0 if the log has no such file.
+  Result<UnixMs> TimeOfBase(const LogReader& reader) {
+    if (reader.sources().empty() || !reader.sources()[0].base || !reader.states()[0].framed)
+      return UnixMs{0};
+    const auto file = HF_TRY(fs_.Open(reader.sources()[0].path, {}));
+    std::string line(kMaxAnnotationBytes, '\0');
+    line.resize(HF_TRY(file->ReadAt(kFileHeaderBytes, line)));
+    const auto frame = ParseFrameHeader(line, reader.states()[0].id);
+    return frame ? frame->header.unix_ms : 0;
   }
 
-  Status BeginExport() {
-    if (tools_.rdb_export != nullptr)
-      return tools_.rdb_export->Begin(options_.export_path, options_.valkey_format);
-    exporter_.reset();  // removes what it has written
-    if (!options_.export_path.empty())
-      exporter_ = HF_TRY(LogExporter::Create(fs_, options_.export_path));
-    return {};
+  Status RefuseTimeBeforeBase(const LogReader& reader) {
+    const std::optional<UnixMs> until_ms = options_.until_ms();
+    if (!until_ms) return {};
+    const LogVerdict& verdict = reader.verdict();
+    const bool in_base =
+        verdict.kind == LogVerdict::Kind::kReachedTime && reader.sources()[verdict.source].base;
+    if (!in_base && (!options_.exports() || HF_TRY(TimeOfBase(reader)) <= *until_ms)) return {};
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "the requested time is earlier than the base file: nothing was changed");
   }
 
   // What stands before the log: verified, exported, counted.
   Status ReadCheckpoints() {
-    RowTaker rows(exporter_.get());
-    if (!target_.checkpoint.empty()) {
-      HF_TRY_STATUS(checkpoints_.ReadAlone(target_.checkpoint, rows));
+    const std::optional<UnixMs> until_ms = options_.until_ms();
+    std::string path = target_.checkpoint;
+    if (!path.empty()) {
+      HF_TRY_STATUS(checkpoints_.ReadAlone(path, sink_));
+      if (until_ms && checkpoints_.checked().back().cut_ms > *until_ms) {
+        return MakeError(ErrorCode::kInvalidArgument,
+                         "the requested time is earlier than the checkpoint: nothing was exported");
+      }
     } else if (target_.location.checkpoint) {
-      if (options_.truncate_to_timestamp)
-        HF_TRY_STATUS(checkpoints_.GoBackTo(UntilMs(), target_.location));
-      HF_TRY_STATUS(ReadNewestSound(rows));
+      if (until_ms) HF_TRY_STATUS(checkpoints_.GoBackTo(*until_ms, target_.location));
+      HF_TRY_STATUS(ReadNewestSound());
       HF_TRY_STATUS(checkpoints_.ReadOlder(target_.location));
       target_.first_frame = checkpoints_.first_frame();
+      path = JoinPath(target_.location.directory, target_.location.checkpoint->name);
     } else {
       return {};
     }
-    if (tools_.rdb_export != nullptr) {
-      const LogLocation& location = target_.location;
-      tools_.rdb_export->StartFrom(location.checkpoint
-                                       ? JoinPath(location.directory, location.checkpoint->name)
-                                       : target_.checkpoint);
-    }
-    report_.AddCheckpoints(checkpoints_.checked(), std::move(rows).TakeStatistics());
+    report_.AddCheckpoints(checkpoints_.checked(), HF_TRY(sink_.EndOfCheckpoint(path)));
     return {};
   }
 
   // A damaged checkpoint loses nothing while there is an older one and the log since: the data set
   // begins there then.
-  Status ReadNewestSound(RowTaker& rows) {
+  Status ReadNewestSound() {
     std::optional<Error> first;
     while (true) {
-      Status read = checkpoints_.Read(target_.location, rows);
+      Status read = checkpoints_.Read(target_.location, sink_);
       if (read || read.error().code != ErrorCode::kCorruption) return read;
       if (!first) first = read.error();
       if (!HF_TRY(checkpoints_.GoBack(target_.location))) return NoWayBack(*std::move(first));
-      HF_TRY_STATUS(BeginExport());
-      rows = RowTaker(exporter_.get());
+      HF_TRY_STATUS(sink_.Begin());
     }
   }
 
@@ -217,12 +186,6 @@ class Checker {
     const std::vector<CheckpointEntry>& all = target_.location.manifest.checkpoints;
     const auto tried = std::ranges::find(all, *target_.location.checkpoint);
     HF_CHECK(tried != all.end());
-    if (IsNode()) {
-      error.message +=
-          "; a node of a cluster cannot be repaired: run 'cluster replace' on an empty directory, "
-          "or restore a backup if no other node is left";
-      return std::unexpected(std::move(error));
-    }
     if (tried != all.begin()) {
       error.message +=
           fmt::format("; the older checkpoint {} exists, but the log written after it was not kept",
@@ -303,9 +266,7 @@ class Checker {
       if (!HoldsKeys(reader, batch.source))
         last_write_ms_ = std::max(last_write_ms_, batch.TimeOf(batch.groups.back()));
       if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
-      if (exporter_ != nullptr) HF_TRY_STATUS(exporter_->Add(batch));
-      if (tools_.rdb_export != nullptr)
-        HF_TRY_STATUS(tools_.rdb_export->Add(batch, reader.sources()[batch.source].path));
+      HF_TRY_STATUS(sink_.Add(batch, reader.sources()[batch.source].path));
       console_.Progress(reader.bytes_read(), all_bytes);
     }
     report_.EndOfBatches();
@@ -319,40 +280,14 @@ class Checker {
     return reader.sources()[source].base || (!state.preamble.empty() && !state.plain_commands);
   }
 
-  // The log of a raft node holds requests, not effects.
+  // A segment of a node's log may begin anywhere in the history, so it is no data set.
   static Status CheckExportable(const LogBatch& batch) {
     const bool raft =
         std::ranges::any_of(batch.frames, [](const LogFrame& f) { return f.term > 0; });
     if (!raft) return {};
-    return MakeError(ErrorCode::kUnsupported,
-                     "this is the log of a cluster node, which only a server can export");
-  }
-
-  Status FinishExport(const LogReader& reader) {
-    if (Damaged(reader)) {
-      Say("nothing was exported");
-      exporter_.reset();
-      return {};
-    }
-    HF_CHECK((exporter_ != nullptr) != (tools_.rdb_export != nullptr));
-    if (exporter_ != nullptr) {
-      HF_TRY_STATUS(exporter_->Finish());
-    } else if (HF_TRY(tools_.rdb_export->Finish())) {
-      WarnOfFieldExpiry();
-    }
-    Say(fmt::format("exported to {}", Printable(options_.export_path)));
-    return {};
-  }
-
-  void WarnOfFieldExpiry() {
-    const std::string_view line =
-        options_.valkey_format
-            ? "hash fields have expiration times, so the file has Valkey's RDB version 80: Redis "
-              "and Valkey before version 9 will refuse it (see --rdb-format)"
-            : "hash fields have expiration times, so the file has Redis's RDB version 12: Redis "
-              "7.0 and 7.2 and Valkey will refuse it (see --rdb-format)";
-    if (options_.json) return console_.PrintError(line);
-    console_.Print(line);
+    return MakeError(
+        ErrorCode::kUnsupported,
+        "this is a part of the log of a cluster node: export the node's data directory");
   }
 
   // Bytes that a cut removes, the later files included.
@@ -412,24 +347,13 @@ class Checker {
                                    "milliseconds or a smaller unit: {}; nothing was changed",
                                    seconds, finding));
     }
-    const std::string line =
-        fmt::format("nothing to cut after {}: {}", UtcText(seconds * 1000), finding);
-    if (options_.json) {
-      console_.PrintError(line);
-    } else {
-      console_.Print(line);
-    }
+    PrintRemark(console_, options_,
+                fmt::format("nothing to cut after {}: {}", UtcText(seconds * 1000), finding));
     return {};
   }
 
   Status Change(const LogReader& reader) {
     const LogVerdict& verdict = reader.verdict();
-    const bool in_base =
-        verdict.kind == LogVerdict::Kind::kReachedTime && reader.sources()[verdict.source].base;
-    if (in_base) {
-      return MakeError(ErrorCode::kInvalidArgument,
-                       "the requested time is earlier than the base file: nothing was changed");
-    }
     if (options_.truncate_to_timestamp && !Sound(reader)) {
       Say("not cut: the log is damaged; use --fix first");
       return {};
@@ -468,28 +392,20 @@ class Checker {
   std::vector<std::unique_ptr<FileLock>> locks_;
   CheckReport report_;
   CheckReport::Outcome outcome_;
-  std::unique_ptr<LogExporter> exporter_;
+  DataSink sink_;
   std::unique_ptr<LogReader> reader_;
   UnixMs last_write_ms_ = 0;  // It is 0 if no command of the log has a timestamp.
 };
 
 // What is wrong in the same way twice is not the doing of a server that writes meanwhile.
-Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
-                            const CheckTools& tools) {
-  HF_TRY_STATUS(RefuseForeignFile(fs, options.path));
-  LayoutRepair layout(fs, options, console, tools.checkpoints);
-  HF_TRY_STATUS(layout.Run());
-  if (layout.left_no_log()) {
-    const CheckReport::Outcome outcome{
-        .path = options.path, .fixed = true, .side_files = layout.side_files()};
-    if (options.json) console.Print(CheckReport(false).Json(LogReader(fs, {}), false, outcome));
-    return kCheckSound;
-  }
+template <typename MakeChecker>
+Result<int> ReadUntilStable(const CheckOptions& options, const CheckTools& tools,
+                            const MakeChecker& make_checker) {
   std::string wrong_before;
   for (int readings = 0; readings < kMostReadings; ++readings) {
-    Checker checker(fs, options, console, tools, layout);
+    auto checker = make_checker();
     Status read = checker.Read();
-    if (!read && tools.rdb_export != nullptr && tools.rdb_export->NeedsRestart()) continue;
+    if (!read && options.export_rdb && tools.store.rdb_export->NeedsRestart()) continue;
     std::string wrong = checker.Wrong(read);
     if (wrong == wrong_before || !HF_TRY(checker.LogMovedOn())) {
       HF_TRY_STATUS(std::move(read));
@@ -503,6 +419,31 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
                                kMostReadings));
 }
 
+Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
+                            const CheckTools& tools) {
+  HF_TRY_STATUS(RefuseForeignFile(fs, options.path));
+  if (options.exports() && options.truncate_to_timestamp >= kLeastMillisecondTimestamp) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     "--truncate-to-timestamp takes seconds, but the time looks like milliseconds "
+                     "or a smaller unit; nothing was exported");
+  }
+  const Result<LogTarget> target = FindLog(fs, options.path);
+  if (target && target->location.manifest.cluster) {
+    return ReadUntilStable(options, tools,
+                           [&] { return NodeChecker(fs, options, console, tools); });
+  }
+  LayoutRepair layout(fs, options, console, tools.checkpoints);
+  HF_TRY_STATUS(layout.Run());
+  if (layout.left_no_log()) {
+    const CheckReport::Outcome outcome{
+        .path = options.path, .fixed = true, .side_files = layout.side_files()};
+    if (options.json) console.Print(CheckReport(false).Json({}, false, outcome));
+    return kCheckSound;
+  }
+  return ReadUntilStable(options, tools,
+                         [&] { return Checker(fs, options, console, tools, layout); });
+}
+
 int CodeOf(const Error& error) {
   return error.code == ErrorCode::kCorruption ? kCheckDamaged : kCheckFailed;
 }
@@ -511,9 +452,9 @@ int CodeOf(const Error& error) {
 
 int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckConsole& console,
                 const PreambleOpener& preambles, const CheckpointOpener& checkpoints,
-                const CommandScreen& screen, RdbExport* rdb_export) {
+                const CommandScreen& screen, const StoreTools& store_tools) {
   auto options = ParseCheckArguments(args);
-  if (options && options->export_rdb && rdb_export == nullptr)
+  if (options && options->export_rdb && store_tools.rdb_export == nullptr)
     options = MakeError(ErrorCode::kUnsupported, "this program cannot write RDB files");
   if (!options) {
     console.PrintError(fmt::format("aof-check: {}", Printable(options.error().message)));
@@ -526,8 +467,7 @@ int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckCon
   }
   const bool json = options->json;
   const std::string path = options->path;
-  const CheckTools tools{preambles, checkpoints, screen,
-                         options->export_rdb ? rdb_export : nullptr};
+  const CheckTools tools{preambles, checkpoints, screen, store_tools};
   const auto code = ReadAndConclude(fs, *options, console, tools);
   if (code) return *code;
   const int exit_code = CodeOf(code.error());

@@ -11,7 +11,9 @@
 #include <string_view>
 
 #include "aof/check/checkpoint_source.h"
+#include "aof/check/node_source.h"
 #include "aof/check/rdb_export.h"
+#include "aof/check/sync_tracker.h"
 #include "aof/read/log_reader.h"
 #include "aof/read/preamble.h"
 #include "holdfast/file_system.h"
@@ -23,12 +25,21 @@ struct CheckOptions {
   bool fix = false;
   bool yes = false;
   std::optional<int64_t> truncate_to_timestamp;  // unix seconds, as redis-check-aof
+  int64_t last_millisecond = 999;  // This is the last millisecond of that second that is kept.
   std::string export_path;
   bool export_rdb = false;     // The export is an RDB file instead of commands.
   bool valkey_format = false;  // of that file, if hash fields expire
   bool stats = false;
   bool json = false;
   std::string path;
+
+  bool exports() const { return !export_path.empty(); }
+  // Together with an export, --truncate-to-timestamp shortens the export instead of the files.
+  bool changes_files() const { return fix || (truncate_to_timestamp && !exports()); }
+  std::optional<UnixMs> until_ms() const {
+    if (!truncate_to_timestamp) return std::nullopt;
+    return *truncate_to_timestamp * 1000 + last_millisecond;
+  }
 };
 
 // Without the program's name. kInvalidArgument says what is wrong.
@@ -50,11 +61,25 @@ inline constexpr int kCheckSound = 0;
 inline constexpr int kCheckDamaged = 1;  // torn or damaged, and not fixed
 inline constexpr int kCheckFailed = 2;   // usage or I/O error, a format that is not known
 
+// What the check needs from the layers that know stores and clusters.
+struct StoreTools {
+  RdbExport* rdb_export = nullptr;      // Without it, the option --export-rdb is refused.
+  SyncTracker* sync_tracker = nullptr;  // Without it, every data set counts as whole.
+  NodeOpener open_node = {};            // Without it, the directory of a node is refused.
+};
+
+// All parts of the check that come from other layers.
+struct CheckTools {
+  const PreambleOpener& preambles;
+  const CheckpointOpener& checkpoints;
+  const CommandScreen& screen;
+  const StoreTools& store;
+};
+
 // The whole program: parses, checks, prints. Without `preambles` RDB files are refused, without
-// `checkpoints` those. Without `screen` every command counts as supported. Without `rdb_export`
-// the option --export-rdb is refused.
+// `checkpoints` those. Without `screen` every command counts as supported.
 int RunAofCheck(FileSystem& fs, std::span<const std::string_view> args, CheckConsole& console,
                 const PreambleOpener& preambles = {}, const CheckpointOpener& checkpoints = {},
-                const CommandScreen& screen = {}, RdbExport* rdb_export = nullptr);
+                const CommandScreen& screen = {}, const StoreTools& store_tools = {});
 
 }  // namespace holdfast::aof

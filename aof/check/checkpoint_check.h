@@ -89,6 +89,9 @@ class CheckpointCheck {
   // none that the log leads on from.
   Result<bool> GoBack(LogLocation& location);
 
+  // Verifies only the metadata of a checkpoint, and that it is the one that the manifest lists.
+  Result<std::unique_ptr<CheckpointSource>> OpenListed(const LogLocation& location,
+                                                       const CheckpointEntry& entry);
   // Reads the location's checkpoint; its rows go to `visitor`.
   Status Read(const LogLocation& location, CheckpointVisitor& visitor);
   // One by itself.
@@ -115,8 +118,6 @@ class CheckpointCheck {
  private:
   Status KeepAside(const std::string& directory, std::span<const LogFileEntry> files);
   Result<std::unique_ptr<CheckpointSource>> Open(const std::string& path);
-  Result<std::unique_ptr<CheckpointSource>> OpenListed(const LogLocation& location,
-                                                       const CheckpointEntry& entry);
   Result<CheckedCheckpoint> ReadListed(const LogLocation& location, const CheckpointEntry& entry,
                                        CheckpointVisitor& visitor);
   void NoteDamage(const LogLocation& location, const CheckpointEntry& entry, const Error& error);

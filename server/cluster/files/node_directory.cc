@@ -7,12 +7,18 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "aof/check/node_history.h"
 #include "aof/format/manifest.h"
+#include "aof/format/request_parser.h"
 #include "aof/read/log_recovery.h"
+#include "engine/config/value_text.h"
+#include "engine/core/primary_position.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/log_catalog.h"
 #include "engine/persistence/store_persistence.h"
+#include "engine/scratch/position_tracker.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
@@ -99,16 +105,17 @@ Status RefuseExistingNode(const StoreParts& parts) {
 }
 
 // Reads raft.node, and accepts it also if a recovery is unfinished.
-Result<NodeFile> ReadNodeFileOf(FileSystem& files, const config::Config& config,
+Result<NodeFile> ReadNodeFileOf(FileSystem& files, const std::string& manifest_path,
                                 const aof::ClusterMark& mark) {
-  auto node = ReadNodeFile(files, config);
+  const std::string path = NodeFileBeside(manifest_path);
+  auto node = ReadNodeFile(files, path);
   if (!node) return WithReplaceAdvice(std::move(node).error());
   const bool same_cluster =
       mark.cluster_id == node->identity.cluster_id || mark.cluster_id == node->recovered_from;
   if (same_cluster && mark.group_id == node->identity.group_id) return node;
   return WithReplaceAdvice(
-      {ErrorCode::kCorruption, fmt::format("{} and {} belong to different clusters",
-                                           ManifestPath(config), NodeFilePath(config))});
+      {ErrorCode::kCorruption,
+       fmt::format("{} and {} belong to different clusters", manifest_path, path)});
 }
 
 // Returns nothing if the directory is empty or a standalone store's.
@@ -130,33 +137,48 @@ Result<aof::Manifest> RequireManifestOfNode(const StoreParts& parts) {
                                parts.config->Text("dir")));
 }
 
-// Gives a parameter another value until the end of the scope.
+// Gives a parameter other words until the end of the scope.
 class OverriddenParameter {
  public:
-  OverriddenParameter(config::Config& config, std::string_view name, const std::string& value)
-      : config_(config), name_(name), previous_(config.Get({&name, 1}).at(0).second) {
-    HF_CHECK(config_.SetAtStart(name_, {&value, 1}).has_value());
+  OverriddenParameter(config::Config& config, std::string_view name,
+                      const std::vector<std::string>& words)
+      : config_(config),
+        name_(name),
+        previous_(config::ListWords(config.Get({&name, 1}).at(0).second)) {
+    HF_CHECK(config_.SetAtStart(name_, words).has_value());
   }
-  ~OverriddenParameter() { HF_CHECK(config_.SetAtStart(name_, {&previous_, 1}).has_value()); }
+  ~OverriddenParameter() { HF_CHECK(config_.SetAtStart(name_, previous_).has_value()); }
   OverriddenParameter(const OverriddenParameter&) = delete;
   OverriddenParameter& operator=(const OverriddenParameter&) = delete;
 
  private:
   config::Config& config_;
   const std::string_view name_;
-  const std::string previous_;
+  const std::vector<std::string> previous_;
 };
 
 // Puts the whole data set into one checkpoint, and returns the manifest that lists it. No log
 // follows that checkpoint, so any later write of a standalone store changes the manifest.
 Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts) {
   parts.role = nullptr;
-  const OverriddenParameter spills(*parts.config, "eviction-action", "spill");
-  const OverriddenParameter keeps_all_keys(*parts.config, "max-disk", "0");
+  const OverriddenParameter spills(*parts.config, "eviction-action", {"spill"});
+  const OverriddenParameter keeps_all_keys(*parts.config, "max-disk", {"0"});
+  // A primary that is named in the configuration must not replace the data meanwhile.
+  std::optional<OverriddenParameter> has_no_primary;
+  if (!parts.config->Text("replicaof").empty())
+    has_no_primary.emplace(*parts.config, "replicaof", std::vector<std::string>{"no", "one"});
   const std::unique_ptr<Store> store = HF_TRY(Store::Open(parts));
   StorePersistence& persistence = store->log();
   HF_CHECK(persistence.directory().has_tier());
   persistence.SkipFinalSave();
+  if (store->core().position().Get().position.incomplete) {
+    return MakeError(ErrorCode::kInvalidArgument,
+                     fmt::format("{} holds only a part of a full synchronization with a primary: "
+                                 "start it as a standalone server and let it complete the data, "
+                                 "or use another directory",
+                                 parts.config->Text("dir")));
+  }
+  store->core().position().Set({});  // The new cluster follows no primary until it is told to.
   HF_TRY_STATUS(persistence.SetLogEnabled(false));
   // A save is refused only while another runs, and the store starts one by itself only rarely.
   Status saved = persistence.Save();
@@ -227,8 +249,59 @@ Result<std::unique_ptr<RaftLog>> OpenLogForRecovery(const StoreParts& parts, uin
   return log;
 }
 
-// Raises the term, and appends a note in that term which makes `self` the only member.
-Status AppendSoleMember(const StoreParts& parts, RaftLog& log, const Member& self) {
+// Returns the replication position that the node has once it has applied its whole log.
+Result<PrimaryPosition> ReadFinalPosition(const StoreParts& parts, const aof::Manifest& manifest,
+                                          const RaftLog& log, uint64_t snapshot_index) {
+  constexpr uint64_t kBytesPerRead = uint64_t{1} << 20;
+  PositionTracker tracker(*parts.file_system);
+  HF_TRY_STATUS(tracker.StartFrom(
+      aof::JoinPath(ManifestDirectory(*parts.config), manifest.checkpoints.back().name)));
+  const std::string directory = RaftDirectory(*parts.config);
+  aof::LogBatch batch;
+  for (uint64_t next = snapshot_index + 1; next <= log.last_index();) {
+    const std::vector<Entry> entries = HF_TRY(log.Read(next, log.last_index(), kBytesPerRead));
+    batch.Clear();
+    for (const Entry& entry : entries) {
+      HF_TRY_STATUS(
+          aof::AppendEntryToBatch({.index = next++, .payload = entry.payload}, directory, batch));
+    }
+    tracker.Observe(batch);
+  }
+  return tracker.position();
+}
+
+// The lost nodes may have ended the replication, and the primary may have other data by now. So the
+// new cluster must not connect to it. Data that is incomplete stays marked as such.
+std::string NoteWithoutPrimary(const PrimaryPosition& position) {
+  PrimaryPosition detached = position.incomplete ? position : PrimaryPosition{};
+  detached.primary.reset();
+  const std::string note = FormatNote(detached);
+  const std::string_view command[] = {kNoteCommand, note};
+  std::string payload;
+  aof::AppendRequest(payload, command);
+  return payload;
+}
+
+void WarnOfFormerPrimary(const StoreParts& parts, const PrimaryPosition& position) {
+  if (parts.logger == nullptr) return;
+  if (position.primary) {
+    parts.logger->Write(LogLevel::kWarning,
+                        fmt::format("The old cluster was a replica of {}. The new cluster follows "
+                                    "no primary until it receives REPLICAOF.",
+                                    position.primary->Text()));
+  }
+  if (position.incomplete) {
+    parts.logger->Write(LogLevel::kWarning,
+                        "This node has only a part of a full synchronization, so commands get "
+                        "LOADING. Use REPLICAOF HOST PORT to synchronize it again, or REPLICAOF NO "
+                        "ONE to give up that part.");
+  }
+}
+
+// Raises the term, and appends notes in that term. They make `self` the only member, and end the
+// replication if `position` has a primary.
+Status AppendRecoveryNotes(const StoreParts& parts, RaftLog& log, const Member& self,
+                           const PrimaryPosition& position) {
   FileSystem& files = *parts.file_system;
   const std::string directory = RaftDirectory(*parts.config);
   uint64_t term = log.TermOf(log.last_index());
@@ -240,6 +313,8 @@ Status AppendSoleMember(const StoreParts& parts, RaftLog& log, const Member& sel
   Members members = log.MembersAt(log.last_index()).members;
   members.list = {self};
   members.removed.clear();
+  if (position.primary)
+    log.Append(MakeEntry(term, parts.clock->NowMs(), NoteWithoutPrimary(position)));
   log.Append(MakeEntry(term, parts.clock->NowMs(), FormatMembersNote(members)));
   while (log.NeedsFlush()) HF_TRY_STATUS(log.Flush());
   HF_CHECK(log.synced_index() == log.last_index());
@@ -266,14 +341,19 @@ Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
   const auto manifest = HF_TRY(ReadManifestOfNode(files, config));
   if (!manifest) return std::nullopt;
   HF_CHECK(manifest->cluster.has_value());
-  NodeFile node = HF_TRY(ReadNodeFileOf(files, config, *manifest->cluster));
-  if (manifest->cluster->cluster_id != node.identity.cluster_id) {
+  return HF_TRY(ReadIdentityBeside(files, ManifestPath(config), *manifest->cluster));
+}
+
+Result<NodeIdentity> ReadIdentityBeside(FileSystem& files, const std::string& manifest_path,
+                                        const aof::ClusterMark& mark) {
+  NodeFile node = HF_TRY(ReadNodeFileOf(files, manifest_path, mark));
+  if (mark.cluster_id != node.identity.cluster_id) {
     return MakeError(ErrorCode::kInvalidArgument,
                      fmt::format("the recovery of the node in {} was interrupted: run 'cluster "
                                  "recover --force-single' again",
-                                 config.Text("dir")));
+                                 aof::DirectoryOf(manifest_path)));
   }
-  const std::string vote_path = aof::JoinPath(RaftDirectory(config), "raft.vote");
+  const std::string vote_path = aof::JoinPath(RaftDirectoryBeside(manifest_path), "raft.vote");
   if (!HF_TRY(files.Exists(vote_path)))
     return WithReplaceAdvice({ErrorCode::kCorruption, vote_path + " is missing"});
   return std::move(node.identity);
@@ -285,6 +365,10 @@ Result<std::unique_ptr<FileLock>> LockNode(const StoreParts& parts) {
 
 Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& config) {
   const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(config)));
+  // An interrupted change may have renamed the manifest without syncing its directory. Opening the
+  // log then removes the segments of the previous checkpoint, to which a power failure could
+  // return.
+  HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(config)));
   auto newest = ReadNewestCheckpoint(files, config, manifest);
   if (!newest) return WithReplaceAdvice(std::move(newest).error());
   return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
@@ -353,7 +437,7 @@ Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddr
   aof::Manifest manifest = HF_TRY(RequireManifestOfNode(parts));
   HF_CHECK(manifest.cluster.has_value());
   aof::ClusterMark& mark = *manifest.cluster;
-  const NodeId id = HF_TRY(ReadNodeFileOf(files, config, mark)).identity.id;
+  const NodeId id = HF_TRY(ReadNodeFileOf(files, ManifestPath(config), mark)).identity.id;
   HF_TRY_STATUS(CheckSoleMember(id, address));
   const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(files, config));
   if (snapshot_index == 0) {
@@ -363,14 +447,17 @@ Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddr
                                  config.Text("dir")));
   }
   const auto log = HF_TRY(OpenLogForRecovery(parts, snapshot_index));
+  const PrimaryPosition position = HF_TRY(ReadFinalPosition(parts, manifest, *log, snapshot_index));
   NodeIdentity identity{.cluster_id = DrawClusterId(*parts.random, mark.cluster_id),
                         .group_id = mark.group_id,
                         .id = id};
   HF_TRY_STATUS(
       WriteNodeFile(files, config, {.identity = identity, .recovered_from = mark.cluster_id}));
-  HF_TRY_STATUS(AppendSoleMember(parts, *log, {.id = id, .votes = true, .address = address}));
+  HF_TRY_STATUS(
+      AppendRecoveryNotes(parts, *log, {.id = id, .votes = true, .address = address}, position));
   mark.cluster_id = identity.cluster_id;
   HF_TRY_STATUS(aof::WriteManifest(files, ManifestPath(config), manifest));
+  WarnOfFormerPrimary(parts, position);
   return identity;
 }
 
@@ -381,8 +468,6 @@ Status InstallCheckpoint(const StoreParts& parts, const LogPoint& base) {
   const std::string incoming = IncomingDirectory(config);
   const aof::Manifest manifest = HF_TRY(RequireManifestOfNode(parts));
   HF_CHECK(manifest.cluster.has_value());
-  // An earlier attempt may have renamed the manifest, and then failed to sync its directory.
-  HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(config)));
   const uint64_t own_index = HF_TRY(ReadSnapshotIndex(files, config));
   if (own_index >= base.index) {
     HF_TRY_STATUS(PrepareLogForSnapshot(parts, own_index, base));

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "engine/config/config.h"
 #include "engine/core/core.h"
@@ -23,18 +24,24 @@ namespace holdfast::cluster {
 // of a node's files, or files of different clusters.
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
                                                      const config::Config& config);
+// The same for a caller that has read the manifest, and has found `mark` in it.
+Result<NodeIdentity> ReadIdentityBeside(FileSystem& files, const std::string& manifest_path,
+                                        const aof::ClusterMark& mark);
 // Keeps other processes from running or changing the node. It waits for `parts.lock_patience`.
 Result<std::unique_ptr<FileLock>> LockNode(const StoreParts& parts);
 // The index of the newest entry in the directory's checkpoint, or 0 if there is no checkpoint.
+// The manifest that lists the checkpoint is durable on return.
 Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& config);
 
 // The next three functions take the node's lock themselves.
 // Makes an empty directory, or that of a standalone store with its data, the first node of a new
 // cluster. It opens the store to take a snapshot, which clears `import` in `parts.config`.
+// The cluster follows no primary. A part of a full synchronization is refused.
 Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeAddress& address);
 // Makes an empty directory a node that joins its cluster when it starts.
 Status PrepareJoin(const StoreParts& parts, const NodeIdentity& identity);
 // Makes the node the only member of a cluster with a new id. Its whole log becomes committed.
+// The new cluster follows no primary.
 // If it is interrupted, ReadNodeIdentity fails until it has been run again.
 Result<NodeIdentity> RecoverAsSingleNode(const StoreParts& parts, const NodeAddress& address);
 

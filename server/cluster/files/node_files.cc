@@ -9,6 +9,7 @@
 
 #include "aof/format/crc32c.h"
 #include "holdfast/check.h"
+#include "server/cluster/log/raft_log.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -98,8 +99,7 @@ Result<NodeFile> ParseNodeFile(std::string_view text, const std::string& path) {
   return node;
 }
 
-Result<NodeFile> ReadNodeFile(FileSystem& files, const config::Config& config) {
-  const std::string path = NodeFilePath(config);
+Result<NodeFile> ReadNodeFile(FileSystem& files, const std::string& path) {
   return ParseNodeFile(HF_TRY(ReadWholeFile(files, path, kMostNodeFileBytes)), path);
 }
 
@@ -115,7 +115,15 @@ Status WriteNodeFile(FileSystem& files, const config::Config& config, const Node
 }
 
 std::string RaftDirectory(const config::Config& config) {
-  return aof::JoinPath(ManifestDirectory(config), "raft");
+  return RaftDirectoryBeside(ManifestPath(config));
+}
+
+std::string RaftDirectoryBeside(const std::string& manifest_path) {
+  return aof::JoinPath(aof::DirectoryOf(manifest_path), "raft");
+}
+
+std::string NodeFileBeside(const std::string& manifest_path) {
+  return aof::JoinPath(RaftDirectoryBeside(manifest_path), "raft.node");
 }
 
 std::string IncomingDirectory(const config::Config& config) {
@@ -123,7 +131,7 @@ std::string IncomingDirectory(const config::Config& config) {
 }
 
 std::string NodeFilePath(const config::Config& config) {
-  return aof::JoinPath(RaftDirectory(config), "raft.node");
+  return NodeFileBeside(ManifestPath(config));
 }
 
 std::string ManifestDirectory(const config::Config& config) {
@@ -151,6 +159,19 @@ Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
         fmt::format("checkpoint {} is not the one that the manifest lists", newest.path));
   }
   return newest;
+}
+
+std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config::Config& config) {
+  const auto manifest = aof::ReadManifest(files, ManifestPath(config));
+  if (!manifest) return std::nullopt;
+  for (const aof::CheckpointEntry& entry : manifest->checkpoints) {
+    const std::string path = aof::JoinPath(ManifestDirectory(config), entry.name);
+    const auto bytes =
+        ReadWholeFile(files, aof::JoinPath(path, aof::kCheckpointFile), kMostMetadataBytes);
+    if (const auto metadata = snapshot::ParseCheckpoint(bytes.value_or(""), path))
+      return IndexOfCut(metadata->cut_frame);
+  }
+  return std::nullopt;
 }
 
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes) {

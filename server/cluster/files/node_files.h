@@ -41,12 +41,15 @@ struct NodeFile {
 std::string FormatNodeFile(const NodeFile& node);
 // It trusts no byte, and fails with kCorruption or kUnsupported. `path` is only for messages.
 Result<NodeFile> ParseNodeFile(std::string_view text, const std::string& path);
-Result<NodeFile> ReadNodeFile(FileSystem& files, const config::Config& config);
+Result<NodeFile> ReadNodeFile(FileSystem& files, const std::string& path);
 // Replaces the file atomically and durably.
 Status WriteNodeFile(FileSystem& files, const config::Config& config, const NodeFile& node);
 
 // <dir>/<appenddirname>/raft, which has raft.node, raft.vote and the segments.
 std::string RaftDirectory(const config::Config& config);
+// These two are for a reader that knows the path of the manifest, but not the configuration.
+std::string RaftDirectoryBeside(const std::string& manifest_path);
+std::string NodeFileBeside(const std::string& manifest_path);
 // The directory in which a checkpoint from another node is collected.
 std::string IncomingDirectory(const config::Config& config);
 std::string NodeFilePath(const config::Config& config);
@@ -65,6 +68,10 @@ struct ListedCheckpoint {
 Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
                                                              const config::Config& config,
                                                              const aof::Manifest& manifest);
+
+// The index of the newest entry in the oldest checkpoint that `snapshot-keep` has kept. An export
+// of an earlier time needs the log after that entry. Checkpoints that cannot be read do not count.
+std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config::Config& config);
 
 // A longer file is kCorruption.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes);

@@ -104,6 +104,8 @@ TEST(CheckerTest, ArgumentsAreChecked) {
            {"x", "--truncate-to-timestamp"},
            {"x", "--truncate-to-timestamp", "soon"},
            {"x", "--truncate-to-timestamp", "-1"},
+           {"x", "--truncate-to-timestamp", "5.5"},
+           {"x", "--truncate-to-timestamp", "5.-12"},
            {"x", "--truncate-to-timestamp", "99999999999999999999"},
            {"x", "--fix", "--truncate-to-timestamp", "5"},
            {"x", "--fix", "--export", "y"}}) {
@@ -327,6 +329,27 @@ TEST(CheckerTest, FixRefusesWhileAServerHoldsTheLock) {
   EXPECT_EQ(Check(disk, {"--fix", "--yes", "/db"}).code, kCheckFailed);
   lock->reset();
   EXPECT_EQ(Check(disk, {"--fix", "--yes", "/db"}).code, kCheckSound);
+}
+
+TEST(CheckerTest, AnExportEndsAtTheRequestedTimeAndChangesNoFile) {
+  SimulatedFileSystem disk;
+  MakeLog(disk);
+  const std::string base_at_time =
+      FileHeaderLine(kBaseId) + FrameText(kBaseId, 10, "", 0, 1'600'000'000'000);
+  disk.SetContents(std::string(kDirectory) + "a.aof.4.base.aof", base_at_time);
+  const auto export_until = [&disk](std::string_view time) {
+    static_cast<void>(disk.Unlink("/out"));
+    const CheckRun run = Check(disk, {"--truncate-to-timestamp", time, "--export", "/out", "/db"});
+    EXPECT_EQ(run.code, disk.Contents("/out") ? kCheckSound : kCheckFailed) << run.console.errors;
+    return disk.Contents("/out").value_or(run.console.errors);
+  };
+  const std::string first = export_until("1700000004.999");
+  EXPECT_TRUE(first.ends_with(Resp({"EXEC"})));
+  EXPECT_EQ(export_until("1700000005.000"), first + Resp({"SELECT", "0"}) + kSetB);
+  EXPECT_EQ(export_until("1700000009"), first + Resp({"SELECT", "0"}) + kSetB + kSetA);
+  EXPECT_TRUE(export_until("1599999999").contains("earlier than the base file"));
+  EXPECT_TRUE(export_until("1700000005000").contains("looks like milliseconds"));
+  EXPECT_EQ(disk.Contents(std::string(kDirectory) + "a.aof.5.incr.aof"), kSecond);
 }
 
 TEST(CheckerTest, TruncateToTimestamp) {

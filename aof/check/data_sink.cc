@@ -1,0 +1,114 @@
+#include "aof/check/data_sink.h"
+
+#include <fmt/core.h>
+
+#include "aof/check/check_report.h"
+#include "holdfast/check.h"
+
+namespace holdfast::aof {
+namespace {
+
+constexpr std::string_view kIncompleteFinding =
+    "the data is incomplete, because a full synchronization with a primary was being loaded";
+
+}  // namespace
+
+void PrintRemark(CheckConsole& console, const CheckOptions& options, std::string_view line) {
+  if (options.json) return console.PrintError(line);
+  console.Print(line);
+}
+
+DataSink::DataSink(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
+                   const StoreTools& tools)
+    : fs_(fs),
+      options_(options),
+      console_(console),
+      rdb_export_(options.export_rdb ? tools.rdb_export : nullptr),
+      sync_tracker_(tools.sync_tracker) {
+  HF_CHECK(options.export_rdb == (rdb_export_ != nullptr));
+}
+
+Status DataSink::Begin() {
+  statistics_ = {};
+  if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(""));
+  if (rdb_export_ != nullptr)
+    return rdb_export_->Begin(options_.export_path, options_.valkey_format);
+  exporter_.reset();  // This removes what it has written.
+  if (options_.exports()) exporter_ = HF_TRY(LogExporter::Create(fs_, options_.export_path));
+  return {};
+}
+
+Status DataSink::Row(const CheckpointRow& row) {
+  HF_TRY_STATUS(statistics_.Row(row));
+  row_database_ = row.database;
+  if (exporter_ == nullptr || row.type != "string") return {};
+  return exporter_->AddString(row.database, row.key, row.payload_bytes, row.expiry_ms);
+}
+
+Status DataSink::Piece(std::string_view piece) {
+  return exporter_ == nullptr ? Status() : exporter_->AddPiece(piece);
+}
+
+Status DataSink::Command(std::span<const std::string_view> args) {
+  return exporter_ == nullptr ? Status() : exporter_->AddCommand(row_database_, args);
+}
+
+Result<RowStatistics> DataSink::EndOfCheckpoint(const std::string& path) {
+  HF_CHECK(!path.empty());
+  if (rdb_export_ != nullptr) rdb_export_->StartFrom(path);
+  if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(path));
+  row_database_ = 0;
+  return std::exchange(statistics_, {});
+}
+
+Status DataSink::Add(const LogBatch& batch, const std::string& file) {
+  if (sync_tracker_ != nullptr) sync_tracker_->Observe(batch);
+  if (exporter_ != nullptr) return exporter_->Add(batch);
+  return rdb_export_ == nullptr ? Status() : rdb_export_->Add(batch, file);
+}
+
+bool DataSink::IsIncomplete() const {
+  return sync_tracker_ != nullptr && sync_tracker_->incomplete();
+}
+
+Status DataSink::EndOfSource() {
+  if (options_.exports() && IsIncomplete()) {
+    return MakeError(
+        ErrorCode::kUnsupported,
+        fmt::format("nothing was exported: {}; let the server complete the load, or "
+                    "choose an earlier time with --truncate-to-timestamp; if the data "
+                    "directory has a file full-sync.rdb, you can also export that file",
+                    kIncompleteFinding));
+  }
+  return rdb_export_ == nullptr ? Status() : rdb_export_->EndOfSource();
+}
+
+Status DataSink::Finish(bool damaged) {
+  if (!options_.exports()) {
+    if (!damaged && IsIncomplete())
+      console_.PrintError(fmt::format("warning: {}", kIncompleteFinding));
+    return {};
+  }
+  HF_CHECK((exporter_ != nullptr) != (rdb_export_ != nullptr));
+  if (damaged) {
+    if (!options_.json) console_.Print("nothing was exported");
+    exporter_.reset();
+    return {};
+  }
+  HF_CHECK(!IsIncomplete());
+  if (exporter_ != nullptr) {
+    HF_TRY_STATUS(exporter_->Finish());
+  } else if (HF_TRY(rdb_export_->Finish())) {
+    PrintRemark(
+        console_, options_,
+        options_.valkey_format
+            ? "hash fields have expiration times, so the file has Valkey's RDB version 80: Redis "
+              "and Valkey before version 9 will refuse it (see --rdb-format)"
+            : "hash fields have expiration times, so the file has Redis's RDB version 12: Redis "
+              "7.0 and 7.2 and Valkey will refuse it (see --rdb-format)");
+  }
+  if (!options_.json) console_.Print("exported to " + Printable(options_.export_path));
+  return {};
+}
+
+}  // namespace holdfast::aof

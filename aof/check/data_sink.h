@@ -1,0 +1,58 @@
+// Receives the data that aof-check reads: first the rows of a checkpoint, and then the commands of
+// the log. It counts the rows, and writes the export if the options ask for one. Every export goes
+// through this class, which refuses to export a part of a full synchronization.
+//
+// The checker owns it, and one thread uses it. An unfinished export leaves no file.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "aof/check/checker.h"
+#include "aof/check/checkpoint_check.h"
+#include "aof/check/log_export.h"
+
+namespace holdfast::aof {
+
+// Prints a line that is not a part of the JSON object, and so goes to the standard error with it.
+void PrintRemark(CheckConsole& console, const CheckOptions& options, std::string_view line);
+
+class DataSink final : public CheckpointVisitor {
+ public:
+  DataSink(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
+           const StoreTools& tools);
+
+  // Starts, or discards what it has received and starts again.
+  Status Begin();
+
+  Status Row(const CheckpointRow& row) override;
+  Status Piece(std::string_view piece) override;
+  Status Command(std::span<const std::string_view> args) override;
+  // All rows have come from the verified checkpoint in `path`. Returns their statistics.
+  Result<RowStatistics> EndOfCheckpoint(const std::string& path);
+
+  // `file` is the path of the batch's source, for messages.
+  Status Add(const LogBatch& batch, const std::string& file);
+  // The source has been read without damage, and is not needed any more.
+  Status EndOfSource();
+  // Completes the export, or discards it if the source is damaged.
+  Status Finish(bool damaged);
+
+ private:
+  bool IsIncomplete() const;
+
+  FileSystem& fs_;
+  const CheckOptions& options_;
+  CheckConsole& console_;
+  RdbExport* const rdb_export_;  // It is null unless an RDB file is to be written.
+  SyncTracker* const sync_tracker_;
+  std::unique_ptr<LogExporter> exporter_;  // It is null unless commands are to be written.
+  uint32_t row_database_ = 0;
+  RowStatistics statistics_;
+};
+
+}  // namespace holdfast::aof

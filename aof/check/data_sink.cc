@@ -62,6 +62,7 @@ Result<RowStatistics> DataSink::EndOfCheckpoint(const std::string& path) {
 }
 
 Status DataSink::Add(const LogBatch& batch, const std::string& file) {
+  HF_CHECK(exporter_ == nullptr || rdb_export_ == nullptr);
   if (sync_tracker_ != nullptr) sync_tracker_->Observe(batch);
   if (exporter_ != nullptr) return exporter_->Add(batch);
   return rdb_export_ == nullptr ? Status() : rdb_export_->Add(batch, file);

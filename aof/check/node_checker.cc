@@ -111,6 +111,7 @@ Status NodeChecker::OpenLog(const std::optional<Listed>& newest) {
   }
   source_ = *std::move(opened);
   const NodeState& state = source_->state();
+  HF_CHECK(state.base_index <= state.last_index && state.segments.empty() == !newest);
   if (state.torn) {
     // A node that is running completes the write.
     const auto again = open();
@@ -148,6 +149,7 @@ Result<NodeHistory> NodeChecker::ReadHistory(const std::vector<Listed>& listed) 
 Result<uint64_t> NodeChecker::ReadCheckpoint(const NodeHistory& history) {
   const std::vector<NodeHistory::Start> starts = history.UsableStarts();
   if (starts.empty()) {
+    HF_CHECK(options_.exports() && options_.until_ms());
     return MakeError(
         ErrorCode::kInvalidArgument,
         fmt::format("the requested time is earlier than the oldest checkpoint that the "
@@ -194,6 +196,7 @@ Status NodeChecker::ReadEntries(uint64_t first, const NodeHistory& history) {
 }
 
 Result<bool> NodeChecker::TakeBatch(LogBatch& batch) {
+  HF_CHECK(batch.source < summary_.states.size());
   // Another server may well load an export with commands that this one does not have.
   const bool supported = options_.exports() || HF_TRY(Screen(batch));
   report_.Count(batch, false);
@@ -229,6 +232,7 @@ Status NodeChecker::ForEachBatch(uint64_t first, uint64_t last,
     log_failed_ = !entries;
     if (!entries) return std::unexpected(entries.error());
     HF_CHECK(!entries->empty() && entries->front().index == next);
+    HF_CHECK(entries->back().index <= last);
     batch.Clear();
     for (const NodeEntry& entry : *entries)
       HF_TRY_STATUS(AppendEntryToBatch(entry, summary_.sources[entry.segment].path, batch));

@@ -46,6 +46,22 @@ void WriteInto(std::string& content, uint64_t offset, std::string_view bytes) {
   content.replace(offset, bytes.size(), bytes);
 }
 
+// Gives the contents of a renamed directory their new paths, in place of what was there.
+template <typename Value>
+void MoveContents(std::map<std::string, Value>& paths, const std::string& from,
+                  const std::string& to) {
+  const auto first_in = [&paths](const std::string& directory) {
+    const auto found = paths.lower_bound(directory + "/");
+    return found != paths.end() && found->first.starts_with(directory + "/") ? found : paths.end();
+  };
+  while (first_in(to) != paths.end()) paths.erase(first_in(to));
+  while (first_in(from) != paths.end()) {
+    auto node = paths.extract(first_in(from));
+    node.key().replace(0, from.size(), to);
+    paths.insert(std::move(node));
+  }
+}
+
 }  // namespace
 
 struct SimulatedFileSystem::Inode {
@@ -175,7 +191,8 @@ void SimulatedFileSystem::Replay::Apply(const NameChange& change, Names& names) 
     default:
       HF_CHECK(change.kind == Kind::kRename);
       names.erase(change.path);
-      names[change.to] = {change.inode, false};
+      names[change.to] = {change.inode, change.directory};
+      if (change.directory) MoveContents(names, change.path, change.to);
   }
 }
 
@@ -456,14 +473,21 @@ Status SimulatedFileSystem::Rename(const std::string& from_name, const std::stri
   const std::string to = Normal(to_name);
   const std::lock_guard lock(mutex_);
   if (auto error = Count(kRename, from)) return std::unexpected(*std::move(error));
-  auto inode = HF_TRY(Find(from));
+  // A renamed directory is modelled exactly only if the names in it have been synced.
+  const bool is_directory = !from.empty() && IsDirectoryLocked(from);
+  auto inode = is_directory ? inodes_.at(from) : HF_TRY(Find(from));
   // A rename between directories is atomic, and durable once the one that it leaves is synced.
   HF_CHECK(IsDirectoryLocked(ParentOf(to)));
   if (from == to) return {};
   inodes_.erase(from);
   inodes_[to] = inode;
   inode->path = to;
-  Record({.kind = Operation::Kind::kRename, .inode = inode->id, .path = from, .to = to});
+  if (is_directory) MoveContents(inodes_, from, to);
+  Record({.kind = Operation::Kind::kRename,
+          .inode = inode->id,
+          .path = from,
+          .to = to,
+          .directory = is_directory});
   return {};
 }
 

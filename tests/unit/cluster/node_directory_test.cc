@@ -11,6 +11,7 @@
 #include <deque>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,20 +19,27 @@
 
 #include "aof/check/checker.h"
 #include "aof/format/crc32c.h"
+#include "aof/format/request_parser.h"
 #include "aof/posix_file_system.h"
 #include "aof/write/log_front.h"
 #include "engine/core/cluster_role.h"
+#include "engine/core/primary_position.h"
+#include "engine/persistence/follower.h"
 #include "engine/persistence/store_persistence.h"
+#include "engine/scratch/position_tracker.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
+#include "server/cluster/files/node_inspection.h"
 #include "server/cluster/files/snapshot_receiver.h"
 #include "server/cluster/files/snapshot_sender.h"
 #include "server/cluster/files/snapshot_transfer.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "tests/sim/eventually.h"
+#include "tests/sim/simulated_file_system.h"
+#include "tests/sim/test_size.h"
 #include "tests/unit/engine/engine_fixture.h"
 #include "tests/unit/engine/recording_logger.h"
 
@@ -214,6 +222,26 @@ struct Site {
     while (log->last_index() < index) log->Append(MakeEntry(term, 1, std::string(BarrierNote())));
     while (log->NeedsFlush()) Must(log->Flush());
   }
+  // Appends an entry with one command, in a segment of its own.
+  void AppendCommand(UnixMs unix_ms, std::initializer_list<std::string_view> command) {
+    const auto log = Must(RaftLog::Open({.file_system = &files,
+                                         .random = &random,
+                                         .directory = RaftDirectory(config),
+                                         .segment_bytes = 1},
+                                        SnapshotIndex()));
+    std::string payload;
+    aof::AppendRequest(payload, {command.begin(), command.size()});
+    log->Append(MakeEntry(3, unix_ms, std::move(payload)));
+    while (log->NeedsFlush()) Must(log->Flush());
+  }
+  std::map<std::string, std::string> Contents() {
+    std::map<std::string, std::string> contents;
+    for (const auto& entry : fs::recursive_directory_iterator(path)) {
+      if (entry.is_regular_file())
+        contents[entry.path()] = Must(ReadWholeFile(files, entry.path(), UINT32_MAX));
+    }
+    return contents;
+  }
   void CopyFrom(const Site& other) {
     fs::remove_all(path);
     fs::copy(other.path, path, fs::copy_options::recursive);
@@ -251,7 +279,12 @@ struct Site {
 struct CheckRun final : aof::CheckConsole {
   CheckRun(std::initializer_list<std::string_view> args) {
     aof::PosixFileSystem files;
-    code = aof::RunAofCheck(files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints());
+    PositionTracker position(files);
+    const auto screen = [](std::span<const std::string_view> command, bool) -> Result<std::string> {
+      return command.front() == "FOREIGN" ? "it is unknown" : "";
+    };
+    code = aof::RunAofCheck(files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints(),
+                            screen, {.sync_tracker = &position, .open_node = InspectNode});
   }
   void Print(std::string_view line) override { (said += line) += '\n'; }
   void PrintError(std::string_view line) override { Print(line); }
@@ -452,6 +485,7 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
   Site site("tools");
   site.Write({"SET a 1"});
   site.Init();
+  site.AppendUpTo(40, 3);
   Site backup("backup");
   site.WithNodeStore(40, [&](Store& store) { return store.log().BackUp(backup.path); });
   const std::string state = backup.Write({"SET b 2"});
@@ -465,13 +499,13 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
 
   const CheckRun checked({site.path});
   EXPECT_EQ(checked.code, aof::kCheckSound);
-  EXPECT_THAT(checked.said, HasSubstr("the node checks it when it starts"));
+  EXPECT_THAT(checked.said, HasSubstr("its log ends with term 3, entry 40"));
+  EXPECT_THAT(CheckRun({"--export", exported, site.Segment()}).said, HasSubstr("data directory"));
   for (const std::string& path : {site.path, site.Segment()}) {
     for (const CheckRun& refused :
-         {CheckRun({"--fix", path}), CheckRun({"--export", exported, path}),
-          CheckRun({"--truncate-to-timestamp", "1", path})}) {
+         {CheckRun({"--fix", path}), CheckRun({"--truncate-to-timestamp", "1", path})}) {
       EXPECT_EQ(refused.code, aof::kCheckFailed);
-      EXPECT_THAT(refused.said, HasSubstr("BACKUP TO"));
+      EXPECT_THAT(refused.said, HasSubstr("cluster replace"));
     }
     EXPECT_THAT(ErrorOf(Site("import").OpenStandalone({{"import", path}})), HasSubstr("BACKUP TO"));
   }
@@ -482,6 +516,396 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
   fs::remove(ManifestPath(site.config));
   EXPECT_THAT(CheckRun({"--fix", site.path}).said, HasSubstr("cannot be rebuilt"));
   EXPECT_FALSE(fs::exists(ManifestPath(site.config)));
+}
+
+// Returns the error with which the node would refuse to start. It may change the files.
+std::string StartErrorOf(Site& site) {
+  const auto start = [&site]() -> Status {
+    HF_TRY(ReadNodeIdentity(site.files, site.config));
+    const RaftLogOptions options{.file_system = &site.files,
+                                 .directory = RaftDirectory(site.config)};
+    HF_TRY(VoteFile::Open(site.files, options.directory));
+    HF_TRY(RaftLog::Open(options, site.SnapshotIndex()));
+    return {};
+  };
+  const Status started = start();
+  return started ? "" : started.error().message;
+}
+
+TEST(NodeCheck, JudgesDamageAsTheStartDoesAndChangesNothing) {
+  Site whole("whole");
+  whole.Init();
+  whole.AppendCommand(1000, {"SET", "a", "1"});
+  whole.AppendCommand(2000, {"SET", "b", "2"});
+  whole.AppendUpTo(5, 3);
+  Must(WriteWholeFile(whole.files, RaftDirectory(whole.config) + "/segment.tmp", "leftover"));
+  Site site("damaged");
+  int refused = 0;
+  int torn = 0;
+  for (const auto& [path, bytes] : whole.Contents()) {
+    if (!path.contains("/raft/")) continue;
+    const std::string copy = site.path + path.substr(whole.path.size());
+    const size_t used = std::min<size_t>(bytes.find('\0'), bytes.size());
+    // The round after the last offset removes the file.
+    for (size_t at = 0, step = size_t{61} * kTestStride; at < used + step; at += step) {
+      SCOPED_TRACE(fmt::format("{} at {}", path, at));
+      site.CopyFrom(whole);
+      at < used ? site.FlipByte(copy, at) : static_cast<void>(fs::remove(copy));
+      const auto before = site.Contents();
+      const CheckRun run({site.path});
+      EXPECT_TRUE(site.Contents() == before);
+      const std::string error = StartErrorOf(site);
+      const bool is_torn = run.said.contains("torn end");
+      EXPECT_EQ(run.code, error.empty() && !is_torn ? aof::kCheckSound : aof::kCheckDamaged);
+      EXPECT_THAT(run.said, HasSubstr(error));
+      EXPECT_TRUE(error.empty() || (!is_torn && run.said.contains("cluster replace"))) << run.said;
+      refused += error.empty() ? 0 : 1;
+      torn += is_torn ? 1 : 0;
+    }
+  }
+  EXPECT_GT(refused, 3);
+  EXPECT_TRUE(torn > 0 || kTestStride > 1);
+  whole.AppendCommand(3000, {"FOREIGN"});
+  const CheckRun foreign({"--json", whole.path});
+  EXPECT_EQ(foreign.code, aof::kCheckDamaged);
+  EXPECT_THAT(foreign.said, HasSubstr(R"("verdict":"unsupported")"));
+}
+
+// Returns the export up to `time` with its words separated by blanks, or else the refusal.
+std::string ExportOf(Site& site, std::string_view time, int code = aof::kCheckSound) {
+  const std::string path = site.path + ".export";
+  const CheckRun run({"--truncate-to-timestamp", time, "--export", path, site.path});
+  EXPECT_EQ(run.code, code) << run.said;
+  EXPECT_FALSE(fs::exists(path + ".temp"));
+  if (!fs::exists(path)) return run.said;
+  EXPECT_THAT(run.said, HasSubstr("may lack writes that the cluster has acknowledged"));
+  const std::string bytes = Must(ReadWholeFile(site.files, path, UINT32_MAX));
+  fs::remove(path);
+  std::string words;
+  for (size_t at = 0, end = 0; (end = bytes.find("\r\n", at)) != std::string::npos; at = end + 2) {
+    if (bytes[at] != '*' && bytes[at] != '$') words += bytes.substr(at, end - at) + ' ';
+  }
+  return words;
+}
+
+// The entries are from the year 2096, so the checkpoint of `cluster init` is older. The second
+// checkpoint lacks their keys, which shows whether an export has started from it.
+TEST(NodeCheck, ExportsAPrefixOfTheLogFromTheRightCheckpoint) {
+  Site site("export", {{"snapshot-keep", "2"}});
+  site.Write({"SET a 0"});
+  site.Init();
+  site.AppendCommand(4'000'000'001'000, {"SET", "b", "1"});
+  site.AppendCommand(4'000'000'002'000, {"SET", "c", "2"});
+  site.SnapshotAt(4);
+  site.AppendCommand(4'000'000'003'500, {"FLUSHALL"});
+  site.AppendCommand(4'000'000'002'500, {"SET", "d", "3"});  // The next leader's clock is behind.
+  EXPECT_EQ(ReadOldestSnapshotIndex(site.files, site.config), 2U);
+  EXPECT_EQ(ExportOf(site, "4000000000"), "SET a 0 ");
+  EXPECT_EQ(ExportOf(site, "4000000001"), "SET a 0 SET b 1 ");
+  EXPECT_EQ(ExportOf(site, "4000000003.499"), "SET a 0 ");
+  EXPECT_EQ(ExportOf(site, "4000000003.500"), "SET a 0 FLUSHALL SET d 3 ");
+  EXPECT_THAT(ExportOf(site, "1", aof::kCheckFailed), HasSubstr("(Unix time 4000000003.500)"));
+  EXPECT_THAT(CheckRun({"--stats", site.path}).said,
+              HasSubstr("the last time before it is 4000000003.499"));
+
+  Site damaged("damaged");
+  const std::string newest = fs::path(site.Newest().path).filename();
+  for (const std::string& name :
+       {newest + "/HOLDFAST", newest + "/CURRENT", std::string("raft/raft.node")}) {
+    damaged.CopyFrom(site);
+    damaged.FlipByte(aof::JoinPath(ManifestDirectory(damaged.config), name), 0);
+    EXPECT_EQ(CheckRun({damaged.path}).code, aof::kCheckDamaged);
+    EXPECT_EQ(ExportOf(damaged, "4000000002", aof::kCheckDamaged),
+              name.starts_with("raft") ? "SET a 0 " : "SET a 0 SET b 1 SET c 2 ");
+  }
+
+  {
+    const auto log = site.OpenLog();
+    log->DropBefore(4);
+    while (log->NeedsFlush()) Must(log->Flush());
+  }
+  EXPECT_THAT(ExportOf(site, "4000000001", aof::kCheckFailed),
+              testing::ContainsRegex("from [^(]*.Unix time 4000000002.000. to"));
+  Site joining("joining");
+  joining.Join();
+  EXPECT_THAT(ExportOf(joining, "4000000001", aof::kCheckFailed), HasSubstr("not received any"));
+}
+
+constexpr std::string_view kWholeNote =
+    "holdfast-position-1 whole 0123456789012345678901234567890123456789 7 0 127.0.0.1 1";
+constexpr std::string_view kPartialNote = "holdfast-position-1 partial , 0 0 127.0.0.1 1";
+
+// Saves a standalone store with one key and that position, as a backup of a cluster would have it.
+void SaveWithPosition(Site& site, std::string_view note) {
+  site.Write({"SET a 1"});
+  const auto store = Must(Store::Open(site.parts));
+  store->core().position().Set(ParseNote(note).value_or(PrimaryPosition{}));
+  Must(store->log().Save());
+  Must(store->Close());
+}
+
+// Returns the position that a node has once it has applied its whole log.
+PrimaryPosition FinalPositionOf(Site& site) {
+  PrimaryPosition position;
+  const auto log = site.OpenLog();
+  site.WithNodeStore(site.SnapshotIndex(), [&](Store& store) {
+    Follower follower(store.execution());
+    for (uint64_t index = site.SnapshotIndex() + 1; index <= log->last_index(); ++index) {
+      const Entry entry = Must(log->Read(index, index, 1)).front();
+      const FollowedFrame frames[] = {{index, entry.unix_ms, entry.payload}};
+      Must(follower.Apply(frames, [](bool) {}));
+    }
+    position = store.core().position().Get().position;
+    return Status();
+  });
+  return position;
+}
+
+TEST(NodeDirectory, InitForgetsThePrimaryAndRefusesIncompleteData) {
+  Site whole("whole");
+  SaveWithPosition(whole, kWholeNote);
+  ASSERT_TRUE(whole.config.SetAtStart("replicaof", std::vector<std::string>{"127.0.0.1", "1"}));
+  whole.Init();
+  EXPECT_FALSE(whole.logger.Has("the primary is"));
+  EXPECT_EQ(whole.config.Text("replicaof"), "127.0.0.1 1");
+  EXPECT_FALSE(FinalPositionOf(whole).primary);
+
+  Site partial("partial");
+  SaveWithPosition(partial, kPartialNote);
+  EXPECT_THAT(ErrorOf(InitCluster(partial.parts, kFirst, AddressOf(1))), HasSubstr("only a part"));
+  EXPECT_FALSE(partial.Identity());
+  EXPECT_THAT(ExportOf(partial, "4000000000", aof::kCheckFailed), HasSubstr("is incomplete"));
+}
+
+TEST(NodeDirectory, RecoveryForgetsThePrimaryButNotThatDataIsIncomplete) {
+  for (const std::string_view note : {kWholeNote, kPartialNote}) {
+    Site site("recover");
+    site.Init();
+    site.AppendCommand(4'000'000'001'000, {"SET", "b", "1"});
+    site.AppendCommand(4'000'000'002'000, {kNoteCommand, note});
+    EXPECT_TRUE(FinalPositionOf(site).primary);
+    Must(RecoverAsSingleNode(site.parts, AddressOf(5)));
+    EXPECT_TRUE(site.logger.Has("was a replica of 127.0.0.1:1"));
+    const PrimaryPosition position = FinalPositionOf(site);
+    EXPECT_FALSE(position.primary);
+    EXPECT_EQ(position.id, "");
+    EXPECT_EQ(position.incomplete, note == kPartialNote);
+    if (!position.incomplete) continue;
+    EXPECT_THAT(ExportOf(site, "4000000002", aof::kCheckFailed), HasSubstr("is incomplete"));
+    EXPECT_EQ(ExportOf(site, "4000000001"), "SET b 1 ");
+  }
+}
+
+using sim::SimulatedFileSystem;
+
+void CopyToDisk(Site& site, SimulatedFileSystem& disk) {
+  for (const auto& [path, bytes] : site.Contents()) disk.SetContents(path, bytes);
+}
+
+// Opens the files on `disk` as the start of a node does, and says what the directory holds.
+std::string StartOn(FileSystem& disk, const config::Config& config) {
+  const auto start = [&]() -> Result<std::string> {
+    const auto identity = HF_TRY(ReadNodeIdentity(disk, config));
+    const aof::LogLocation location = HF_TRY(aof::LocateLog(
+        disk, config.Text("dir"), config.Text("appenddirname"), config.Text("appendfilename")));
+    std::string data = "no data";
+    if (location.checkpoint) {
+      const std::string path = aof::JoinPath(location.directory, location.checkpoint->name);
+      data = fmt::format("cut {}", HF_TRY(snapshot::ReadCheckpoint(disk, path)).cut_frame);
+    }
+    if (!identity) return "standalone, " + data;
+    HF_TRY(VoteFile::Open(disk, RaftDirectory(config)));
+    const uint64_t index = HF_TRY(ReadSnapshotIndex(disk, config));
+    const auto log =
+        HF_TRY(RaftLog::Open({.file_system = &disk, .directory = RaftDirectory(config)}, index));
+    return fmt::format("node, {}, log to {} of term {}", data, log->last_index(),
+                       log->TermOf(log->last_index()));
+  };
+  const Result<std::string> started = start();
+  return started ? *started : started.error().message;
+}
+
+// Runs a change of the directory once for each of its calls, and lets the disk become full at that
+// call, which leaves the same files as a kill there. The node then tries to start. The power may
+// fail during any of this. `run` returns the result of the change, and leaves its files on the
+// disk.
+void ExpectOldOrNewData(const config::Config& config,
+                        const std::function<Status(SimulatedFileSystem&, const sim::Fault&)>& run,
+                        const testing::Matcher<std::string>& unfinished,
+                        const testing::Matcher<std::string>& finished) {
+  using Cut = sim::PowerCut;
+  constexpr std::pair<Cut::Data, Cut::Names> kLosses[] = {
+      {Cut::Data::kDropUnsynced, Cut::Names::kDropUnsynced},
+      {Cut::Data::kDropUnsynced, Cut::Names::kKeepAll},
+      {Cut::Data::kRandomSectors, Cut::Names::kRandomSubset}};
+  bool is_last = false;
+  uint64_t nth = 1;
+  for (; !is_last && !testing::Test::HasFailure(); nth += kTestStride) {
+    SimulatedFileSystem disk;
+    const Status changed = run(disk, {.calls = sim::kChanges,
+                                      .nth = nth,
+                                      .for_ever = true,
+                                      .code = ErrorCode::kNoSpace,
+                                      .written_256ths = 128});
+    is_last = disk.FaultsRaised() == 0;
+    EXPECT_TRUE(changed || !is_last) << ErrorOf(changed);
+    disk.ClearFaults();
+    const size_t returned_at = disk.operations();
+    const testing::Matcher<std::string> afterwards =
+        changed ? finished : testing::Matcher<std::string>(testing::AnyOf(unfinished, finished));
+    EXPECT_THAT(StartOn(disk, config), afterwards) << "full at call " << nth;
+    for (size_t at = returned_at; at <= disk.operations(); ++at) {
+      for (const auto& [data, names] : kLosses) {
+        const auto left =
+            disk.AfterPowerCut({.operation = at, .data = data, .names = names, .seed = nth + at});
+        EXPECT_THAT(StartOn(*left, config), afterwards) << "full at call " << nth << ", cut " << at;
+      }
+    }
+  }
+  EXPECT_GT(nth, 10U);
+}
+
+// Runs `change` with the parts of `site` on a simulated disk that begins with the site's files.
+auto OnCopyOf(Site& site, std::function<Status(const StoreParts&)> change) {
+  return [&site, run = std::move(change)](SimulatedFileSystem& disk, const sim::Fault& fault) {
+    CopyToDisk(site, disk);
+    disk.FailAt(fault);
+    StoreParts parts = site.parts;
+    parts.file_system = &disk;
+    return run(parts);
+  };
+}
+
+TEST(NodeDirectoryFaults, ASnapshotFromTheLeaderLeavesTheOldOrTheNewData) {
+  Site leader("leader");
+  leader.Write({"SET a 1"});
+  leader.Init();
+  leader.SnapshotAt(10);
+  const ListedCheckpoint offered = leader.Newest();
+  Site site("install");
+  site.Init();
+  site.AppendUpTo(12, 3);
+  for (const uint64_t term : {3U, 5U}) {
+    const auto receive = [&](const StoreParts& parts) -> Status {
+      // RocksDB needs real files, so the last step of Finish, which reads the tables, fails here.
+      IncomingCheckpoint incoming(*parts.file_system, IncomingDirectory(site.config));
+      HF_TRY_STATUS(incoming.Begin(offered.metadata, offered.metadata_bytes, false));
+      for (size_t i = 0; i < incoming.entries().size(); ++i) {
+        const std::string path = aof::JoinPath(offered.path, incoming.entries()[i].name);
+        HF_TRY_STATUS(incoming.Append(i, Must(ReadWholeFile(leader.files, path, UINT32_MAX))));
+      }
+      const Status synced = incoming.Finish([] { return MakeError(ErrorCode::kBusy, "enough"); });
+      if (!synced && synced.error().code == ErrorCode::kNoSpace) return synced;
+      return InstallCheckpoint(parts, BaseAt(10, term));
+    };
+    ExpectOldOrNewData(
+        site.config, OnCopyOf(site, receive), "node, cut 0, log to 12 of term 3",
+        term == 3 ? "node, cut 10, log to 12 of term 3" : "node, cut 10, log to 10 of term 5");
+  }
+}
+
+TEST(NodeDirectoryFaults, JoinAndReplaceLeaveAnEmptyDirectoryOrANode) {
+  Site site("join");
+  fs::create_directory(site.path);
+  Must(WriteWholeFile(site.files, site.path + "/holdfast.lock", ""));
+  const auto join = [](const StoreParts& parts) {
+    return PrepareJoin(parts, {.cluster_id = 7, .id = kSecond, .replaces = kFirst});
+  };
+  ExpectOldOrNewData(site.config, OnCopyOf(site, join), "standalone, no data",
+                     "node, no data, log to 0 of term 0");
+}
+
+TEST(NodeDirectoryFaults, RecoveryKeepsTheWholeLog) {
+  Site site("recover");
+  site.Init();
+  site.AppendUpTo(5, 3);
+  site.AppendCommand(1000, {kNoteCommand, kWholeNote});
+  const auto recover = [](const StoreParts& parts) -> Status {
+    HF_TRY(RecoverAsSingleNode(parts, AddressOf(5)));
+    return {};
+  };
+  ExpectOldOrNewData(
+      site.config, OnCopyOf(site, recover),
+      testing::AnyOf("node, cut 0, log to 6 of term 3", HasSubstr("was interrupted: run")),
+      "node, cut 0, log to 8 of term 4");
+  // The advice works after a power failure at any point of the first attempt.
+  SimulatedFileSystem disk;
+  Must(OnCopyOf(site, recover)(disk, {.calls = 0}));
+  for (size_t at = 0; at <= disk.operations(); ++at) {
+    const auto left = disk.AfterPowerCut({.operation = at,
+                                          .data = sim::PowerCut::Data::kRandomSectors,
+                                          .names = sim::PowerCut::Names::kRandomSubset,
+                                          .seed = at});
+    StoreParts parts = site.parts;
+    parts.file_system = left.get();
+    Must(recover(parts));
+    EXPECT_THAT(StartOn(*left, site.config),
+                testing::ContainsRegex("node, cut 0, log to [89] of term [45]"));
+  }
+}
+
+// RocksDB needs real files. So this is the real disk until `cluster init` has closed its store and
+// takes the store's lock for the second time. From then on it is a simulated disk with a copy.
+class SimulatedAfterSnapshot final : public FileSystem {
+ public:
+  SimulatedAfterSnapshot(Site& site, SimulatedFileSystem& disk, sim::Fault fault)
+      : site_(site), disk_(disk), fault_(std::move(fault)), files_(&site.files) {}
+
+  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
+    if (path.ends_with("holdfast.lock") && ++store_locks_ == 2) {
+      CopyToDisk(site_, disk_);
+      disk_.FailAt(fault_);
+      files_ = &disk_;
+    }
+    return files_->Lock(path);
+  }
+  Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
+    return files_->Open(path, mode);
+  }
+  Status Rename(const std::string& from, const std::string& to) override {
+    return files_->Rename(from, to);
+  }
+  Status Unlink(const std::string& path) override { return files_->Unlink(path); }
+  Status RemoveDirectory(const std::string& path) override { return files_->RemoveDirectory(path); }
+  Status SyncDirectory(const std::string& path) override { return files_->SyncDirectory(path); }
+  Status CreateDirectory(const std::string& path) override { return files_->CreateDirectory(path); }
+  Result<std::vector<std::string>> List(const std::string& path) override {
+    return files_->List(path);
+  }
+  Result<bool> Exists(const std::string& path) override { return files_->Exists(path); }
+  Result<bool> IsDirectory(const std::string& path) override { return files_->IsDirectory(path); }
+  Result<uint64_t> FreeBytes(const std::string& path) override { return files_->FreeBytes(path); }
+
+ private:
+  Site& site_;
+  SimulatedFileSystem& disk_;
+  const sim::Fault fault_;
+  FileSystem* files_;
+  int store_locks_ = 0;
+};
+
+TEST(NodeDirectoryFaults, InitLeavesAStandaloneStoreOrANode) {
+  Site before("before");
+  const std::string state = before.Write({"SET a 1", "SAVE", "SET b 2"});
+  Site site("init");
+  const auto init = [&](SimulatedFileSystem& disk, const sim::Fault& fault) -> Status {
+    site.CopyFrom(before);
+    SimulatedAfterSnapshot files(site, disk, fault);
+    StoreParts parts = site.parts;
+    parts.file_system = &files;
+    HF_TRY(InitCluster(parts, kFirst, AddressOf(1)));
+    return {};
+  };
+  ExpectOldOrNewData(site.config, init, "standalone, cut 0", "node, cut 0, log to 2 of term 1");
+
+  // The steps up to that point run on the real disk, without power failures.
+  for (int steps = 0; !fs::exists(RaftDirectory(site.config)); steps += kTestStride) {
+    site.CopyFrom(before);
+    site.files.Arm(steps);
+    static_cast<void>(InitCluster(site.parts, kFirst, AddressOf(1)));
+    site.files.Disarm();
+    EXPECT_EQ(site.Write({}), state) << steps;
+  }
 }
 
 class SnapshotTransferTest : public testing::Test {

@@ -427,7 +427,9 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
                      "--truncate-to-timestamp takes seconds, but the time looks like milliseconds "
                      "or a smaller unit; nothing was exported");
   }
+  // A manifest that is damaged or missing is left to the repair of the layout.
   const Result<LogTarget> target = FindLog(fs, options.path);
+  if (!target && target.error().code == ErrorCode::kIoError) return std::unexpected(target.error());
   if (target && target->location.manifest.cluster) {
     return ReadUntilStable(options, tools,
                            [&] { return NodeChecker(fs, options, console, tools); });

@@ -254,8 +254,9 @@ Result<PrimaryPosition> ReadFinalPosition(const StoreParts& parts, const aof::Ma
                                           const RaftLog& log, uint64_t snapshot_index) {
   constexpr uint64_t kBytesPerRead = uint64_t{1} << 20;
   PositionTracker tracker(*parts.file_system);
-  HF_TRY_STATUS(tracker.StartFrom(
-      aof::JoinPath(ManifestDirectory(*parts.config), manifest.checkpoints.back().name)));
+  Status started = tracker.StartFrom(
+      aof::JoinPath(ManifestDirectory(*parts.config), manifest.checkpoints.back().name));
+  if (!started) return WithReplaceAdvice(std::move(started).error());
   const std::string directory = RaftDirectory(*parts.config);
   aof::LogBatch batch;
   for (uint64_t next = snapshot_index + 1; next <= log.last_index();) {

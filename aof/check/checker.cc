@@ -429,7 +429,9 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
   }
   // A manifest that is damaged or missing is left to the repair of the layout.
   const Result<LogTarget> target = FindLog(fs, options.path);
-  if (!target && target.error().code == ErrorCode::kIoError) return std::unexpected(target.error());
+  if (!target &&
+      (target.error().code == ErrorCode::kIoError || target.error().code == ErrorCode::kNoSpace))
+    return std::unexpected(target.error());
   if (target && target->location.manifest.cluster) {
     return ReadUntilStable(options, tools,
                            [&] { return NodeChecker(fs, options, console, tools); });

@@ -30,6 +30,7 @@ DataSink::DataSink(FileSystem& fs, const CheckOptions& options, CheckConsole& co
 
 Status DataSink::Begin() {
   statistics_ = {};
+  checkpoint_is_incomplete_ = false;
   if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(""));
   if (rdb_export_ != nullptr)
     return rdb_export_->Begin(options_.export_path, options_.valkey_format);
@@ -57,6 +58,7 @@ Result<RowStatistics> DataSink::EndOfCheckpoint(const std::string& path) {
   HF_CHECK(!path.empty());
   if (rdb_export_ != nullptr) rdb_export_->StartFrom(path);
   if (sync_tracker_ != nullptr) HF_TRY_STATUS(sync_tracker_->StartFrom(path));
+  checkpoint_is_incomplete_ = IsIncomplete();
   row_database_ = 0;
   return std::exchange(statistics_, {});
 }
@@ -65,7 +67,8 @@ Status DataSink::Add(const LogBatch& batch, const std::string& file) {
   HF_CHECK(exporter_ == nullptr || rdb_export_ == nullptr);
   if (sync_tracker_ != nullptr) sync_tracker_->Observe(batch);
   if (exporter_ != nullptr) return exporter_->Add(batch);
-  return rdb_export_ == nullptr ? Status() : rdb_export_->Add(batch, file);
+  if (rdb_export_ == nullptr || checkpoint_is_incomplete_) return {};
+  return rdb_export_->Add(batch, file);
 }
 
 bool DataSink::IsIncomplete() const {
@@ -81,7 +84,11 @@ Status DataSink::EndOfSource() {
                     "directory has a file full-sync.rdb, you can also export that file",
                     kIncompleteFinding));
   }
-  return rdb_export_ == nullptr ? Status() : rdb_export_->EndOfSource();
+  if (rdb_export_ == nullptr) return {};
+  if (!checkpoint_is_incomplete_) return rdb_export_->EndOfSource();
+  return MakeError(ErrorCode::kUnsupported,
+                   "nothing was exported: the checkpoint was taken during a full synchronization "
+                   "with a primary; use --export instead of --export-rdb");
 }
 
 Status DataSink::Finish(bool damaged) {

@@ -51,6 +51,8 @@ class DataSink final : public CheckpointVisitor {
   RdbExport* const rdb_export_;  // It is null unless an RDB file is to be written.
   SyncTracker* const sync_tracker_;
   std::unique_ptr<LogExporter> exporter_;  // It is null unless commands are to be written.
+  // An RDB file is made by a store, and no store imports a checkpoint with incomplete data.
+  bool checkpoint_is_incomplete_ = false;
   uint32_t row_database_ = 0;
   RowStatistics statistics_;
 };

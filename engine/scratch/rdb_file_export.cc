@@ -6,7 +6,6 @@
 
 #include "aof/format/manifest.h"
 #include "engine/persistence/rdb_image_writer.h"
-#include "engine/scratch/position_tracker.h"
 #include "engine/scratch/scratch_store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
@@ -45,16 +44,6 @@ Status RdbFileExport::Begin(const std::string& path, bool valkey_format) {
 
 Status RdbFileExport::OpenScratchStore() {
   if (!checkpoint_.empty()) {
-    PositionTracker position(files_);
-    HF_TRY_STATUS(position.StartFrom(checkpoint_));
-    // No store imports such a checkpoint, although the log after it may complete the data.
-    if (position.incomplete()) {
-      return MakeError(ErrorCode::kUnsupported,
-                       fmt::format("nothing was exported: the checkpoint {} is incomplete, because "
-                                   "it was taken during a full synchronization with a primary; "
-                                   "use --export instead of --export-rdb",
-                                   checkpoint_));
-    }
     const auto metadata = HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint_));
     for (const snapshot::CheckpointDatabase& database : metadata.databases)
       databases_ = std::max(databases_, int64_t{database.database} + 1);

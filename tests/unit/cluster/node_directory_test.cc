@@ -27,6 +27,7 @@
 #include "engine/persistence/follower.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/scratch/position_tracker.h"
+#include "engine/scratch/rdb_file_export.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
@@ -280,11 +281,13 @@ struct CheckRun final : aof::CheckConsole {
   CheckRun(std::initializer_list<std::string_view> args) {
     aof::PosixFileSystem files;
     PositionTracker position(files);
+    RdbFileExport rdb_export(files);
     const auto screen = [](std::span<const std::string_view> command, bool) -> Result<std::string> {
       return command.front() == "FOREIGN" ? "it is unknown" : "";
     };
-    code = aof::RunAofCheck(files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints(),
-                            screen, {.sync_tracker = &position, .open_node = InspectNode});
+    code = aof::RunAofCheck(
+        files, {args.begin(), args.size()}, *this, {}, snapshot::Checkpoints(), screen,
+        {.rdb_export = &rdb_export, .sync_tracker = &position, .open_node = InspectNode});
   }
   void Print(std::string_view line) override { (said += line) += '\n'; }
   void PrintError(std::string_view line) override { Print(line); }
@@ -694,6 +697,23 @@ TEST(NodeDirectory, RecoveryForgetsThePrimaryButNotThatDataIsIncomplete) {
     EXPECT_THAT(ExportOf(site, "4000000002", aof::kCheckFailed), HasSubstr("is incomplete"));
     EXPECT_EQ(ExportOf(site, "4000000001"), "SET b 1 ");
   }
+}
+
+TEST(NodeCheck, TheLogMayCompleteACheckpointOfAFullSynchronization) {
+  Site site("partial");
+  site.Init();
+  site.AppendCommand(4'000'000'001'000, {kNoteCommand, kPartialNote});
+  site.WithNodeStore(3, [](Store& store) {
+    store.core().position().Set(ParseNote(kPartialNote).value_or(PrimaryPosition{}));
+    return store.log().Save();
+  });
+  site.AppendCommand(4'000'000'002'000, {"SET", "b", "1"});
+  const std::string rdb = site.path + ".rdb";
+  EXPECT_THAT(CheckRun({"--export-rdb", rdb, site.path}).said, HasSubstr("data is incomplete"));
+  site.AppendCommand(4'000'000'003'000, {kNoteCommand, kWholeNote});
+  EXPECT_THAT(CheckRun({"--export-rdb", rdb, site.path}).said, HasSubstr("use --export instead"));
+  EXPECT_FALSE(fs::exists(rdb));
+  EXPECT_THAT(ExportOf(site, "4000000003"), testing::StartsWith("SET b 1 "));
 }
 
 using sim::SimulatedFileSystem;

@@ -9,7 +9,15 @@
 
 #include "holdfast/result.h"
 
+namespace holdfast {
+class DiskWatch;
+}
+
 namespace holdfast::commands {
+
+// One command, transaction or script may log this much. Its record is sent to the other nodes in
+// one message, and they refuse a message above 4 GiB.
+inline constexpr uint64_t kMostRecordBytes = uint64_t{4000} << 20;
 
 struct NodeAddress {
   std::string host;        // an IP address or a host name
@@ -28,6 +36,9 @@ struct MemberView {
   // The progress of the snapshot that it is receiving. Both are 0 if there is none.
   uint64_t snapshot_done_bytes = 0;
   uint64_t snapshot_total_bytes = 0;
+  // It has a problem that makes it a worse leader. Only the leader knows it of other members.
+  bool has_problem = false;
+  bool may_lead = true;  // The leader hands over only to a member that is no worse than itself.
 };
 
 struct ClusterView {
@@ -41,6 +52,7 @@ struct ClusterView {
   uint64_t term = 0;
   uint64_t first_index = 0;  // The log begins after this entry.
   uint64_t last_index = 0;
+  uint64_t last_term = 0;  // This is the term of the entry at `last_index`.
   uint64_t commit_index = 0;
   uint64_t applied_index = 0;
   uint64_t log_bytes = 0;
@@ -49,7 +61,14 @@ struct ClusterView {
   uint64_t snapshots_installed = 0;
   uint64_t snapshot_done_bytes = 0;  // These two describe a snapshot that this node is receiving.
   uint64_t snapshot_total_bytes = 0;
-  std::string problem;  // Why this node takes no part in the cluster. It is empty if it does.
+  // Why this node takes no part in the cluster, or could not serve as its leader. It is normally
+  // empty.
+  std::string problem;
+  // It is set instead of `problem` if the node would refuse only writes that add data.
+  std::string limitation;
+  // It is empty if the node is a member without a problem, whose store is open and has applied what
+  // the leader had committed recently. Otherwise it is a sentence that reveals no details.
+  std::string not_serving;
   std::vector<MemberView> members;  // It lacks this node until the node has joined.
 };
 
@@ -70,11 +89,17 @@ class ClusterNode {
   // On the leader, the number of other members that have synced the store's log up to `position`.
   virtual int64_t CountReplicas(uint64_t position) const = 0;
 
-  // These two return once the request is accepted. The node then passes it to the leader, and
+  // These three return once the request is accepted. The node then passes it to the leader, and
   // repeats it for some seconds until View shows the result. An error is a sentence for the user.
   // Makes a voter the leader. With 0, any voter other than the present leader will do.
   virtual Status RequestTransfer(uint64_t id) = 0;
+  // The same, but the leader discards its store if commands do not end. Either the leader or the
+  // node `id` asks for this.
+  virtual Status RequestForcedTransfer(uint64_t id) { return RequestTransfer(id); }
   virtual Status RequestRemoval(uint64_t id) = 0;
+
+  // The store's cold tier reports its reads and writes here, unless this is null.
+  virtual DiskWatch* disk_watch() { return nullptr; }
 };
 
 }  // namespace holdfast::commands

@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/commands/cluster_node.h"
+#include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/load.h"
 #include "engine/stats/info_field.h"
 #include "holdfast/check.h"
 #include "memtable/tree_residency.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/rocks/watched_disk.h"
 
 namespace holdfast {
 
@@ -55,7 +58,10 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
 
 Result<std::unique_ptr<ColdTier>> ColdTier::Open(Core& core,
                                                  const snapshot::LiveTierOptions& options) {
-  std::unique_ptr<snapshot::LiveTier> tier = HF_TRY(snapshot::LiveTier::Open(options));
+  snapshot::LiveTierOptions watched = options;
+  if (DiskWatch* watch = core.role() != nullptr ? core.role()->node().disk_watch() : nullptr)
+    watched.disk = snapshot::WithDiskWatch(options.disk, *watch);
+  std::unique_ptr<snapshot::LiveTier> tier = HF_TRY(snapshot::LiveTier::Open(watched));
   return std::unique_ptr<ColdTier>(new ColdTier(core, std::move(tier)));
 }
 

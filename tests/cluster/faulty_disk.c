@@ -1,8 +1,9 @@
-// A library for LD_PRELOAD that makes a node's disk slow or full while the node runs.
+// A library for LD_PRELOAD that makes a node's disk slow, full or broken while the node runs.
 //
 // $HOLDFAST_DISK_FAULT names a symbolic link. If its target is a number, every sync takes that many
 // milliseconds longer. If it is "full", writes fail with ENOSPC. If it is "broken", syncs fail with
-// EIO. Without the link, the disk works as usual.
+// EIO. With "stuck", syncs wait until the link is gone. With "silent", reads do that, and with
+// "unreadable" they fail with EIO. Without the link, the disk works as usual.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
@@ -22,7 +23,14 @@ static Fault CurrentFault(void) {
   return fault;
 }
 
+static int HasFault(const char* name) { return strcmp(CurrentFault().name, name) == 0; }
+
+static void WaitWhile(const char* name) {
+  while (HasFault(name)) usleep(10000);
+}
+
 static int Sync(const char* function, int fd) {
+  WaitWhile("stuck");
   const Fault fault = CurrentFault();
   if (strcmp(fault.name, "broken") == 0) {
     errno = EIO;
@@ -36,6 +44,26 @@ static int Sync(const char* function, int fd) {
 int fsync(int fd) { return Sync("fsync", fd); }
 
 int fdatasync(int fd) { return Sync("fdatasync", fd); }
+
+ssize_t pread(int fd, void* buffer, size_t bytes, off_t offset) {
+  WaitWhile("silent");
+  if (HasFault("unreadable")) {
+    errno = EIO;
+    return -1;
+  }
+  const struct iovec vector = {buffer, bytes};
+  return preadv(fd, &vector, 1, offset);
+}
+
+// The server calls this to read from the page cache alone, which has nothing during a fault.
+ssize_t preadv2(int fd, const struct iovec* vectors, int count, off_t offset, int flags) {
+  if (HasFault("silent") || HasFault("unreadable")) {
+    errno = EAGAIN;
+    return -1;
+  }
+  return ((ssize_t(*)(int, const struct iovec*, int, off_t, int))dlsym(RTLD_NEXT, "preadv2"))(
+      fd, vectors, count, offset, flags);
+}
 
 ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {
   if (strcmp(CurrentFault().name, "full") == 0) {

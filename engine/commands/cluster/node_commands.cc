@@ -89,6 +89,7 @@ std::string MemberStatusLine(const Topology& topology, const MemberView& member)
                                           static_cast<double>(total));
     line += fmt::format(", snapshot {}% ({} of {} bytes)", percent, done, total);
   }
+  if (member.has_problem) line += ", has a problem";
   return line + '\n';
 }
 
@@ -148,7 +149,8 @@ void FailOverNode(CommandContext& ctx, const FailoverOptions& options) {
   if (target == replicas.end())
     return ctx.reply.Error("ERR FAILOVER target HOST and PORT is not a replica.");
   if (!(*target)->votes) return ctx.reply.Error("ERR FAILOVER target replica is not online.");
-  ReplyToRequest(ctx, node.RequestTransfer((*target)->id));
+  const uint64_t id = (*target)->id;
+  ReplyToRequest(ctx, options.force ? node.RequestForcedTransfer(id) : node.RequestTransfer(id));
 }
 
 }  // namespace
@@ -199,7 +201,8 @@ void ClusterStatus(CommandContext& ctx) {
   text += fmt::format("Term:    {}\n", view.term);
   text += fmt::format("Indexes: first {}, last {}, committed {}, applied {}\n", view.first_index,
                       view.last_index, view.commit_index, view.applied_index);
-  if (!view.problem.empty()) text += fmt::format("Problem: {}\n", view.problem);
+  text += fmt::format("Last entry: term {}, index {}\n", view.last_term, view.last_index);
+  if (!topology.problem().empty()) text += fmt::format("Problem: {}\n", topology.problem());
   text += "Members:\n";
   for (const MemberView& member : topology.members()) text += MemberStatusLine(topology, member);
   ctx.reply.Verbatim("txt", text);
@@ -216,7 +219,10 @@ void ClusterFailover(CommandContext& ctx) {
     return ctx.reply.Error(errors::kSyntax);
   const Topology topology(*ctx.services.cluster);
   if (topology.leads()) return ctx.reply.Error("ERR You should send CLUSTER FAILOVER to a replica");
-  ReplyToRequest(ctx, ctx.services.cluster->RequestTransfer(topology.view().self_id));
+  ClusterNode& node = *ctx.services.cluster;
+  const uint64_t id = topology.view().self_id;
+  const bool forced = ctx.args.size() == 3;
+  ReplyToRequest(ctx, forced ? node.RequestForcedTransfer(id) : node.RequestTransfer(id));
 }
 
 void ClusterTransfer(CommandContext& ctx) {
@@ -291,7 +297,8 @@ void ClusterHelp(CommandContext& ctx) {
       "COUNTKEYSINSLOT <slot>",
       "    Return the number of keys that this node has in <slot>.",
       "FAILOVER [FORCE]",
-      "    Ask the leader to hand the leadership to this node.",
+      "    Ask the leader to hand the leadership to this node. With FORCE, the leader does not",
+      "    wait for a script or command that keeps running.",
       "FORGET <node-id>",
       "    Remove a member from the cluster.",
       "GETKEYSINSLOT <slot> <count>",

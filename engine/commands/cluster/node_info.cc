@@ -23,7 +23,7 @@ bool SeparatesFields(char c) { return IsControlCharacter(c) || c == ' ' || c == 
 
 void AddRedisClusterFields(const Topology& topology, std::vector<InfoField>& fields) {
   const ClusterView& view = topology.view();
-  const bool is_up = topology.leader() != nullptr && view.problem.empty();
+  const bool is_up = topology.leader() != nullptr && view.not_serving.empty();
   const int slots = view.last_slot - view.first_slot + 1;
   fields.emplace_back("cluster_state", kPlainText, is_up ? "ok" : "fail");
   fields.emplace_back("cluster_slots_assigned", kCountGauge, slots);
@@ -45,11 +45,12 @@ void AddRaftFields(const Topology& topology, std::vector<InfoField>& fields) {
   fields.emplace_back("raft_term", kCountGauge, view.term);
   fields.emplace_back("raft_first_index", kCountGauge, view.first_index);
   fields.emplace_back("raft_last_index", kCountGauge, view.last_index);
+  fields.emplace_back("raft_last_term", kCountGauge, view.last_term);
   fields.emplace_back("raft_commit_index", kCountGauge, view.commit_index);
   fields.emplace_back("raft_applied_index", kCountGauge, view.applied_index);
   fields.emplace_back("raft_voters", kCountGauge,
                       std::ranges::count_if(topology.members(), &MemberView::votes));
-  fields.emplace_back("raft_problem", kPlainText, view.problem);
+  fields.emplace_back("raft_problem", kPlainText, topology.problem());
   fields.emplace_back("raft_log_bytes", kBytesGauge, view.log_bytes);
   fields.emplace_back("raft_leader_changes", kEventCounter, view.leader_changes);
   fields.emplace_back("raft_store_reopens", kEventCounter, view.store_reopens);

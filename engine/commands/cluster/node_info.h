@@ -27,6 +27,10 @@ class Topology {
   const MemberView& self() const;
   // Returns null if no leader is known.
   const MemberView* leader() const;
+  // Returns the node's problem or limitation, which is normally empty.
+  const std::string& problem() const {
+    return view_.problem.empty() ? view_.limitation : view_.problem;
+  }
   bool leads() const { return view_.leader_id == view_.self_id; }
   // Returns the members that receive this node's log. Only the leader has any.
   std::vector<const MemberView*> ConnectedReplicas() const;

@@ -69,9 +69,11 @@ constexpr HistoryNote kSlotsHistory[] = {{"4.0.0", "Each node has its ID."},
 
 constexpr std::string_view kOutputVaries[] = {"nondeterministic_output"};
 
-// Clients and operators need the topology most while a node has no leader or is loading.
-constexpr uint32_t kTopologyFlags = kLoading | kStale;
+// Clients and operators need the topology most while a node has no leader, is loading or is busy.
+constexpr uint32_t kTopologyFlags = kLoading | kStale | kAllowBusy;
 constexpr uint32_t kChangeFlags = kAdmin | kStale | kNoAsyncLoading;
+// Moving the leadership is the way out of a script that does not end.
+constexpr uint32_t kTransferFlags = kChangeFlags | kAllowBusy;
 
 constexpr CommandSpec kClusterSubcommands[] = {
     {.name = "cluster|consistency",
@@ -96,7 +98,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
      .arguments = kSlotArguments},
     {.name = "cluster|failover",
      .arity = -2,
-     .flags = kChangeFlags,
+     .flags = kTransferFlags,
      .group = Group::kCluster,
      .handler = OnNode<ClusterFailover>,
      .summary = "Asks the leader to hand the leadership to this node.",
@@ -229,7 +231,7 @@ constexpr CommandSpec kClusterSubcommands[] = {
      .tips = kOutputVaries},
     {.name = "cluster|transfer",
      .arity = -2,
-     .flags = kChangeFlags,
+     .flags = kTransferFlags,
      .group = Group::kCluster,
      .handler = OnNode<ClusterTransfer>,
      .summary = "Asks the leader to hand the leadership to the given voter, or to any other.",

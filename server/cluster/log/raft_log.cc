@@ -94,6 +94,11 @@ class SegmentedRaftLog final : public RaftLog {
     const MutexLock lock(mutex_);
     return index_.BytesAfter(index);
   }
+  uint64_t BytesBetween(uint64_t index, uint64_t last) const override {
+    HF_CHECK(index <= last);
+    const MutexLock lock(mutex_);
+    return index_.BytesAfter(index) - index_.BytesAfter(last);
+  }
   aof::SyncTimes sync_times() const override {
     const MutexLock lock(mutex_);
     return sync_times_;
@@ -279,6 +284,20 @@ Status RaftLog::Reset(const RaftLogOptions& options, const LogPoint& base) {
   }
   const std::vector<SegmentName> names = HF_TRY(ListSegments(options));
   HF_TRY(CreateSegment(options, {names.empty() ? 1 : names.back().run + 1, 1}, base));
+  return {};
+}
+
+// The directory is not synced: a segment that returns after a crash does no harm.
+Status RaftLog::RemoveBefore(const RaftLogOptions& options, uint64_t snapshot_index) {
+  HF_CHECK(options.file_system != nullptr);
+  const std::vector<SegmentName> names = HF_TRY(ListSegments(options));
+  for (size_t i = 1; i < names.size(); ++i) {
+    if (names[i - 1].run != names[i].run) continue;
+    LogPoint base;
+    HF_TRY(ReadSegmentHead(options, names[i], base));
+    if (base.index >= snapshot_index) break;
+    HF_TRY_STATUS(options.file_system->Unlink(SegmentPath(options, names[i - 1])));
+  }
   return {};
 }
 

@@ -78,6 +78,9 @@ class RaftLog {
   // Durably begins a new run of segments at `base`, while the log is not open. The older segments
   // stay, so a crash before the manifest names the matching checkpoint loses nothing.
   static Status Reset(const RaftLogOptions& options, const LogPoint& base);
+  // Removes the segments that DropBefore would give up, while the log is not open. It needs no free
+  // space. A durable checkpoint has the entries up to `snapshot_index`.
+  static Status RemoveBefore(const RaftLogOptions& options, uint64_t snapshot_index);
 
   virtual ~RaftLog() = default;
 
@@ -113,6 +116,8 @@ class RaftLog {
   // The size in the files of the entries after `index`. With 0 it is the size of the whole log.
   // For entries that are not synced yet it is an estimate.
   virtual uint64_t BytesAfter(uint64_t index) const = 0;
+  // The same for the entries after `index` up to `last`, which is not below it.
+  virtual uint64_t BytesBetween(uint64_t index, uint64_t last) const = 0;
   // The time that it took to write and sync each batch of entries.
   virtual aof::SyncTimes sync_times() const = 0;
 };

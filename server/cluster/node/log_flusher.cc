@@ -8,8 +8,12 @@
 
 namespace holdfast::cluster {
 
-LogFlusher::LogFlusher(std::shared_ptr<RaftLog> log, std::function<void()> flushed)
-    : log_(std::move(log)), flushed_(std::move(flushed)), thread_(NewThread([this] { Run(); })) {}
+LogFlusher::LogFlusher(std::shared_ptr<RaftLog> log, DiskWatch& disk_watch,
+                       std::function<void()> flushed)
+    : log_(std::move(log)),
+      disk_watch_(disk_watch),
+      flushed_(std::move(flushed)),
+      thread_(NewThread([this] { Run(); })) {}
 
 LogFlusher::~LogFlusher() {
   stopping_.store(true, std::memory_order_release);
@@ -22,6 +26,11 @@ Status LogFlusher::status() const {
   return status_;
 }
 
+Status LogFlusher::Flush() {
+  const DiskWatch::Operation operation(disk_watch_);
+  return log_->Flush();
+}
+
 void LogFlusher::Run() {
   NameThisThread("raft-log");
   while (!stopping_.load(std::memory_order_acquire)) {
@@ -29,7 +38,7 @@ void LogFlusher::Run() {
       wakeup_.Wait(std::chrono::seconds(1));
       continue;
     }
-    const Status flushed = log_->Flush();
+    const Status flushed = Flush();
     if (!flushed) {
       const MutexLock lock(mutex_);
       status_ = flushed;

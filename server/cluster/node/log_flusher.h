@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "aof/write/wakeup.h"
+#include "engine/support/disk_watch.h"
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "server/cluster/log/raft_log.h"
@@ -17,7 +18,7 @@ class LogFlusher {
  public:
   // `flushed` is called after each flush, also after the failed one that ends the thread. The
   // constructor throws if no thread can be started.
-  LogFlusher(std::shared_ptr<RaftLog> log, std::function<void()> flushed);
+  LogFlusher(std::shared_ptr<RaftLog> log, DiskWatch& disk_watch, std::function<void()> flushed);
   ~LogFlusher();
   LogFlusher(const LogFlusher&) = delete;
   LogFlusher& operator=(const LogFlusher&) = delete;
@@ -29,8 +30,10 @@ class LogFlusher {
 
  private:
   void Run();
+  Status Flush();
 
   const std::shared_ptr<RaftLog> log_;
+  DiskWatch& disk_watch_;
   const std::function<void()> flushed_;
   aof::Wakeup wakeup_;
   std::atomic<bool> stopping_{false};

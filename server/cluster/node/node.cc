@@ -14,6 +14,7 @@
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
+#include "server/cluster/node/health_monitor.h"
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/raft_thread.h"
 #include "server/cluster/node/retained_state.h"
@@ -25,6 +26,19 @@ namespace {
 
 using commands::ClusterView;
 using commands::MemberView;
+
+// A store counts as current for three election timeouts, but at least for this long.
+constexpr int64_t kLeastFreshnessMs = 3000;
+
+std::string_view WhyNotServing(const ClusterView& view, const StoreRole* role, int64_t age_ms) {
+  if (!view.problem.empty()) return "The node has a problem, which its status names.";
+  if (view.leader_id == 0) return "The node knows no leader.";
+  if (std::ranges::find(view.members, view.self_id, &MemberView::id) == view.members.end())
+    return "The node has not joined its cluster yet.";
+  if (role == nullptr || !role->IsFresh(age_ms))
+    return "The node has not caught up with the leader.";
+  return {};
+}
 
 std::unexpected<Error> RefuseRequest(std::string reason) {
   return MakeError(ErrorCode::kInvalidArgument, std::move(reason));
@@ -105,7 +119,12 @@ class RunningNode final : public Node {
       : parts_(parts),
         identity_(std::move(identity)),
         callbacks_(std::move(callbacks)),
-        credentials_(parts_, identity_.id) {}
+        credentials_(parts_, identity_.id),
+        // Open links outlive an expired certificate, but no new client can be forwarded.
+        monitor_(parts_, [this] {
+          const std::vector<std::string> warnings = credentials_.context()->Warnings();
+          return warnings.empty() ? std::string() : warnings.front();
+        }) {}
   ~RunningNode() override { static_cast<void>(CloseStore()); }
   RunningNode(const RunningNode&) = delete;
   RunningNode& operator=(const RunningNode&) = delete;
@@ -116,9 +135,11 @@ class RunningNode final : public Node {
     HF_TRY_STATUS(ForceNodeSettings(*parts_.config));
     fixed_settings_ = FixNodeSettings(*parts_.config);
     HF_TRY_STATUS(credentials_.Load());
+    HF_TRY_STATUS(monitor_.Start());
     raft_ = HF_TRY(RaftThread::Start({.parts = parts_,
                                       .identity = identity_,
                                       .tls = [this] { return credentials_.context(); },
+                                      .monitor = &monitor_,
                                       .periodic = [this] { credentials_.Renew(); },
                                       .on_twin = callbacks_.on_twin,
                                       .on_snapshot = [this] { store_wakeup_.Notify(); },
@@ -149,6 +170,7 @@ class RunningNode final : public Node {
       return {};
     }));
     store_ = std::move(store);
+    monitor_.SetStore(store_.get());
     stores_opened_.fetch_add(1, std::memory_order_relaxed);
     SetRole(std::move(role));
     return store_.get();
@@ -158,6 +180,7 @@ class RunningNode final : public Node {
   // snapshot has to be committed.
   Status CloseStore() override {
     if (store_ == nullptr) return {};
+    monitor_.SetStore(nullptr);
     store_thread_.reset();
     const std::shared_ptr<StoreRole> closing = role();
     const ClusterView view = raft_->board().View();
@@ -193,9 +216,18 @@ class RunningNode final : public Node {
   ClusterView View() const override {
     ClusterView view = raft_->board().View();
     view.store_reopens = std::max<uint64_t>(stores_opened_.load(std::memory_order_relaxed), 1) - 1;
-    // Open links outlive an expired certificate, but no new client can be forwarded.
-    const std::vector<std::string> warnings = credentials_.context()->Warnings();
-    if (view.problem.empty() && !warnings.empty()) view.problem = warnings.front();
+    if (Health health = monitor_.health(); view.problem.empty()) {
+      const bool mild = health.impairment == Impairment::kAtDiskLimit;
+      (mild ? view.limitation : view.problem) = std::move(health.reason);
+    }
+    const int64_t age_ms =
+        std::max(kLeastFreshnessMs, 3 * parts_.config->Integer("cluster-election-timeout-ms"));
+    // The raft thread syncs each vote itself. While that hangs, its last view is out of date.
+    if (parts_.clock->MonotonicMs() - raft_->turned_ms() > age_ms) {
+      view.leader_id = 0;
+      if (view.problem.empty()) view.problem = "its Raft thread is blocked, probably by the disk";
+    }
+    view.not_serving = WhyNotServing(view, role().get(), age_ms);
     return view;
   }
   commands::LeaderView Leader() const override { return raft_->board().Leader(); }
@@ -205,20 +237,10 @@ class RunningNode final : public Node {
     return current != nullptr ? current->CountReplicas(position) : 0;
   }
 
-  Status RequestTransfer(uint64_t id) override {
-    const ClusterView view = View();
-    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
-    const bool fits = std::ranges::any_of(view.members, [&](const MemberView& member) {
-      return member.votes && (id != 0 ? member.id == id : member.id != view.leader_id);
-    });
-    if (!fits)
-      return RefuseRequest(id != 0 ? "that node is not a voter" : "the cluster has no other voter");
-    const auto target = std::ranges::find(view.members, id, &MemberView::id);
-    if (target != view.members.end() && id != view.self_id && !target->connected)
-      return RefuseRequest("that node cannot be reached");
-    raft_->Post([id](Replica& replica) { replica.requests().Add(TransferRequest{id}); });
-    return {};
-  }
+  DiskWatch* disk_watch() override { return &monitor_.disk_watch(); }
+
+  Status RequestTransfer(uint64_t id) override { return Transfer(id, /*forced=*/false); }
+  Status RequestForcedTransfer(uint64_t id) override { return Transfer(id, /*forced=*/true); }
 
   Status RequestRemoval(uint64_t id) override {
     const ClusterView view = View();
@@ -243,6 +265,27 @@ class RunningNode final : public Node {
   }
 
  private:
+  Status Transfer(uint64_t id, bool forced) {
+    const ClusterView view = View();
+    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
+    std::vector<MemberView> targets = view.members;
+    std::erase_if(targets, [&](const MemberView& member) {
+      return !member.votes || (id != 0 ? member.id != id : member.id == view.leader_id);
+    });
+    if (targets.empty())
+      return RefuseRequest(id != 0 ? "that node is not a voter" : "the cluster has no other voter");
+    if (id != 0 && !targets.front().connected) return RefuseRequest("that node cannot be reached");
+    if (std::ranges::none_of(targets, &MemberView::may_lead)) {
+      return RefuseRequest(id != 0 ? "that node has a problem, which its status names"
+                                   : "all other voters have problems, which their status names");
+    }
+    if (id == view.self_id && id != view.leader_id && !view.problem.empty())
+      return RefuseRequest("this node has a problem, which its status names");
+    raft_->Post(
+        [id, forced](Replica& replica) { replica.requests().Add(TransferRequest{id}, forced); });
+    return {};
+  }
+
   std::shared_ptr<StoreRole> role() const {
     const MutexLock lock(mutex_);
     return role_;
@@ -259,6 +302,7 @@ class RunningNode final : public Node {
   std::unique_ptr<FileLock> lock_;
   config::Subscription fixed_settings_;
   RenewedCredentials credentials_;
+  HealthMonitor monitor_;
   aof::Wakeup store_wakeup_;
   std::unique_ptr<RaftThread> raft_;
   std::atomic<uint64_t> stores_opened_{0};

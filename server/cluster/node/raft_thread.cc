@@ -25,11 +25,14 @@ constexpr uint64_t kLeastFreeBytes = uint64_t{2} << 20;
 }  // namespace
 
 RaftThread::RaftThread(RaftThreadOptions options)
-    : options_(std::move(options)), board_(options_.parts.logger) {}
+    : options_(std::move(options)),
+      turned_ms_(options_.parts.clock->MonotonicMs()),
+      board_(options_.parts.logger) {}
 
 Result<std::unique_ptr<RaftThread>> RaftThread::Start(RaftThreadOptions options) {
   std::unique_ptr<RaftThread> self(new RaftThread(std::move(options)));
   HF_TRY_STATUS(self->OpenParts());
+  self->turned_ms_ = self->options_.parts.clock->MonotonicMs();
   self->Publish();
   self->Wake();
   HF_TRY_STATUS(StartThread(self->thread_, [&context = self->context_] {
@@ -79,25 +82,53 @@ Status RaftThread::OpenParts() {
     asio::post(context_, [this, snapshot] { OnSnapshot(snapshot); });
   };
   transfer_ = HF_TRY(SnapshotTransfer::Start(options_.parts, {send, on_received}));
+  MakeRoom(/*disk_was_full=*/false);
   return OpenReplica();
+}
+
+RaftLogOptions RaftThread::LogOptions() const {
+  const StoreParts& parts = options_.parts;
+  return {.file_system = parts.file_system,
+          .random = parts.random,
+          .directory = RaftDirectory(*parts.config),
+          .clock = parts.clock};
+}
+
+// The log before this index may be deleted, so a crash must not bring back an older manifest.
+Result<uint64_t> RaftThread::DurableSnapshotIndex() const {
+  const StoreParts& parts = options_.parts;
+  const uint64_t index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  HF_TRY_STATUS(parts.file_system->SyncDirectory(ManifestDirectory(*parts.config)));
+  return index;
+}
+
+// Deletes the log before the snapshot if space is short. Returns whether there is enough now.
+bool RaftThread::MakeRoom(bool disk_was_full) {
+  HF_CHECK(replica_ == nullptr);
+  const RaftLogOptions log = LogOptions();
+  const auto has_room = [&log] {
+    return log.file_system->FreeBytes(log.directory).value_or(0) >= kLeastFreeBytes;
+  };
+  if (!disk_was_full && has_room()) return true;
+  // Opening the replica reports these errors.
+  if (const Result<uint64_t> index = DurableSnapshotIndex())
+    static_cast<void>(RaftLog::RemoveBefore(log, *index));
+  return has_room();
 }
 
 Status RaftThread::OpenReplica() {
   HF_CHECK(replica_ == nullptr);
   const StoreParts& parts = options_.parts;
-  const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  const uint64_t snapshot_index = HF_TRY(DurableSnapshotIndex());
   auto replica = HF_TRY(Replica::Open({.id = options_.identity.id,
                                        .config = parts.config,
                                        .clock = parts.clock,
                                        .network = mesh_.get(),
                                        .host = this,
-                                       .log = {.file_system = parts.file_system,
-                                               .random = parts.random,
-                                               .directory = RaftDirectory(*parts.config),
-                                               .clock = parts.clock}},
+                                       .log = LogOptions()},
                                       snapshot_index));
   HF_TRY_STATUS(WithThreads([&]() -> Status {
-    flusher_.emplace(replica->log(), [this] { Wake(); });
+    flusher_.emplace(replica->log(), options_.monitor->disk_watch(), [this] { Wake(); });
     return {};
   }));
   replica_ = std::move(replica);
@@ -191,14 +222,28 @@ Status RaftThread::InstallSnapshot() {
 
 void RaftThread::OnMessage(NodeId from, Message message) {
   if (auto* request = std::get_if<ChunkRequest>(&message)) {
-    const bool is_member = std::ranges::find(peers_, from, &Member::id) != peers_.end();
-    if (is_member) transfer_->OnRequest(from, std::move(*request));
+    OnChunkRequest(from, std::move(*request));
   } else if (auto* chunk = std::get_if<Chunk>(&message)) {
     transfer_->OnChunk(from, std::move(*chunk));
   } else if (replica_ != nullptr) {
     replica_->Receive(from, std::move(message));
     Wake();
   }
+}
+
+void RaftThread::OnChunkRequest(NodeId from, ChunkRequest request) {
+  if (std::ranges::find(peers_, from, &Member::id) == peers_.end()) return;
+  CheckpointCheck& check = options_.monitor->checkpoint_check();
+  if (check.damage().empty()) {
+    check.NoteRequest(from, request);
+    return transfer_->OnRequest(from, std::move(request));
+  }
+  // A chunk without a checkpoint ends the transfer, so that the peer takes the next leader's offer.
+  mesh_->Send(from, Chunk{.snapshot_index = request.snapshot_index,
+                          .file = std::move(request.file),
+                          .offset = request.offset});
+  mesh_->Send(from, Refusal{"the leader's snapshot is damaged; see the leader's status"});
+  Wake();
 }
 
 void RaftThread::FetchSnapshot(NodeId from, const LogPoint& snapshot) {
@@ -219,6 +264,11 @@ JoinRequest RaftThread::OwnJoinRequest() const {
 
 void RaftThread::Turn() {
   const int64_t now_ms = options_.parts.clock->MonotonicMs();
+  turned_ms_.store(now_ms, std::memory_order_relaxed);
+  if (now_ms - assessed_ms_ >= HealthMonitor::kIntervalMs) {
+    assessed_ms_ = now_ms;
+    health_ = options_.monitor->Assess();
+  }
   if (now_ms - checked_ms_ >= kCheckIntervalMs) RunPeriodicChecks();
   if (replica_ != nullptr) {
     Status status = flusher_->status();
@@ -249,9 +299,7 @@ void RaftThread::RunPeriodicChecks() {
   options_.periodic();
   if (Result<NodeAddress> address = AnnouncedAddress(*parts.config)) address_ = *std::move(address);
   if (!problem_ || problem_->code == ErrorCode::kCorruption) return;
-  if (problem_->code == ErrorCode::kNoSpace &&
-      parts.file_system->FreeBytes(RaftDirectory(*parts.config)).value_or(0) < kLeastFreeBytes)
-    return;
+  if (problem_->code == ErrorCode::kNoSpace && !MakeRoom(/*disk_was_full=*/true)) return;
   if (const Status opened = OpenReplica(); !opened) StepAside(opened.error());
 }
 
@@ -259,17 +307,7 @@ void RaftThread::Publish() {
   commands::ClusterView view;
   if (replica_ != nullptr) {
     replica_->Describe(view);
-    const Members& members = replica_->consensus().members().members;
-    std::vector<Member> peers = members.list;
-    std::erase_if(peers,
-                  [this](const Member& member) { return member.id == options_.identity.id; });
-    if (peers != peers_) {
-      peers_ = std::move(peers);
-      mesh_->SetPeers(peers_);
-    }
-    // The seeds may be gone by now, and their addresses may belong to others.
-    if (members.Find(options_.identity.id) != nullptr && !mesh_->SeedIds().empty())
-      mesh_->SetSeeds({});
+    UpdatePeers(replica_->consensus().members().members);
     if (view.problem.empty() && view.leader_id == 0) view.problem = mesh_->LastRefusal();
   } else {
     view = board_.View();
@@ -285,6 +323,23 @@ void RaftThread::Publish() {
   view.snapshot_done_bytes = progress.done_bytes;
   view.snapshot_total_bytes = progress.total_bytes;
   if (board_.Publish(std::move(view)) && store_ != nullptr) store_->log().NotifyWaiters();
+}
+
+void RaftThread::UpdatePeers(const Members& members) {
+  // A member that this node replaces may have had its address. The node would dial itself there.
+  std::vector<Member> peers = members.list;
+  std::erase_if(peers, [this](const Member& member) {
+    return member.id == options_.identity.id ||
+           (member.id == options_.identity.replaces && member.address.host == address_.host &&
+            member.address.peer_port == address_.peer_port);
+  });
+  if (peers != peers_) {
+    peers_ = std::move(peers);
+    mesh_->SetPeers(peers_);
+  }
+  // The seeds may be gone by now, and their addresses may belong to others.
+  if (members.Find(options_.identity.id) != nullptr && !mesh_->SeedIds().empty())
+    mesh_->SetSeeds({});
 }
 
 // Setting the timer costs a system call, so one that fires too early is left alone.

@@ -2,8 +2,8 @@
 // log and transfer snapshots.
 //
 // If the log cannot be written, the replica is closed, so that the node acknowledges nothing and
-// leads no longer. It is opened again from the disk once there is room. Any thread may call the
-// public methods, but the callbacks must not.
+// leads no longer. It is opened again from the disk once there is room, for which the log before
+// the snapshot is deleted. Any thread may call the public methods, but the callbacks must not.
 #pragma once
 
 #include <asio/executor_work_guard.hpp>
@@ -21,6 +21,7 @@
 #include "engine/core/core.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/cluster/files/snapshot_transfer.h"
+#include "server/cluster/node/health_monitor.h"
 #include "server/cluster/node/log_flusher.h"
 #include "server/cluster/node/status_board.h"
 #include "server/cluster/peers/mesh.h"
@@ -32,7 +33,8 @@ struct RaftThreadOptions {
   StoreParts parts;
   NodeIdentity identity;
   PeerTls tls;
-  std::function<void()> periodic;  // It is called twice a second.
+  HealthMonitor* monitor = nullptr;  // It outlives the thread.
+  std::function<void()> periodic;    // It is called twice a second.
   std::function<void(int fd, std::string peer_address)> on_twin;
   // A snapshot has arrived. The owner closes its store and calls InstallSnapshot.
   std::function<void()> on_snapshot;
@@ -57,6 +59,8 @@ class RaftThread final : private ReplicaHost {
   Status InstallSnapshot();
   bool HasSnapshot() const { return has_snapshot_.load(); }
   const StatusBoard& board() const { return board_; }
+  // The thread has last begun a turn at this time. It runs one at least twice a second.
+  int64_t turned_ms() const { return turned_ms_.load(std::memory_order_relaxed); }
 
  private:
   explicit RaftThread(RaftThreadOptions options);
@@ -66,17 +70,23 @@ class RaftThread final : private ReplicaHost {
   std::optional<uint64_t> OldestSentIndex() const override;
   JoinRequest OwnJoinRequest() const override;
   std::vector<NodeId> SeedIds() const override { return mesh_->SeedIds(); }
+  const Health& health() const override { return health_; }
 
   Status OpenParts();
+  RaftLogOptions LogOptions() const;
+  Result<uint64_t> DurableSnapshotIndex() const;
+  bool MakeRoom(bool disk_was_full);
   Status OpenReplica();
   void CloseReplica();
   void StepAside(const Error& error);
   void RunAndWait(const std::function<void()>& work);
   void OnMessage(NodeId from, Message message);
+  void OnChunkRequest(NodeId from, ChunkRequest request);
   void OnSnapshot(const LogPoint& snapshot);
   void Turn();
   void RunPeriodicChecks();
   void Publish();
+  void UpdatePeers(const Members& members);
   void ArmTimer(int64_t at_ms);
 
   const RaftThreadOptions options_;
@@ -85,6 +95,7 @@ class RaftThread final : private ReplicaHost {
   asio::steady_timer timer_{context_};
   std::atomic<bool> turn_posted_{false};
   std::atomic<bool> has_snapshot_{false};
+  std::atomic<int64_t> turned_ms_;
   StatusBoard board_;
 
   // Only the thread uses the members from here on, once it runs.
@@ -97,6 +108,8 @@ class RaftThread final : private ReplicaHost {
   std::optional<Error> problem_;  // This is why the node stands aside.
   std::optional<LogPoint> arrived_;
   std::vector<Member> peers_;
+  Health health_;
+  int64_t assessed_ms_ = 0;
   bool retired_ = false;
   uint64_t snapshots_installed_ = 0;
   int64_t timer_ms_ = INT64_MAX;

@@ -24,6 +24,21 @@ StoreThread::~StoreThread() {
   thread_.join();
 }
 
+void StoreThread::ReportReopening() const {
+  Core& core = store_.core();
+  if (role_.log().met_oversized_record()) {
+    core.Report(LogLevel::kWarning,
+                "The store is reopened, to undo a command that has written more than a cluster "
+                "can replicate at once");
+  } else if (must_discard_()) {
+    core.Report(LogLevel::kNotice, "The store is reopened from the snapshot that has arrived");
+  } else {
+    core.Report(LogLevel::kNotice,
+                "The store is reopened, because this node has lost the leadership while commands "
+                "were waiting for a majority");
+  }
+}
+
 void StoreThread::Run() {
   NameThisThread("raft-apply");
   constexpr std::chrono::milliseconds kPoll(1);
@@ -34,11 +49,7 @@ void StoreThread::Run() {
     if (!worked || must_discard_()) role_.Discard(effects);
     if (!worked) return callbacks_.on_failure(worked.error());
     if (role_.phase() == StoreRole::Phase::kDiscarded) {
-      store_.core().Report(LogLevel::kNotice,
-                           must_discard_()
-                               ? "The store is reopened from the snapshot that has arrived"
-                               : "The store is reopened, because this node has lost the "
-                                 "leadership while commands were waiting for a majority");
+      ReportReopening();
       return callbacks_.on_store_obsolete();
     }
     if (!*worked) wakeup_.Wait(role_.NeedsPolling() ? kPoll : kIdle);

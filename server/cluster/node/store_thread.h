@@ -25,6 +25,7 @@ class StoreThread {
 
  private:
   void Run();
+  void ReportReopening() const;
 
   Store& store_;
   StoreRole& role_;

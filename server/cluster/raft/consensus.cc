@@ -19,7 +19,7 @@ Consensus::Consensus(const ConsensusOptions& options, RaftLog& log, VoteFile vot
       core_(std::move(core)),
       now_ms_(options.clock->MonotonicMs()),
       clock_(options.election_timeout_ms, now_ms_, options.seed),
-      sender_(log, *options.network),
+      sender_(log, *options.network, options.window_bytes),
       snapshot_index_(snapshot_index),
       commit_index_(snapshot_index) {}
 
@@ -71,6 +71,8 @@ Status Consensus::Receive(NodeId from, AppendEntries append) {
   if (append.term == term() && leads())
     return MakeError(ErrorCode::kCorruption, "another node claims to lead in this node's term");
   SkipEntriesOfSnapshot(append);
+  // A leader of an older version does not limit the bytes in flight. It sends these entries again.
+  if (HasSyncBacklog()) append.entries.clear();
   // libraft handles a members note correctly only as the first entry of a message.
   const auto is_note = [](const Entry& entry) {
     return KindOf(entry.payload) == EntryKind::kMembers;
@@ -151,7 +153,7 @@ Status Consensus::Receive(NodeId from, const VoteResult& result) {
 }
 
 Status Consensus::Receive(NodeId from, const TimeoutNow& order) {
-  if (retired_ || !IsLeader(from, order.term)) return {};
+  if (retired_ || impairment_ == Impairment::kStalled || !IsLeader(from, order.term)) return {};
   return CarryOut(core_->Receive(from, order));
 }
 
@@ -182,6 +184,7 @@ Status Consensus::Advance() {
     return MakeError(ErrorCode::kUnavailable, "the only voter has to begin a new term");
   // libraft never misses the leader of a node that does not know yet that it is a voter.
   if (!leads() && clock_.raft_ms() >= core_->timeout_ms()) leader_ = 0;
+  if (leader_ != 0) had_leader_ms_ = clock_.raft_ms();
   if (!leads() && !MayCampaign()) return {};
   // A follower cannot campaign before it has synced its log.
   if (!leads() && core_->persisted_index() == log_.last_index()) {
@@ -191,11 +194,19 @@ Status Consensus::Advance() {
   return clock_.raft_ms() >= core_->timeout_ms() ? CarryOut(core_->Timeout()) : Status{};
 }
 
+// An impaired node must campaign in the end, because it may be the only one with all entries, and
+// because all nodes may be impaired. Each level waits out the random timeouts of the one below.
+bool Consensus::DefersToOthers() const {
+  if (retired_ || impairment_ == Impairment::kNone) return retired_;
+  const uint64_t timeouts = 2 * static_cast<uint64_t>(impairment_) - 1;
+  return clock_.raft_ms() - had_leader_ms_ < timeouts * static_cast<uint64_t>(clock_.timeout_ms());
+}
+
 int64_t Consensus::NextAdvanceMs() const {
   int64_t wait_ms = clock_.heartbeat_ms();
   if (core_->timeout_ms() > clock_.raft_ms())
     wait_ms = std::min(wait_ms, static_cast<int64_t>(core_->timeout_ms() - clock_.raft_ms()));
-  if (const auto leap_at_ms = clock_.leap_at_ms(); leap_at_ms && !retired_)
+  if (const auto leap_at_ms = clock_.leap_at_ms(); leap_at_ms && !DefersToOthers())
     wait_ms = std::clamp<int64_t>(*leap_at_ms - now_ms_, 1, wait_ms);
   return now_ms_ + wait_ms;
 }
@@ -206,6 +217,13 @@ Status Consensus::NoteSnapshot(uint64_t index, uint64_t keep_from) {
   snapshot_index_ = index;
   log_.DropBefore(std::min(index, keep_from));
   return CarryOut(core_->Snapshot(index, log_));
+}
+
+Status Consensus::DropLogBefore(uint64_t keep_from) {
+  const uint64_t base_index = log_.base_index();
+  log_.DropBefore(std::min(snapshot_index_, keep_from));
+  return log_.base_index() == base_index ? Status{}
+                                         : CarryOut(core_->Snapshot(snapshot_index_, log_));
 }
 
 Status Consensus::Submit(std::string payload) {

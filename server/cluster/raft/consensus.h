@@ -15,10 +15,14 @@
 #include "server/cluster/log/vote_file.h"
 #include "server/cluster/raft/election_clock.h"
 #include "server/cluster/raft/entry_sender.h"
+#include "server/cluster/raft/health.h"
 #include "server/cluster/raft/libraft.h"
 #include "server/cluster/raft/messages.h"
 
 namespace holdfast::cluster {
+
+// A leader sends a follower this much beyond what the follower has synced.
+inline constexpr uint64_t kDefaultWindowBytes = uint64_t{16} << 20;
 
 struct ConsensusOptions {
   NodeId id = 0;
@@ -26,6 +30,7 @@ struct ConsensusOptions {
   Network* network = nullptr;
   int64_t election_timeout_ms = 0;
   uint64_t seed = 0;
+  uint64_t window_bytes = kDefaultWindowBytes;
 };
 
 class Consensus {
@@ -53,6 +58,10 @@ class Consensus {
   // A checkpoint has the entries up to `index`. The log deletes the segments that lie before both
   // `index` and `keep_from`.
   Status NoteSnapshot(uint64_t index, uint64_t keep_from);
+  // The same without a new checkpoint.
+  Status DropLogBefore(uint64_t keep_from);
+  // An impaired node starts an election only after healthier nodes have had the time to win one.
+  void SetImpairment(Impairment impairment) { impairment_ = impairment; }
   // The node is about to stop, and starts no election any more.
   void Retire() { retired_ = true; }
 
@@ -70,6 +79,11 @@ class Consensus {
   bool IsLeader(NodeId id, uint64_t term) const { return id == leader_ && term == this->term(); }
   uint64_t commit_index() const { return commit_index_; }  // It never moves back.
   uint64_t snapshot_index() const { return snapshot_index_; }
+  Impairment impairment() const { return impairment_; }
+  // Whether so many entries wait in memory for their sync that the node should take no more.
+  bool HasSyncBacklog() const {
+    return log_.BytesAfter(log_.synced_index()) >= 2 * options_.window_bytes;
+  }
   // The newest members note of the log, which is in force even before it is committed.
   const MembersEntry& members() const { return members_; }
   const RaftCore& core() const { return *core_; }
@@ -91,7 +105,8 @@ class Consensus {
   void StoreEntries(const CoreUpdate& update, std::span<const Entry> entries);
   void SendMessages(CoreUpdate& update);
   Status Commit(uint64_t index);
-  bool MayCampaign() const { return !retired_ && !clock_.Promised(); }
+  bool DefersToOthers() const;
+  bool MayCampaign() const { return !DefersToOthers() && !clock_.Promised(); }
 
   const ConsensusOptions options_;
   RaftLog& log_;
@@ -105,6 +120,8 @@ class Consensus {
   uint64_t snapshot_index_;
   uint64_t commit_index_;
   bool retired_ = false;
+  Impairment impairment_ = Impairment::kNone;
+  uint64_t had_leader_ms_ = 0;  // The node has last known a leader at this time of libraft's clock.
 };
 
 }  // namespace holdfast::cluster

@@ -16,10 +16,11 @@ constexpr size_t kMostHistory = 4096;
 
 }  // namespace
 
-Framer::Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log)
+Framer::Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log, uint64_t most_entry_bytes)
     : consensus_(consensus),
       rounds_(rounds),
       log_(log),
+      most_entry_bytes_(most_entry_bytes),
       framed_(log.covered()),
       index_(log.reached_index()),
       history_{{.position = framed_, .index = index_}} {
@@ -29,7 +30,7 @@ Framer::Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log)
 Status Framer::Turn() {
   HF_CHECK(consensus_.leads());
   CoverWhatIsDone();
-  // libraft takes no entries during a transfer. The store is quiet then.
+  // libraft takes no entries during a transfer. If that fails, the records are still in the ring.
   if (consensus_.core().transferring()) return {};
   if (!marker_ && !rounds_.IsOpen() && log_.wanted_position() > log_.tail())
     marker_ = log_.AppendMarker();
@@ -52,6 +53,7 @@ void Framer::CoverWhatIsDone() {
 // An entry must end where a record ends, and only StableEnd and the cut are known to be such
 // places. The cut is read after StableEnd, so no entry can reach beyond a cut.
 std::optional<LogPosition> Framer::NextEnd() {
+  if (log_.met_oversized_record()) return std::nullopt;
   const LogPosition stable = log_.StableEnd();
   if (stable > (ends_.empty() ? framed_ : ends_.back())) ends_.push_back(stable);
   const auto entries = std::ranges::count(pending_, uint64_t{0}, &Step::round);
@@ -61,7 +63,8 @@ std::optional<LogPosition> Framer::NextEnd() {
   return std::min(end, log_.CutPosition().value_or(end));
 }
 
-std::string Framer::Gather(LogPosition end) {
+// Returns nothing if the payload would be too large.
+std::optional<std::string> Framer::Gather(LogPosition end) {
   HF_CHECK(!marker_ || *marker_ >= framed_ + ReplicatedLog::kMarkerBytes);
   parts_.clear();
   LogPosition from = framed_;
@@ -72,6 +75,7 @@ std::string Framer::Gather(LogPosition end) {
   log_.Gather(from, end, parts_);
   size_t bytes = 0;
   for (const ByteView part : parts_) bytes += part.size();
+  if (bytes > most_entry_bytes_) return std::nullopt;
   std::string payload;
   payload.reserve(bytes);
   for (const ByteView part : parts_) payload += part;
@@ -80,13 +84,18 @@ std::string Framer::Gather(LogPosition end) {
 
 Status Framer::SubmitUpTo(LogPosition end) {
   HF_CHECK(end > framed_);
-  std::string payload = Gather(end);
-  const uint64_t bytes = payload.size();
+  std::optional<std::string> payload = Gather(end);
+  if (!payload) {
+    // No follower would accept the entry, and nothing after it could be committed.
+    log_.RefuseOversizedRecord();
+    return {};
+  }
+  const uint64_t bytes = payload->size();
   if (bytes == 0) {
     pending_.push_back({.position = end, .round = rounds_.Begin()});
     history_.back().position = end;
   } else {
-    HF_TRY_STATUS(consensus_.Submit(std::move(payload)));
+    HF_TRY_STATUS(consensus_.Submit(*std::move(payload)));
     HF_CHECK(consensus_.log().last_index() > index_);
     index_ = consensus_.log().last_index();
     pending_.push_back({.position = end, .index = index_});

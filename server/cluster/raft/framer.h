@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/commands/cluster_node.h"
 #include "holdfast/result.h"
 #include "server/cluster/raft/consensus.h"
 #include "server/cluster/raft/replicated_log.h"
@@ -21,7 +22,9 @@ namespace holdfast::cluster {
 
 class Framer {
  public:
-  Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log);
+  // If an entry would exceed `most_entry_bytes`, the log is given up instead.
+  Framer(Consensus& consensus, Rounds& rounds, ReplicatedLog& log,
+         uint64_t most_entry_bytes = commands::kMostRecordBytes);
 
   // Covers what has been committed or confirmed, and submits what is complete.
   Status Turn();
@@ -39,12 +42,13 @@ class Framer {
 
   void CoverWhatIsDone();
   std::optional<LogPosition> NextEnd();
-  std::string Gather(LogPosition end);
+  std::optional<std::string> Gather(LogPosition end);
   Status SubmitUpTo(LogPosition end);
 
   Consensus& consensus_;
   Rounds& rounds_;
   ReplicatedLog& log_;
+  const uint64_t most_entry_bytes_;
   LogPosition framed_;            // Entries and rounds have been begun up to here.
   uint64_t index_;                // This is the store's newest entry.
   std::deque<LogPosition> ends_;  // Records end at these positions, which lie beyond `framed_`.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "holdfast/check.h"
 #include "server/cluster/raft/member_changes.h"
@@ -11,6 +12,9 @@ namespace {
 
 // Under load, followers learn of a commit with the next entry. Otherwise they are told after this.
 constexpr int64_t kNoticeDelayMs = 2;
+// Nodes with the same `max-disk` reach it at slightly different times. So a leader that has reached
+// it waits for this many election timeouts to see whether the others follow.
+constexpr int64_t kDiskLimitPatience = 3;
 
 }  // namespace
 
@@ -43,9 +47,23 @@ Status Leadership::Turn(StoreRole* store) {
     // The store is still loading, and another node may be able to serve at once.
     const NodeId successor = BestSuccessor();
     if (roster_.Of(successor).report.applied_index >= barrier_index_)
-      Receive(TransferRequest{successor});
+      Receive(TransferRequest{successor}, /*forced=*/false);
   }
+  StepAsideIfImpaired();
   return ContinueHandOver(store);
+}
+
+// A leader that cannot serve steps aside. It does so only for a strictly healthier node, so the
+// leadership comes to rest if all nodes have the same problem.
+void Leadership::StepAsideIfImpaired() {
+  const Impairment own = consensus_.impairment();
+  const NodeId successor = own == Impairment::kNone ? 0 : BestSuccessor();
+  if (successor == 0 || ImpairmentOf(successor) >= own) return successor_since_ms_.reset();
+  if (!successor_since_ms_) successor_since_ms_ = consensus_.now_ms();
+  const int64_t waited_ms = consensus_.now_ms() - *successor_since_ms_;
+  const bool urgent = own > Impairment::kAtDiskLimit;
+  if (urgent || waited_ms >= kDiskLimitPatience * consensus_.clock().timeout_ms())
+    BeginHandOver(successor, /*forced=*/urgent);
 }
 
 // The next store must not lead before it has applied all that this one has submitted.
@@ -59,7 +77,8 @@ Status Leadership::ServeStore(StoreRole& store) {
   ReplicatedLog& log = store.log();
   if (!framer_) framer_.emplace(consensus_, rounds_, log);
   HF_TRY_STATUS(framer_->Turn());
-  log.UpdateAdmission(roster_.MajorityLags());
+  // Followers can commit without this node, whose unsynced entries would then pile up.
+  log.UpdateAdmission(roster_.MajorityLags() || consensus_.HasSyncBacklog());
   if (!hands_over()) store.SetLeaseEnd(rounds_.lease_end_ms());
   store.SetFreshAt(consensus_.now_ms());
   if (const auto synced = framer_->PositionOf(consensus_.log().synced_index()))
@@ -125,7 +144,7 @@ Status Leadership::Change(const std::optional<Members>& members) {
 Status Leadership::Receive(const JoinRequest& request) {
   if (request.replaces == consensus_.id()) {
     const Member* member = consensus_.members().members.Find(request.id);
-    if (member != nullptr && member->votes) Receive(TransferRequest{});
+    if (member != nullptr && member->votes) Leave();
   }
   const Result<std::optional<Members>> planned = PlanJoin(consensus_, roster_, request);
   if (planned) return Change(*planned);
@@ -134,35 +153,47 @@ Status Leadership::Receive(const JoinRequest& request) {
 }
 
 Status Leadership::Receive(const RemoveRequest& request) {
-  if (request.id == consensus_.id()) Receive(TransferRequest{});
+  if (request.id == consensus_.id()) Leave();
   return Change(PlanRemoval(consensus_, roster_, request.id));
 }
 
-void Leadership::Receive(const TransferRequest& request) {
-  if (hands_over() || consensus_.now_ms() < next_hand_over_ms_) return;
+void Leadership::Receive(const TransferRequest& request, bool forced) {
   const NodeId to = request.id != 0 ? request.id : BestSuccessor();
+  if (MayLead(to)) BeginHandOver(to, forced);
+}
+
+void Leadership::Leave() { BeginHandOver(BestSuccessor(), /*forced=*/false); }
+
+void Leadership::BeginHandOver(NodeId to, bool forced) {
+  const int64_t now_ms = consensus_.now_ms();
+  if (hands_over() || now_ms < next_hand_over_ms_) return;
   const Member* member = consensus_.members().members.Find(to);
   if (member == nullptr || !member->votes || to == consensus_.id() || !network_.Connected(to) ||
-      !roster_.HasCaughtUp(to))
+      !roster_.HasCaughtUp(to) || ImpairmentOf(to) == Impairment::kStalled)
     return;
-  hand_over_ = {.to = to, .until_ms = consensus_.now_ms() + 2 * consensus_.clock().timeout_ms()};
+  const int64_t timeout_ms = consensus_.clock().timeout_ms();
+  hand_over_ = {.to = to,
+                .until_ms = now_ms + 2 * timeout_ms,
+                .forced_from_ms = forced ? now_ms + timeout_ms : INT64_MAX};
 }
 
 NodeId Leadership::BestSuccessor() const {
+  const auto merit = [this](NodeId id) {
+    return std::pair(-static_cast<int>(ImpairmentOf(id)), roster_.Of(id).report.applied_index);
+  };
   NodeId best = 0;
   for (const Member& member : consensus_.members().members.list) {
     if (!member.votes || member.id == consensus_.id() || !network_.Connected(member.id) ||
         !roster_.HasCaughtUp(member.id))
       continue;
-    if (best == 0 ||
-        roster_.Of(member.id).report.applied_index > roster_.Of(best).report.applied_index)
-      best = member.id;
+    if (best == 0 || merit(member.id) > merit(best)) best = member.id;
   }
   return best;
 }
 
 // The store is paused first, and the transfer begins when everything is committed and the successor
-// has all of it. So no command fails, and the store does not have to be reopened.
+// has all of it. So no command fails, and the store does not have to be reopened. If a forced
+// transfer leaves commands behind, the StoreRole discards the store as after any lost election.
 Status Leadership::ContinueHandOver(const StoreRole* store) {
   if (!hand_over_ || consensus_.core().transferring()) return {};
   if (hand_over_->ordered || consensus_.now_ms() >= hand_over_->until_ms) {
@@ -171,7 +202,9 @@ Status Leadership::ContinueHandOver(const StoreRole* store) {
     return {};
   }
   const uint64_t last_index = consensus_.log().last_index();
-  if ((store != nullptr && !store->IsQuiet()) || consensus_.commit_index() < last_index ||
+  const bool waits_for_store =
+      store != nullptr && !store->IsQuiet() && consensus_.now_ms() < hand_over_->forced_from_ms;
+  if (waits_for_store || consensus_.commit_index() < last_index ||
       consensus_.core().MatchIndex(hand_over_->to) < last_index)
     return {};
   HF_CHECK(hand_over_->to != consensus_.id());

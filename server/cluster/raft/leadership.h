@@ -34,7 +34,12 @@ class Leadership {
 
   Status Receive(const JoinRequest& request);
   Status Receive(const RemoveRequest& request);
-  void Receive(const TransferRequest& request);
+  // A forced transfer does not wait long for commands, so the store may have to be discarded.
+  void Receive(const TransferRequest& request, bool forced);
+  // This node is about to stop or to be removed, so even a less healthy one may succeed it.
+  void Leave();
+  // Whether that member is at least as healthy as this node.
+  bool MayLead(NodeId id) const { return ImpairmentOf(id) <= consensus_.impairment(); }
   Rounds& rounds() { return rounds_; }
   Roster& roster() { return roster_; }
   const Roster& roster() const { return roster_; }
@@ -47,12 +52,16 @@ class Leadership {
   struct HandOver {
     NodeId to = 0;
     int64_t until_ms = 0;
-    bool ordered = false;  // libraft has been told to transfer.
+    int64_t forced_from_ms = 0;  // From then on, the transfer does not wait for the store.
+    bool ordered = false;        // libraft has been told to transfer.
   };
 
   bool MayChangeMembers() const;
   Status Change(const std::optional<Members>& members);
+  Impairment ImpairmentOf(NodeId id) const { return roster_.Of(id).condition.impairment; }
   NodeId BestSuccessor() const;
+  void StepAsideIfImpaired();
+  void BeginHandOver(NodeId to, bool forced);
   Status ContinueHandOver(const StoreRole* store);
   Status ServeStore(StoreRole& store);
 
@@ -66,6 +75,7 @@ class Leadership {
   std::optional<Framer> framer_;
   std::optional<HandOver> hand_over_;
   int64_t next_hand_over_ms_ = INT64_MIN;
+  std::optional<int64_t> successor_since_ms_;  // A healthier node has been available since then.
   uint64_t noticed_index_ = 0;
   int64_t noticed_ms_ = 0;
   std::vector<LogPosition> positions_;

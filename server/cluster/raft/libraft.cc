@@ -316,7 +316,12 @@ class LibraftCore final : public RaftCore {
   }
 
   Result<CoreUpdate> Snapshot(uint64_t index, const RaftLog& log) override {
-    HF_CHECK(index > raft_.trail.snapshot.index && index >= log.base_index());
+    HF_CHECK(index >= raft_.trail.snapshot.index && index >= log.base_index());
+    // The library forgets entries only at a snapshot, and asserts that its index is a new one.
+    if (index == raft_.trail.snapshot.index) {
+      HF_CHECK(index > log.base_index());
+      --raft_.trail.snapshot.index;
+    }
     raft_event event = NewEvent(RAFT_SNAPSHOT);
     event.snapshot = {MetadataAt(index, log), static_cast<unsigned>(index - log.base_index())};
     return Step(event);

@@ -68,7 +68,8 @@ class RaftCore {
   virtual Result<CoreUpdate> Persisted(uint64_t index) = 0;
   // The note at uncommitted_members_index() has been committed.
   virtual Result<CoreUpdate> CommitMembers(const Members& members) = 0;
-  // A checkpoint has the entries up to `index`, and the log now begins after `base_index`.
+  // A checkpoint has the entries up to `index`, and the log now begins after its base. The
+  // index may be that of the previous call.
   virtual Result<CoreUpdate> Snapshot(uint64_t index, const RaftLog& log) = 0;
   // These two are for a leader that is not transferring.
   virtual Result<CoreUpdate> Submit(const Entry& entry) = 0;

@@ -66,7 +66,7 @@ struct ProbeResult {
   uint64_t promised_ms = 0;  // The follower helps to elect no other leader for this long.
 };
 
-// Followers send this periodically.
+// Followers send this periodically. It also carries a FollowerCondition (health.h).
 struct FollowerReport {
   uint64_t term = 0;
   uint64_t applied_index = 0;

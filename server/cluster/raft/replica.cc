@@ -9,14 +9,16 @@
 namespace holdfast::cluster {
 namespace {
 
+// No log from before the snapshot is kept unless twice this much would be free without it.
+constexpr uint64_t kSpaceReserveBytes = uint64_t{32} << 20;
+
 // Returns the first entry that fits into `most_bytes` of log before `index`.
 uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) {
-  const uint64_t bytes_after = log.BytesAfter(index);
   uint64_t low = log.base_index();
   uint64_t high = index;
   while (low < high) {
     const uint64_t middle = low + (high - low) / 2;
-    if (log.BytesAfter(middle) - bytes_after > most_bytes) {
+    if (log.BytesBetween(middle, index) > most_bytes) {
       low = middle + 1;
     } else {
       high = middle;
@@ -51,7 +53,8 @@ Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
        .clock = options.clock,
        .network = options.network,
        .election_timeout_ms = options.config->Integer("cluster-election-timeout-ms"),
-       .seed = options.log.random->NextRandom()},
+       .seed = options.log.random->NextRandom(),
+       .window_bytes = options.window_bytes},
       *log, std::move(votes), snapshot_index));
   return std::unique_ptr<Replica>(new Replica(options, std::move(log), std::move(consensus)));
 }
@@ -66,6 +69,7 @@ void Replica::SetStore(std::shared_ptr<StoreRole> store) {
 void Replica::Handle(const std::function<Status()>& event) {
   if (!failure_) return;
   consensus_->ReadClock();
+  consensus_->SetImpairment(options_.host->health().impairment);
   failure_ = event();
   FollowLeadership();
 }
@@ -123,9 +127,10 @@ Status Replica::Dispatch(NodeId from, Message message) {
   } else if (const auto* report = std::get_if<FollowerReport>(&message)) {
     if (leadership_) leadership_->roster().Receive(from, *report);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
-    Answer(from, *offer);
+    return Answer(from, *offer);
   } else if (auto* refusal = std::get_if<Refusal>(&message)) {
     refusal_ = std::move(refusal->reason);
+    refused_by_ = from;
     refused_ms_ = consensus_->now_ms();
   } else {
     return PassToLeader(from, message);
@@ -148,12 +153,14 @@ void Replica::Answer(NodeId from, const Probe& probe) {
 
 // Every leader has the committed entries, so the follower can say how far their logs are equal.
 // That is also how a leader learns that a snapshot has been installed.
-void Replica::Answer(NodeId from, const SnapshotOffer& offer) {
-  if (!consensus_->IsLeader(from, offer.term)) return;
+Status Replica::Answer(NodeId from, const SnapshotOffer& offer) {
+  if (!consensus_->IsLeader(from, offer.term)) return {};
   const uint64_t stored = std::min(consensus_->commit_index(), log_->synced_index());
   options_.network->Send(from, AppendResult{.term = offer.term, .last_index = stored});
-  if (stored <= offer.log_base_index && stored < offer.snapshot.index)
-    options_.host->FetchSnapshot(from, offer.snapshot);
+  if (stored > offer.log_base_index || stored >= offer.snapshot.index) return {};
+  options_.host->FetchSnapshot(from, offer.snapshot);
+  // The snapshot needs space, and the old log of a node that is this far behind helps nobody.
+  return consensus_->DropLogBefore(consensus_->snapshot_index());
 }
 
 // A request travels at most two hops: from a joining node to a member, and from there on.
@@ -168,8 +175,11 @@ Status Replica::PassToLeader(NodeId from, const Message& request) {
   if (join != nullptr) return leadership_->Receive(*join);
   if (const auto* removal = std::get_if<RemoveRequest>(&request))
     return leadership_->Receive(*removal);
-  if (const auto* transfer = std::get_if<TransferRequest>(&request))
-    leadership_->Receive(*transfer);
+  if (const auto* transfer = std::get_if<TransferRequest>(&request)) {
+    leadership_->Receive(*transfer, from == options_.id
+                                        ? requests_.forces_transfer()
+                                        : leadership_->roster().Of(from).condition.forces_transfer);
+  }
   return {};
 }
 
@@ -200,9 +210,10 @@ Status Replica::RunTurn() {
   HF_TRY_STATUS(consensus_->Advance());
   FollowLeadership();
   HF_TRY_STATUS(NoteSnapshot());
+  HF_TRY_STATUS(TrimLog());
   HF_TRY_STATUS(TalkToLeader());
   if (!leadership_) return {};
-  if (retired_) leadership_->Receive(TransferRequest{});
+  if (retired_) leadership_->Leave();
   InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.
   HF_TRY_STATUS(leadership_->Turn(store_.get()));
   HF_TRY_STATUS(consensus_->SendEntries());
@@ -220,6 +231,7 @@ Status Replica::TalkToLeader() {
     FollowerReport report{.term = consensus_->term(),
                           .applied_index = retired_ ? 0 : AppliedIndex()};
     options_.host->FillReport(report);
+    AddCondition(report, {consensus_->impairment(), requests_.forces_transfer()});
     options_.network->Send(leader, report);
   }
   for (const Message& request : requests_.Take()) HF_TRY_STATUS(PassToLeader(options_.id, request));
@@ -237,20 +249,35 @@ Status Replica::TalkToLeader() {
   return {};
 }
 
-// The log before a snapshot stays for members that are behind, up to a limit. It stays without a
-// limit for one that is fetching an older snapshot, which would otherwise never catch up.
 Status Replica::NoteSnapshot() {
   const uint64_t index = store_ != nullptr ? store_->log().snapshot_index() : 0;
   // After this replica was opened again, it first has to learn that the entry is committed.
   if (index <= consensus_->snapshot_index() ||
       index > std::min(consensus_->commit_index(), log_->synced_index()))
     return {};
-  const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
   const uint64_t needed =
       leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_;
-  const uint64_t keep_from = std::max(needed, FirstRetained(*log_, index, most_bytes));
-  return consensus_->NoteSnapshot(
-      index, std::min(keep_from, options_.host->OldestSentIndex().value_or(keep_from)));
+  return consensus_->NoteSnapshot(index, FirstKeptIndex(index, needed));
+}
+
+// The free space and the configuration also change between snapshots.
+Status Replica::TrimLog() {
+  if (trimmed_ms_ > consensus_->now_ms() - consensus_->clock().heartbeat_ms()) return {};
+  trimmed_ms_ = consensus_->now_ms();
+  return consensus_->DropLogBefore(FirstKeptIndex(consensus_->snapshot_index(), /*needed=*/0));
+}
+
+// The log before a snapshot stays for members that are behind, up to a limit. It stays beyond that
+// limit for one that is fetching an older snapshot, which would otherwise never catch up. But it
+// never takes more space than it leaves free, because this node can do without it.
+uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const {
+  const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
+  const uint64_t retained = std::max(needed, FirstRetained(*log_, snapshot_index, most_bytes));
+  const uint64_t wanted = std::min(retained, options_.host->OldestSentIndex().value_or(retained));
+  const uint64_t old_bytes = log_->BytesBetween(0, snapshot_index);
+  const uint64_t half = options_.host->health().free_bytes / 2 + old_bytes / 2;
+  const uint64_t room = half - std::min(half, kSpaceReserveBytes);
+  return std::max(wanted, FirstRetained(*log_, snapshot_index, room));
 }
 
 uint64_t Replica::AppliedIndex() const {
@@ -288,11 +315,13 @@ void Replica::Describe(commands::ClusterView& view) const {
   view.term = consensus_->term();
   view.first_index = log_->base_index();
   view.last_index = log_->last_index();
+  view.last_term = log_->TermOf(view.last_index);
   view.commit_index = consensus_->commit_index();
   view.applied_index = AppliedIndex();
   view.log_bytes = log_->BytesAfter(0);
   const bool refused = refused_ms_ > consensus_->now_ms() - 4 * consensus_->clock().timeout_ms();
-  view.problem = refused && view.leader_id == 0 ? refusal_ : std::string();
+  const bool matters = view.leader_id == 0 || view.leader_id == refused_by_;
+  view.problem = refused && matters ? refusal_ : std::string();
   view.members.clear();
   for (const Member& member : members.list) {
     commands::MemberView& described = view.members.emplace_back();
@@ -302,11 +331,13 @@ void Replica::Describe(commands::ClusterView& view) const {
     described.connected = member.id == options_.id || options_.network->Connected(member.id);
     if (member.id == options_.id) described.stored_index = log_->synced_index();
     if (!leadership_ || member.id == options_.id) continue;
-    const FollowerReport report = leadership_->roster().Of(member.id).report;
+    const Roster::Follower follower = leadership_->roster().Of(member.id);
+    described.has_problem = follower.condition.impairment != Impairment::kNone;
+    described.may_lead = leadership_->MayLead(member.id);
     described.connected = described.connected && leadership_->roster().IsResponsive(member.id);
     described.stored_index = consensus_->core().MatchIndex(member.id);
-    described.snapshot_done_bytes = report.snapshot_done_bytes;
-    described.snapshot_total_bytes = report.snapshot_total_bytes;
+    described.snapshot_done_bytes = follower.report.snapshot_done_bytes;
+    described.snapshot_total_bytes = follower.report.snapshot_total_bytes;
   }
 }
 

@@ -18,6 +18,7 @@
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
 #include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/health.h"
 #include "server/cluster/raft/leadership.h"
 #include "server/cluster/raft/messages.h"
 #include "server/cluster/raft/requests.h"
@@ -36,6 +37,7 @@ class ReplicaHost {
   virtual std::optional<uint64_t> OldestSentIndex() const = 0;
   virtual JoinRequest OwnJoinRequest() const = 0;
   virtual std::vector<NodeId> SeedIds() const = 0;
+  virtual const Health& health() const = 0;
 };
 
 struct ReplicaOptions {
@@ -45,6 +47,7 @@ struct ReplicaOptions {
   Network* network = nullptr;
   ReplicaHost* host = nullptr;
   RaftLogOptions log;
+  uint64_t window_bytes = kDefaultWindowBytes;
 };
 
 class Replica {
@@ -85,11 +88,13 @@ class Replica {
   bool RefuseIfRemoved(NodeId from);
   Status Dispatch(NodeId from, Message message);
   void Answer(NodeId from, const Probe& probe);
-  void Answer(NodeId from, const SnapshotOffer& offer);
+  Status Answer(NodeId from, const SnapshotOffer& offer);
   Status PassToLeader(NodeId from, const Message& request);
   Status RunTurn();
   Status TalkToLeader();
   Status NoteSnapshot();
+  Status TrimLog();
+  uint64_t FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const;
   void InformStore();
   uint64_t AppliedIndex() const;
 
@@ -102,6 +107,7 @@ class Replica {
   Status failure_;
   bool retired_ = false;
   int64_t reported_ms_ = INT64_MIN;
+  int64_t trimmed_ms_ = INT64_MIN;
   uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
   // The leader had committed this much at that time. The store is as fresh once it has applied it.
   struct Freshness {
@@ -110,6 +116,7 @@ class Replica {
   };
   std::optional<Freshness> awaited_;
   std::string refusal_;  // A peer has last refused this node for this reason.
+  NodeId refused_by_ = 0;
   int64_t refused_ms_ = INT64_MIN;
 };
 

@@ -1,9 +1,12 @@
 #include "server/cluster/raft/replicated_log.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "engine/commands/cluster_node.h"
 #include "holdfast/check.h"
 
 namespace holdfast::cluster {
@@ -42,6 +45,12 @@ std::string ReplicatedLog::RefusalReason() const {
 }
 
 std::string ReplicatedLog::UnsavedReason() const {
+  if (met_oversized_record()) {
+    return fmt::format(
+        "UNCERTAIN a command has written more than the {} MB that a cluster can replicate at once, "
+        "and is undone; other commands may or may not have taken effect",
+        commands::kMostRecordBytes >> 20);
+  }
   return "UNCERTAIN this node is no longer the leader, so the command may or may not have taken "
          "effect";
 }
@@ -109,6 +118,11 @@ void ReplicatedLog::GiveUp() {
   }
   watermark_.LetGo();
   NotifyWaiters();
+}
+
+void ReplicatedLog::RefuseOversizedRecord() {
+  met_oversized_record_.store(true);
+  GiveUp();
 }
 
 void ReplicatedLog::Reach(LogPosition position, uint64_t index, uint64_t term, uint64_t bytes) {

@@ -81,6 +81,9 @@ class ReplicatedLog final : public aof::LogFront {
   bool Settled() const { return covered() >= tail() && covered() >= wanted_position(); }
   // Nothing is covered any more, and all replies that wait become errors.
   void GiveUp();
+  // Gives the log up because a record is too large to replicate. The store has to be discarded.
+  void RefuseOversizedRecord();
+  bool met_oversized_record() const { return met_oversized_record_.load(); }
 
  private:
   static constexpr uint32_t kFull = 1;
@@ -101,6 +104,7 @@ class ReplicatedLog final : public aof::LogFront {
   std::atomic<LogPosition> wanted_{0};
   std::atomic<LogPosition> synced_{0};
   std::atomic<bool> cut_wanted_{false};
+  std::atomic<bool> met_oversized_record_{false};
   std::atomic<uint64_t> snapshot_index_;
 
   mutable Mutex mutex_;

@@ -3,6 +3,7 @@
 // seconds. The raft thread uses this class.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <variant>
 #include <vector>
@@ -16,11 +17,11 @@ class Requests {
  public:
   explicit Requests(const Consensus& consensus) : consensus_(consensus) {}
 
-  void Add(const TransferRequest& request) {
+  void Add(const TransferRequest& request, bool forced = false) {
     std::erase_if(open_, [](const Open& open) {
       return std::holds_alternative<TransferRequest>(open.message);
     });
-    open_.push_back({request, consensus_.leader(), consensus_.now_ms() + kPatienceMs});
+    open_.push_back({request, consensus_.leader(), consensus_.now_ms() + kPatienceMs, forced});
     due_ = true;
   }
   void Add(const RemoveRequest& request) {
@@ -29,6 +30,8 @@ class Requests {
   }
   // Whether a request has not been sent at all yet.
   bool due() const { return due_; }
+  // Whether the open request for a transfer is a forced one.
+  bool forces_transfer() const { return std::ranges::any_of(open_, &Open::forced); }
   // Returns the requests that are still to be sent.
   std::vector<Message> Take() {
     due_ = false;
@@ -48,6 +51,7 @@ class Requests {
     Message message;
     NodeId leader = 0;  // This node led when the request was made.
     int64_t until_ms = 0;
+    bool forced = false;
   };
 
   bool IsFulfilled(const Open& open) const {

@@ -17,6 +17,7 @@ void Roster::Receive(NodeId from, const FollowerReport& report) {
   if (report.applied_index > follower.report.applied_index)
     follower.progressed_ms = consensus_.now_ms();
   follower.report = report;
+  follower.condition = TakeCondition(follower.report);
 }
 
 void Roster::Sample() {

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/health.h"
 #include "server/cluster/raft/messages.h"
 
 namespace holdfast::cluster {
@@ -17,6 +18,7 @@ class Roster {
     int64_t heard_ms = INT64_MIN;
     int64_t progressed_ms = INT64_MIN;  // Its applied index has last grown at this time.
     FollowerReport report;
+    FollowerCondition condition;
   };
 
   explicit Roster(const Consensus& consensus) : consensus_(consensus) {}

@@ -40,6 +40,11 @@ bool StoreRole::ServesStaleReads() const {
   return most_ms == 0 || options_.clock->MonotonicMs() - fresh_at_ms <= most_ms;
 }
 
+bool StoreRole::IsFresh(int64_t age_ms) const {
+  return phase() != Phase::kDiscarded &&
+         fresh_at_ms_.load(std::memory_order_acquire) >= options_.clock->MonotonicMs() - age_ms;
+}
+
 void StoreRole::SetFreshAt(int64_t time_ms) {
   if (fresh_at_ms_.exchange(time_ms, std::memory_order_acq_rel) == kNever) log_.NotifyWaiters();
 }
@@ -109,6 +114,10 @@ Result<bool> StoreRole::Turn(RoleEffects& effects) {
     const MutexLock lock(mutex_);
     status = status_;
     phase = phase_;
+  }
+  if (log_.met_oversized_record()) {
+    Discard(effects);
+    return false;
   }
   if (phase == Phase::kFollowing) return Follow(status, effects);
   return phase == Phase::kPausing && FinishPause(effects);

@@ -91,6 +91,8 @@ class StoreRole final : public ClusterRole {
   void Discard(RoleEffects& effects);
 
   Phase phase() const;
+  // Whether the store is in use, and has applied all that was committed at most `age_ms` ago.
+  bool IsFresh(int64_t age_ms) const;
   int64_t CountReplicas(LogPosition position) const;
 
  private:

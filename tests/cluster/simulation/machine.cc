@@ -24,6 +24,7 @@ Machine::Machine(const Surroundings& around, NodeId id, const Members& founders,
       founders_(founders),
       segment_bytes_(world_.dice().OneOf<uint64_t>({1024, 4096, 16384})),
       cache_bytes_(world_.dice().OneOf<uint64_t>({0, 1024, 65536})),
+      window_bytes_(world_.dice().OneOf<uint64_t>({200, 4096, kDefaultWindowBytes})),
       most_sync_time_(world_.dice().OneOf({kMs / 4, 2 * kMs, 15 * kMs})),
       clock_(world_),
       endpoint_(around.links, id),
@@ -110,13 +111,22 @@ void Machine::FailDisk(const sim::Fault& fault, bool cuts_power, Micros until) {
   disk_heals_at_ = until;
 }
 
+void Machine::SetHealth(Health health, Micros until) {
+  health_ = std::move(health);
+  health_returns_at_ = until;
+}
+
 void Machine::OpenReplica() {
+  // A node that is short of space does this first.
+  if (health_.free_bytes == 0 || world_.dice().Percent(10))
+    static_cast<void>(RaftLog::RemoveBefore(LogOptions(), checkpoint_.index));
   auto replica = Replica::Open({.id = id_,
                                 .config = &around_.config,
                                 .clock = &clock_,
                                 .network = &endpoint_,
                                 .host = this,
-                                .log = LogOptions()},
+                                .log = LogOptions(),
+                                .window_bytes = window_bytes_},
                                checkpoint_.index);
   if (!replica) return StepAside(replica.error());
   replica_ = *std::move(replica);
@@ -143,6 +153,7 @@ void Machine::StepOwner() {
   clock_.Tick();
   if (loses_power_) return CutPower(world_.now() + kReopenPause);
   if (world_.now() >= restart_at_) return Stop(/*noticed=*/true, world_.now() + kMs);
+  if (world_.now() >= health_returns_at_) SetHealth({}, kNever);
   if (world_.now() >= disk_heals_at_) {
     disk_->ClearFaults();
     disk_heals_at_ = kNever;

@@ -55,6 +55,8 @@ class Machine final : private ReplicaHost {
   void StallDisk(Micros until) { disk_thread_.StallUntil(until); }
   // With `cuts_power`, the power goes off at the call that fails.
   void FailDisk(const sim::Fault& fault, bool cuts_power, Micros until);
+  // The node only reports these. Its store and its disk keep working.
+  void SetHealth(Health health, Micros until);
   void SkewWallClock(int64_t skew_ms) { clock_.set_skew_ms(skew_ms); }
 
  private:
@@ -70,6 +72,7 @@ class Machine final : private ReplicaHost {
   std::optional<uint64_t> OldestSentIndex() const override;
   JoinRequest OwnJoinRequest() const override { return {id_, AddressOf(id_), replaces_}; }
   std::vector<NodeId> SeedIds() const override;
+  const Health& health() const override { return health_; }
 
   RaftLogOptions LogOptions();
   void UseDisk(std::unique_ptr<sim::SimulatedFileSystem> disk);
@@ -94,6 +97,7 @@ class Machine final : private ReplicaHost {
   const Members founders_;
   const uint64_t segment_bytes_;
   const uint64_t cache_bytes_;
+  const uint64_t window_bytes_;
   const Micros most_sync_time_;
   MachineClock clock_;
   Endpoint endpoint_;
@@ -110,6 +114,8 @@ class Machine final : private ReplicaHost {
   Micros restart_at_ = kNever;  // It is set while the node is retired.
   Micros reopen_at_ = 0;
   Micros disk_heals_at_ = kNever;
+  Health health_;
+  Micros health_returns_at_ = kNever;
   bool failure_cuts_power_ = false;
   bool loses_power_ = false;
   bool interrupts_sync_ = false;

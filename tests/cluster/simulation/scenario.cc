@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,11 @@ Machine* LeaderOf(const Machines& machines) {
 
 Machine& AnyOf(const Machines& machines, Dice& dice) {
   return *std::next(machines.begin(), static_cast<int>(dice.Below(machines.size())))->second;
+}
+
+Impairment AnyImpairment(Dice& dice) {
+  return dice.OneOf({Impairment::kNone, Impairment::kAtDiskLimit, Impairment::kRefusesCommands,
+                     Impairment::kDamaged, Impairment::kStalled});
 }
 
 // Changes the members as a careful operator does, who waits for one change before the next.
@@ -120,7 +126,11 @@ class Nemesis {
     });
     Add("is asked for a transfer", [this](Machine& machine, Micros) {
       const NodeId to = dice_.Percent(50) ? 0 : AnyOf(machines_, dice_).id();
-      if (machine.replica() != nullptr) machine.replica()->requests().Add(TransferRequest{to});
+      if (machine.replica() != nullptr)
+        machine.replica()->requests().Add(TransferRequest{to}, /*forced=*/dice_.Percent(50));
+    });
+    Add("is impaired", [this](Machine& machine, Micros until) {
+      machine.SetHealth({.impairment = AnyImpairment(dice_)}, until);
     });
     Add("sees the members change", [&changes](Machine&, Micros) { changes.BeginChange(); });
     const int64_t share = dice_.OneOf({25, 50, 100});
@@ -201,6 +211,8 @@ class Nemesis {
 
   void AddDiskFaults() {
     Add("has a slow sync", &Machine::StallDisk);
+    Add("is short of space",
+        [](Machine& machine, Micros until) { machine.SetHealth({.free_bytes = 0}, until); });
     Add("has a full disk", [this](Machine& machine, Micros until) {
       machine.FailDisk({.calls = sim::kWrite,
                         .for_ever = true,
@@ -256,6 +268,7 @@ class Scenario {
     load_.stall_percent = 0;
     load_.write_percent = 50;
     Await("a change of the members does not finish", [this] { return operator_.IsDone(); });
+    if (world_.dice().Percent(15)) ImpairForGood();
     const uint64_t written = world_.counts().acknowledged_writes;
     Await("the cluster acknowledges no write",
           [&] { return world_.counts().acknowledged_writes > written; });
@@ -291,6 +304,27 @@ class Scenario {
       Pass();
       if (dice.Percent(percent)) nemesis.Strike();
     }
+  }
+
+  // Even if all nodes are impaired, one of the healthiest has to lead in the end, and keep leading.
+  void ImpairForGood() {
+    constexpr Micros kSteadyTime = 1200 * kMs;
+    std::map<NodeId, Impairment> impairments;
+    Impairment least = Impairment::kStalled;
+    for (const Member& member : operator_.members().list) {
+      const Impairment impairment = impairments[member.id] = AnyImpairment(world_.dice());
+      machines_.at(member.id)->SetHealth({.impairment = impairment}, kNever);
+      least = std::min(least, impairment);
+    }
+    uint64_t term = 0;
+    Micros since = world_.now();
+    Await("the leadership does not come to rest on one of the healthiest nodes", [&] {
+      Machine* leader = LeaderOf(machines_);
+      const bool fits = leader != nullptr && impairments[leader->id()] == least;
+      const uint64_t now_term = fits ? leader->replica()->consensus().term() : 0;
+      if (std::exchange(term, now_term) != now_term || !fits) since = world_.now();
+      return world_.now() - since >= kSteadyTime;
+    });
   }
 
   void Await(const std::string& complaint, const std::function<bool()>& is_reached) {

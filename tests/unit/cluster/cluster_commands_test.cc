@@ -43,6 +43,7 @@ class ScriptedNode final : public commands::ClusterNode {
     view.term = 5;
     view.first_index = 10;
     view.last_index = 90;
+    view.last_term = 4;
     view.commit_index = 80;
     view.applied_index = 70;
     view.members = {{kFirstNode, {"h1", 1, 11}, true, true, 88, 0, 0},
@@ -58,11 +59,13 @@ class ScriptedNode final : public commands::ClusterNode {
   // One more replica has caught up at each call.
   int64_t CountReplicas(uint64_t /*position*/) const override { return replicas++; }
   Status RequestTransfer(uint64_t id) override { return Accept(transfers, id); }
+  Status RequestForcedTransfer(uint64_t id) override { return Accept(forced_transfers, id); }
   Status RequestRemoval(uint64_t id) override { return Accept(removals, id); }
 
   commands::ClusterView view;
   mutable int64_t replicas = 0;
   std::vector<uint64_t> transfers;
+  std::vector<uint64_t> forced_transfers;
   std::vector<uint64_t> removals;
 
  private:
@@ -175,6 +178,18 @@ TEST_F(ClusterCommandsTest, WithoutALeaderClientsStillGetAMap) {
           {"CLUSTER FAILOVER", "ERR There is no leader."}});
 }
 
+TEST_F(ClusterCommandsTest, TheStatusHasTheLastTermAndTellsALimitFromAFailure) {
+  node_.view.limitation = "It is at max-disk.";
+  node_.view.members[0].has_problem = true;
+  ExpectLines("CLUSTER INFO",
+              {"cluster_state:ok", "raft_last_term:4", "raft_problem:It is at max-disk."});
+  EXPECT_THAT(Run("CLUSTER STATUS"),
+              HasSubstr("Last entry: term 4, index 90\nProblem: It is at max-disk.\n"));
+  EXPECT_THAT(Run("CLUSTER STATUS"), HasSubstr("lag 2 entries, has a problem\n"));
+  node_.view.not_serving = "It has not caught up.";
+  ExpectLines("CLUSTER INFO", {"cluster_state:fail"});
+}
+
 TEST_F(ClusterCommandsTest, RequestsReachTheNode) {
   Expect({{"CLUSTER TRANSFER", "OK"},
           {"CLUSTER TRANSFER AAAAAAAA", "OK"},
@@ -183,16 +198,19 @@ TEST_F(ClusterCommandsTest, RequestsReachTheNode) {
           {"CLUSTER FAILOVER", "ERR You should send CLUSTER FAILOVER to a replica"},
           {"FAILOVER", "OK"},
           {"FAILOVER TO h1 1 TIMEOUT 5", "OK"},
+          {"FAILOVER TO h1 1 FORCE TIMEOUT 5", "OK"},
           {"FAILOVER TO h1 2", "ERR FAILOVER target HOST and PORT is not a replica."},
           {"FAILOVER TO h3 3", "ERR FAILOVER target replica is not online."}});
   EXPECT_EQ(Run(WithNodeIds("CLUSTER FORGET <3>")), "OK");
   EXPECT_THAT(Run(WithNodeIds("CLUSTER FORGET <3>0")), StartsWith("ERR Unknown node"));
   node_.view.leader_id = kFirstNode;
   Expect({{"FAILOVER", "ERR FAILOVER is not valid when server is a replica."},
+          {"CLUSTER FAILOVER FORCE", "OK"},
           {"CLUSTER FAILOVER NOW", "ERR syntax error"},
           {"CLUSTER FAILOVER", "OK"}});
   EXPECT_THAT(Run("CLUSTER FAILOVER TAKEOVER"), StartsWith("ERR TAKEOVER is not supported"));
   EXPECT_THAT(node_.transfers, testing::ElementsAre(0, kFirstNode, 0, kFirstNode, kSecondNode));
+  EXPECT_THAT(node_.forced_transfers, testing::ElementsAre(kFirstNode, kSecondNode));
   EXPECT_THAT(node_.removals, testing::ElementsAre(kThirdNode));
 }
 

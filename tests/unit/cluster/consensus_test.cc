@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/cluster/raft/framer.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/unit/aof/log_fixture.h"
 
@@ -25,6 +26,7 @@ class ConsensusTest : public testing::Test, public Network {
   static constexpr uint64_t kBase = 2;  // The node's snapshot ends at this entry, of term 1.
   static constexpr uint64_t kTerm = 5;  // The node begins in this term.
   static constexpr int64_t kTimeoutMs = 1000;
+  static constexpr uint64_t kWindowBytes = 10'000;
 
   void Send(NodeId /*to*/, const Message& message) override { sent_.push_back(message); }
   uint64_t QueuedBytes(NodeId /*to*/) const override { return 0; }
@@ -38,6 +40,7 @@ class ConsensusTest : public testing::Test, public Network {
     return members;
   }
   static Entry Command() { return MakeEntry(kTerm, 0, "*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n"); }
+  static std::string Kilobyte() { return '*' + std::string(999, 'x'); }
   static AppendEntries Heartbeat() { return {kTerm, kBase, 1, kBase}; }
 
   // Opens the node, and lets the promise run out with which every node starts.
@@ -47,7 +50,7 @@ class ConsensusTest : public testing::Test, public Network {
     ASSERT_TRUE(RaftLog::Reset(options, {kBase, 1, members}));
     ASSERT_TRUE(VoteFile::Create(disk_, "/raft", {kTerm, 0}));
     log_ = RaftLog::Open(options, kBase).value();
-    node_ = Consensus::Open({kSelf, &clock_, this, kTimeoutMs, 1}, *log_,
+    node_ = Consensus::Open({kSelf, &clock_, this, kTimeoutMs, 1, kWindowBytes}, *log_,
                             VoteFile::Open(disk_, "/raft").value(), kBase)
                 .value();
     clock_.AdvanceMs(kTimeoutMs);
@@ -80,6 +83,12 @@ class ConsensusTest : public testing::Test, public Network {
     ASSERT_TRUE(node_->Receive(kPeer, VoteResult{kTerm + 1, true, true}));
     ASSERT_FALSE(Take<RequestVote>().value().pre_vote);
     ASSERT_EQ(node_->term(), kTerm + 1);
+  }
+
+  void WinElection() {
+    WinPreVote();
+    ASSERT_TRUE(node_->Receive(kPeer, VoteResult{kTerm + 1, true, false}));
+    ASSERT_TRUE(node_->leads());
   }
 
   sim::SimulatedFileSystem disk_;
@@ -167,9 +176,7 @@ TEST_F(ConsensusTest, AnyContactWithTheLeaderPreventsAnElection) {
 
 TEST_F(ConsensusTest, ALeaderGivesUpItsTermIfAFollowerHasLostEntries) {
   Open();
-  WinPreVote();
-  ASSERT_TRUE(node_->Receive(kPeer, VoteResult{kTerm + 1, true, false}));
-  ASSERT_TRUE(node_->leads());
+  WinElection();
   ASSERT_TRUE(node_->Submit(std::string(BarrierNote())));
   Pass(1);
   const uint64_t last = log_->last_index();
@@ -177,6 +184,73 @@ TEST_F(ConsensusTest, ALeaderGivesUpItsTermIfAFollowerHasLostEntries) {
   EXPECT_EQ(node_->commit_index(), last);
   const Status lost = node_->Receive(kPeer, AppendResult{kTerm + 1, last, last - 1});
   EXPECT_TRUE(!lost && lost.error().message.contains("has lost entries"));
+}
+
+TEST_F(ConsensusTest, AnImpairedNodeCampaignsOnlyAfterTheOthersHadTheirChance) {
+  Open();
+  node_->SetImpairment(Impairment::kRefusesCommands);
+  ASSERT_TRUE(node_->Receive(kPeer, Heartbeat()));
+  Pass(1);
+  node_->NoteLinkEnded(kPeer);
+  Pass(2 * kTimeoutMs + 100);
+  EXPECT_FALSE(Take<RequestVote>());
+  Pass(kTimeoutMs);
+  EXPECT_TRUE(Take<RequestVote>());
+}
+
+TEST_F(ConsensusTest, ALeaderWaitsForAFollowersSyncsButKeepsSendingHeartbeats) {
+  Members two = Three();
+  two.Remove(kOther);
+  Open(two);
+  WinElection();
+  ASSERT_TRUE(node_->Receive(kPeer, AppendResult{kTerm + 1, 0, kBase}));
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(node_->Submit(Kilobyte()));
+  const auto sent_up_to = [this] {
+    EXPECT_TRUE(node_->SendEntries());
+    const AppendEntries append = Take<AppendEntries>().value();
+    return append.previous_index + append.entries.size();
+  };
+  const uint64_t first = sent_up_to();
+  EXPECT_TRUE(first >= kBase + 9 && first <= kBase + 20) << first;
+  ASSERT_TRUE(node_->KeepAlive(kPeer));
+  Pass(kTimeoutMs / 10);
+  EXPECT_EQ(sent_up_to(), first);
+  ASSERT_TRUE(node_->Receive(kPeer, AppendResult{kTerm + 1, 0, first}));
+  EXPECT_GT(sent_up_to(), first);
+}
+
+TEST_F(ConsensusTest, AFollowerTakesNoEntriesWhileTooManyWaitForTheirSync) {
+  Open();
+  const auto offer = [this] {
+    const uint64_t last = log_->last_index();
+    return node_->Receive(
+        kPeer,
+        AppendEntries{kTerm, last, log_->TermOf(last), kBase, {MakeEntry(kTerm, 0, Kilobyte())}});
+  };
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(offer());
+  const uint64_t taken = log_->last_index();
+  EXPECT_LE(taken, kBase + 20);
+  Pass(1);
+  ASSERT_TRUE(offer());
+  EXPECT_EQ(log_->last_index(), taken + 1);
+}
+
+TEST_F(ConsensusTest, ARecordThatIsTooLargeToSendIsNeverSubmitted) {
+  Open(Three(/*self_votes=*/true, /*others_vote=*/false));
+  ASSERT_TRUE(node_->Submit(std::string(BarrierNote())));
+  ReplicatedLog ring(log_->last_index(), [] {});
+  Rounds rounds(*node_, *this);
+  Framer framer(*node_, rounds, ring, /*most_entry_bytes=*/Kilobyte().size());
+  aof::LogSlot& slot = ring.BorrowSlot();
+  const uint64_t expected = log_->last_index() + 1;
+  for (const std::string& record : {Kilobyte(), Kilobyte() + 'x', Kilobyte()}) {
+    ring.Append(slot, record);
+    EXPECT_TRUE(framer.Turn());
+    EXPECT_EQ(log_->last_index(), expected);
+  }
+  ring.ReturnSlot(slot);
+  EXPECT_TRUE(ring.GivenUp());
+  EXPECT_TRUE(ring.UnsavedReason().contains("more than the 4000 MB"));
 }
 
 }  // namespace

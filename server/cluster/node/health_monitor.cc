@@ -1,0 +1,190 @@
+#include "server/cluster/node/health_monitor.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+#include <utility>
+
+#include "engine/execution/execution.h"
+#include "engine/execution/script_scheduler.h"
+#include "engine/persistence/store_persistence.h"
+#include "engine/store.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+#include "server/cluster/files/node_files.h"
+
+namespace holdfast::cluster {
+namespace {
+
+// A longer gap means that the whole process was paused, which says nothing about the disk.
+constexpr int64_t kLongestAssessmentGapMs = 1000;
+constexpr std::string_view kRepairAdvice =
+    "replace this node with `holdfast-server cluster replace`, or restore a backup if no other "
+    "node has the data";
+
+// Of several impairments, the worst counts.
+void Impair(Health& health, Impairment impairment, std::string reason) {
+  if (impairment <= health.impairment) return;
+  health.impairment = impairment;
+  health.reason = std::move(reason);
+}
+
+void ImpairIfDamaged(Health& health, std::string_view what, std::string_view damage) {
+  if (!damage.empty())
+    Impair(health, Impairment::kDamaged, fmt::format("{} ({}); {}", what, damage, kRepairAdvice));
+}
+
+void ImpairIfStalled(Health& health, const config::Config& config, std::string_view what,
+                     int64_t stalled_ms) {
+  const int64_t limit_ms = config.Integer("cluster-stall-timeout-ms");
+  if (limit_ms == 0 || stalled_ms < limit_ms) return;
+  Impair(health, Impairment::kStalled,
+         fmt::format("{} for more than {} ms (cluster-stall-timeout-ms)", what, limit_ms));
+}
+
+}  // namespace
+
+HealthMonitor::HealthMonitor(const StoreParts& parts,
+                             std::function<std::string()> certificate_problem)
+    : parts_(parts),
+      certificate_problem_(std::move(certificate_problem)),
+      checkpoint_check_(parts),
+      assessed_ms_(parts.clock->MonotonicMs()) {}
+
+HealthMonitor::~HealthMonitor() {
+  {
+    const MutexLock lock(mutex_);
+    stopping_ = true;
+    stop_requested_.NotifyAll();
+  }
+  if (thread_.joinable()) thread_.join();
+}
+
+Status HealthMonitor::Start() {
+  return StartThread(thread_, [this] { Run(); });
+}
+
+void HealthMonitor::SetStore(Store* store) {
+  const MutexLock lock(store_mutex_);
+  store_ = store;
+  if (store != nullptr && !tier_damage_.empty()) checkpoint_check_.Request();
+}
+
+Health HealthMonitor::Assess() {
+  const int64_t now_ms = parts_.clock->MonotonicMs();
+  const int64_t gap_ms = now_ms - std::exchange(assessed_ms_, now_ms);
+  const int64_t stalled_ms = disk_watch_.LongestStallMs(std::min(gap_ms, kLongestAssessmentGapMs));
+  Health health;
+  bool changed = false;
+  {
+    const MutexLock lock(mutex_);
+    health = checked_;
+    ImpairIfStalled(health, *parts_.config, "the disk has not answered", stalled_ms);
+    changed = std::exchange(assessed_, health).impairment != health.impairment;
+  }
+  if (!changed || parts_.logger == nullptr) return health;
+  if (health.impairment == Impairment::kNone) {
+    parts_.logger->Write(LogLevel::kNotice, "This node can serve as the leader again");
+  } else {
+    parts_.logger->Write(
+        LogLevel::kWarning,
+        "This node leaves the leadership to a healthier node, if there is one: " + health.reason);
+  }
+  return health;
+}
+
+Health HealthMonitor::health() const {
+  const MutexLock lock(mutex_);
+  return assessed_;
+}
+
+// Returns false if the monitor is stopping.
+bool HealthMonitor::Pause(int64_t time_ms) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(time_ms);
+  const MutexLock lock(mutex_);
+  while (!stopping_ && time_ms > 0 && stop_requested_.WaitUntil(mutex_, deadline)) {
+  }
+  return !stopping_;
+}
+
+void HealthMonitor::Run() {
+  NameThisThread("raft-health");
+  // A verification may take minutes, and the other checks go on meanwhile.
+  const auto keep_going = [this] {
+    CheckIfDue();
+    return Pause(0);
+  };
+  do {
+    if (checkpoint_check_.RunIfDue(keep_going)) {
+      const MutexLock lock(store_mutex_);
+      tier_damage_.clear();
+    }
+    CheckIfDue();
+  } while (Pause(kIntervalMs));
+}
+
+void HealthMonitor::CheckIfDue() {
+  const int64_t now_ms = parts_.clock->MonotonicMs();
+  if (now_ms < next_check_ms_) return;
+  next_check_ms_ = now_ms + kIntervalMs / 2;
+  const DiskWatch::Operation operation(disk_watch_);
+  Health health = CheckStore();
+  ImpairIfDamaged(health, "its snapshot is damaged", checkpoint_check_.damage());
+  ImpairIfDamaged(health, "its cold tier cannot be read", RepeatFailedRead());
+  if (std::string problem = certificate_problem_(); !problem.empty())
+    Impair(health, Impairment::kRefusesCommands, std::move(problem));
+  const Result<uint64_t> free_bytes = parts_.file_system->FreeBytes(RaftDirectory(*parts_.config));
+  health.free_bytes = std::min(health.free_bytes, free_bytes.value_or(UINT64_MAX));
+  const MutexLock lock(mutex_);
+  checked_ = std::move(health);
+}
+
+Health HealthMonitor::CheckStore() {
+  constexpr int64_t kNanosecondsInMs = 1'000'000;
+  Health health;
+  const MutexLock lock(store_mutex_);
+  ColdTier* tier = store_ != nullptr ? store_->cold_tier() : nullptr;
+  if (tier != nullptr) tier_damage_ = tier->Damage().value_or(tier_damage_);
+  ImpairIfDamaged(health, "its cold tier is damaged", tier_damage_);
+  if (store_ == nullptr) return health;
+  if (const ScriptScheduler& scripts = store_->execution().script_scheduler(); scripts.RunsLong()) {
+    ImpairIfStalled(health, *parts_.config, "a script has been running",
+                    scripts.ElapsedNs() / kNanosecondsInMs);
+  }
+  const WriteVerdict& verdict = store_->core().write_verdict();
+  if (verdict.AwaitsSnapshot()) {
+    Impair(health, Impairment::kRefusesCommands,
+           "its snapshots fail, so it refuses writes; its log has the reason");
+  }
+  if (tier != nullptr && tier->Failing()) {
+    const Error error = tier->WriteError();
+    Impair(health, Impairment::kRefusesCommands,
+           "its cold tier cannot be written: " + error.message);
+    if (error.code == ErrorCode::kNoSpace) health.free_bytes = 0;
+  }
+  if (!verdict.Refusal({.grows = true}).empty())
+    Impair(health, Impairment::kAtDiskLimit, "its data takes more space than max-disk allows");
+  // A snapshot may need more than is free, and a quota does not show in the free space.
+  if (store_->log().scheduler().DiskWasFull()) health.free_bytes = 0;
+  return health;
+}
+
+// A follower reads little, so only repeating the read shows whether the disk has recovered. Returns
+// the error, or an empty text.
+std::string HealthMonitor::RepeatFailedRead() {
+  constexpr size_t kMostBytes = size_t{4} << 20;
+  if (!failed_read_) failed_read_ = disk_watch_.TakeFailedRead();
+  if (!failed_read_) return {};
+  if (const auto file = parts_.file_system->Open(failed_read_->path, {})) {
+    std::string buffer(std::min(failed_read_->bytes, kMostBytes), '\0');
+    const Result<size_t> read = (*file)->ReadAt(failed_read_->offset, buffer);
+    if (!read) return read.error().message;
+  }
+  failed_read_.reset();
+  return {};
+}
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,78 @@
+// Finds out whether a node could serve as the leader. Every reason why it could not is detected
+// here, and Leadership and Consensus act on the result.
+//
+// Its own thread makes the checks that may wait for the disk. The raft thread calls Assess, which
+// never waits, and so notices a disk that hangs. The node owns the monitor. Any thread may call it,
+// except where noted.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "engine/core/core.h"
+#include "engine/support/disk_watch.h"
+#include "engine/support/mutex.h"
+#include "holdfast/result.h"
+#include "server/cluster/node/checkpoint_check.h"
+#include "server/cluster/raft/health.h"
+
+namespace holdfast {
+class Store;
+}
+
+namespace holdfast::cluster {
+
+class HealthMonitor {
+ public:
+  static constexpr int64_t kIntervalMs = 100;
+
+  // `certificate_problem` returns why other nodes would refuse this one, or an empty text.
+  HealthMonitor(const StoreParts& parts, std::function<std::string()> certificate_problem);
+  ~HealthMonitor();
+  HealthMonitor(const HealthMonitor&) = delete;
+  HealthMonitor& operator=(const HealthMonitor&) = delete;
+
+  Status Start();
+  // `store` may be null. The previous store is not used after this has returned.
+  void SetStore(Store* store);
+  // Only the raft thread calls this. It reports a change to the operator's log.
+  Health Assess();
+  // Returns the result of the last Assess.
+  Health health() const;
+
+  DiskWatch& disk_watch() { return disk_watch_; }
+  CheckpointCheck& checkpoint_check() { return checkpoint_check_; }
+
+ private:
+  void Run();
+  bool Pause(int64_t time_ms);
+  void CheckIfDue();
+  Health CheckStore();
+  std::string RepeatFailedRead();
+
+  const StoreParts parts_;
+  const std::function<std::string()> certificate_problem_;
+  DiskWatch disk_watch_;
+  CheckpointCheck checkpoint_check_;
+  int64_t assessed_ms_;  // The raft thread uses this.
+  // The monitor's thread uses these two.
+  int64_t next_check_ms_ = INT64_MIN;
+  std::optional<DiskWatch::FailedRead> failed_read_;
+
+  Mutex store_mutex_;
+  Store* store_ HF_GUARDED_BY(store_mutex_) = nullptr;
+  // The next store may have the same tables, so this stays until the checkpoint has been verified.
+  std::string tier_damage_ HF_GUARDED_BY(store_mutex_);
+
+  mutable Mutex mutex_;
+  CondVar stop_requested_;
+  bool stopping_ HF_GUARDED_BY(mutex_) = false;
+  Health checked_ HF_GUARDED_BY(mutex_);  // This is what the monitor's thread has found.
+  Health assessed_ HF_GUARDED_BY(mutex_);
+  std::thread thread_;
+};
+
+}  // namespace holdfast::cluster

@@ -1,0 +1,54 @@
+// How well a node could serve as the leader, and how a follower tells its leader about that. These
+// are values and plain functions for any thread.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "server/cluster/raft/messages.h"
+
+namespace holdfast::cluster {
+
+// A higher value is worse. The values are sent to other nodes, and are never renumbered.
+enum class Impairment : uint8_t {
+  kNone = 0,
+  kAtDiskLimit = 1,      // Only writes that add data are refused, as `max-disk` demands.
+  kRefusesCommands = 2,  // All writes fail, or no client can be forwarded to the node.
+  kDamaged = 3,          // Some of the data cannot be read.
+  kStalled = 4,          // The disk or a script holds up the clients.
+};
+
+struct Health {
+  Impairment impairment = Impairment::kNone;
+  std::string reason = {};           // It is empty unless the node is impaired.
+  uint64_t free_bytes = UINT64_MAX;  // This much is free on the volume of the log.
+};
+
+struct FollowerCondition {
+  Impairment impairment = Impairment::kNone;
+  bool forces_transfer = false;  // The follower's request for the leadership is a forced one.
+};
+
+// The condition is sent in `snapshot_done_bytes` while no snapshot is being received. Older
+// versions send 0 then, and ignore what they receive, so the report is the same message for all.
+inline constexpr uint64_t kImpairmentBits = 0xff;
+inline constexpr uint64_t kForcesTransferBit = 0x100;
+
+inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {
+  if (report.snapshot_total_bytes != 0) return;
+  report.snapshot_done_bytes = static_cast<uint64_t>(condition.impairment) |
+                               (condition.forces_transfer ? kForcesTransferBit : 0);
+}
+
+// Removes the condition from the report, and returns it.
+inline FollowerCondition TakeCondition(FollowerReport& report) {
+  if (report.snapshot_total_bytes != 0) return {};
+  const uint64_t bits = report.snapshot_done_bytes;
+  report.snapshot_done_bytes = 0;
+  constexpr auto kWorst = static_cast<uint64_t>(Impairment::kStalled);
+  return {.impairment = static_cast<Impairment>(std::min(bits & kImpairmentBits, kWorst)),
+          .forces_transfer = (bits & kForcesTransferBit) != 0};
+}
+
+}  // namespace holdfast::cluster

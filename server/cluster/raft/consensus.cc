@@ -221,6 +221,7 @@ Status Consensus::NoteSnapshot(uint64_t index, uint64_t keep_from) {
 
 Status Consensus::DropLogBefore(uint64_t keep_from) {
   const uint64_t base_index = log_.base_index();
+  HF_CHECK(base_index <= snapshot_index_ && snapshot_index_ <= commit_index_);
   log_.DropBefore(std::min(snapshot_index_, keep_from));
   return log_.base_index() == base_index ? Status{}
                                          : CarryOut(core_->Snapshot(snapshot_index_, log_));

@@ -49,6 +49,7 @@ Status EntrySender::SendTo(NodeId to, Stream& stream, const RaftCore& core, uint
       append.entries = HF_TRY(log_.Read(range.previous_index + 1, range.last_index,
                                         std::min(kFullLinkBytes, window_bytes_)));
       range.previous_index += append.entries.size();
+      HF_CHECK(!append.entries.empty() && range.previous_index <= range.last_index);
       range.previous_term = append.entries.back().term;
     }
     network_.Send(to, std::move(append));

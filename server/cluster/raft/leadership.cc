@@ -59,6 +59,7 @@ void Leadership::StepAsideIfImpaired() {
   const Impairment own = consensus_.impairment();
   const NodeId successor = own == Impairment::kNone ? 0 : BestSuccessor();
   if (successor == 0 || ImpairmentOf(successor) >= own) return successor_since_ms_.reset();
+  HF_CHECK(successor != consensus_.id());
   if (!successor_since_ms_) successor_since_ms_ = consensus_.now_ms();
   const int64_t waited_ms = consensus_.now_ms() - *successor_since_ms_;
   const bool urgent = own > Impairment::kAtDiskLimit;

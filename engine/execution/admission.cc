@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/cluster_node.h"
 #include "engine/commands/persistence.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/long_arguments.h"
@@ -82,6 +83,18 @@ uint64_t BytesToLog(const Session& session, const PreparedCommand& command) {
   for (const commands::QueuedCommand& queued : session.transaction.queue)
     std::ranges::for_each(queued.args, add);
   return bytes;
+}
+
+// The size of a script's record is not known in advance. The node undoes one that is too large.
+bool RejectIfTooLargeToReplicate(ThreadState& thread, Session& session,
+                                 const PreparedCommand& command, ReplySink& reply) {
+  if (!HasFlag(session, *command.entry, commands::kWrite) ||
+      BytesToLog(session, command) <= commands::kMostRecordBytes)
+    return false;
+  Reject(thread, session, command, reply,
+         fmt::format("ERR a cluster cannot replicate more than {} MB in one command or transaction",
+                     commands::kMostRecordBytes >> 20));
+  return true;
 }
 
 std::string WrongArityText(const CommandEntry& entry) {
@@ -221,6 +234,7 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
     return Outcome::kReplied;
   if (thread_.role.in_cluster()) [[unlikely]] {
     if (const std::optional<Outcome> outcome = gate_.Enter(session, command, reply)) return outcome;
+    if (RejectIfTooLargeToReplicate(thread_, session, command, reply)) return Outcome::kReplied;
   }
   // The thread must count as a writer before it learns that the store is still a primary.
   if (thread_.core.log().feeds_replicas()) [[unlikely]]

@@ -7,8 +7,10 @@
 #include <thread>
 #include <utility>
 
+#include "engine/commands/cluster_node.h"
 #include "engine/commands/spec/version.h"
 #include "engine/config/config.h"
+#include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "holdfast/check.h"
@@ -130,6 +132,8 @@ bool ScriptScheduler::GoesOn() {
   }
   const int64_t stopping_ns = stopping_ns_.load(std::memory_order_relaxed);
   if (stopping_ns == 0) return true;
+  // A node that discards its store has no use for the rest of the script.
+  if (core_.role() != nullptr && core_.log().GivenUp()) return false;
   // What it has written is there, and would be whole in a moment.
   constexpr int64_t kGraceNs = 10'000 * kNsPerMs;
   return now_.load().state == State::kHasWritten &&
@@ -147,7 +151,18 @@ void ScriptScheduler::HasWritten() {
   if (now.state == State::kRuns) Change(now, State::kHasWritten);
 }
 
-std::string_view ScriptScheduler::TextFor(bool function) {
+// The leader's errors also reach the clients of followers, where SHUTDOWN would stop the follower.
+bool ScriptScheduler::IsOnClusterLeader() const {
+  return core_.role() != nullptr && core_.role()->node().Leader().is_self;
+}
+
+std::string_view ScriptScheduler::TextFor(bool function) const {
+  if (IsOnClusterLeader()) {
+    return function ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL, call "
+                      "CLUSTER FAILOVER FORCE on a follower, or stop the leader."
+                    : "BUSY Redis is busy running a script. You can only call SCRIPT KILL, call "
+                      "CLUSTER FAILOVER FORCE on a follower, or stop the leader.";
+  }
   return function ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL or "
                     "SHUTDOWN NOSAVE."
                   : "BUSY Redis is busy running a script. You can only call SCRIPT KILL or "
@@ -159,6 +174,11 @@ std::string_view ScriptScheduler::Kill(bool function) {
     const bool can_be_killed = now.state == State::kRuns || now.state == State::kKilled;
     if (can_be_killed && now.is_function != function) return TextFor(now.is_function);
     if (now.state == State::kIdle) return "NOTBUSY No scripts in execution right now.";
+    if (now.state == State::kHasWritten && IsOnClusterLeader()) {
+      return "UNKILLABLE Sorry the script already executed write commands against the dataset. You "
+             "can wait for its end, or discard its writes: call CLUSTER FAILOVER FORCE on a "
+             "follower, or stop the leader.";
+    }
     if (now.state == State::kHasWritten) {
       return "UNKILLABLE Sorry the script already executed write commands against the dataset. You "
              "can either wait the script termination or kill the server in a hard way using the "

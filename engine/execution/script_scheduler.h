@@ -112,7 +112,8 @@ class ScriptScheduler final : public commands::ScriptControl {
     State state = State::kIdle;
     bool is_function = false;  // what runs, or ran last
   };
-  static std::string_view TextFor(bool function);
+  bool IsOnClusterLeader() const;
+  std::string_view TextFor(bool function) const;
   bool Change(Now& now, State state);
   void ShowBusy(const Subject* subject);
 

@@ -14,6 +14,7 @@ namespace {
 std::string_view WhyNodeIsNotReady(const commands::ClusterView& view) {
   if (!view.problem.empty()) return "The node cannot take part in its cluster.";
   if (view.leader_id == 0) return "The node knows no leader.";
+  if (!view.not_serving.empty()) return "The node has not caught up with the leader.";
   return {};
 }
 

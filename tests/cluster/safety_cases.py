@@ -271,7 +271,7 @@ def case_08_heavy_work_causes_no_election(stage):
     value = random.randbytes(MEGABYTE) * stage.size(8, 256)
     end = time.monotonic() + stage.size(0, stage.options.minutes * 60)
     with Load(cluster.nodes, rate=stage.size(200, 1000)) as load:
-        cluster.leader().retry("EVAL", SPIN, 1, "script", stage.size(1, 10))
+        cluster.leader().retry("EVAL", SPIN, 1, "script", stage.size(1, 8))
         cluster.followers()[0].retry("SET", "large", value)
         expect("the large value is intact", cluster.leader().retry("GET", "large") == value)
         while True:

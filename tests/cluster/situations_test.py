@@ -13,6 +13,7 @@ import time
 
 import nodes  # noqa: F401 (It extends the module path.)
 import feature_cases
+import health_cases
 import monitoring_cases
 import operation_cases
 import peer_port_cases
@@ -24,7 +25,7 @@ from cases import ONLY, cases_in, option, run_campaign, run_cases
 from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
-           primary_cases, monitoring_cases, reachability_cases)
+           primary_cases, monitoring_cases, reachability_cases, health_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

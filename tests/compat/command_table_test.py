@@ -84,9 +84,9 @@ ON_PURPOSE |= {("migrate", "arguments")}
 # Ours says what grows with the number of prefixes, or of clients.
 ON_PURPOSE |= {(command, "orders of complexity that redis has not")
                for command in ("acl|deluser", "client|tracking", "client|trackinginfo")}
-# A node describes the topology while it is loading, too.
+# A node describes the topology while it is loading or busy, too, and can fail over while busy.
 ON_PURPOSE |= {("cluster|" + name, "COMMAND INFO flags") for name in (
-    "info", "keyslot", "myid", "nodes", "replicas", "shards", "slaves", "slots")}
+    "failover", "info", "keyslot", "myid", "nodes", "replicas", "shards", "slaves", "slots")}
 # Ours counts the keys of a slot when it is asked. Redis 7.2 states the same orders for the others.
 ON_PURPOSE |= {("cluster|" + name, "orders of complexity that redis has not") for name in (
     "countkeysinslot", "getkeysinslot", "replicas", "slaves")}

@@ -20,12 +20,13 @@ import peer_port_cases
 import primary_cases
 import reachability_cases
 import recovery_cases
+import restore_cases
 import safety_cases
 from cases import ONLY, cases_in, option, run_campaign, run_cases
 from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
-           primary_cases, monitoring_cases, reachability_cases, health_cases)
+           restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

@@ -267,7 +267,8 @@ LAYERS = (
             "server/cluster/*",
         ),
     ),
-    Layer("tools", (PUBLIC, "aof", "snapshot", "engine/*")),
+    # aof-check reads the files of a node with the node's own code.
+    Layer("tools", (PUBLIC, "aof", "snapshot", "engine/*", "server/cluster/files/node_inspection")),
     # Programs as users write them.
     Layer("docs/examples", (PUBLIC,)),
     Layer("tests", anything=True),

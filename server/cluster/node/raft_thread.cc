@@ -258,6 +258,12 @@ void RaftThread::FillReport(FollowerReport& report) const {
 
 std::optional<uint64_t> RaftThread::OldestSentIndex() const { return transfer_->OldestSentIndex(); }
 
+std::optional<uint64_t> RaftThread::OldestCheckpointIndex() const {
+  const StoreParts& parts = options_.parts;
+  if (parts.config->Integer("snapshot-keep") == 1) return std::nullopt;
+  return ReadOldestSnapshotIndex(*parts.file_system, *parts.config);
+}
+
 JoinRequest RaftThread::OwnJoinRequest() const {
   return {options_.identity.id, address_, options_.identity.replaces};
 }

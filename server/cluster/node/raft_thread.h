@@ -68,6 +68,7 @@ class RaftThread final : private ReplicaHost {
   void FetchSnapshot(NodeId from, const LogPoint& snapshot) override;
   void FillReport(FollowerReport& report) const override;
   std::optional<uint64_t> OldestSentIndex() const override;
+  std::optional<uint64_t> OldestCheckpointIndex() const override;
   JoinRequest OwnJoinRequest() const override;
   std::vector<NodeId> SeedIds() const override { return mesh_->SeedIds(); }
   const Health& health() const override { return health_; }

@@ -256,7 +256,8 @@ Status Replica::NoteSnapshot() {
       index > std::min(consensus_->commit_index(), log_->synced_index()))
     return {};
   const uint64_t needed =
-      leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_;
+      std::min(leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_,
+               options_.host->OldestCheckpointIndex().value_or(index));
   return consensus_->NoteSnapshot(index, FirstKeptIndex(index, needed));
 }
 

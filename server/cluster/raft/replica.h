@@ -35,6 +35,8 @@ class ReplicaHost {
   virtual void FillReport(FollowerReport& report) const = 0;
   // A peer that is fetching a snapshot needs the log after this entry.
   virtual std::optional<uint64_t> OldestSentIndex() const = 0;
+  // An export of an earlier time needs the log after this entry, which ends the oldest checkpoint.
+  virtual std::optional<uint64_t> OldestCheckpointIndex() const { return std::nullopt; }
   virtual JoinRequest OwnJoinRequest() const = 0;
   virtual std::vector<NodeId> SeedIds() const = 0;
   virtual const Health& health() const = 0;

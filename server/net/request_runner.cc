@@ -121,7 +121,7 @@ Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand&
   }
   if (!forwarder_.BelongsToTwin(connection, command)) {
     const Outcome outcome = Execute(connection, command);
-    if (outcome == Outcome::kReplied) Forwarder::NoteRanLocally(connection, command);
+    if (outcome == Outcome::kReplied) forwarder_.NoteRanLocally(connection, command);
     if (connection.session().wait.reason != commands::WaitReason::kLeader) return outcome;
   }
   return forwarder_.Route(connection, command, work.offset);

@@ -12,6 +12,7 @@ import tempfile
 import time
 
 import nodes  # noqa: F401 (It extends the module path.)
+import export_cases
 import feature_cases
 import health_cases
 import monitoring_cases
@@ -21,12 +22,14 @@ import primary_cases
 import reachability_cases
 import recovery_cases
 import restore_cases
+import routing_cases
 import safety_cases
 from cases import ONLY, cases_in, option, run_campaign, run_cases
 from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
-           restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases)
+           restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases,
+           export_cases, routing_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

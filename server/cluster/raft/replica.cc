@@ -63,6 +63,7 @@ void Replica::SetStore(std::shared_ptr<StoreRole> store) {
   // The old store's last snapshot must be known before the log can be offered to anyone.
   Handle([this] { return NoteSnapshot(); });
   if (leadership_) leadership_->ForgetStore();
+  catch_up_.ForgetStore();
   store_ = std::move(store);
 }
 
@@ -86,6 +87,7 @@ void Replica::FollowLeadership() {
 void Replica::Receive(NodeId from, Message message) {
   Handle([&]() -> Status {
     if (from == options_.id || RefuseIfRemoved(from)) return {};
+    catch_up_.Observe(from, message);
     return Dispatch(from, std::move(message));
   });
 }
@@ -212,6 +214,7 @@ Status Replica::RunTurn() {
   HF_TRY_STATUS(NoteSnapshot());
   HF_TRY_STATUS(TrimLog());
   HF_TRY_STATUS(TalkToLeader());
+  catch_up_.Turn(store_.get());
   if (!leadership_) return {};
   if (retired_) leadership_->Leave();
   InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.

@@ -17,6 +17,7 @@
 #include "engine/config/config.h"
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
+#include "server/cluster/raft/catch_up.h"
 #include "server/cluster/raft/consensus.h"
 #include "server/cluster/raft/health.h"
 #include "server/cluster/raft/leadership.h"
@@ -106,6 +107,7 @@ class Replica {
   std::optional<Leadership> leadership_;
   std::shared_ptr<StoreRole> store_;
   Requests requests_;
+  CatchUp catch_up_{*consensus_, *options_.network, *options_.log.random};
   Status failure_;
   bool retired_ = false;
   int64_t reported_ms_ = INT64_MIN;

@@ -14,6 +14,7 @@
 #include "holdfast/check.h"
 #include "server/net/connection.h"
 #include "server/net/forward/leader_refusals.h"
+#include "server/net/forward/unshared_scripts.h"
 
 namespace holdfast::server {
 namespace {
@@ -125,7 +126,7 @@ bool BatchBuilder::MayFollow(const commands::CommandEntry& first,
   const commands::CommandEntry* entry = command.entry;
   if (entry == nullptr || !entry->Runs() || !entry->ArityFits(command.args.size())) return false;
   const Route route = RouteOf(session, *entry);
-  if (route == Route::kAnyNode || IsForwardedAlone(*entry)) return false;
+  if (route == Route::kAnyNode || IsForwardedAlone(*entry) || ChangesScripts(*entry)) return false;
   // This node answers a stale read itself, unless it has just failed to answer one.
   if (route == Route::kRead && RouteOf(session, first) != Route::kRead &&
       ConsistencyOf(session, store_.config()) == config::ReadConsistency::kStale)
@@ -147,6 +148,7 @@ void BatchBuilder::Add(const commands::CommandEntry& entry,
   } else {
     aof::AppendRequest(batch_.requests, args);
   }
+  AppendScriptNames(entry, args, batch_.script_names);
   const bool watches = name == "watch";
   if (watches && !batch_.first_watch) batch_.first_watch = batch_.count;
   ++batch_.count;

@@ -33,6 +33,7 @@ struct ForwardedBatch {
   uint64_t unrepeatable = 0;  // The requests after the first so many are safe to send again.
   std::optional<uint64_t> first_watch;  // The index of the first WATCH.
   std::optional<RedirectIds> redirect;
+  std::vector<std::string> script_names;
   bool transaction = false;
   bool may_block = false;
   bool listens = false;         // It may change subscriptions or tracking.

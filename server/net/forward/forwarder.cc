@@ -106,6 +106,7 @@ Outcome Forwarder::Forward(Connection& connection, const PreparedCommand& comman
   if (!link.IsOpen()) {
     under_way = link.HasTwin() || link.Dial(leader);
   } else if (auto batch = BatchBuilder(parts_.store, connection, leader).Build(command, offset)) {
+    link.LoadScripts(unshared_.TakeLoads(connection.session(), batch->script_names));
     link.Send(*std::move(batch));
     under_way = true;
   }
@@ -140,6 +141,7 @@ bool Forwarder::IsPaused(const commands::Session& session,
 }
 
 void Forwarder::NoteRanLocally(Connection& connection, const PreparedCommand& command) {
+  unshared_.Note(command);
   LeaderLink* link = connection.forwarding().leader_link.get();
   if (link == nullptr) return;
   link->search().End();

@@ -29,7 +29,7 @@ class Forwarder {
   // says what the command waits for.
   Outcome Route(Connection& connection, const PreparedCommand& command, size_t offset);
   // This node has answered the command.
-  static void NoteRanLocally(Connection& connection, const PreparedCommand& command);
+  void NoteRanLocally(Connection& connection, const PreparedCommand& command);
   // Opens a twin for a client that another one wants to redirect its invalidations to.
   void OpenTwin(Connection& connection);
   // Ends the twins that are not on the leader, and the clients that listen to a store that no
@@ -46,6 +46,7 @@ class Forwarder {
   Outcome WaitForLeader(commands::Session& session, int64_t until_ns) const;
 
   const ForwardingParts parts_;
+  UnsharedScripts unshared_{parts_.store};
 };
 
 }  // namespace holdfast::server

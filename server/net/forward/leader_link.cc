@@ -59,6 +59,14 @@ TwinPreamble LeaderLink::MakePreamble() {
           .has_written = has_written_ || session.written_position != 0};
 }
 
+void LeaderLink::LoadScripts(ScriptLoads loads) {
+  if (loads.count == 0) return;
+  TwinPreamble preamble = MakePreamble();
+  preamble.unanswered = loads.count;
+  twin_->SendBatch(preamble, std::move(loads.requests));
+  loads_scripts_ = true;
+}
+
 void LeaderLink::Send(ForwardedBatch batch) {
   HF_CHECK(IsOpen() && !batch_ && batch.count > 0);
   TwinPreamble preamble = MakePreamble();
@@ -196,6 +204,10 @@ void LeaderLink::OnNotice(const TwinNotice& notice) {
     connection_.session().shared.twin_id.store(notice.session_id, std::memory_order_relaxed);
     return Wake();
   }
+  if (std::exchange(loads_scripts_, false)) {
+    if (notice.kind == Kind::kEnded) OnNotice({.kind = Kind::kEnded});  // Nothing else has run.
+    return;
+  }
   if (!batch_ || notice.ran > batch_->count) return OnBroken("the leader has ended the connection");
   if (notice.kind == Kind::kBlocked) return OnBlocked();
   const ForwardedBatch batch = *std::move(batch_);
@@ -322,7 +334,7 @@ void LeaderLink::Reset() {
   batch_.reset();
   deposed_ns_.reset();
   redirect_.reset();
-  tracking_ = false;
+  tracking_ = loads_scripts_ = false;
   connection_.forwarding().subscribed_on_leader = false;
   connection_.forwarding().incoming_bytes = 0;
   connection_.forwarding().waits_for_client = false;

@@ -29,6 +29,7 @@
 #include "server/net/forward/peer_tls_source.h"
 #include "server/net/forward/twin.h"
 #include "server/net/forward/twin_outcomes.h"
+#include "server/net/forward/unshared_scripts.h"
 #include "server/net/reminder.h"
 
 namespace holdfast::server {
@@ -66,6 +67,8 @@ class LeaderLink final : private Twin::Listener {
 
   // Begins to open a twin. Returns false if this node has no TLS context for its peers.
   bool Dial(const commands::LeaderView& leader);
+  // Sends a batch of which the client learns nothing. Send must follow at once.
+  void LoadScripts(ScriptLoads loads);
   void Send(ForwardedBatch batch);
   // Gives the twin up if it is not on the leader or takes too long to open. A running batch gets
   // some time to finish. Returns true if the twin was given up, which may have closed the client.
@@ -110,6 +113,7 @@ class LeaderLink final : private Twin::Listener {
   std::optional<int64_t> deposed_ns_;  // Since this time its node has not been the known leader.
   SessionSettings sent_settings_;
   bool tracking_ = false;
+  bool loads_scripts_ = false;  // The next trailer belongs to the batch of LoadScripts.
   std::optional<RedirectIds> redirect_;
   std::optional<ForwardedBatch> batch_;
   uint64_t replies_ = 0;  // So many replies of the batch have been passed on.

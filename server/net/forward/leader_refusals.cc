@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "engine/execution/command_route.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/keyspace/keyspace.h"
@@ -42,7 +43,8 @@ std::optional<std::string> MovedText(const config::Config& config, Connection& c
                                      const PreparedCommand& command,
                                      const commands::LeaderView& leader) {
   if (config.Enum<config::ClusterRedirect>("cluster-redirect") != config::ClusterRedirect::kMoved ||
-      leader.address.port == 0 || connection.addresses().socket_pair)
+      leader.address.port == 0 || connection.addresses().socket_pair ||
+      IsStaleScriptCall(connection.session(), *command.entry, config))
     return std::nullopt;
   const std::optional<uint16_t> slot = IsExec(*command.entry)
                                            ? SlotOfTransaction(connection.session().transaction)

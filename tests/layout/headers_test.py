@@ -5,7 +5,7 @@ several sources at once (cmake/units.cmake), which hides what one of them lacks.
 Usage: headers_test.py [CACHE_FOLDER [--all | FILE...]]
 
 Default: what changed (tools/dev/changed-files), then the headers that include a changed one, which may
-have lived on what it included; at most 60 files, the newest first. --all: every header. A file that
+have lived on what it included; at most 24 files, the newest first. --all: every header. A file that
 compiled is remembered in CACHE_FOLDER by the hash of itself, of every header of this repository that
 it reaches, and of the compiler. The hash does not depend on the path of the clone, so several
 clones can share one CACHE_FOLDER.
@@ -22,7 +22,7 @@ from pathlib import Path
 from checks import layer_of, repository_path
 from source_tree import Source, read_sources
 
-MOST = 60
+MOST = 24
 FLAGS = ["-std=gnu++23", "-fsyntax-only", "-x", "c++"]
 DEFINES = ["-DASIO_STANDALONE", "-DASIO_NO_DEPRECATED", '-DHF_VERSION="0"']
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <system_error>
 
-#include "engine/replication/host_lookup.h"
+#include "engine/support/host_lookup.h"
 
 namespace holdfast {
 namespace {

@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/host_lookup.h"
+#include "engine/support/host_lookup.h"
 #include "holdfast/check.h"
 
 namespace holdfast::server {

@@ -32,7 +32,7 @@ ALLOWED: dict[str, str] = {
     r"holdfast::.*::postponed_cleanups": "exit() belongs to the process",
     r"holdfast::.*::entry_being_closed": "a signal handler may call exit() on the closing thread",
     r"holdfast::.*DestroyInSecondRound\(void\*\)::is_second_round": "the state of an ending thread",
-    # engine/replication/host_lookup.cc
+    # engine/support/host_lookup.cc
     r"holdfast::.*HostQueries::OfProcess\(\)::queries": "a look-up may outlive every store",
     # server/crash_report.cc
     r"holdfast::server::.*InstalledReport\(\)::installed": "signal handlers belong to the process",

@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replication/host_lookup.h"
+#include "engine/support/host_lookup.h"
 #include "server/tls/channel.h"
 
 namespace holdfast::server {

@@ -1,4 +1,4 @@
-#include "engine/replication/host_lookup.h"
+#include "engine/support/host_lookup.h"
 
 #include <netdb.h>
 #include <sys/socket.h>

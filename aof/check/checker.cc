@@ -93,6 +93,8 @@ class Checker {
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
     if (!Changes() && !options_.truncate_to_timestamp) SayWhatFixDoes(reader);
     if (options_.fix) HF_TRY_STATUS(RemoveDamagedOlder());
+    if (Changes() && sink_.IsIncomplete())
+      console_.PrintError("warning: the data that is left is a part of a full synchronization");
     if (Changes()) HF_TRY_STATUS(Change(reader));
     // Nothing is lost by it, but it is damage.
     if (!std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))

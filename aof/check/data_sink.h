@@ -41,10 +41,10 @@ class DataSink final : public CheckpointVisitor {
   Status EndOfSource();
   // Completes the export, or discards it if the source is damaged.
   Status Finish(bool damaged);
-
- private:
+  // Whether the data so far is only a part of a full synchronization.
   bool IsIncomplete() const;
 
+ private:
   FileSystem& fs_;
   const CheckOptions& options_;
   CheckConsole& console_;

@@ -207,6 +207,7 @@ Status SyncFile::RenameToUnused() {
   FileSystem& files = core_.file_system();
   if (const std::string unused = Path() + ".unused"; exists_ && HF_TRY(files.Exists(Path()))) {
     HF_TRY_STATUS(files.Rename(Path(), unused));
+    HF_TRY_STATUS(files.SyncDirectory(core_.config().Text("dir")));
     core_.Report(LogLevel::kWarning,
                  fmt::format("Replication: the RDB file of an interrupted full synchronization is "
                              "kept as {}. Import it if you need its data, and otherwise delete it",
@@ -227,8 +228,12 @@ Status SyncFile::Remove() {
 }
 
 // A node begins at its checkpoint, so its position may be out of date until it has caught up.
-bool SyncFile::HasCurrentPosition() const {
+bool SyncFile::HasCurrentPosition() {
   ClusterRole* role = core_.role();
+  if (role != nullptr && !loaded_here_) {
+    if (catch_up_ticket_ == 0) catch_up_ticket_ = role->catch_up().Take();
+    if (!role->catch_up().IsGranted(catch_up_ticket_)) return false;
+  }
   return !core_.loading() &&
          (role == nullptr || role->ServesStaleReads() || role->TryPermit() != nullptr);
 }

@@ -85,7 +85,7 @@ class SyncFile {
   Status MakeRoomForTransfer(uint64_t announced_bytes) HF_REQUIRES(mutex_);
   Status AllowUnsafe(std::string_view finding, std::string_view consequence) const;
   uint32_t ChooseTag() const;
-  bool HasCurrentPosition() const;
+  bool HasCurrentPosition() HF_REQUIRES(mutex_);
   void TickInCluster(const Release& release, const PrimaryPosition& position) HF_REQUIRES(mutex_);
   void TickStandalone(Release& release) HF_REQUIRES(mutex_);
   Status Remove() HF_REQUIRES(mutex_);
@@ -100,6 +100,7 @@ class SyncFile {
   // The file has been kept, and the position may still be that of the previous data.
   bool loading_ HF_GUARDED_BY(mutex_) = false;
   bool loaded_here_ HF_GUARDED_BY(mutex_) = false;
+  uint64_t catch_up_ticket_ HF_GUARDED_BY(mutex_) = 0;
   std::optional<Release> release_ HF_GUARDED_BY(mutex_);
 };
 

@@ -127,7 +127,9 @@ Status InterruptedSync::CompleteForPromotion(const LinkControl::Job& job, Primar
     HF_TRY_STATUS(file.SetAside());
   }
   Warn(job, "the incomplete data of a full synchronization is deleted");
-  return writer.Clear({}, [&](std::string_view) { return control_.IsCurrent(job); });
+  HF_TRY_STATUS(writer.Clear({}, [&](std::string_view) { return control_.IsCurrent(job); }));
+  file.NoteCleared();
+  return {};
 }
 
 }  // namespace holdfast

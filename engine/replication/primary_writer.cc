@@ -195,8 +195,8 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
     Status applied = RunGroup(batch, batch.groups[done]);
     if (applied) continue;
     PrimaryPosition position = after(done);
-    if (thread_.stats.counters().changes.value() != changes)
-      position = {.primary = position.primary, .incomplete = position.incomplete};
+    if (thread_.stats.counters().changes.value() != changes && !position.incomplete)
+      position = {.primary = position.primary};
     Commit(position);
     return applied;
   }

@@ -40,11 +40,12 @@ void StreamHistory::ProtectOffset() {
     file_.KeepAheadOf(stream.offset);
 }
 
-// A store without a log has the position in its last snapshot.
+// A store without a log has the position in its last snapshot. After a failed DEBUG RELOAD the
+// store is still loading, and its position does not describe the log.
 void StreamHistory::Close() {
   if (!std::exchange(open_, false)) return;
   const commands::BacklogFigures stream = core_.feed().Figures();
-  if (stream.active) {
+  if (stream.active && !core_.loading()) {
     keyspace::LockedShards locks(core_.keyspace());
     locks.LockGate();
     const std::string note = core_.position().Note();

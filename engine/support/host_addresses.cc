@@ -27,7 +27,7 @@ std::string ComparableAddress(const std::string& numeric) {
 
 std::set<std::string> AddressesOfHost(const std::string& host,
                                       const std::function<bool()>& keep_going) {
-  const HostLookup lookup(host, {});
+  const HostLookup lookup(host, {.fallback_after = std::chrono::milliseconds(100)});
   std::optional<Result<HostLookup::Addresses>> found;
   do {
     found = lookup.Await(std::chrono::milliseconds(10));

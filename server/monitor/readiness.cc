@@ -25,13 +25,13 @@ std::string_view WhyDataIsNotCurrent(Store& store) {
   if (services.replication == nullptr) return {};
   const commands::LinkFigures link = services.replication->Figures().link;
   if (!link.primary) return {};
-  if (link.state == commands::LinkState::kStopped)
+  const bool runs_link = services.cluster == nullptr || services.cluster->Leader().is_self;
+  if (runs_link && link.state == commands::LinkState::kStopped)
     return "Replication has stopped, and does not resume by itself.";
   if (link.state == commands::LinkState::kStreaming)
     return link.error.empty() ? "" : "The replica cannot apply its primary's changes.";
   // In a writable cluster, a client's write makes the followers forget the position in the stream.
-  const bool knows_position = services.cluster == nullptr || services.cluster->Leader().is_self ||
-                              store.config().Bool("replica-read-only");
+  const bool knows_position = runs_link || store.config().Bool("replica-read-only");
   if (link.id.empty() && knows_position)
     return "The replica has not received its primary's data yet.";
   return {};

@@ -218,7 +218,6 @@ std::vector<std::string> Context::Warnings() const {
   if (!has_authority_)
     warnings.emplace_back(
         "no CA certificate is currently valid, so all client certificates are rejected");
-  if (!rejection_by_peers_.empty()) warnings.push_back(rejection_by_peers_);
   return warnings;
 }
 

@@ -30,6 +30,8 @@ class Context {
   const std::vector<Credentials>& credentials() const { return credentials_; }
   // What keeps clients away today, and settings or files that have no effect.
   std::vector<std::string> Warnings() const;
+  // It is empty unless nodes with the same authorities would reject the certificate.
+  const std::string& rejection_by_peers() const { return rejection_by_peers_; }
 
  private:
   explicit Context(bool dials = false);
@@ -43,7 +45,7 @@ class Context {
   std::vector<Credentials> credentials_;
   UserFrom user_from_ = UserFrom::kNowhere;
   bool has_authority_ = true;
-  std::string rejection_by_peers_;  // It is empty unless other nodes would reject the certificate.
+  std::string rejection_by_peers_;
   std::vector<std::string> without_effect_;  // warnings
 };
 

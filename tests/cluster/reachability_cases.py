@@ -132,8 +132,9 @@ def case_certificates_that_peers_would_reject(stage):
     expect("none was used", "has been read again" not in node.log())
     expect("the node serves", not is_error(node.retry("SET", "key", 1)))
     node.stop()
-    node.launch()
-    expect("it does not start with such a certificate",
-           node.wait_for_exit() == 1 and "must allow serverAuth" in node.output())
+    warnings = node.log().count("must allow serverAuth")
+    node.start()
+    expect("a start only warns", node.log().count("must allow serverAuth") == warnings + 1)
+    node.stop()
     shutil.copy(good, stem + ".crt")
     node.start()

@@ -64,8 +64,8 @@ class EmbeddedNode final : private server::HostProgram {
     std::optional<NodeIdentity> identity =
         HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config));
     // An earlier attempt may have prepared the directory without being admitted.
-    const bool is_new =
-        !identity || HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config)) == 0;
+    // The start reports any error of the files, once it has locked the directory.
+    const bool is_new = !identity || ReadSnapshotIndex(*parts.file_system, *parts.config) == 0U;
     if (!identity) identity = HF_TRY(FoundOrJoin(parts, cluster, deadline));
     auto node = HF_TRY(ServedNode::Start(parts, *std::move(identity), ServingOptions()));
     if (is_new) HF_TRY_STATUS(AwaitFirstVote(*node, deadline));

@@ -83,20 +83,15 @@ Result<NodeIdentity> FoundOrJoin(const StoreParts& parts, const ClusterOptions& 
 Status AwaitFirstVote(const ServedNode& node, std::chrono::steady_clock::time_point deadline) {
   // CLUSTER FORGET replies before the member is removed, so one refusal is not final.
   constexpr std::chrono::seconds kRemovalTime(2);
-  std::optional<std::chrono::steady_clock::time_point> refused_at;
+  auto end = deadline;
   while (true) {
     const commands::ClusterView view = HF_TRY(node.View());
     const auto self = std::ranges::find(view.members, view.self_id, &commands::MemberView::id);
     const bool is_member = self != view.members.end();
     if (view.leader_id != 0 && is_member && self->votes) return {};
     const auto now = std::chrono::steady_clock::now();
-    if (!MemberWithSameAddress(view.problem)) {
-      refused_at.reset();
-    } else if (!refused_at) {
-      refused_at = now;
-    }
-    if (now >= deadline || (refused_at && now - *refused_at >= kRemovalTime))
-      return is_member || view.problem.empty() ? Status() : NotAdmitted(view.problem);
+    end = MemberWithSameAddress(view.problem) ? std::min(end, now + kRemovalTime) : deadline;
+    if (now >= end) return is_member || view.problem.empty() ? Status() : NotAdmitted(view.problem);
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
 }

@@ -163,11 +163,14 @@ Result<std::optional<ListedCheckpoint>> ReadNewestCheckpoint(FileSystem& files,
 
 std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config::Config& config) {
   const auto manifest = aof::ReadManifest(files, ManifestPath(config));
-  if (!manifest) return std::nullopt;
+  if (!manifest) return 0;
   for (const aof::CheckpointEntry& entry : manifest->checkpoints) {
     const std::string path = aof::JoinPath(ManifestDirectory(config), entry.name);
     const auto bytes =
         ReadWholeFile(files, aof::JoinPath(path, aof::kCheckpointFile), kMostMetadataBytes);
+    if (!bytes && bytes.error().code != ErrorCode::kNotFound &&
+        bytes.error().code != ErrorCode::kCorruption)
+      return 0;
     if (const auto metadata = snapshot::ParseCheckpoint(bytes.value_or(""), path))
       return IndexOfCut(metadata->cut_frame);
   }

@@ -63,6 +63,9 @@ bool CheckpointCheck::RunIfDue(const std::function<bool()>& keep_going) {
   next_run_ms_ = parts_.clock->MonotonicMs() + kVerificationPauseMs;
   // A newer snapshot removes the files of this one.
   if (!verified && (!keep_going() || NewestPath().value_or("") != *path)) return false;
+  // An error other than corruption may pass, so it counts only if it is repeated.
+  const bool doubtful = !verified && verified.error().code != ErrorCode::kCorruption;
+  if (!std::exchange(failed_before_, doubtful) && doubtful) return false;
   requested_.store(false);
   corrupt_path_.reset();
   if (!verified && verified.error().code == ErrorCode::kCorruption) corrupt_path_ = *path;

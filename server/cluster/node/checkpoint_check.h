@@ -49,6 +49,7 @@ class CheckpointCheck {
   // The thread that calls RunIfDue uses these two.
   int64_t next_run_ms_ = INT64_MIN;
   std::optional<std::string> corrupt_path_;  // Reading this checkpoint again would not help.
+  bool failed_before_ = false;
 
   mutable Mutex mutex_;
   std::string damage_ HF_GUARDED_BY(mutex_);

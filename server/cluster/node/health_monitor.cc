@@ -129,6 +129,7 @@ void HealthMonitor::Run() {
 void HealthMonitor::CheckIfDue() {
   const int64_t now_ms = parts_.clock->MonotonicMs();
   if (now_ms < next_check_ms_) return;
+  if (now_ms - kLongestAssessmentGapMs > next_check_ms_) resumed_ms_ = now_ms;
   next_check_ms_ = now_ms + kIntervalMs / 2;
   const DiskWatch::Operation operation(disk_watch_);
   Health health = CheckStore();
@@ -152,7 +153,8 @@ Health HealthMonitor::CheckStore() {
   if (store_ == nullptr) return health;
   if (const ScriptScheduler& scripts = store_->execution().script_scheduler(); scripts.RunsLong()) {
     ImpairIfStalled(health, *parts_.config, "a script has been running",
-                    scripts.ElapsedNs() / kNanosecondsInMs);
+                    std::min(scripts.ElapsedNs() / kNanosecondsInMs,
+                             parts_.clock->MonotonicMs() - resumed_ms_));
   }
   const WriteVerdict& verdict = store_->core().write_verdict();
   if (verdict.AwaitsSnapshot()) {

@@ -82,6 +82,14 @@ class RenewedCredentials {
     }
     if (const auto warnings = credentials.context->Warnings(); !warnings.empty())
       return RefuseRequest(warnings.front());
+    // The others may trust other authorities, or there may be none. So only a renewal is refused,
+    // and only if it makes matters worse.
+    if (const std::string& rejection = credentials.context->rejection_by_peers();
+        !rejection.empty()) {
+      if (const auto old = context(); old != nullptr && old->rejection_by_peers().empty())
+        return RefuseRequest(rejection);
+      if (parts_.logger != nullptr) parts_.logger->Write(LogLevel::kWarning, rejection);
+    }
     const MutexLock lock(mutex_);
     context_ = std::move(credentials.context);
     stamp_ = std::move(credentials.file_stamp);

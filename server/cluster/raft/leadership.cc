@@ -47,7 +47,7 @@ Status Leadership::Turn(StoreRole* store) {
     // The store is still loading, and another node may be able to serve at once.
     const NodeId successor = BestSuccessor();
     if (roster_.Of(successor).report.applied_index >= barrier_index_)
-      Receive(TransferRequest{successor}, /*forced=*/false);
+      BeginHandOver(successor, /*forced=*/false);
   }
   StepAsideIfImpaired();
   return ContinueHandOver(store);

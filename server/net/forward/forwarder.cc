@@ -106,7 +106,9 @@ Outcome Forwarder::Forward(Connection& connection, const PreparedCommand& comman
   if (!link.IsOpen()) {
     under_way = link.HasTwin() || link.Dial(leader);
   } else if (auto batch = BatchBuilder(parts_.store, connection, leader).Build(command, offset)) {
-    link.LoadScripts(unshared_.TakeLoads(connection.session(), batch->script_names));
+    // A command in between would use up the client's CLIENT CACHING.
+    if (!link.tracking())
+      link.LoadScripts(unshared_.TakeLoads(connection.session(), batch->script_names));
     link.Send(*std::move(batch));
     under_way = true;
   }

@@ -164,7 +164,7 @@ bool LeaderLink::IsClientBehind() const {
   const uint64_t input = connection_.input().Pending().size() +
                          connection_.session().shared.queued_bytes.load(std::memory_order_relaxed);
   return limit.hard_bytes == 0 && unread - kReplyWindowBytes > limit.soft_bytes &&
-         input < input_limit / 2;
+         input < std::min(unread, input_limit / 2);
 }
 
 void LeaderLink::RegulateReplies() {
@@ -205,8 +205,10 @@ void LeaderLink::OnNotice(const TwinNotice& notice) {
     return Wake();
   }
   if (std::exchange(loads_scripts_, false)) {
-    if (notice.kind == Kind::kEnded) OnNotice({.kind = Kind::kEnded});  // Nothing else has run.
-    return;
+    if (notice.kind != Kind::kEnded) return;
+    TwinNotice ended = notice;
+    ended.ran = 0;  // Nothing of the client's batch has run.
+    return OnNotice(ended);
   }
   if (!batch_ || notice.ran > batch_->count) return OnBroken("the leader has ended the connection");
   if (notice.kind == Kind::kBlocked) return OnBlocked();

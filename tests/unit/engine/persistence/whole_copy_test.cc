@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "aof/check/scratch_directory.h"
+#include "engine/core/change_feed.h"
 #include "engine/core/primary_position.h"
 #include "engine/persistence/store_persistence.h"
 #include "snapshot/rdb/rdb_reader.h"
@@ -170,6 +171,7 @@ TEST(WholeCopy, AFailedReloadNeverServesOrSavesAPart) {
       DrivenStore store(disk, "/data", settings);
       store.Run("SET a 1");
       ASSERT_EQ(store.Run("SAVE"), "OK");
+      store.store().core().feed().Attach(1, 0);  // A primary notes its position when it stops.
       store.Run("SET b 2");
       disk.FailAt({.calls = sim::kRead, .nth = nth});
       const std::string reply = store.Run("DEBUG RELOAD");

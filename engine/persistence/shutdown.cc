@@ -34,8 +34,9 @@ bool Shutdown::Request(const commands::ShutdownRequest& request) {
   HF_CHECK(execution_ != nullptr);
   core_.Report(LogLevel::kWarning, "User requested shutdown...");
   if (!WaitsForReplicas(request)) return Finish(request);
+  const uint64_t endings = endings_;
   core_.clients().HoldWrites(true);
-  if (AwaitReplicas() && Finish(request)) return true;
+  if (AwaitReplicas(endings) && (endings_ != endings || Finish(request))) return true;
   core_.clients().HoldWrites(false);
   return false;
 }
@@ -51,7 +52,7 @@ bool Shutdown::WaitsForReplicas(const commands::ShutdownRequest& request) const 
 }
 
 // Returns false if the shutdown has been aborted.
-bool Shutdown::AwaitReplicas() {
+bool Shutdown::AwaitReplicas(uint64_t endings) {
   uint64_t aborts = 0;
   {
     const MutexLock lock(wait_mutex_);
@@ -60,7 +61,7 @@ bool Shutdown::AwaitReplicas() {
   }
   execution_->services().replication->AwaitReplicas(
       {.timeout = std::chrono::seconds(core_.config().Integer("shutdown-timeout")),
-       .keep_going = [this, aborts] { return aborts_ == aborts && !ending_; }});
+       .keep_going = [&] { return aborts_ == aborts && endings_ == endings; }});
   const MutexLock lock(wait_mutex_);
   if (aborts_ != aborts) return false;
   --waiting_;
@@ -76,7 +77,6 @@ bool Shutdown::Abort() {
 }
 
 bool Shutdown::Finish(const commands::ShutdownRequest& request) {
-  if (ending_) return true;
   if (!execution_->script_scheduler().EndForStop() && AbandonScript(request)) {
     handler_(Ending::kAtOnce);
     return true;
@@ -93,7 +93,7 @@ bool Shutdown::Finish(const commands::ShutdownRequest& request) {
                  "Errors trying to shut down the server. Check the logs for more information.");
     return false;
   }
-  ending_ = true;
+  ++endings_;
   handler_(Ending::kInOrder);
   return true;
 }

@@ -49,7 +49,7 @@ class Shutdown {
  private:
   bool SavesFirst(const commands::ShutdownRequest& request) const;
   bool WaitsForReplicas(const commands::ShutdownRequest& request) const;
-  bool AwaitReplicas() HF_EXCLUDES(wait_mutex_);
+  bool AwaitReplicas(uint64_t endings) HF_EXCLUDES(wait_mutex_);
   bool Finish(const commands::ShutdownRequest& request);
   void SavePosition(const commands::ShutdownRequest& request);
   bool AbandonScript(const commands::ShutdownRequest& request);
@@ -59,8 +59,8 @@ class Shutdown {
   SaveScheduler& scheduler_;
   Execution* execution_ = nullptr;
   Handler handler_;
-  Mutex save_mutex_;                 // lets one request at a time pause the writes and save
-  std::atomic<bool> ending_{false};  // The handler is being called, so nothing waits any more.
+  Mutex save_mutex_;                  // lets one request at a time pause the writes and save
+  std::atomic<uint64_t> endings_{0};  // A call of the handler ends the waits of other requests.
   Mutex wait_mutex_;
   int waiting_ HF_GUARDED_BY(wait_mutex_) = 0;
   std::atomic<uint64_t> aborts_{0};  // It changes only under `wait_mutex_`.

@@ -56,7 +56,8 @@ def snapshots_fail(node):
     os.rmdir(obstacle)
 
 
-def case_a_leader_with_a_failing_disk_steps_aside(stage):
+def cluster_with_a_faulty_disk(stage):
+    """Returns the cluster, the node with that disk, and the link that names its fault."""
     library = os.path.join(stage.folder, "faulty_disk.so")
     subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library,
                     os.path.join(TESTS, "cluster", "faulty_disk.c"), "-ldl"], check=True)
@@ -66,6 +67,11 @@ def case_a_leader_with_a_failing_disk_steps_aside(stage):
         "env", "LD_PRELOAD=" + library, "HOLDFAST_DISK_FAULT=" + link,
         "ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")])
     cluster.form([faulty, cluster.new_node(), cluster.new_node()])
+    return cluster, faulty, link
+
+
+def case_a_leader_with_a_failing_disk_steps_aside(stage):
+    cluster, faulty, link = cluster_with_a_faulty_disk(stage)
     count = fill(faulty, 1, VALUE_SIZE)
 
     def expect_others_serve(reason):
@@ -87,6 +93,29 @@ def case_a_leader_with_a_failing_disk_steps_aside(stage):
     expect_others_serve("cluster replace")
     wait_for("the damaged node refuses the leadership",
              lambda: "has a problem" in faulty.command("CLUSTER", "FAILOVER"))
+
+
+def case_a_leader_whose_only_follower_hangs_does_not_hold_its_clients(stage):
+    cluster, faulty, link = cluster_with_a_faulty_disk(stage)
+    leader, absent = cluster.others(faulty)
+    cluster.transfer(leader)
+    absent.stop()
+    os.symlink("stuck", link)
+    with leader.connect(timeout_s=120) as client:
+        expect("the write gets an error", is_error(client.command("SET", "key", 1)))
+    os.unlink(link)
+    leader.retry("SET", "key", 2)
+
+
+def case_a_leader_without_its_manifest_steps_aside(stage):
+    cluster = stage.own_cluster(size=2)
+    leader = cluster.leader()
+    leader.retry("SET", "key", 1)
+    for node in cluster.nodes:
+        node.save()
+    os.remove(os.path.join(leader.folder, "appendonlydir", "appendonly.aof.manifest"))
+    newcomer = cluster.join(wait=False)
+    wait_for("the newcomer gets the data", lambda: newcomer.info().get("raft_voters") == "3")
 
 
 def case_a_damaged_snapshot_is_not_sent_for_ever(stage):

@@ -228,7 +228,7 @@ def case_failover_that_cannot_finish(binary, _folder):
             run(primary, "FAILOVER")
             expect("it waits", state() == "waiting-for-sync")
             expect("only one runs", "already in progress" in attempt(primary, "FAILOVER"))
-            expect("the role is fixed", "failing over" in attempt(primary, "REPLICAOF", "NO", "ONE"))
+            expect("the role stays", "failing over" in attempt(primary, "REPLICAOF", "NO", "ONE"))
             run(primary, "FAILOVER", "ABORT")
             run(primary, "SET", "k", 2)
             run(primary, "FAILOVER", "TIMEOUT", 1)

@@ -89,9 +89,9 @@ class RunLoader {
     if (last != next.index || index_->TermOf(last) != next.term) {
       return Damage(cursor.offset(), "the next segment does not continue this one");
     }
-    if (HF_TRY(newest_.file->Size()) > cursor.offset()) {
-      overlong_.emplace_back(newest_.head.name, cursor.offset());
-    }
+    const bool sealed = HF_TRY(HasSealAt(*newest_.file, cursor.offset()));
+    const uint64_t end = cursor.offset() + (sealed ? kSegmentSeal.size() : 0);
+    if (HF_TRY(newest_.file->Size()) > end) overlong_.emplace_back(newest_.head.name, end);
     return {};
   }
 
@@ -100,6 +100,8 @@ class RunLoader {
   Status ScanNewest() {
     FrameCursor cursor(*newest_.file, newest_.head.file_id, newest_.head.first_offset);
     HF_TRY_STATUS(ScanEntries(cursor, UINT64_MAX));
+    if (HF_TRY(HasSealAt(*newest_.file, cursor.offset())))
+      return Damage(cursor.offset(), "the next segment is missing");
     const uint64_t missing = index_->last_index() + 1;
     if (!HF_TRY(cursor.FindProofOfSync(missing))) return {};
     return Damage(

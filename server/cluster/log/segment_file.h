@@ -18,6 +18,16 @@
 
 namespace holdfast::cluster {
 
+// It follows the last entry of a segment that has a successor, so the loss of that file shows.
+// No payload ends like this, because all end with CRLF.
+inline constexpr std::string_view kSegmentSeal = "#HF:sealed\n";
+
+inline Result<bool> HasSealAt(File& file, uint64_t offset) {
+  std::string text(kSegmentSeal.size(), '\0');
+  HF_TRY(file.ReadAt(offset, text));
+  return text == kSegmentSeal;
+}
+
 struct SegmentName {
   uint64_t run = 0;       // Each RaftLog::Reset begins a run with a higher number.
   uint64_t sequence = 0;  // It counts the segments of a run.

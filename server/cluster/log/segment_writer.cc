@@ -51,6 +51,9 @@ Result<SegmentHead> SegmentWriter::BeginSegment(const LogPoint& base, uint64_t e
   // The successor hides what is cut here, so the cut needs no sync yet. It must not come first: a
   // crash during it can leave zeros before frames that call them synced, which looks like damage.
   HF_TRY_STATUS(file_->Truncate(end_offset));
+  const std::string_view seal[] = {kSegmentSeal};
+  HF_TRY_STATUS(file_->WriteAt(end_offset, seal));
+  HF_TRY_STATUS(file_->Sync());
 
   segments_.push_back(next.head);
   file_ = std::move(next.file);
@@ -125,7 +128,8 @@ Status SegmentWriter::RemoveNewest() {
   // The previous segment becomes the newest. Its cut must be durable by then, or entries that an
   // earlier truncation removed from it could return. The cut is repeated in case a sync has failed.
   file_ = HF_TRY(files.Open(SegmentPath(options_, segments_.back().name), {.write = true}));
-  const uint64_t size = HF_TRY(file_->Size());
+  uint64_t size = HF_TRY(file_->Size());
+  if (HF_TRY(HasSealAt(*file_, size - kSegmentSeal.size()))) size -= kSegmentSeal.size();
   HF_TRY_STATUS(file_->Truncate(size));
   HF_TRY_STATUS(file_->Sync());
   HF_TRY_STATUS(files.Unlink(path));

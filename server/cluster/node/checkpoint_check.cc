@@ -53,7 +53,15 @@ bool CheckpointCheck::RunIfDue(const std::function<bool()>& keep_going) {
     return false;
   next_run_ms_ = parts_.clock->MonotonicMs() + kVerificationPauseMs;
   const Result<std::string> path = NewestPath();
-  if (!path || *path == corrupt_path_) return false;
+  if (!path) {
+    // Without its manifest, the node cannot send a snapshot. The next snapshot writes a new one.
+    if (std::exchange(failed_before_, true)) {
+      const MutexLock lock(mutex_);
+      damage_ = path.error().message;
+    }
+    return false;
+  }
+  if (*path == corrupt_path_) return false;
   const auto progress = [&keep_going](uint64_t, uint64_t) -> Status {
     if (keep_going()) return {};
     return MakeError(ErrorCode::kUnavailable, "the node is stopping");

@@ -111,7 +111,16 @@ Status Replica::Dispatch(NodeId from, Message message) {
     HF_TRY_STATUS(consensus_->Receive(from, std::move(*append)));
     note_contact(term, commit_index);
   } else if (const auto* result = std::get_if<AppendResult>(&message)) {
-    if (leadership_ && result->term == leadership_->term()) leadership_->roster().NoteHeard(from);
+    if (leadership_ && result->term == leadership_->term()) {
+      // A follower whose disk hangs still answers. That must not keep a leader in office that can
+      // commit nothing.
+      const uint64_t matched = consensus_->core().MatchIndex(from);
+      if (leadership_->roster().Of(from).condition.impairment == Impairment::kStalled &&
+          result->rejected_index == 0 && result->last_index <= matched &&
+          matched < log_->last_index())
+        return {};
+      leadership_->roster().NoteHeard(from);
+    }
     return consensus_->Receive(from, *result);
   } else if (const auto* notice = std::get_if<CommitNotice>(&message)) {
     if (consensus_->IsLeader(from, notice->term)) least_stored_index_ = notice->least_stored_index;

@@ -201,6 +201,7 @@ TEST_F(ClusterCommandsTest, RequestsReachTheNode) {
           {"FAILOVER TO h1 1 FORCE TIMEOUT 5", "OK"},
           {"FAILOVER TO h1 2", "ERR FAILOVER target HOST and PORT is not a replica."},
           {"FAILOVER TO h3 3", "ERR FAILOVER target replica is not online."}});
+  EXPECT_THAT(Run("CLUSTER RESET HARD"), StartsWith("ERR a node cannot be reset"));
   EXPECT_EQ(Run(WithNodeIds("CLUSTER FORGET <3>")), "OK");
   EXPECT_THAT(Run(WithNodeIds("CLUSTER FORGET <3>0")), StartsWith("ERR Unknown node"));
   node_.view.leader_id = kFirstNode;

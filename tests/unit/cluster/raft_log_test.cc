@@ -335,6 +335,10 @@ TEST_F(RaftLogTest, AFlippedBitIsDamageUnlessItIsInTheLastBatch) {
         ASSERT_TRUE(log && (*log)->last_index() == 6) << at;
         continue;
       }
+      if (path == Path(1) && at >= sound.rfind("#HF:sealed")) {
+        ASSERT_TRUE(log && (*log)->last_index() == 7) << at;  // The line holds no data.
+        continue;
+      }
       ASSERT_FALSE(log) << path << " " << at;
       ASSERT_EQ(disk->Contents(path), damaged);
       if (log.error().code == ErrorCode::kUnsupported) continue;
@@ -364,6 +368,14 @@ TEST_F(RaftLogTest, AMissingSegmentMattersOnlyAfterTheSnapshot) {
   ASSERT_TRUE(Open(0));
   EXPECT_EQ(log_->last_index() + log_->BytesAfter(0) + log_->NeedsFlush(), 0U);
   EXPECT_EQ(Open(4).error().code, ErrorCode::kCorruption);
+}
+
+TEST_F(RaftLogTest, AMissingNewestSegmentIsDamage) {
+  Write(3, 3000);
+  ASSERT_TRUE(disk_.Unlink(Path(3)));
+  const Status opened = Open(2);
+  ASSERT_FALSE(opened);
+  EXPECT_TRUE(opened.error().message.contains("the next segment is missing"));
 }
 
 TEST_F(RaftLogTest, ASecondTruncationDoesNotUncoverWhatTheFirstRemoved) {

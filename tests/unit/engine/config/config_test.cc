@@ -410,11 +410,12 @@ TEST(Config, WhatIsSetWithoutEffectIsLogged) {
   Config config;
   config.ReportTo(log);
   EXPECT_EQ(SetText(config, {{"activedefrag", "yes"}, {"timeout", "3"}}), "OK");
-  EXPECT_EQ(SetText(config, {{"shutdown-timeout", "2"}}), "OK");
-  EXPECT_EQ(SetText(config, {{"shutdown-timeout", "10"}}), "OK");  // its default
-  EXPECT_THAT(log.lines,
-              ElementsAre("this parameter is accepted but has no effect: 'activedefrag yes'",
-                          "this parameter is accepted but has no effect: 'shutdown-timeout 2'"));
+  EXPECT_EQ(SetText(config, {{"repl-diskless-sync-delay", "2"}}), "OK");
+  EXPECT_EQ(SetText(config, {{"repl-diskless-sync-delay", "5"}}), "OK");  // its default
+  EXPECT_THAT(
+      log.lines,
+      ElementsAre("this parameter is accepted but has no effect: 'activedefrag yes'",
+                  "this parameter is accepted but has no effect: 'repl-diskless-sync-delay 2'"));
 }
 
 TEST(Config, ReadersBesideWriters) {

@@ -52,7 +52,7 @@ TEST_F(RetryScheduleTest, APauseIsNeverProbedAndEndsInOrderOfArrival) {
   schedule_.Remove(4);
   EXPECT_EQ(schedule_.next_ns(), RetrySchedule::kNever);
   EXPECT_EQ(DueAt(1'000'000 * kMs), Ids{});
-  core_.clients().HoldWrites(false);
+  core_.clients().pause_changed().Notify();
   core_.clients().Unpause();
   EXPECT_EQ(wakes_, 1);
   EXPECT_EQ(DueAt(1'000'000 * kMs), (Ids{3, 1, 2}));

@@ -580,18 +580,17 @@ TEST_F(TierTest, ALogThatBeginsWithAStartIsReadByTheNext) {
   Close();
 }
 
-TEST_F(TierTest, NoLogIsOpenedBesideASnapshot) {
+TEST_F(TierTest, ALogThatIsTurnedOnDuringASnapshotBeginsAfterIt) {
   Open({{"appendonly", "no"}});
   Run("SET key 1");
   files_.holds = true;
   ASSERT_EQ(Run("BGSAVE"), "Background saving started");
   const bool held = Eventually([&] { return files_.held.load(); });
-  const std::string refused = Run("CONFIG SET appendonly yes");
+  const std::string reply = Run("CONFIG SET appendonly yes");
   files_.holds = false;
   files_.holds.notify_all();
   ASSERT_TRUE(held);
-  EXPECT_NE(refused.find("Unable to turn on AOF: a snapshot or a backup"), std::string::npos)
-      << refused;
+  EXPECT_EQ(reply, "OK");
   ASSERT_TRUE(Eventually([&] { return Persistence(*session_, "rdb_bgsave_in_progress") == "0"; }));
   ASSERT_TRUE(TurnOn(*session_));
   Run("SET key 2");

@@ -35,7 +35,7 @@ Result<asio::ip::address> ResolveOwnName(const std::string& host) {
   if (!*found) return std::unexpected(found->error());
   for (const std::string& text : **found) {
     asio::error_code error;
-    const asio::ip::address_v4 address = asio::ip::make_address_v4(text, error);
+    asio::ip::address_v4 address = asio::ip::make_address_v4(text, error);
     if (!error) return address;
   }
   return MakeError(ErrorCode::kUnavailable, "the name has no IPv4 address");

@@ -1,7 +1,7 @@
 /* A preloaded library that resolves every name that ends with ".test" without a name server. The
  * symbolic link $HOLDFAST_NAMES/NAME says how: it points to "hangs", "fails", "deleted" or an
  * address. Without a link, the name stands for 127.0.0.1. */
-#define _GNU_SOURCE
+#define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <netdb.h>
 #include <stdio.h>

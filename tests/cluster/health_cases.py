@@ -115,7 +115,7 @@ def case_a_leader_without_its_manifest_steps_aside(stage):
         node.save()
     os.remove(os.path.join(leader.folder, "appendonlydir", "appendonly.aof.manifest"))
     newcomer = cluster.join(wait=False)
-    wait_for("the newcomer gets the data", lambda: newcomer.info().get("raft_voters") == "3")
+    wait_for("the newcomer gets the data", lambda: newcomer.info().get("raft_voters") == 3)
 
 
 def case_a_damaged_snapshot_is_not_sent_for_ever(stage):

@@ -805,6 +805,7 @@ TEST(NodeDirectoryFaults, ASnapshotFromTheLeaderLeavesTheOldOrTheNewData) {
   Site site("install");
   site.Init();
   site.AppendUpTo(12, 3);
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): std::function frees its copy.
   for (const uint64_t term : {3U, 5U}) {
     const auto receive = [&](const StoreParts& parts) -> Status {
       // RocksDB needs real files, so the last step of Finish, which reads the tables, fails here.

@@ -48,6 +48,9 @@ ON_PURPOSE |= {("pfcount", "COMMAND INFO flags")}
 # Ours find an element by its position sooner.
 ON_PURPOSE |= {(command, "orders of complexity that redis has not")
                for command in ("lindex", "lrange", "lrem", "lset")}
+# It only refuses, and its argument has the name that 7.2 gives it.
+ON_PURPOSE |= {("cluster|reset", "orders of complexity that redis has not"),
+               ("cluster|reset", "arguments")}
 # They take WITHSCORE since 7.2.
 MORE_ARGUMENTS = {"zrank", "zrevrank"}
 ON_PURPOSE |= {(command, what) for command in MORE_ARGUMENTS

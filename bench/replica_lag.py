@@ -10,6 +10,7 @@ the medians of the rounds, and the CPU times are those of all threads.
 
 import argparse
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -67,7 +68,10 @@ def measure(primary: ServerProcess, replica: ServerProcess,
     stale = stale_percent(primary, replica, arguments.reads)
     before = primary.cpu_seconds(), replica.cpu_seconds()
     started_at = time.monotonic()
-    with subprocess.Popen(["redis-benchmark", *primary.tool_flags(), "-t", test, "-P", "16", "-q",
+    program = ["redis-benchmark"]
+    if arguments.rate:
+        program = ["valkey-benchmark", "--rps", str(arguments.rate)]
+    with subprocess.Popen([*program, *primary.tool_flags(), "-t", test, "-P", "16", "-q",
                            "-r", "1000000", "-d", "32", "-n", str(requests)],
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as load:
         lags = probe_lags(primary, replica, load)
@@ -87,9 +91,11 @@ def main() -> None:
     parser.add_argument("--test", default="set", help="a test of redis-benchmark")
     parser.add_argument("--requests", type=int, default=1_000_000)
     parser.add_argument("--reads", type=int, default=400, help="reads directly after a write")
+    parser.add_argument("--rate", type=int, help="commands a second, with valkey-benchmark on PATH")
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
-    binaries = {"Holdfast": server_under_test(arguments), "peer": arguments.peer}
+    peer_path = os.path.abspath(shutil.which(arguments.peer) or arguments.peer)
+    binaries = {"Holdfast": server_under_test(arguments), "peer": peer_path}
     rounds: list[list[list[float]]] = [[] for _ in PAIRS]
     for _ in range(arguments.rounds):
         for (first, second), results in zip(PAIRS, rounds):

@@ -46,7 +46,7 @@ class CheckpointCheck {
   const StoreParts parts_;
   std::atomic<bool> requested_{false};
   std::map<NodeId, Fetcher> fetchers_;  // The raft thread uses this.
-  // The thread that calls RunIfDue uses these two.
+  // The thread that calls RunIfDue uses these three.
   int64_t next_run_ms_ = INT64_MIN;
   std::optional<std::string> corrupt_path_;  // Reading this checkpoint again would not help.
   bool failed_before_ = false;

@@ -58,7 +58,7 @@ class HealthMonitor {
   DiskWatch disk_watch_;
   CheckpointCheck checkpoint_check_;
   int64_t assessed_ms_;  // The raft thread uses this.
-  // The monitor's thread uses these two.
+  // The monitor's thread uses these three.
   int64_t next_check_ms_ = INT64_MIN;
   int64_t resumed_ms_ = 0;  // The process has not been suspended since this time.
   std::optional<DiskWatch::FailedRead> failed_read_;

@@ -208,8 +208,10 @@ def case_value_larger_than_memory_is_restored(binary, _folder):
     with peer(REDIS_SERVER) as source, ServerProcess(binary, ["--maxmemory", "4mb"]) as target:
         run_all(source, [["RPUSH", "list", os.urandom(1000)] for _ in range(6000)] +
                 [["SET", "string", os.urandom(6_000_000)], ["SET", "small", 1]])
-        run(source, "MIGRATE", "127.0.0.1", target.port, "", 0, 60_000, "COPY",
-            "KEYS", "list", "small", "string")
+        # A write that follows such a request may be refused until its memory has been freed.
+        for key in ("list", "small", "string"):
+            migrate = ["MIGRATE", "127.0.0.1", target.port, key, 0, 60_000, "COPY"]
+            eventually(key + " is accepted", lambda words=migrate: attempt(source, *words) == "OK")
         for command in (["LLEN", "list"], ["LINDEX", "list", 3000], ["GET", "small"],
                         ["GETRANGE", "string", -100, -1]):
             expect("%s agrees" % command, run(target, *command) == run(source, *command))

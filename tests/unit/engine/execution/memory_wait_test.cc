@@ -43,7 +43,13 @@ class MemoryWaitTest : public TierFixture<aof::PosixFileSystem> {
   // Tries the command once a second by the store's clock. Returns its reply and the seconds waited.
   std::string Await(std::string_view line) {
     for (int seconds = 0; seconds < 60; ++seconds) {
-      if (const auto reply = client_->Try(line)) return fmt::format("{} s: {}", seconds, *reply);
+      std::optional<std::string> reply;
+      // Any other wait depends on a background thread, and so takes real time.
+      EXPECT_TRUE(Eventually([&] {
+        reply = client_->Try(line);
+        return reply || client_->session.wait.reason == commands::WaitReason::kMemory;
+      }));
+      if (reply) return fmt::format("{} s: {}", seconds, *reply);
       test_clock_.SetMs(test_clock_.NowMs() + 1000);
     }
     return "no reply";

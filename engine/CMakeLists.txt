@@ -52,5 +52,6 @@ foreach(library ${HOLDFAST_LIBRARIES})
   # cmake/install.cmake lists the same libraries for pkg-config.
   target_link_libraries(${library} PRIVATE fmt::fmt OpenSSL::Crypto holdfast::lib_isal
                                            holdfast::lib_lzf holdfast::lib_yaml holdfast::lib_lua
-                                           holdfast::lib_rocksdb ${CMAKE_DL_LIBS})
+                                           holdfast::lib_rocksdb holdfast::lib_zstd holdfast::lib_lz4
+                                           ${CMAKE_DL_LIBS})
 endforeach()

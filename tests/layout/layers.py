@@ -305,6 +305,7 @@ THIRD_PARTY = (
     ThirdParty("RocksDB", r"rocksdb/.*", ("snapshot",)),
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),
     ThirdParty("LZF", r"liblzf/lzf\.h", ("memtable",), True),
+    ThirdParty("zstd and LZ4", r"(zstd|zstd_errors|zdict|lz4)\.h", ("snapshot",), True),
     ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*",), True),
     ThirdParty("the allocator", r"malloc\.h", ("memtable",), True),
     ThirdParty("fmt", r"fmt/.*", (ANY,), True),

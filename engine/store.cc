@@ -374,7 +374,7 @@ void Store::FollowEventClasses() {
   if (!of_new_keys) {
     looking_.reset();
   } else if (!looking_) {
-    looking_.emplace(keyspace());
+    looking_.emplace(keyspace().exact_counts());
   }
 }
 

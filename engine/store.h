@@ -88,7 +88,8 @@ class Store {
   std::unique_ptr<Execution> execution_;
   std::unique_ptr<LoadedModules> modules_;
   std::unique_ptr<StoreReplication> replication_;
-  std::optional<keyspace::Keyspace::Looking> looking_;  // while somebody wants to hear of new keys
+  std::optional<keyspace::ExactCounts::Looking>
+      looking_;  // while somebody wants to hear of new keys
   std::vector<config::Subscription> subscriptions_;
   std::atomic<bool> limit_changed_{false};  // since SettleBudgetShares last ran
   int64_t memory_sampled_ns_ = 0;           // the background thread's

@@ -18,7 +18,7 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
   if (tier == nullptr) return 0;
   const int64_t started_ns = core_.clock().MonotonicNs();
   deleted_ = 0;
-  for (bool more = !core_.keyspace().HoldsNewWrites(); more;) {
+  for (bool more = !core_.keyspace().write_back().HoldsNewWrites(); more;) {
     const auto hints = tier->DueHints(writer.thread.batch.now_ms(), kHintsPerLook);
     if (!hints || hints->empty()) break;
     HF_CHECK(hints->size() <= kHintsPerLook);
@@ -30,7 +30,7 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
     writer.thread.EndTurn();
     // A checkpoint that is being made has the rows of what was deleted just now (R8): it needs the
     // hints as well.
-    more = more && !core_.keyspace().HoldsNewWrites() && !dealt_with_.empty() &&
+    more = more && !core_.keyspace().write_back().HoldsNewWrites() && !dealt_with_.empty() &&
            tier->ForgetHints(dealt_with_).has_value();
     if (core_.clock().MonotonicNs() - started_ns > budget_ns) break;
   }

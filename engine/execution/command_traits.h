@@ -52,7 +52,7 @@ inline uint64_t ArgumentBytes(std::span<const std::string_view> args) {
 
 // Whether the command replaces its one key without looking at the old value, as a plain SET does.
 inline bool Overwrites(const keyspace::Keyspace& keyspace, const PreparedCommand& command) {
-  if (!command.entry->one_key || keyspace.MustLook()) return false;
+  if (!command.entry->one_key || keyspace.exact_counts().MustLook()) return false;
   const commands::KeySpec& key = command.entry->spec->keys[0];
   const keyspace::Need need = key.refine != nullptr ? key.refine(command.args) : key.need;
   return need == keyspace::Need::kNothing && command.entry->spec->other_keys == nullptr;

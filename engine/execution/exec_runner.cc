@@ -107,8 +107,9 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
   // A transaction cannot be parked once it has begun. That matters for commands that read the tier
   // while they run: those that list or count keys, and those that find further keys.
   const bool has_tier = thread_.keyspace.cold_store() != nullptr;
-  std::optional<keyspace::Keyspace::Looking> counting;
-  if (has_tier && QueuesLocking(session, Locking::kEachShard)) counting.emplace(thread_.keyspace);
+  std::optional<keyspace::ExactCounts::Looking> counting;
+  if (has_tier && QueuesLocking(session, Locking::kEachShard))
+    counting.emplace(thread_.keyspace.exact_counts());
   const bool reads_tier = counting || (has_tier && QueuesLocking(session, Locking::kFindsKeys));
   int tries_for_counts = counting ? kTriesForCounts : 0;
   int tries_for_script = 0;
@@ -287,7 +288,7 @@ bool ExecRunner::CountsAreExact(LockedShards& gate) {
   if (database == keyspace.databases()) return true;
   gate.Release();
   for (; database < keyspace.databases(); ++database)
-    static_cast<void>(keyspace.AskForUnknown(database));
+    static_cast<void>(keyspace.exact_counts().AskForUnknown(database));
   return false;
 }
 

@@ -98,7 +98,7 @@ void ExpireCycle::WatchClock() {
 void ExpireCycle::CollectDue(keyspace::Shard& shard, UnixMs now_ms) {
   due_.clear();
   shard.lock.Lock();
-  core_.keyspace().QueuePostponed(shard);
+  core_.keyspace().write_back().QueuePostponed(shard);
   for (keyspace::Shard::ExpiredHint& hint : shard.expired_hints) {
     due_.push_back({hint.database, std::move(hint.key)});
   }

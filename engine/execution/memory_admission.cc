@@ -163,7 +163,7 @@ void MemoryAdmission::QueuePostponedWrites() {
   for (keyspace::Shard& shard : thread_.keyspace.shards()) {
     keyspace::LockedShards locks(thread_.keyspace);
     locks.LockOne(shard);
-    thread_.keyspace.QueuePostponed(shard);
+    thread_.keyspace.write_back().QueuePostponed(shard);
   }
 }
 

@@ -68,11 +68,11 @@ struct ColdFacts {
 struct ColdItem {
   uint16_t shard = 0;
   ColdAddress key;
-  // Before this lands the tier is asked whether it has the key: see Keyspace::Probed.
+  // The tier finds out whether it had the key before this write: see WriteBack::Probed.
   bool probe = false;
   uint8_t cut = 0;    // to come back with the answer
   bool write = true;  // false: a probe is all it is
-  // The entry's ticket: comes back with Keyspace::Landed, which by it knows whether the entry is
+  // The entry's ticket: comes back with WriteBack::Landed, which by it knows whether the entry is
   // still what was written. 0: it will not be.
   uint16_t ticket = 0;
   bool erase = false;
@@ -104,7 +104,7 @@ struct ColdProbed {
   bool expires = false;
 };
 
-// What Keyspace::Landed needs of an item.
+// What WriteBack::Landed needs of an item.
 struct ColdLanded {
   uint16_t shard = 0;
   ColdAddress key;
@@ -153,8 +153,9 @@ class ColdStore {
   // False: nothing can be queued now (too much is on its way, or the tier's disk fails).
   virtual bool HasRoom(const ColdItem& item) const = 0;
   // HasRoom said so, or it is an image of a snapshot's cut, which cannot wait. The writes of a key
-  // land in the order in which they were queued; each is then reported to Keyspace::Landed, and
-  // before, if it probes, to Keyspace::Probed, with no lock held. The bytes are copied here.
+  // land in the order in which they were queued; each is then reported to WriteBack::Landed, and
+  // earlier or later, if it probes, to WriteBack::Probed, with no lock held. The bytes are copied
+  // here.
   virtual void Queue(ColdItem item) = 0;
   // For a collection that goes to the tier in pieces; never given before.
   virtual std::shared_ptr<memtable::StoredValue> NewValue() = 0;
@@ -167,7 +168,10 @@ class ColdStore {
   virtual void Hurry() = 0;
   // Until all that was queued before has landed and was reported; an error if it cannot land now.
   virtual Status WaitUntilLanded() = 0;
-  // Each is reported to Keyspace::Loaded, by another thread or this one. Does not wait for them.
+  // The same, and until the answers to their probes have been reported.
+  virtual Status WaitUntilProbed() { return WaitUntilLanded(); }
+  // Each is reported to KeyInstaller::Loaded, by another thread or this one. Does not wait for
+  // them.
   virtual void StartReads(std::vector<std::shared_ptr<Load>> loads) = 0;
   // The same on this thread: they are all reported when this returns. May take seconds.
   virtual void ReadInPlace(std::span<const std::shared_ptr<Load>> loads) = 0;

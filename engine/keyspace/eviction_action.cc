@@ -16,7 +16,8 @@ bool Pinned(KeyAccess& access, const KeyHandle& key) {
 
 bool DropAction::Evict(KeyAccess& access, const KeyHandle& key, memtable::Entry* entry) {
   if (entry->ticket() != 0 || Pinned(access, key)) return false;
-  if (entry->Has(memtable::kTombstone)) return access.keyspace().QueueWrite(key, *entry, false);
+  if (entry->Has(memtable::kTombstone))
+    return access.keyspace().write_back().QueueWrite(key, *entry, false);
   access.EraseEvicted(key, entry);
   return true;
 }
@@ -24,13 +25,14 @@ bool DropAction::Evict(KeyAccess& access, const KeyHandle& key, memtable::Entry*
 bool SpillAction::Evict(KeyAccess& access, const KeyHandle& key, memtable::Entry* entry) {
   HF_CHECK(key.shard->lock.Held() && key.shard->residency != nullptr);
   if (entry->ticket() != 0 || Pinned(access, key)) return false;
-  if (entry->Has(memtable::kTombstone)) return access.keyspace().QueueWrite(key, *entry, false);
+  if (entry->Has(memtable::kTombstone))
+    return access.keyspace().write_back().QueueWrite(key, *entry, false);
   if (!entry->Has(memtable::kDirty)) {
     access.NoteEvicted(key);
-    access.keyspace().DropClean(key, entry);
+    access.keyspace().write_back().DropClean(key, entry);
     return true;
   }
-  if (!access.keyspace().QueueWrite(key, *entry, true)) return false;
+  if (!access.keyspace().write_back().QueueWrite(key, *entry, true)) return false;
   access.NoteEvicted(key);
   return true;
 }

@@ -1,5 +1,6 @@
 #include "engine/keyspace/key_access.h"
 
+#include "engine/keyspace/cold_counts.h"
 #include "engine/keyspace/collection_change.h"
 #include "engine/keyspace/cut_walk.h"
 #include "engine/keyspace/load.h"
@@ -18,7 +19,7 @@ constexpr size_t kMaxExpiredHints = 16;
 constexpr UnixMs kLongAgoMs = 1;  // the time of keys that somebody has found expired
 
 // Whether a key that eviction might never take has to be sent to the tier
-// (Keyspace::QueuePostponed).
+// (WriteBack::QueuePostponed).
 bool HasNoRoom(Keyspace& keyspace, const KeyHandle& key) {
   return key.shard->residency != nullptr && keyspace.budget().FarAboveLimit();
 }
@@ -199,20 +200,20 @@ KeyAccess::Place KeyAccess::Prepare(const KeyHandle& key, Entry* existing) {
     return {.table = table, .entry = tombstone, .created = true, .cold = true};
   }
   if (existing->form() == memtable::ValueForm::kReference) [[unlikely]]
-    Keyspace::CountReference(shard, key.database, false);
+    CountReference(shard, key.database, false);
   if (existing->form() == memtable::ValueForm::kElsewhere) [[unlikely]] {
     // At the cut the tier had it, and it still has: no image.
-    Keyspace::NoLongerCold(shard, key.database, existing->Has(memtable::kHasExpiry));
+    NoLongerCold(shard, key.database, existing->Has(memtable::kHasExpiry));
     shard.residency->Find(keyspace_.space(key.database), key.ref)->Settle(Load::State::kInstalled);
     return {.table = table, .created = true, .cold = true};
   }
   HF_DCHECK(!existing->Has(memtable::kTombstone));
   if (const memtable::Collection* object = existing->object(); object && object->HasColdParts())
-    Keyspace::CountPartial(key, false);
+    CountPartial(key, false);
   CutWalk::BeforeChange(shard, key.database, *existing);
   const bool cold = existing->Has(memtable::kCold);
   if (cold && !existing->Has(memtable::kDirty)) [[unlikely]] {
-    Keyspace::CountClean(key, *existing, false);
+    CountClean(key, *existing, false);
     if (!overwrites_) {
       shard.residency->NoteNeeded();
       shard.residency->NoteNeededBytes(existing->AllocatedBytes());
@@ -251,7 +252,7 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
 // After a change that takes an old value along, be it that memory has no more than its name.
 Entry* KeyAccess::Counted(const KeyHandle& key, Entry* entry) {
   if (entry->form() == memtable::ValueForm::kReference) [[unlikely]]
-    Keyspace::CountReference(*key.shard, key.database, true);
+    CountReference(*key.shard, key.database, true);
   return entry;
 }
 
@@ -371,7 +372,7 @@ void KeyAccess::Remove(const KeyHandle& key, Entry* existing) {
   tombstone->Mark(memtable::kCold, true);
   tombstone->Mark(memtable::kDirty, true);
   tombstone->Mark(memtable::kEpoch, key.shard->epoch);
-  if (keyspace_.QueueWrite(key, *tombstone, false)) return;
+  if (keyspace_.write_back().QueueWrite(key, *tombstone, false)) return;
   key.shard->residency->postponed().insert(NameOf(key));
 }
 

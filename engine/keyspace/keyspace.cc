@@ -42,6 +42,47 @@ Keyspace::~Keyspace() {
   }
 }
 
+void Keyspace::AttachColdStore(ColdStore& store) {
+  HF_CHECK(cold_store_ == nullptr);
+  cold_store_ = &store;
+  const auto cold_key_flag = std::make_shared<ColdKeyFlag>();
+  for (Shard& shard : shards()) {
+    HF_CHECK(shard.keys() == 0);
+    shard.residency = std::make_unique<ShardResidency>(options_.databases);
+    shard.residency->cold_key_flag = cold_key_flag;
+  }
+}
+
+void Keyspace::RestoreCold(int database, SpaceId space, std::span<const ColdCount> counts) {
+  HF_CHECK(counts.size() == shards().size());
+  spaces_[static_cast<size_t>(database)] = space;
+  for (Shard& shard : shards()) {
+    HF_CHECK(shard.keys() == 0);
+    shard.residency->cold(database) = counts[shard.index];
+    shard.cold_keys += counts[shard.index].keys;
+    shard.residency->cold_key_flag->Raise();
+  }
+}
+
+SpaceId Keyspace::SpaceNow(int database) {
+  Shard& any = shards()[0];
+  any.lock.Lock();
+  const SpaceId now = space(database);
+  any.lock.Unlock();
+  return now;
+}
+
+int Keyspace::DatabaseOf(SpaceId space) const {
+  for (int database = 0; database < options_.databases; ++database) {
+    if (this->space(database) == space) return database;
+  }
+  return -1;
+}
+
+void Keyspace::CountBytes(Shard& shard, int database) {
+  shard.memory.Add(shard.table(database)->TakeGrowth(), budget_);
+}
+
 const memtable::Bucket* Keyspace::PrefetchBucket(const KeyHandle& key) const {
   const auto* table =
       key.shard->tables[static_cast<size_t>(key.database)].load(std::memory_order_acquire);
@@ -61,7 +102,7 @@ memtable::Table& Keyspace::TableFor(Shard& shard, int database) {
   return *table;
 }
 
-Keyspace::DatabaseSize Keyspace::SizeOf(LockedShards& locks, int database) {
+DatabaseSize Keyspace::SizeOf(LockedShards& locks, int database) {
   DatabaseSize sum;
   for (Shard& shard : shards()) {
     locks.With(shard, [&](Shard& locked) {

@@ -39,8 +39,8 @@ void ReturnToTier(Keyspace& keyspace, const Load& load, LoadSet::SendBack which)
   if (entry == nullptr || entry->ticket() != 0 || entry->Has(memtable::kTombstone)) return;
   if (which == LoadSet::SendBack::kWithoutExpiry && entry->Has(memtable::kHasExpiry)) return;
   if (!entry->Has(memtable::kDirty)) {
-    keyspace.DropClean(key, entry);
-  } else if (!keyspace.QueueWrite(key, *entry, true)) {
+    keyspace.write_back().DropClean(key, entry);
+  } else if (!keyspace.write_back().QueueWrite(key, *entry, true)) {
     key.shard->residency->postponed().insert({load.space, load.ref.hash, load.name});
   }
 }

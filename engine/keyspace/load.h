@@ -162,7 +162,7 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   const Error& error() const { return error_; }
 
  private:
-  friend class Keyspace;
+  friend class KeyInstaller;
   void CountDown();
   void Pin(std::shared_ptr<Load> load);
   static void Unpin(Keyspace& keyspace, Load& load, SendBack send_back);

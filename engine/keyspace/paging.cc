@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/keyspace/cold_counts.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
@@ -82,7 +83,7 @@ Paging::Move::Move(Keyspace& keyspace, const KeyHandle& key, Entry& entry)
 
 Paging::Move::~Move() {
   const Collection& object = *entry_.object();
-  if (object.HasColdParts() != partial_) Keyspace::CountPartial(key_, !partial_);
+  if (object.HasColdParts() != partial_) CountPartial(key_, !partial_);
   const uint64_t grown = object.TreeBytes() - bytes_;  // It wraps if the collection has shrunk.
   if (grown == 0) return;
   if (!entry_.Has(memtable::kDirty))
@@ -97,7 +98,7 @@ Paging::Move::~Move() {
 void Paging::Note(const KeyHandle& key, Entry& entry) {
   Collection& object = *entry.object();
   if (MustBeCopied(object)) return;
-  if (object.HasColdParts()) Keyspace::CountPartial(key, true);
+  if (object.HasColdParts()) CountPartial(key, true);
   if (object.listing == nullptr || (object.second.hold() == nullptr && !object.second.empty()))
       [[unlikely]]
     Back(key, entry);
@@ -108,7 +109,8 @@ void Paging::Note(const KeyHandle& key, Entry& entry) {
   // The row in the tier keeps all its pieces, so the disk gets their room back only after a write.
   // If that cannot be queued now, the next change tries again.
   const uint64_t written_items = listing.written_items;
-  if (!keyspace_.QueueWrite(key, entry, /*evict=*/false)) listing.written_items = written_items;
+  if (!keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false))
+    listing.written_items = written_items;
 }
 
 void Paging::Back(const KeyHandle& key, Entry& entry) {
@@ -117,7 +119,7 @@ void Paging::Back(const KeyHandle& key, Entry& entry) {
     TreeResidency(object.pages).Back(keyspace_.cold_store()->NewValue(), {entry.type(), false});
     // It was read in another form. Its pages can leave only after it has been written as pieces.
     if (!entry.Has(memtable::kDirty)) {
-      Keyspace::CountClean(key, entry, false);
+      CountClean(key, entry, false);
       entry.Mark(memtable::kDirty, true);
       entry.Mark(memtable::kEpoch, key.shard->epoch);
     }
@@ -300,7 +302,8 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
   Listing& listing = ListingOf(object);
   if (listing.writing || !entry.Has(memtable::kDirty) || entry.ticket() != 0) return 0;
   // R8: a snapshot lets only older changes land, so counting the changed pages would be in vain.
-  listing.refused = keyspace_.HoldsNewWrites() && entry.Has(memtable::kEpoch) == key.shard->epoch;
+  listing.refused =
+      keyspace_.write_back().HoldsNewWrites() && entry.Has(memtable::kEpoch) == key.shard->epoch;
   if (listing.refused) return 0;
   const uint64_t much = std::min(object.TreeBytes() / 2, kMostCountedBytes);
   // Counting visits every changed page, so it waits until the hand has come a good way.
@@ -311,8 +314,8 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
   // A copy whose pages have landed with the original still has a floor, which holds garbage.
   if (!stuck && (unstored == 0 ? IsSettled(object) : unstored < enough)) return 0;
   const uint64_t leaving_bytes =
-      stuck || unstored >= much ? std::min(unstored, Keyspace::kMostLeavingBytes) : 0;
-  listing.writing = keyspace_.QueueWrite(key, entry, /*evict=*/false, leaving_bytes);
+      stuck || unstored >= much ? std::min(unstored, WriteBack::kMostLeavingBytes) : 0;
+  listing.writing = keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false, leaving_bytes);
   listing.refused = !listing.writing;
   return listing.writing ? leaving_bytes : 0;
 }

@@ -49,7 +49,7 @@ uint64_t KeysInKeyspace(keyspace::Keyspace& keyspace) {
   keyspace::LockedShards locks(keyspace);
   uint64_t keys = 0;
   for (int i = 0; i < keyspace.databases(); ++i) {
-    const auto exact = keyspace.SettleSize(locks, i);
+    const auto exact = keyspace.exact_counts().SettleSize(locks, i);
     keys += exact ? exact->keys : keyspace.SizeOf(locks, i).keys;
   }
   return keys;

@@ -34,14 +34,14 @@ class Hold {
  public:
   explicit Hold(ColdTier& tier, Keyspace& keyspace) : tier_(tier), keyspace_(keyspace) {
     tier_.KeepSpaces();
-    keyspace_.HoldNewWrites();
+    keyspace_.write_back().HoldNewWrites();
   }
   ~Hold() { End(); }
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
   void End() {
     if (!std::exchange(held_, false)) return;
-    keyspace_.ReleaseNewWrites();
+    keyspace_.write_back().ReleaseNewWrites();
     tier_.LetSpacesGo();
   }
 
@@ -64,8 +64,8 @@ std::string SnapshotRun::PathOf(const std::string& name) const {
 
 void SnapshotRun::Image(const keyspace::CutImage& image) {
   Keyspace& keyspace = environment_.core->keyspace();
-  keyspace.QueueImage(keyspace.Handle(image.database, image.entry.key()), image.entry,
-                      image.changes);
+  keyspace.write_back().QueueImage(keyspace.Handle(image.database, image.entry.key()), image.entry,
+                                   image.changes);
 }
 
 // Under the gate.

@@ -104,14 +104,14 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
   for (keyspace::Shard& shard : keyspace.shards()) left.push_back(&shard);
   for (int attempt = 0; attempt < kMostAttempts && !left.empty(); ++attempt) {
     HF_TRY_STATUS(step());
-    while (keyspace.HoldsNewWrites()) {
+    while (keyspace.write_back().HoldsNewWrites()) {
       std::this_thread::sleep_for(kSnapshotHoldPause);
       HF_TRY_STATUS(step());
     }
     std::erase_if(left, [&keyspace](keyspace::Shard* shard) {
       keyspace::LockedShards locks(keyspace);
       locks.LockOne(*shard);
-      keyspace.QueuePostponed(*shard);
+      keyspace.write_back().QueuePostponed(*shard);
       return shard->residency->postponed().empty();
     });
     HF_TRY_STATUS(tier_.WaitUntilLanded());

@@ -8,6 +8,7 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
+#include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/load.h"
 #include "engine/stats/info_field.h"
 #include "holdfast/check.h"
@@ -39,10 +40,14 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
-      .probed = [&keyspace = core.keyspace()](
-                    std::span<const keyspace::ColdProbed> found) { keyspace.Probed(found); },
-      .landed = [&keyspace = core.keyspace()](
-                    std::span<const keyspace::ColdLanded> items) { keyspace.Landed(items); },
+      .probed =
+          [&keyspace = core.keyspace()](std::span<const keyspace::ColdProbed> found) {
+            keyspace.write_back().Probed(found);
+          },
+      .landed =
+          [&keyspace = core.keyspace()](std::span<const keyspace::ColdLanded> items) {
+            keyspace.write_back().Landed(items);
+          },
       .damaged = [this](const Error& error) { Distrust(error); },
       .logger = core.logger(),
       .loading = [&core] { return core.loading(); }});
@@ -107,8 +112,9 @@ std::optional<std::string> ColdTier::Damage() {
 void ColdTier::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<ColdValue>> found) {
   if (!found && found.error().code == ErrorCode::kCorruption) Distrust(found.error());
   const EvictionRules rules = core_.eviction_rules().Get();
-  core_.keyspace().Loaded(load, std::move(found),
-                          eviction::AccessRule::At(core_.clock().NowMs(), rules.use, rules.tuning));
+  keyspace::KeyInstaller(core_.keyspace())
+      .Loaded(load, std::move(found),
+              eviction::AccessRule::At(core_.clock().NowMs(), rules.use, rules.tuning));
 }
 
 Result<KeyOrder> ColdTier::List(SpaceId space, KeyOrder from, KeyOrder end, size_t enough,

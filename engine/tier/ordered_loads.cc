@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/core/core.h"
+#include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/tier/cold_tier.h"
 #include "eviction/access_rule.h"
@@ -37,9 +38,9 @@ class OrderedLoads::Batch {
  public:
   Batch(Core& core, Shard& shard, SpaceId space, Loaded& loaded)
       : core_(core), shard_(shard), space_(space), loaded_(loaded) {
-    Keyspace::OpenWatch(shard_);
+    keyspace::KeyInstaller::OpenWatch(shard_);
   }
-  ~Batch() { Keyspace::CloseWatch(shard_); }
+  ~Batch() { keyspace::KeyInstaller::CloseWatch(shard_); }
   Batch(const Batch&) = delete;
   Batch& operator=(const Batch&) = delete;
 
@@ -62,7 +63,7 @@ class OrderedLoads::Batch {
  private:
   bool Install() {
     uint64_t memory_bytes = bytes_;
-    for (Keyspace::WarmKey& warm : keys_) {
+    for (keyspace::WarmKey& warm : keys_) {
       warm.value.bytes = warm.bytes;
       memory_bytes += kEntryBytes + warm.name.size();
     }
@@ -72,7 +73,8 @@ class OrderedLoads::Batch {
     const EvictionRules rules = core_.eviction_rules().Get();
     const UnixMs now_ms = core_.clock().NowMs();
     const auto rule = eviction::AccessRule::At(now_ms, rules.use, rules.tuning);
-    loaded_.keys += core_.keyspace().InstallWarm(shard_, space_, keys_, rule, now_ms);
+    loaded_.keys +=
+        keyspace::KeyInstaller(core_.keyspace()).InstallWarm(shard_, space_, keys_, rule, now_ms);
     loaded_.value_bytes += std::exchange(bytes_, 0);
     loaded_.memory_bytes += memory_bytes;
     keys_.clear();
@@ -83,7 +85,7 @@ class OrderedLoads::Batch {
   Shard& shard_;
   SpaceId space_;
   Loaded& loaded_;
-  std::vector<Keyspace::WarmKey> keys_;
+  std::vector<keyspace::WarmKey> keys_;
   uint64_t bytes_ = 0;  // of their values
   bool full_ = false;
 };

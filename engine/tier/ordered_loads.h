@@ -3,7 +3,7 @@
 // them.
 //
 // A key that is in memory, or was since the reading began, stays as it is
-// (engine/keyspace/warm_install.cc). Nothing comes where there is no room below the mark at which
+// (engine/keyspace/key_installer.h). Nothing comes where there is no room below the mark at which
 // eviction ends: whoever needs a key then reads it alone.
 //
 // Any thread, without locks; one at a time for each shard.

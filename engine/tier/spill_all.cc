@@ -195,11 +195,11 @@ Status ColdTier::SpillAll() {
   bool full = false;
   const auto queue = [&](const KeyHandle& key, Entry* entry) {
     if (entry->Has(memtable::kDirty) && entry->ticket() == 0)
-      full |= !keyspace.QueueWrite(key, *entry, false);
+      full |= !keyspace.write_back().QueueWrite(key, *entry, false);
   };
   const auto drop = [&](const KeyHandle& key, Entry* entry) {
     const bool pinned = key.shard->residency->Pinned(keyspace.space(key.database), key.ref);
-    if (!entry->Has(memtable::kDirty) && !pinned) keyspace.DropClean(key, entry);
+    if (!entry->Has(memtable::kDirty) && !pinned) keyspace.write_back().DropClean(key, entry);
   };
   do {
     if (std::exchange(full, false)) std::this_thread::sleep_for(kFullPause);

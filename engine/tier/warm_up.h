@@ -4,7 +4,7 @@
 // It stops where eviction would begin, so that it drives nothing out. It reads the tier in the
 // order of its keys, a few hundred at a time, gives way to reads that clients wait for, and
 // overtakes nobody: a key that was written, deleted, flushed or read meanwhile stays as it is
-// (engine/keyspace/warm_install.cc). A list that is damaged or wrong costs speed and nothing else.
+// (engine/keyspace/key_installer.h). A list that is damaged or wrong costs speed and nothing else.
 //
 // Owned by the Store. Start and Stop by one thread, the rest by any. What goes wrong is reported.
 #pragma once

@@ -491,7 +491,7 @@ void CollectionModel::Spill(const KeyHandle& key, bool evict) {
     KeyAccess access(*keyspace_, {.now_ms = now_ms_});
     if (keyspace::SpillAction().Evict(access, key, entry)) Saw("spilled");
   } else if (entry->Has(memtable::kDirty) && entry->ticket() == 0) {
-    if (!keyspace_->QueueWrite(key, *entry, false)) Saw("write that found no room");
+    if (!keyspace_->write_back().QueueWrite(key, *entry, false)) Saw("write that found no room");
   }
 }
 
@@ -528,7 +528,7 @@ void CollectionModel::QueuePostponed() {
   for (keyspace::Shard& shard : keyspace_->shards()) {
     LockedShards locks(*keyspace_);
     locks.LockOne(shard);
-    keyspace_->QueuePostponed(shard);
+    keyspace_->write_back().QueuePostponed(shard);
   }
 }
 

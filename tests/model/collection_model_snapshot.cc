@@ -222,7 +222,7 @@ void CollectionModel::CheckAll() {
   const int database = Database();
   tier_->has_room = true;
   LockedShards none(*keyspace_);
-  const auto size = keyspace_->SettleSize(none, database);
+  const auto size = keyspace_->exact_counts().SettleSize(none, database);
   HF_CHECK(size);
   if (size->keys != In(database).size())
     Violate(fmt::format("{} keys are counted as {}", In(database).size(), size->keys));
@@ -277,7 +277,7 @@ void CollectionModel::TakeCut() {
   LockedShards gate(*keyspace_);
   gate.LockGate();
   tier_->KeepSpaces();
-  if (fault_ != Fault::kNewerThanCut) keyspace_->HoldNewWrites();
+  if (fault_ != Fault::kNewerThanCut) keyspace_->write_back().HoldNewWrites();
   cut_ = {.next_space = keyspace_->next_space(), .contents = truth_, .log = log_.size()};
   for (size_t database = 0; database < kDatabases; ++database) {
     cut_.spaces[database] = keyspace_->space(static_cast<int>(database));
@@ -297,8 +297,8 @@ void CollectionModel::TakeCut() {
 
 void CollectionModel::Image(const keyspace::CutImage& image) {
   if (image.changes) Saw("image of a key that changes");
-  keyspace_->QueueImage(keyspace_->Handle(image.database, image.entry.key()), image.entry,
-                        image.changes);
+  keyspace_->write_back().QueueImage(keyspace_->Handle(image.database, image.entry.key()),
+                                     image.entry, image.changes);
 }
 
 void CollectionModel::CorrectCounts() {
@@ -348,7 +348,7 @@ void CollectionModel::Publish() {
 
 // The walk goes on to its end.
 void CollectionModel::EndSnapshot() {
-  keyspace_->ReleaseNewWrites();
+  keyspace_->write_back().ReleaseNewWrites();
   tier_->LetSpacesGo();
   walk_.reset();
 }

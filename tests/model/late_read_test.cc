@@ -50,7 +50,7 @@ class LateReadTest : public testing::Test {
   }
   Entry* Find() { return keyspace_.TableFor(*key_.shard, 0).Find(key_.ref); }
   void Write() {
-    Do([&](KeyAccess&) { EXPECT_TRUE(keyspace_.QueueWrite(key_, *Find(), false)); });
+    Do([&](KeyAccess&) { EXPECT_TRUE(keyspace_.write_back().QueueWrite(key_, *Find(), false)); });
     tier_.LandAll();
   }
   void Evict() {

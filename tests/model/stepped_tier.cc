@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/keyspace/key_installer.h"
 #include "engine/tier/cold_reads.h"
 #include "engine/tier/cold_writes.h"
 #include "holdfast/check.h"
@@ -94,7 +95,7 @@ void SteppedTier::Probe() {
       const bool existed = (*row)[0].has_value();
       const bool expires = existed && (*row)[0]->header.expiry_ms != memtable::kNoExpiry;
       const keyspace::ColdProbed probed{record.shard, record.space, record.cut, existed, expires};
-      parts_.keyspace->Probed({&probed, 1});
+      parts_.keyspace->write_back().Probed({&probed, 1});
     });
   }
   // The product lands pieces ahead only if they amount to many megabytes.
@@ -158,7 +159,7 @@ void SteppedTier::ReportLanded() {
                               .leaving_bytes = record.leaving_bytes,
                               .collection = record.collection.get()};
     if (parts_.fault == Fault::kHoldNotMoved) item.collection = nullptr;
-    parts_.keyspace->Landed({&item, 1});
+    parts_.keyspace->write_back().Landed({&item, 1});
   });
   batch.Clear();
   if (++reported_shards_ < kShards) return;
@@ -218,7 +219,7 @@ void SteppedTier::Fetch(Reading& reading) const {
 // This follows ColdReads::ReadRow.
 void SteppedTier::Report(Reading& reading) const {
   const auto loaded = [&](Result<std::optional<keyspace::ColdValue>> found) {
-    parts_.keyspace->Loaded(reading.load, std::move(found), Rule());
+    keyspace::KeyInstaller(*parts_.keyspace).Loaded(reading.load, std::move(found), Rule());
   };
   if (!reading.row) return loaded(std::unexpected(reading.row.error()));
   if (!*reading.row) return loaded(std::nullopt);

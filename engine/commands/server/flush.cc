@@ -36,7 +36,7 @@ void DbSize(CommandContext& ctx) {
     if (ctx.in_transaction) {  // EXEC has seen to it, or could not
       return ReplyTierError(ctx, {ErrorCode::kUnavailable, "its keys have not been counted"});
     }
-    auto settled = keyspace.SettleSize(ctx.locks, ctx.session.database);
+    auto settled = keyspace.exact_counts().SettleSize(ctx.locks, ctx.session.database);
     if (!settled) return ReplyTierError(ctx, settled.error());
     size = *settled;
   }

@@ -65,7 +65,8 @@ bool SettleKeyCounts(CommandContext& ctx, InfoView& view) {
     if (view.databases[i].unknown == 0 || ctx.in_transaction) [[likely]]
       continue;
     if (!ctx.may_wait) return false;
-    const auto settled = ctx.services.keyspace->SettleSize(ctx.locks, static_cast<int>(i));
+    const auto settled =
+        ctx.services.keyspace->exact_counts().SettleSize(ctx.locks, static_cast<int>(i));
     if (settled) view.databases[i] = *settled;
   }
   return true;

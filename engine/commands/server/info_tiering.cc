@@ -16,7 +16,7 @@ uint64_t Sum(View view, Field field) {
   for (const auto& database : view.databases) sum += database.*field;
   return sum;
 }
-using Size = keyspace::Keyspace::DatabaseSize;
+using Size = keyspace::DatabaseSize;
 
 uint64_t HotKeys(View v) { return v.keys() - Sum(v, &Size::cold); }
 

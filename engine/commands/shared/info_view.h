@@ -31,7 +31,7 @@ struct InfoView {
   ScriptFigures scripts;
   FunctionCounts functions;
   keyspace::ShardCounters counters;
-  std::vector<keyspace::Keyspace::DatabaseSize> databases;
+  std::vector<keyspace::DatabaseSize> databases;
   std::vector<int64_t> average_ttls_ms;  // by database; only for INFO's Keyspace section
   uint64_t keyspace_bytes = 0;
   uint64_t policy_bytes = 0;  // what eviction remembers of keys that it took

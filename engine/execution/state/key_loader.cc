@@ -10,6 +10,7 @@
 #include "engine/core/core.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/execution/execution.h"
+#include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
@@ -113,7 +114,7 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
   for (const commands::KeyPosition& position : positions_) {
     Need need = position.need;
     if (need == Need::kNothing) {
-      if (!keyspace_.MustLook()) continue;
+      if (!keyspace_.exact_counts().MustLook()) continue;
       need = Need::kExistence;
     }
     if (need == Need::kHeader && entry.Has(commands::kWrite)) need = Need::kRow;
@@ -148,7 +149,7 @@ LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_l
     Presence presence =
         set.Want(keyspace_, wanted.key, in_pages ? Need::kRow : wanted.need, wanted.type);
     if (presence == Presence::kThere) {
-      if (in_pages) keyspace_.OpenString(wanted.key);
+      if (in_pages) keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
       const Planner planner{*this, wanted, &random, keeps_locks};
       presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
     }
@@ -311,7 +312,8 @@ void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
     session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
     const Planner planner{*this, wanted, nullptr};
     if (wanted.plan == nullptr) continue;
-    if (wanted.type == memtable::ValueType::kString) keyspace_.OpenString(wanted.key);
+    if (wanted.type == memtable::ValueType::kString)
+      keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
     session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
   }
 }

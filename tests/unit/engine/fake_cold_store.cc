@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "engine/keyspace/key_installer.h"
 #include "memtable/value_reference.h"
 
 namespace holdfast::keyspace {
@@ -84,7 +85,7 @@ bool FakeColdStore::Land(size_t shard) {
     const bool expires = existed && row->second.facts.expiry_ms != memtable::kNoExpiry;
     lock.unlock();
     const ColdProbed probed{write.shard, space, write.cut, existed, expires};
-    keyspace_->Probed({&probed, 1});
+    keyspace_->write_back().Probed({&probed, 1});
     lock.lock();
   }
   if (!write.write) return true;
@@ -111,7 +112,7 @@ bool FakeColdStore::Land(size_t shard) {
                           .evict = write.evict,
                           .leaving_bytes = write.leaving_bytes,
                           .collection = write.collection.get()};
-  keyspace_->Landed({&landed, 1});
+  keyspace_->write_back().Landed({&landed, 1});
   return true;
 }
 
@@ -181,26 +182,26 @@ void FakeColdStore::FinishAll() {
 
 void FakeColdStore::Report(const std::shared_ptr<Load>& load, bool fails) {
   if (fails) {
-    return keyspace_->Loaded(
-        load, std::unexpected(Error{ErrorCode::kIoError, "the disk is on fire"}), rule);
+    return KeyInstaller(*keyspace_)
+        .Loaded(load, std::unexpected(Error{ErrorCode::kIoError, "the disk is on fire"}), rule);
   }
   if (load->pieces != nullptr) {
     EXPECT_TRUE(load->pieces->Read());
-    return keyspace_->Loaded(load, std::nullopt, rule);
+    return KeyInstaller(*keyspace_).Loaded(load, std::nullopt, rule);
   }
   if (load->reference) {
     ++values_read_;
     const std::string bytes = ValueOf(*load->reference.get());
     const memtable::ValueType type = memtable::ReferenceIn(*load->reference.get()).type;
-    return keyspace_->Loaded(load, Whole({.type = type}, bytes), rule);
+    return KeyInstaller(*keyspace_).Loaded(load, Whole({.type = type}, bytes), rule);
   }
   std::optional<Row> row = Copy(load->address());
   {
     const std::lock_guard lock(mutex_);
     if (auto seen = seen_.extract(load.get())) row = std::move(seen.mapped());
   }
-  if (!row) return keyspace_->Loaded(load, std::nullopt, rule);
-  keyspace_->Loaded(load, ValueOf(*row, load->need), rule);
+  if (!row) return KeyInstaller(*keyspace_).Loaded(load, std::nullopt, rule);
+  KeyInstaller(*keyspace_).Loaded(load, ValueOf(*row, load->need), rule);
 }
 
 // Refers to the row.

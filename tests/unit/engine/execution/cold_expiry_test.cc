@@ -80,14 +80,16 @@ TEST_F(ColdExpiryTest, MemoryCountsBeforeTheTier) {
 TEST_F(ColdExpiryTest, FromACutToItsCheckpointNoHintIsForgotten) {
   SetCold("k", 100);
   Advance(100);
-  store_.store().keyspace().HoldNewWrites();
+  store_.store().keyspace().write_back().HoldNewWrites();
   EXPECT_EQ(Round(), 0U);
-  store_.store().keyspace().ReleaseNewWrites();
-  tier().on_hints = [this] { store_.store().keyspace().HoldNewWrites(); };  // the cut comes now
+  store_.store().keyspace().write_back().ReleaseNewWrites();
+  tier().on_hints = [this] {
+    store_.store().keyspace().write_back().HoldNewWrites();
+  };  // the cut comes now
   EXPECT_EQ(Round(), 1U);
   EXPECT_EQ(tier().hints(), 1U);
   tier().on_hints = nullptr;
-  store_.store().keyspace().ReleaseNewWrites();
+  store_.store().keyspace().write_back().ReleaseNewWrites();
   Round();
   EXPECT_EQ(tier().hints(), 0U);
 }

@@ -293,14 +293,14 @@ class ResidencyModel : public testing::TestWithParam<uint64_t> {
     const memtable::Table* table = key.shard->table(key.database);
     Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
     if (entry == nullptr || !entry->Has(memtable::kDirty) || entry->ticket() != 0) return;
-    keyspace_.QueueWrite(key, *entry, false);
+    keyspace_.write_back().QueueWrite(key, *entry, false);
   }
 
   void QueuePostponed() {
     for (Shard& shard : keyspace_.shards()) {
       LockedShards locks(keyspace_);
       locks.LockOne(shard);
-      keyspace_.QueuePostponed(shard);
+      keyspace_.write_back().QueuePostponed(shard);
     }
   }
 
@@ -479,7 +479,7 @@ class ResidencyModel : public testing::TestWithParam<uint64_t> {
     EXPECT_LE(size.clean + size.cold, size.keys);
     if (size.unknown == 0) ExpectExact(size, contents);
   }
-  static void ExpectExact(const Keyspace::DatabaseSize& size, const Contents& contents) {
+  static void ExpectExact(const DatabaseSize& size, const Contents& contents) {
     EXPECT_EQ(size.unknown, 0U);
     EXPECT_EQ(size.keys, contents.size());
     EXPECT_EQ(size.expiring,
@@ -492,7 +492,7 @@ class ResidencyModel : public testing::TestWithParam<uint64_t> {
     if (!tier_.has_room) return;
     const int database = Database();
     LockedShards none(keyspace_);
-    const auto size = keyspace_.SettleSize(none, database);
+    const auto size = keyspace_.exact_counts().SettleSize(none, database);
     ASSERT_TRUE(size);
     ExpectExact(*size, model_[static_cast<size_t>(database)]);
   }

@@ -9,6 +9,7 @@
 #include "engine/keyspace/cut_walk.h"
 #include "engine/keyspace/eviction_action.h"
 #include "engine/keyspace/key_access.h"
+#include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
@@ -253,10 +254,10 @@ TEST_F(Residency, ATombstoneThatFoundNoRoomIsQueuedOnceThereIs) {
   tier_.has_room = false;
   Erase("k");
   tier_.LandAll();
-  Locked([&] { keyspace_.QueuePostponed(shard()); });
+  Locked([&] { keyspace_.write_back().QueuePostponed(shard()); });
   EXPECT_EQ(residency().postponed().size(), 1U) << "still no room";
   tier_.has_room = true;
-  Locked([&] { keyspace_.QueuePostponed(shard()); });
+  Locked([&] { keyspace_.write_back().QueuePostponed(shard()); });
   EXPECT_TRUE(residency().postponed().empty());
   tier_.LandAll();
   EXPECT_EQ(InMemory("k"), nullptr);
@@ -359,7 +360,8 @@ TEST_F(Residency, APinThatComesWhileTheSpillIsInFlightKeepsTheEntry) {
   set->ReadInPlace(keyspace_);  // pins the key, whatever becomes of it
   Set("k", "w");
   Locked([&] {
-    ASSERT_TRUE(keyspace_.QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref), true));
+    ASSERT_TRUE(
+        keyspace_.write_back().QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref), true));
   });
   tier_.LandAll();
   ASSERT_NE(InMemory("k"), nullptr);
@@ -407,8 +409,10 @@ TEST_F(Residency, R10ADeleteThatLandsOutdatesTheReadsUnderWay) {
   ASSERT_NE(InMemory("other"), nullptr);
   others->Release(keyspace_);
   Set("k", "outdated");
-  Locked(
-      [&] { return keyspace_.QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref), false); });
+  Locked([&] {
+    return keyspace_.write_back().QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref),
+                                             false);
+  });
   tier_.LandAll();
   tier_.SeeNow();
   Erase("k");
@@ -596,7 +600,7 @@ TEST_F(Residency, ExactCountsAreAskedFor) {
   SetBlindly("there", "new");
   SetBlindly("fresh", "new");
   LockedShards none(keyspace_);
-  const auto size = keyspace_.SettleSize(none, 0);
+  const auto size = keyspace_.exact_counts().SettleSize(none, 0);
   ASSERT_TRUE(size);
   EXPECT_EQ(size->keys, 3U);
   EXPECT_EQ(size->unknown, 0U);
@@ -610,18 +614,18 @@ TEST_F(Residency, ExactCountsAreAskedFor) {
 
   SetBlindly("other", "new");
   tier_.landing_fails = true;
-  EXPECT_FALSE(keyspace_.SettleSize(none, 0));
+  EXPECT_FALSE(keyspace_.exact_counts().SettleSize(none, 0));
   tier_.landing_fails = false;
-  EXPECT_EQ(keyspace_.SettleSize(none, 0)->keys, 3U);
+  EXPECT_EQ(keyspace_.exact_counts().SettleSize(none, 0)->keys, 3U);
 }
 
 TEST_F(Residency, WhoeverWaitsForAnExactCountMakesSetLook) {
-  EXPECT_FALSE(keyspace_.MustLook());
+  EXPECT_FALSE(keyspace_.exact_counts().MustLook());
   {
-    const Keyspace::Looking looking(keyspace_);
-    EXPECT_TRUE(keyspace_.MustLook());
+    const ExactCounts::Looking looking(keyspace_.exact_counts());
+    EXPECT_TRUE(keyspace_.exact_counts().MustLook());
   }
-  EXPECT_FALSE(keyspace_.MustLook());
+  EXPECT_FALSE(keyspace_.exact_counts().MustLook());
 }
 
 TEST_F(Residency, R10ABlindWriteOvertakesARead) {
@@ -688,7 +692,7 @@ TEST_F(Residency, TicketsWrap) {
     Set("k", "v");
     Locked([&] {
       Entry* entry = shard().table(0)->Find(Key("k").ref);
-      ASSERT_TRUE(keyspace_.QueueWrite(Key("k"), *entry, false));
+      ASSERT_TRUE(keyspace_.write_back().QueueWrite(Key("k"), *entry, false));
       ASSERT_NE(entry->ticket(), 0);
     });
     ASSERT_TRUE(tier_.Land(0));
@@ -701,7 +705,8 @@ TEST_F(Residency, AsManyWritesAreQueuedAsThereAreTickets) {
   for (uint32_t i = 0; i < ShardResidency::kMaxQueued; ++i) {
     Set("k", "v");
     Locked([&] {
-      ASSERT_TRUE(keyspace_.QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref), false));
+      ASSERT_TRUE(keyspace_.write_back().QueueWrite(Key("k"), *shard().table(0)->Find(Key("k").ref),
+                                                    false));
     });
   }
   Set("k", "newest");
@@ -750,14 +755,14 @@ class Warming : public Residency {
     }
   }
   size_t Install() {
-    for (Keyspace::WarmKey& key : keys_) key.value.bytes = key.bytes;
-    const size_t count = keyspace_.InstallWarm(shard(), space_, keys_, rule_, 1000);
-    Keyspace::CloseWatch(shard());
+    for (WarmKey& key : keys_) key.value.bytes = key.bytes;
+    const size_t count = KeyInstaller(keyspace_).InstallWarm(shard(), space_, keys_, rule_, 1000);
+    KeyInstaller::CloseWatch(shard());
     return count;
   }
 
   SpaceId space_ = 0;
-  std::vector<Keyspace::WarmKey> keys_;
+  std::vector<WarmKey> keys_;
   eviction::AccessRule rule_ = eviction::AccessRule::At(1000, eviction::StateUse::kClock, {});
 };
 
@@ -765,7 +770,7 @@ TEST_F(Warming, AColdKeyComesBackClean) {
   MakeCold("k", "v");
   MakeCold("brief", "w", 5000);
   MakeCold("still cold", "x");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   Read("k");
   Read("brief");
   EXPECT_EQ(Install(), 2U);
@@ -785,7 +790,7 @@ TEST_F(Warming, AColdKeyComesBackClean) {
 TEST_F(Warming, TheRankComesBackWithIt) {
   MakeCold("k", "v");
   MakeCold("new", "v");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   rule_.clock = 5000;
   Read("k", eviction::RankOf(rule_, 5000 - 96));
   Read("new", 0);
@@ -796,7 +801,7 @@ TEST_F(Warming, TheRankComesBackWithIt) {
   MakeCold("main", "v");
   MakeCold("small", "v");
   rule_.use = eviction::StateUse::kQueueBits;
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   Read("main", eviction::RankOf(rule_, eviction::QueueState(true, 77, 2)));
   Read("small", eviction::RankOf(rule_, eviction::QueueState(false, 78, 1)));
   EXPECT_EQ(Install(), 2U);
@@ -809,7 +814,7 @@ TEST_F(Warming, TheRankComesBackWithIt) {
 TEST_F(Warming, WhatIsInMemoryStays) {
   MakeCold("k", "old");
   MakeCold("gone", "old");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   Read("k");
   Read("gone");
   Set("k", "new");
@@ -831,7 +836,7 @@ TEST_F(Warming, WhatLeftMemorySinceIsNotBelieved) {
   MakeCold("gone", "old");
   MakeCold("read", "same");
   MakeCold("other", "v");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   for (const char* name : {"changed", "gone", "read", "other"}) Read(name);
   MakeCold("changed", "new");
   auto set = NewSet();
@@ -848,7 +853,7 @@ TEST_F(Warming, WhatLeftMemorySinceIsNotBelieved) {
   EXPECT_EQ(Get("other"), "v");
   EXPECT_EQ(Size(), 3U);
   // What left before the watch was opened does not matter.
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   keys_.clear();
   Read("changed");
   EXPECT_EQ(Install(), 1U);
@@ -857,7 +862,7 @@ TEST_F(Warming, WhatLeftMemorySinceIsNotBelieved) {
 
 TEST_F(Warming, AFlushOutdatesIt) {
   MakeCold("k", "old");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   Read("k");
   Flush();
   MakeCold("k", "new");
@@ -868,7 +873,7 @@ TEST_F(Warming, AFlushOutdatesIt) {
 
 TEST_F(Warming, ASwapTakesItAlong) {
   MakeCold("k", "v");
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   Read("k");
   Swap();
   EXPECT_EQ(Install(), 1U);
@@ -884,7 +889,7 @@ TEST_F(Warming, WhatIsDueOrBeingReadOrInTheWrongPlaceIsLeftOut) {
   auto set = NewSet();
   Want(*set, "read");
   set->Start(keyspace_);
-  Keyspace::OpenWatch(shard());
+  KeyInstaller::OpenWatch(shard());
   for (const char* name : {"due", "read", "elsewhere"}) Read(name);
   ++keys_.back().order;
   EXPECT_EQ(Install(), 0U);

@@ -190,7 +190,7 @@ TEST_F(LongColdValues, AWriteOnItsWayStaysGoodWhenTheValueIsRead) {
   keyspace::LockedShards locks(keyspace);
   const auto entry = [&] { return key.shard->table(0)->Find(key.ref); };
   locks.LockOne(*key.shard);
-  ASSERT_TRUE(keyspace.QueueWrite(key, *entry(), false));
+  ASSERT_TRUE(keyspace.write_back().QueueWrite(key, *entry(), false));
   locks.Release();
   ExpectValue("k");
   EXPECT_NE(entry()->ticket(), 0);
@@ -283,8 +283,8 @@ TEST_F(LongColdValues, AreInTheImageOfACut) {
    public:
     explicit Sink(keyspace::Keyspace& keyspace) : keyspace_(keyspace) {}
     void Image(const keyspace::CutImage& image) override {
-      keyspace_.QueueImage(keyspace_.Handle(image.database, image.entry.key()), image.entry,
-                           image.changes);
+      keyspace_.write_back().QueueImage(keyspace_.Handle(image.database, image.entry.key()),
+                                        image.entry, image.changes);
     }
 
    private:
@@ -297,7 +297,7 @@ TEST_F(LongColdValues, AreInTheImageOfACut) {
   {
     keyspace::LockedShards gate(keyspace);
     gate.LockGate();
-    keyspace.HoldNewWrites();
+    keyspace.write_back().HoldNewWrites();
     walk.Begin(gate);
   }
   ExpectUnread("PEXPIREAT k 9000000000000", "1");
@@ -310,7 +310,7 @@ TEST_F(LongColdValues, AreInTheImageOfACut) {
   const keyspace::FakeColdStore::Row& row = tier().rows().begin()->second;
   EXPECT_EQ(row.value_id, id);
   EXPECT_EQ(row.facts.expiry_ms, 8000000000000);
-  keyspace.ReleaseNewWrites();
+  keyspace.write_back().ReleaseNewWrites();
   tiered_.EvictAll();
   EXPECT_EQ(tier().Sweep(), 1U);
   ExpectUnread("EXISTS k", "0");

@@ -18,7 +18,7 @@ endmacro()
 holdfast_unit(apart_1 aof/check/checker.cc aof/check/moving_log.cc aof/format/manifest.cc
               engine/commands/replication/table.cc engine/commands/string/set.cc
               engine/config/list_rules.cc engine/tier/hot_listing.cc
-              snapshot/checkpoint/hot_list.cc snapshot/rocks/live_tier_orders.cc)
+              snapshot/checkpoint/hot_list.cc)
 holdfast_unit(apart_2 aof/read/log_reader.cc aof/read/log_verdict.cc engine/config/value_text.cc
               engine/execution/populate.cc snapshot/rdb/rdb_reader.cc)
 holdfast_unit(apart_1_tests
@@ -34,6 +34,7 @@ holdfast_unit(apart_2_tests tests/unit/aof/read/log_recovery_test
 holdfast_unit(aof aof/)
 holdfast_unit(encodings memtable/codec/ memtable/rdb/ eviction/)
 holdfast_unit(memtable memtable/)
+holdfast_unit(rows "snapshot/rocks/(cold_|dictionar|expiry_|key_|live_|row_|spill_|value_r)")
 holdfast_unit(rocks snapshot/rocks/)
 holdfast_unit(snapshot snapshot/)
 

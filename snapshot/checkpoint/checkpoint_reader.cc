@@ -18,6 +18,7 @@
 #include "snapshot/checkpoint/library_file.h"
 #include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/row_cursor.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -107,7 +108,7 @@ uint64_t KeysIn(const CheckpointDatabase& database) {
 }  // namespace
 
 struct CheckpointReader::Rows {
-  std::unique_ptr<LiveTier::Database> database;
+  std::unique_ptr<TierDatabase> database;
 };
 
 CheckpointReader::CheckpointReader(FileSystem& files, std::string path, CheckpointMetadata metadata)
@@ -145,7 +146,7 @@ uint64_t CheckpointReader::keys() const {
 
 Status CheckpointReader::OpenRows() {
   if (rows_ != nullptr) return {};
-  auto opened = LiveTier::Database::OpenForReading(path_);
+  auto opened = TierDatabase::OpenForReading(path_);
   if (!opened) return Wrong(std::move(opened).error());
   rows_ = std::make_unique<Rows>(*std::move(opened));
   return {};
@@ -206,8 +207,8 @@ Status CheckpointReader::ReadParts(const ColdRow& row,
   }
   HF_CHECK(header.value_id != 0);
   if (is_string) return rows_->database->ReadPieces(header, take);
-  return rows_->database->ReadPages(header,
-                                    [&](uint64_t, std::string_view page) { return take(page); });
+  return ReadPlacedPieces(*rows_->database, header,
+                          [&](uint64_t, std::string_view page) { return take(page); });
 }
 
 Status CheckpointReader::VerifyTables(const Progress& progress) {
@@ -228,19 +229,18 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, const 
   const uint64_t all = std::max<uint64_t>(keys(), 1);
   const int slots_per_shard_bits = std::countr_zero(memtable::kSlotCount / metadata_.shards);
   std::vector<CheckpointCounts> found(metadata_.shards);
-  const std::string behind = ColdKeyBound(database.space, memtable::kOrderEnd);
-  const rocksdb::Slice bound = ToSlice(behind);
-  const auto row = rows_->database->Iterate(kRows, &bound);
+  const RowStore rows(*rows_->database);
+  RowCursor row(rows, database.space, memtable::kOrderEnd);
   std::string last;
-  for (row->Seek(ToSlice(ColdKeyBound(database.space, 0))); row->Valid(); row->Next()) {
-    const std::string_view bytes = ToView(row->key());
+  for (row.Seek(database.space, 0); row.Valid(); row.Next()) {
+    const std::string_view bytes = row.place();
     const auto key = DecodeColdKey(bytes);
     if (!key) return Wrong({ErrorCode::kCorruption, "a cold row has an invalid key"});
     HF_CHECK(key->space == database.space);
     if (!last.empty() && bytes <= last)
       return Wrong({ErrorCode::kCorruption, "its rows are out of order"});
     last = bytes;
-    const auto decoded = DecodeColdRow(ToView(row->value()));
+    const auto decoded = row.Row();
     Status status = decoded ? take(WholeKey(*key, *decoded), *decoded)
                             : Status(std::unexpected(decoded.error()));
     if (!status && status.error().code != ErrorCode::kCorruption) return status;
@@ -261,8 +261,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, const 
                    2 * table_bytes_));
     }
   }
-  if (Status read = FromRocks(row->status(), "reading rows"); !read)
-    return Wrong(std::move(read).error());
+  if (Status read = row.Finish("reading rows"); !read) return Wrong(std::move(read).error());
   return CheckCounts(database, found);
 }
 
@@ -298,15 +297,15 @@ Status CheckpointReader::ReadCollection(const ColdKey& key, const ColdRow& row,
   } else if (header.value_id != 0 && header.type == ValueType::kStream) {
     // Its commands do not come in the order of its pages.
     memtable::PageTree pages;
-    HF_TRY_STATUS(
-        rows_->database->ReadPages(header, [&](uint64_t place, std::string_view page) -> Status {
-          AppendPiece(pages, header.type, place, page);
-          return {};
-        }));
+    HF_TRY_STATUS(ReadPlacedPieces(*rows_->database, header,
+                                   [&](uint64_t place, std::string_view page) -> Status {
+                                     AppendPiece(pages, header.type, place, page);
+                                     return {};
+                                   }));
     const memtable::Collection stream(header.shape, pages);
     HF_TRY_STATUS(take(memtable::CollectionView(stream)));
   } else if (header.value_id != 0) {
-    HF_TRY_STATUS(rows_->database->ReadPages(header, [&](uint64_t, std::string_view page) {
+    HF_TRY_STATUS(ReadPlacedPieces(*rows_->database, header, [&](uint64_t, std::string_view page) {
       return take(memtable::CollectionView(page));
     }));
   } else {

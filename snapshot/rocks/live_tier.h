@@ -41,6 +41,8 @@ class Snapshot;
 
 namespace holdfast::snapshot {
 
+struct TierDatabase;
+
 struct LiveTierOptions {
   std::string directory;    // the tier's own: the files that lie there go. Its parent exists
   std::string checkpoint;   // to begin with; empty: an empty tier
@@ -120,6 +122,8 @@ class LiveTier {
   // After any error, Read gives the answer. It can still wait for RocksDB's locks: briefly after
   // the set of tables has changed, and for as long as another thread opens a table that it needs.
   Result<std::optional<ColdValue>> ReadCached(const ColdKey& key);
+  // The same for several keys, with one result for each.
+  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys);
   // The value of a row that Read found with kRow to be long. Null: the key has no row any more. May
   // take as long as half a gigabyte takes.
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
@@ -212,42 +216,11 @@ class LiveTier {
   LiveTierLayout Layout() const;
 
  private:
-  friend class CheckpointReader;  // reads a checkpoint's rows where they lie
   friend class PieceCollector;
   friend class PiecewiseCompaction;
-  struct Database;
-  class Landing;
-  explicit LiveTier(std::unique_ptr<Database> database);
+  explicit LiveTier(std::unique_ptr<TierDatabase> database);
 
-  struct ValueRange {
-    uint64_t first;
-    uint64_t end;
-  };
-  Result<std::string> WithWholeName(std::string_view cold_key);
-  // The rows that name a value, as ReadRows gives them, and the hints that name it in vain.
-  struct Namers {
-    std::vector<ColdValue> rows;
-    std::vector<std::string> stale_hints;
-  };
-  Result<Namers> NamersOf(uint64_t value_id);
-  // Reads nothing but the rows themselves.
-  Result<std::vector<std::optional<ColdValue>>> ReadRows(std::span<const ColdKey> keys,
-                                                         bool with_payloads);
-  Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
-  Status LookForLostRows(uint64_t value_id);
-  Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
-  uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
-                        std::vector<uint64_t>& suspects);
-  Result<std::vector<std::string>> StaleAmong(std::vector<std::string> hints);
-  Status EraseChunks(std::span<const std::string> keys);
-  // The files are built by a thread of low priority, or by the caller if they are urgent.
-  Status TakeIn(const std::function<void(Landing&)>& fill, bool urgent = false);
-  void Fill(Landing& landing, std::span<const ColdWrite> writes);
-  void PutString(Landing& landing, std::string_view payload, ColdHeader& header);
-  Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
-  Status TakeInLocked(Landing& landing);
-
-  std::unique_ptr<Database> database_;
+  std::unique_ptr<TierDatabase> database_;
 };
 
 }  // namespace holdfast::snapshot

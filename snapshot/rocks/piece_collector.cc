@@ -6,8 +6,10 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/rocks_pieces.h"
+#include "snapshot/rocks/value_sweep.h"
 
 namespace holdfast::snapshot {
 
@@ -23,11 +25,12 @@ Status PieceCollector::Collect(bool short_of_room) {
 }
 
 Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
-  LiveTier::Database& database = *tier_.database_;
+  TierDatabase& database = *tier_.database_;
   const std::lock_guard no_landing(database.landing_mutex);
+  if (!database.MayDelete()) return SnapshotIsLinking();
   SweepRoots roots{.next_number = database.pieces->NextNumber(), .holds = {}, .rows = {}};
   roots.holds = value.Holds();
-  const LiveTier::Namers namers = HF_TRY(tier_.NamersOf(value.id()));
+  const ValueSweep::Namers namers = HF_TRY(ValueSweep(database).NamersOf(value.id()));
   for (const ColdValue& row : namers.rows) {
     if (!row.header.paged && row.header.type == memtable::ValueType::kString) {
       roots.rows.push_back(
@@ -47,7 +50,7 @@ Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
 // the roots of a row that was replaced before it took the hold.
 Result<SweepResult> PieceCollector::Sweep(uint64_t value_id) {
   constexpr size_t kMostDeletions = size_t{1} << 15;
-  LiveTier::Database& database = *tier_.database_;
+  TierDatabase& database = *tier_.database_;
   const std::shared_ptr<memtable::StoredValue> value = database.pieces->Value(value_id);
   SweepRoots roots = HF_TRY(RootsOf(*value));
   // LiveTier::SweepValues removes such a value with one range deletion, and may already have.
@@ -74,7 +77,7 @@ Result<SweepResult> PieceCollector::Sweep(uint64_t value_id) {
 }
 
 Status PieceCollector::Flush() {
-  if (!garbage_.empty()) HF_TRY_STATUS(tier_.EraseChunks(garbage_));
+  if (!garbage_.empty()) HF_TRY_STATUS(Landing::EraseKeys(*tier_.database_, kChunks, garbage_));
   deleted_.fetch_add(garbage_.size(), std::memory_order_relaxed);
   garbage_ = {};
   if (garbage_disk_bytes_ > 0)

@@ -95,6 +95,10 @@ std::shared_ptr<memtable::Collection> PieceStore::OpenChunks(uint64_t value_id, 
   return *std::move(opened);
 }
 
+Status PieceStore::GetCached(uint64_t, std::span<const memtable::PieceRef>, const TakeBytes&) {
+  return MakeError(ErrorCode::kUnavailable, "not cached");
+}
+
 uint64_t PieceStore::TakeNumber() {
   const uint64_t number = next_number_.fetch_add(1);
   HF_CHECK(number != 0 && number < kFirstImpliedPiece);

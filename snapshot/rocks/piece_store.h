@@ -59,6 +59,9 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   using TakeBytes = std::function<Status(const memtable::PieceRef& piece, std::string_view bytes)>;
   virtual Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                      const TakeBytes& take) = 0;
+  // The same, but only from the kernel's page cache. It fails with kUnavailable instead of waiting.
+  virtual Status GetCached(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                           const TakeBytes& take);
   // A missing chunk is kCorruption.
   virtual Result<std::string> GetChunk(uint64_t value_id, uint64_t index) = 0;
 

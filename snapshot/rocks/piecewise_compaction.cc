@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/table_cuts.h"
 
@@ -165,7 +166,8 @@ Status PiecewiseCompaction::AlignWithBottom() {
     const size_t first = keys.size();
     for (const rocksdb::SstFileMetaData& table : levels[kBottomLevel].files)
       keys.push_back(table.largestkey + std::string(kCutPaddingBytes, '\0'));
-    if (family == kChunks) HF_TRY_STATUS(tier_.EraseChunks(std::span(keys).subspan(first)));
+    if (family == kChunks)
+      HF_TRY_STATUS(Landing::EraseKeys(database_, kChunks, std::span(keys).subspan(first)));
   }
   database_.cuts->SetKeys(std::move(keys));
   return {};

@@ -41,7 +41,7 @@ class PiecewiseCompaction {
   Status MergeStaged(size_t family, uint64_t piece_bytes, const std::function<Status()>& between);
 
   LiveTier& tier_;
-  LiveTier::Database& database_;
+  TierDatabase& database_;
   std::vector<bool> paused_;  // for each family
 };
 

@@ -17,12 +17,12 @@ uint64_t ChecksumOfPiece(std::string_view key, std::string_view page) {
   return aof::Crc32c(aof::Crc32c(0, key), page);
 }
 
-Status LiveTier::Database::ReadPages(const ColdHeader& header, const TakePage& take,
-                                     const rocksdb::Snapshot* moment) const {
+Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
+                        const TakePlacedPage& take, const rocksdb::Snapshot* moment) {
   HF_CHECK(header.value_id != 0 && header.type != ValueType::kString);
   const std::string behind = BigEndianKey(header.value_id, std::string(1, kPagePiece + 1));
   const rocksdb::Slice bound = ToSlice(behind);
-  const auto piece = Iterate(kChunks, &bound, moment);
+  const auto piece = database.Iterate(kChunks, &bound, moment);
   ColdHeader found = header;
   found.size = found.payload_bytes = found.pieces_sum = 0;
   for (piece->Seek(ToSlice(BigEndianKey(header.value_id))); piece->Valid(); piece->Next()) {
@@ -39,7 +39,7 @@ Status LiveTier::Database::ReadPages(const ColdHeader& header, const TakePage& t
   }
   HF_TRY_STATUS(FromRocks(piece->status(), "reading a large cold collection"));
   if (found == header && !piece->Valid()) return {};
-  return NotTheValue(header, fmt::format("the collection of {} items", header.size));
+  return database.NotTheValue(header, fmt::format("the collection of {} items", header.size));
 }
 
 void AppendPiece(memtable::PageTree& pages, memtable::ValueType type, uint64_t place,

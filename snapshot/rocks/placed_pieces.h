@@ -6,11 +6,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
+#include "holdfast/result.h"
 #include "memtable/page_tree.h"
 #include "memtable/value_type.h"
+#include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {
 
@@ -22,6 +25,11 @@ inline constexpr char kPagePiece = 1;
 std::string PieceKey(uint64_t place);
 // The checksums of all pieces are added up: `key` is that of PieceKey.
 uint64_t ChecksumOfPiece(std::string_view key, std::string_view page);
+// Calls `take` with the place and the bytes of each page. It fails with kCorruption if they are not
+// the pages that the header describes. Without a `moment`, it reads the current state.
+using TakePlacedPage = std::function<Status(uint64_t place, std::string_view page)>;
+Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
+                        const TakePlacedPage& take, const rocksdb::Snapshot* moment = nullptr);
 // Of pieces that are read, in the order of their places, a tree is made again.
 void AppendPiece(memtable::PageTree& pages, memtable::ValueType type, uint64_t place,
                  std::string_view page);

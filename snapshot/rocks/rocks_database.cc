@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 
@@ -13,6 +14,8 @@
 #include "holdfast/check.h"
 #include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/rocks/landing_files.h"
+#include "snapshot/rocks/row_table.h"
 #include "snapshot/rocks/tier_files.h"
 
 namespace holdfast::snapshot {
@@ -111,7 +114,38 @@ uint64_t FromBigEndian(std::string_view bytes) {
   return value;
 }
 
-void LiveTier::Database::MergeLittle() {
+rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path) {
+  rocksdb::IngestExternalFileArg file;
+  file.column_family = family;
+  file.external_files = {std::move(path)};
+  file.options.move_files = true;
+  // Or the number would be written into a file that checkpoints share.
+  file.options.write_global_seqno = false;
+  return file;
+}
+
+uint64_t TierDatabase::NewValueId() {
+  const uint64_t value_id = next_value_id.fetch_add(1);
+  HF_CHECK(value_id != 0);
+  return value_id;
+}
+
+std::string TierDatabase::NewLandingPath() {
+  return fmt::format("{}/{}{}", directory, kLandingName, next_file.fetch_add(1));
+}
+
+Status TierDatabase::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files) {
+  // RocksDB puts a file as far down as nothing lies in its way, and gives it the sequence number of
+  // the level where it ends up. That of an upper level may be lower than those of the rows below it
+  // that the file replaces (a file that lands beside a compaction into the level below leaves such
+  // a level): they would come back. While there is a snapshot every file gets a number above all
+  // others, and a place in level 0.
+  rocksdb::ManagedSnapshot newest(db.get());
+  HF_CHECK(newest.snapshot() != nullptr);
+  return FromRocks(db->IngestExternalFiles(files), "ingesting files into the cold tier");
+}
+
+void TierDatabase::MergeLittle() {
   if (merges_little.exchange(true)) return;
   // Runs that are much smaller than those below them go on being merged.
   for (rocksdb::ColumnFamilyHandle* family : families) {
@@ -121,21 +155,22 @@ void LiveTier::Database::MergeLittle() {
   }
 }
 
-Status LiveTier::Database::VerifyTable(const std::string& path) const {
+Status TierDatabase::VerifyTable(const std::string& path) const {
   rocksdb::SstFileReader table(options);
   HF_TRY_STATUS(FromRocks(table.Open(path), path));
   return FromRocks(table.VerifyChecksum(), path);
 }
 
-std::vector<rocksdb::ColumnFamilyDescriptor> LiveTier::Database::Descriptors() const {
+std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const char* name : kFamilyNames) descriptors.emplace_back(name, options);
+  descriptors[kRows].options = OptionsForRows(options);
   return descriptors;
 }
 
 // RocksDB names its manifest when it cannot open one of the tables that this lists.
-Status LiveTier::Database::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
-                                  const std::vector<rocksdb::ColumnFamilyHandle*>& handles) {
+Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
+                            const std::vector<rocksdb::ColumnFamilyHandle*>& handles) {
   std::vector<std::string> names;
   if (status.IsCorruption())
     HF_TRY_STATUS(FromRocks(options.env->GetChildren(directory, &names), directory));
@@ -150,9 +185,8 @@ Status LiveTier::Database::Opened(const rocksdb::Status& status, rocksdb::DB* op
   return {};
 }
 
-Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::Open(
-    const LiveTierOptions& options) {
-  auto database = std::make_unique<Database>();
+Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& options) {
+  auto database = std::make_unique<TierDatabase>();
   database->directory = options.directory;
   database->notes = std::make_shared<MemoryFiles>(options.directory);
   const auto disk = options.disk != nullptr ? options.disk : DiskWithCachedReads();
@@ -194,7 +228,7 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::Open(
   return database;
 }
 
-Status LiveTier::Database::OpenPieces() {
+Status TierDatabase::OpenPieces() {
   std::string counter;
   const rocksdb::Status found = db->Get(read, family(kReferences), PieceCounterKey(), &counter);
   uint64_t next_number = 1;
@@ -210,9 +244,8 @@ Status LiveTier::Database::OpenPieces() {
   return {};
 }
 
-Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::OpenForReading(
-    const std::string& directory) {
-  auto database = std::make_unique<Database>();
+Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::string& directory) {
+  auto database = std::make_unique<TierDatabase>();
   database->directory = directory;
   database->options = MakeOptions(LiveTierOptions(), nullptr);
   auto* table = database->options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
@@ -234,7 +267,7 @@ Result<std::unique_ptr<LiveTier::Database>> LiveTier::Database::OpenForReading(
   return database;
 }
 
-LiveTier::Database::~Database() {
+TierDatabase::~TierDatabase() {
   if (db == nullptr) return;
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
@@ -250,8 +283,8 @@ LiveTier::Database::~Database() {
 // Where ranges were deleted, an iterator of RocksDB 7.8 may end, or go on, behind a table that it
 // could not read, and say that all is well. So it takes no notice of them where nobody can meet
 // what they hide: of rows they hide dropped spaces, and only rows and chunks have any.
-std::unique_ptr<rocksdb::Iterator> LiveTier::Database::Iterate(
-    Family which, const rocksdb::Slice* end, const rocksdb::Snapshot* moment) const {
+std::unique_ptr<rocksdb::Iterator> TierDatabase::Iterate(Family which, const rocksdb::Slice* end,
+                                                         const rocksdb::Snapshot* moment) const {
   HF_CHECK(which == kChunks || moment == nullptr);
   if (which != kChunks) return IterateAll(which, end);
   rocksdb::ReadOptions bounded = read;
@@ -260,16 +293,16 @@ std::unique_ptr<rocksdb::Iterator> LiveTier::Database::Iterate(
   return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(bounded, family(which)));
 }
 
-std::unique_ptr<rocksdb::Iterator> LiveTier::Database::IterateAll(Family which,
-                                                                  const rocksdb::Slice* end) const {
+std::unique_ptr<rocksdb::Iterator> TierDatabase::IterateAll(Family which,
+                                                            const rocksdb::Slice* end) const {
   rocksdb::ReadOptions all = read;
   all.iterate_upper_bound = end;
   all.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(all, family(which)));
 }
 
-Result<std::string> LiveTier::Database::PlaceOf(Family which, const ColdKey& key,
-                                                std::string prefix) const {
+Result<std::string> TierDatabase::PlaceOf(Family which, const ColdKey& key,
+                                          std::string prefix) const {
   if (!IsCut(key.name)) [[likely]]
     return std::move(prefix) + EncodeColdKey(key);
   std::string whole = prefix + EncodeWholeKey(key);
@@ -280,7 +313,7 @@ Result<std::string> LiveTier::Database::PlaceOf(Family which, const ColdKey& key
   return whole;
 }
 
-Status LiveTier::Database::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
+Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
   HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > kInlineBytes);
   // A copy of the string may have stored pieces under the same value id.
   const std::string end = NumberedPieceKey(header.value_id, 0);
@@ -302,8 +335,8 @@ Status LiveTier::Database::ReadPieces(const ColdHeader& header, const TakePiece&
 }
 
 // Are they not there, or could they not be read?
-std::unexpected<Error> LiveTier::Database::NotTheValue(const ColdHeader& header,
-                                                       std::string_view wanted) const {
+std::unexpected<Error> TierDatabase::NotTheValue(const ColdHeader& header,
+                                                 std::string_view wanted) const {
   const std::string end = BigEndianKey(header.value_id + 1);
   const rocksdb::Slice bound = ToSlice(end);
   const auto all = IterateAll(kChunks, &bound);
@@ -315,14 +348,14 @@ std::unexpected<Error> LiveTier::Database::NotTheValue(const ColdHeader& header,
                                header.value_id, wanted));
 }
 
-uint64_t LiveTier::Database::DiskBytes(Family which) const {
+uint64_t TierDatabase::DiskBytes(Family which) const {
   uint64_t bytes = 0;
   HF_CHECK(db->GetIntProperty(family(which), "rocksdb.live-sst-files-size", &bytes));
   return bytes;
 }
 
-uint64_t LiveTier::Database::BytesBetween(Family which, std::string_view from,
-                                          std::string_view end) const {
+uint64_t TierDatabase::BytesBetween(Family which, std::string_view from,
+                                    std::string_view end) const {
   HF_CHECK(from < end);
   const rocksdb::Range range(ToSlice(from), ToSlice(end));
   rocksdb::SizeApproximationOptions files;
@@ -334,7 +367,7 @@ uint64_t LiveTier::Database::BytesBetween(Family which, std::string_view from,
 }
 
 // RocksDB has this figure as text only.
-uint64_t LiveTier::Database::NewestFiles() const {
+uint64_t TierDatabase::NewestFiles() const {
   uint64_t most = 0;
   for (const Family which : {kRows, kChunks}) {
     std::string text;

@@ -24,6 +24,7 @@
 #include "snapshot/rocks/memory_files.h"
 #include "snapshot/rocks/own_threads.h"
 #include "snapshot/rocks/rocks_pieces.h"
+#include "snapshot/rocks/row_codec.h"
 #include "snapshot/rocks/table_cuts.h"
 #include "snapshot/rocks/timer_thread.h"
 
@@ -39,6 +40,10 @@ inline constexpr std::array<const char*, kFamilies> kFamilyNames = {"default", "
 inline constexpr unsigned kStalePercent = 150;
 
 Status FromRocks(const rocksdb::Status& status, std::string_view doing);
+// The error of a deletion that has to wait for a snapshot (TierDatabase::MayDelete).
+inline std::unexpected<Error> SnapshotIsLinking() {
+  return MakeError(ErrorCode::kBusy, "a snapshot is linking the tables of the cold tier");
+}
 
 inline rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -47,13 +52,15 @@ inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data
 std::string BigEndianKey(uint64_t value, std::string_view rest = {});
 uint64_t FromBigEndian(std::string_view bytes);
 
-struct LiveTier::Database {
+rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path);
+
+struct TierDatabase {
   // With what the checkpoint has, and nothing else that may lie in the directory.
-  static Result<std::unique_ptr<Database>> Open(const LiveTierOptions& options);
+  static Result<std::unique_ptr<TierDatabase>> Open(const LiveTierOptions& options);
   // Nothing in the directory is changed; nothing may be written. For looking at each row once:
   // without filters, with little in memory.
-  static Result<std::unique_ptr<Database>> OpenForReading(const std::string& directory);
-  ~Database();
+  static Result<std::unique_ptr<TierDatabase>> OpenForReading(const std::string& directory);
+  ~TierDatabase();
 
   rocksdb::ColumnFamilyHandle* family(Family which) const { return families[which]; }
   // Rows of spaces that were dropped may still be there. `status` is to be trusted, but for chunks.
@@ -67,11 +74,14 @@ struct LiveTier::Database {
   // The chunks of a long value. kCorruption if they are not those that its header speaks of.
   using TakePiece = std::function<Status(std::string_view piece)>;
   Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
-  // The pieces of a row of version 2: the place of a page, and the page. The same. `moment`: null,
-  // now.
-  using TakePage = std::function<Status(uint64_t place, std::string_view page)>;
-  Status ReadPages(const ColdHeader& header, const TakePage& take,
-                   const rocksdb::Snapshot* moment = nullptr) const;
+  uint64_t NewValueId();
+  // Returns an unused path for a file that is going to be ingested.
+  std::string NewLandingPath();
+  // Ingests all of the files or none. Their contents replace all that was ingested before.
+  Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files);
+  // N8: returns false while the rows are no evidence of what may be deleted. The caller holds the
+  // landing mutex.
+  bool MayDelete() const { return !frozen; }
   // Every block of one table.
   Status VerifyTable(const std::string& path) const;
 
@@ -92,6 +102,7 @@ struct LiveTier::Database {
 
   std::string directory;
   rocksdb::ReadOptions read;
+  std::shared_ptr<RowCodec> codec = std::make_shared<RowCodec>();
   std::shared_ptr<MemoryFiles> notes;
   std::atomic<int64_t> cpu_ns{0};  // The environment's threads add to it, so it outlives them.
   std::unique_ptr<rocksdb::Env> env;
@@ -117,6 +128,7 @@ struct LiveTier::Database {
   // Held while files are taken in: readers see a landing family by family, so whoever concludes
   // from one family what another does not have must not look in between.
   std::mutex landing_mutex;
+  bool frozen = false;  // The landing mutex guards it.
 };
 
 }  // namespace holdfast::snapshot

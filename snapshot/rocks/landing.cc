@@ -1,0 +1,144 @@
+#include "snapshot/rocks/landing.h"
+
+#include <fmt/core.h>
+#include <rocksdb/sst_file_writer.h>
+
+#include <mutex>
+
+#include "engine/support/thread_cpu.h"
+#include "holdfast/check.h"
+
+namespace holdfast::snapshot {
+
+Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
+                    bool urgent) {
+  Landing landing(database);
+  Status written;
+  const auto build = [&] {
+    fill(landing);
+    written = landing.Write();
+  };
+  if (urgent) {
+    build();
+  } else {
+    database.writer->Run([&] {
+      const int64_t before_ns = ThreadCpuNs();
+      build();
+      database.cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
+    });
+  }
+  HF_TRY_STATUS(written);
+  const std::lock_guard lock(database.landing_mutex);
+  return landing.Ingest();
+}
+
+Status Landing::EraseKeys(TierDatabase& database, Family family,
+                          std::span<const std::string> keys) {
+  return Run(database, [&](Landing& landing) {
+    for (const std::string& key : keys) landing.Erase(family, key);
+  });
+}
+
+Landing::Landing(TierDatabase& database)
+    : database_(database),
+      pieces_(*database.pieces, [this](uint64_t id, uint64_t number, std::string_view bytes) {
+        Put(kChunks, NumberedPieceKey(id, number), bytes);
+      }) {}
+
+Landing::~Landing() {
+  for (const Pending& pending : pending_) {
+    if (!pending.path.empty()) static_cast<void>(database_.options.env->DeleteFile(pending.path));
+  }
+}
+
+void Landing::Put(Family family, std::string_view key, std::string_view value) {
+  pending_[family].batch.Add(key).view = value;
+}
+
+void Landing::Erase(Family family, std::string_view key) {
+  pending_[family].batch.Add(key).erase = true;
+}
+
+void Landing::EraseRange(Family family, std::string from, std::string end) {
+  HF_CHECK(from < end);
+  pending_[family].ranges.emplace_back(std::move(from), std::move(end));
+}
+
+bool Landing::PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes) {
+  const uint64_t before = pieces_.bytes();
+  const bool complete = pieces_.Add(image, most_bytes);
+  written_.push_back({.image = &image, .piece_bytes = pieces_.bytes() - before});
+  return complete;
+}
+
+std::string Landing::PutCollection(const memtable::CollectionImage& image, ColdHeader& header) {
+  HF_CHECK(PutPieces(image, UINT64_MAX));
+  std::string roots = PieceWriter::Describe(image, header);
+  written_.back().row_bytes = header.payload_bytes;
+  return roots;
+}
+
+Status Landing::Write() {
+  if (pieces_.bytes() > 0) {  // N7
+    counter_ = BigEndianKey(database_.pieces->NextNumber());
+    Put(kReferences, PieceCounterKey(), counter_);
+  }
+  for (size_t family = 0; family < kFamilies; ++family) {
+    if (pending_[family].Empty()) continue;
+    HF_TRY_STATUS(WriteFile(static_cast<Family>(family)));
+  }
+  return {};
+}
+
+Status Landing::WriteFile(Family family) {
+  Pending& pending = pending_[family];
+  HF_CHECK(pending.path.empty() && !pending.Empty());
+  pending.batch.Sort();
+  pending.path = database_.NewLandingPath();
+  rocksdb::SstFileWriter file(rocksdb::EnvOptions(database_.options), database_.landing,
+                              database_.family(family), false);
+  rocksdb::Status status = file.Open(pending.path);
+  for (const KeyBatch::Change& change : pending.batch.changes()) {
+    if (!status.ok()) break;
+    const rocksdb::Slice key = ToSlice(pending.batch.Key(change));
+    status = change.erase ? file.Delete(key) : file.Put(key, ToSlice(pending.batch.Value(change)));
+  }
+  for (const auto& [from, end] : pending.ranges) {
+    if (status.ok()) status = file.DeleteRange(ToSlice(from), ToSlice(end));
+  }
+  if (status.ok()) status = file.Finish();
+  return FromRocks(status, fmt::format("writing {}", pending.path));
+}
+
+std::vector<rocksdb::IngestExternalFileArg> Landing::Files() const {
+  std::vector<rocksdb::IngestExternalFileArg> files;
+  for (size_t family = 0; family < kFamilies; ++family) {
+    if (pending_[family].path.empty()) continue;
+    files.push_back(FileToIngest(database_.families[family], pending_[family].path));
+  }
+  return files;
+}
+
+Status Landing::Ingest() {
+  const auto files = Files();
+  HF_CHECK(files.size() <= kFamilies);
+  if (files.empty()) return {};
+  HF_TRY_STATUS(database_.Ingest(files));
+  NoteLanded();
+  return {};
+}
+
+void Landing::NoteLanded() {
+  pieces_.MarkLanded();
+  database_.piece_bytes_landed.fetch_add(pieces_.bytes());
+  for (const Written& written : written_) {
+    const memtable::TreeHold& hold = *written.image->pages.hold();
+    database_.garbage->NotePieces(hold.value()->id(), written.piece_bytes);
+    if (written.row_bytes == 0) continue;
+    const memtable::TreeHold* second = written.image->second.hold().get();
+    const uint64_t base_bytes = hold.base().bytes + (second != nullptr ? second->base().bytes : 0);
+    database_.garbage->NoteRow(hold.value()->id(), base_bytes, written.row_bytes);
+  }
+}
+
+}  // namespace holdfast::snapshot

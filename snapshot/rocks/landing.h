@@ -1,0 +1,79 @@
+// One atomic write to the live tier. Its changes are sorted into one file for each column family,
+// and RocksDB ingests these files together or not at all. Files that were not ingested are removed.
+//
+// One thread at a time uses a landing, and the database outlives it. Errors are those of LiveTier.
+// It is private to snapshot/.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/key_batch.h"
+#include "snapshot/rocks/piece_writer.h"
+#include "snapshot/rocks/rocks_database.h"
+
+namespace holdfast::snapshot {
+
+class Landing {
+ public:
+  // Fills, writes and ingests a landing. A thread of low priority builds the files, unless they are
+  // urgent.
+  static Status Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
+                    bool urgent = false);
+  // Runs a landing that only erases these keys.
+  static Status EraseKeys(TierDatabase& database, Family family, std::span<const std::string> keys);
+
+  explicit Landing(TierDatabase& database);
+  ~Landing();
+  Landing(const Landing&) = delete;
+  Landing& operator=(const Landing&) = delete;
+
+  KeyBatch& rows() { return pending_[kRows].batch; }
+  // Keys are copied, but a value must stay where it is until the landing is over.
+  void Put(Family family, std::string_view key, std::string_view value = {});
+  void Erase(Family family, std::string_view key);
+  // Nothing else of this landing may lie in the range.
+  void EraseRange(Family family, std::string from, std::string end);
+  // See PieceWriter::Add.
+  bool PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes);
+  // Puts the pieces, completes the header, and returns the payload of the row.
+  std::string PutCollection(const memtable::CollectionImage& image, ColdHeader& header);
+
+  // Builds the files.
+  Status Write();
+  // The caller holds the database's landing mutex.
+  Status Ingest();
+
+ private:
+  struct Written {
+    const memtable::CollectionImage* image = nullptr;
+    uint64_t piece_bytes = 0;
+    uint64_t row_bytes = 0;  // It is 0 if the row lands later.
+  };
+  struct Pending {
+    KeyBatch batch;
+    std::vector<std::pair<std::string, std::string>> ranges;
+    std::string path;
+
+    bool Empty() const { return batch.changes().empty() && ranges.empty(); }
+  };
+
+  Status WriteFile(Family family);
+  std::vector<rocksdb::IngestExternalFileArg> Files() const;
+  void NoteLanded();
+
+  TierDatabase& database_;
+  std::array<Pending, kFamilies> pending_;
+  PieceWriter pieces_;
+  std::vector<Written> written_;
+  std::string counter_;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,95 @@
+#include "snapshot/rocks/row_landing.h"
+
+#include <string>
+#include <string_view>
+
+#include "holdfast/check.h"
+#include "snapshot/rocks/row_store.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+class RowLanding {
+ public:
+  RowLanding(TierDatabase& database, Landing& landing) : database_(database), landing_(landing) {}
+
+  void Add(const ColdWrite& write) {
+    if (write.erase) return landing_.Erase(kRows, PlaceOf(write.key));
+    ColdHeader header = write.header;
+    std::string joined;
+    std::string_view payload = write.payload;
+    if (write.collection != nullptr && write.collection->InPieces()) {
+      payload = joined = landing_.PutCollection(*write.collection, header);
+    } else if (write.collection != nullptr) {
+      payload = joined = memtable::JoinedRun(write.collection->pages, write.collection->shape);
+    }
+    HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
+    if (header.value_id == 0) header.payload_bytes = payload.size();
+    if (payload.size() > kInlineBytes) {
+      PutChunks(payload, header);
+      payload = {};
+    }
+    PutRow(write.key, header, payload);
+    PutHints(write, header);
+  }
+
+ private:
+  // A place of version 0.1.0 that cannot be read now is taken to be absent. Few stores have any.
+  std::string PlaceOf(const ColdKey& key) const {
+    return RowStore(database_).PlaceOf(key).value_or(EncodeColdKey(key));
+  }
+
+  void PutChunks(std::string_view payload, ColdHeader& header) {
+    header.value_id = database_.NewValueId();
+    for (uint64_t at = 0; at < payload.size(); at += kChunkBytes) {
+      landing_.Put(kChunks, BigEndianKey(header.value_id, BigEndianKey(at / kChunkBytes)),
+                   payload.substr(at, kChunkBytes));
+    }
+  }
+
+  void PutRow(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
+    if (!IsCut(key.name)) [[likely]] {
+      landing_.rows().Add([&](std::string& bytes) { AppendColdKey(bytes, key); },
+                          [&](std::string& bytes) { AppendColdRow(bytes, header, payload); });
+      return;
+    }
+    const std::string place = PlaceOf(key);
+    const bool is_whole = place.size() == kColdKeyNameOffset + key.name.size();
+    landing_.rows().Add([&](std::string& bytes) { bytes += place; },
+                        [&](std::string& bytes) {
+                          if (!is_whole) AppendRowName(bytes, key.name);
+                          AppendColdRow(bytes, header, payload);
+                        });
+  }
+
+  void PutHints(const ColdWrite& write, const ColdHeader& header) {
+    const UnixMs expiries[] = {header.expiry_ms, write.first_field_expiry_ms};
+    const bool expires = expiries[0] != memtable::kNoExpiry || expiries[1] != memtable::kNoExpiry;
+    if (!expires && header.value_id == 0) return;
+    const std::string place = PlaceOf(write.key);
+    for (const UnixMs expiry_ms : expiries) {
+      if (expiry_ms != memtable::kNoExpiry)
+        landing_.Put(kExpiries, BigEndianKey(static_cast<uint64_t>(expiry_ms), place));
+    }
+    if (header.value_id != 0) landing_.Put(kReferences, BigEndianKey(header.value_id, place));
+  }
+
+  TierDatabase& database_;
+  Landing& landing_;
+};
+
+}  // namespace
+
+void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes) {
+  size_t bytes = 0;
+  for (const ColdWrite& write : writes) {
+    bytes += kColdKeyNameOffset + write.key.name.size();
+    if (write.erase) continue;
+    bytes += kMostRowHeaderBytes + (write.payload.size() > kInlineBytes ? 0 : write.payload.size());
+  }
+  landing.rows().Reserve(bytes, writes.size());
+  RowLanding rows(database, landing);
+  for (const ColdWrite& write : writes) rows.Add(write);
+}
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,17 @@
+// Turns the writes of keys into the changes of a landing: their rows, the chunks or pieces of long
+// values, and the hints that lead to the rows.
+//
+// The thread that fills the landing calls it. It does not fail. It is private to snapshot/.
+#pragma once
+
+#include <span>
+
+#include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/live_tier.h"
+
+namespace holdfast::snapshot {
+
+// The writes must stay where they are until the landing is over.
+void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes);
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,110 @@
+#include "snapshot/rocks/row_store.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
+#include "snapshot/rocks/rocks_database.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+std::unexpected<Error> NotCached() { return MakeError(ErrorCode::kUnavailable, "not cached"); }
+
+}  // namespace
+
+Result<ColdKey> KeyAtPlace(std::string_view place) {
+  if (const auto key = DecodeColdKey(place)) return *key;
+  return MakeError(ErrorCode::kCorruption, "a cold row has an invalid key");
+}
+
+Error WithKey(Error error, const ColdKey& key) {
+  error.message = fmt::format("{} (key of {} bytes, slot {}, database ID {})", error.message,
+                              key.name.size(), key.order >> memtable::kStoredHashBits, key.space);
+  return error;
+}
+
+Result<std::string> RowStore::PlaceOf(const ColdKey& key) const {
+  return database_.PlaceOf(kRows, key);
+}
+
+Result<std::vector<std::optional<ColdValue>>> RowStore::Read(std::span<const ColdKey> keys,
+                                                             bool with_payloads) const {
+  std::vector<std::string> places;
+  places.reserve(keys.size());
+  for (const ColdKey& key : keys) places.push_back(HF_TRY(PlaceOf(key)));
+  std::vector<std::optional<ColdValue>> values;
+  values.reserve(keys.size());
+  for (auto& found : ReadEach(keys, places, with_payloads, /*only_cached=*/false))
+    values.push_back(HF_TRY(std::move(found)));
+  return values;
+}
+
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadCached(
+    std::span<const ColdKey> keys) const {
+  std::vector<std::string> places;
+  places.reserve(keys.size());
+  for (const ColdKey& key : keys) places.push_back(EncodeColdKey(key));
+  auto found = ReadEach(keys, places, /*with_payloads=*/true, /*only_cached=*/true);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    // A long name may have another place, and a value with an id takes further reads.
+    if (IsCut(keys[i].name) || (found[i] && *found[i] && (*found[i])->header.value_id != 0))
+      found[i] = NotCached();
+  }
+  return found;
+}
+
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadEach(
+    std::span<const ColdKey> keys, std::span<const std::string> places, bool with_payloads,
+    bool only_cached) const {
+  HF_CHECK(keys.size() == places.size());
+  std::vector<Result<std::optional<ColdValue>>> found(keys.size());
+  std::vector<rocksdb::Slice> asked(places.begin(), places.end());
+  std::vector<rocksdb::PinnableSlice> rows(asked.size());
+  std::vector<rocksdb::Status> statuses(asked.size());
+  const rocksdb::ReadOptions options = only_cached ? OnlyCached() : rocksdb::ReadOptions();
+  if (asked.size() == 1) {
+    // This costs half as much as a list of one key.
+    statuses[0] = database_.db->Get(options, database_.family(kRows), asked[0], rows.data());
+  } else {
+    database_.db->MultiGet(options, database_.family(kRows), asked.size(), asked.data(),
+                           rows.data(), statuses.data());
+  }
+  std::string scratch;
+  for (size_t i = 0; i < asked.size(); ++i) {
+    HF_CHECK(!statuses[i].IsIncomplete());
+    if (statuses[i].ok()) {
+      found[i] = ValueOf(keys[i], ToView(rows[i]), with_payloads, scratch);
+    } else if (only_cached && statuses[i].IsTimedOut()) {
+      found[i] = NotCached();
+    } else if (!statuses[i].IsNotFound()) {
+      found[i] = std::unexpected(FromRocks(statuses[i], "reading a cold key").error());
+    }
+  }
+  return found;
+}
+
+Result<std::optional<ColdValue>> RowStore::ValueOf(const ColdKey& key, std::string_view stored,
+                                                   bool with_payload, std::string& scratch) const {
+  const RowCodec& codec = *database_.codec;
+  const auto row =
+      with_payload ? codec.Decode(stored, scratch) : codec.DecodeHeader(stored, scratch);
+  if (!row) return std::unexpected(WithKey(row.error(), key));
+  return ColdValue{.header = row->header,
+                   .payload = std::string(with_payload ? row->payload : std::string_view())};
+}
+
+Result<std::optional<RowStore::Found>> RowStore::ReadAt(std::string_view place) const {
+  rocksdb::PinnableSlice stored;
+  const rocksdb::Status status =
+      database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &stored);
+  if (status.IsNotFound()) return std::nullopt;
+  HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
+  std::string scratch;
+  const ColdRow row = HF_TRY(database_.codec->DecodeHeader(ToView(stored), scratch));
+  return Found{.header = row.header, .name = std::string(row.name)};
+}
+
+}  // namespace holdfast::snapshot

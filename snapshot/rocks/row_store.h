@@ -1,0 +1,55 @@
+// Looks rows up by their keys. It reads nothing that a row only names, such as chunks or pieces.
+// The *place* of a row is its key as RocksDB has it.
+//
+// It has no state of its own, and the database outlives it. Any thread may call it. Errors are
+// those of LiveTier. It is private to snapshot/.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/live_tier.h"
+
+namespace holdfast::snapshot {
+
+struct TierDatabase;
+
+Result<ColdKey> KeyAtPlace(std::string_view place);
+// Adds to the message which key it concerns, without the key's name.
+Error WithKey(Error error, const ColdKey& key);
+
+class RowStore {
+ public:
+  explicit RowStore(const TierDatabase& database) : database_(database) {}
+  const TierDatabase& database() const { return database_; }
+
+  // Returns the place at which the key's row is, or is going to be.
+  Result<std::string> PlaceOf(const ColdKey& key) const;
+  // Returns one result for each key, which is empty if the key has no row.
+  Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
+                                                     bool with_payloads) const;
+  // See LiveTier::ReadCached.
+  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys) const;
+
+  struct Found {
+    ColdHeader header;
+    std::string name;  // It is empty unless the place has only a part of the name.
+  };
+  Result<std::optional<Found>> ReadAt(std::string_view place) const;
+
+ private:
+  std::vector<Result<std::optional<ColdValue>>> ReadEach(std::span<const ColdKey> keys,
+                                                         std::span<const std::string> places,
+                                                         bool with_payloads,
+                                                         bool only_cached) const;
+  Result<std::optional<ColdValue>> ValueOf(const ColdKey& key, std::string_view stored,
+                                           bool with_payload, std::string& scratch) const;
+
+  const TierDatabase& database_;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,43 @@
+// Writes a table of rows, which RocksDB can then ingest.
+//
+// One thread uses a writer, and the database outlives it. After an error the caller removes the
+// file. Errors are those of LiveTier. It is private to snapshot/.
+#pragma once
+
+#include <rocksdb/options.h>
+#include <rocksdb/sst_file_writer.h>
+
+#include <string>
+#include <string_view>
+
+#include "holdfast/result.h"
+
+namespace holdfast::snapshot {
+
+struct TierDatabase;
+
+// Returns the options of the column family of rows, given those of the whole database.
+rocksdb::Options OptionsForRows(rocksdb::Options options);
+
+class RowTableWriter {
+ public:
+  RowTableWriter(TierDatabase& database, std::string path);
+
+  Status Open();
+  // The places ascend.
+  Status Put(std::string_view place, std::string_view row);
+  Status Erase(std::string_view place);
+  // At least one row was put or erased.
+  Status Finish();
+  // While writers wait for the table, it may be compressed less.
+  void SetHurried(bool hurried) { hurried_ = hurried; }
+
+ private:
+  Status Checked(const rocksdb::Status& status) const;
+
+  const std::string path_;
+  rocksdb::SstFileWriter file_;
+  bool hurried_ = false;
+};
+
+}  // namespace holdfast::snapshot

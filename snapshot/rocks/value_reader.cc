@@ -1,0 +1,110 @@
+#include "snapshot/rocks/value_reader.h"
+
+#include <fmt/core.h>
+#include <rocksdb/snapshot.h>
+
+#include <utility>
+
+#include "holdfast/check.h"
+#include "snapshot/rocks/placed_pieces.h"
+#include "snapshot/rocks/rocks_database.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+// No value is so long; what says so is not believed.
+constexpr uint64_t kMostPayloadBytes = uint64_t{8} << 30;
+
+}  // namespace
+
+Result<std::vector<std::optional<ColdValue>>> ValueReader::Read(std::span<const ColdKey> keys,
+                                                                ReadDepth depth) {
+  auto values = HF_TRY(rows_.Read(keys, depth != ReadDepth::kHeader));
+  if (depth == ReadDepth::kHeader) return values;
+  for (size_t i = 0; i < keys.size(); ++i) HF_TRY_STATUS(ReadBehindRow(keys[i], depth, values[i]));
+  return values;
+}
+
+// The sweep may remove the pieces of a row that is replaced before they are held. So the row is
+// read again after that, until it is still the same.
+Status ValueReader::ReadBehindRow(const ColdKey& key, ReadDepth depth,
+                                  std::optional<ColdValue>& row) {
+  while (row && row->header.paged) {
+    const RootHolds holds = HF_TRY(database_.pieces->Hold(row->header, row->payload));
+    const ColdValue held = *std::exchange(row, HF_TRY(rows_.Read({&key, 1}, true))[0]);
+    if (!row || row->header.value_id != held.header.value_id || row->payload != held.payload)
+      continue;
+    row->payload.clear();
+    row->collection = HF_TRY(PieceStore::Open(row->header, holds));
+    return {};
+  }
+  if (row && depth == ReadDepth::kValue && row->header.value_id != 0)
+    row = HF_TRY(ReadLong(key, row->header));
+  return {};
+}
+
+// A row may go, and then its chunks, while they are read: only a row that still names them makes
+// that an error.
+Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
+                                                       const ColdHeader& header) {
+  if (header.paged) return HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0];
+  if (header.type != memtable::ValueType::kString) return ReadCollection(key);
+  for (ColdHeader named = header;;) {
+    auto block = ReadValue(named);
+    if (block) return ColdValue{.header = named, .payload = {}, .block = *std::move(block)};
+    if (block.error().code != ErrorCode::kCorruption)
+      return std::unexpected(WithKey(std::move(block).error(), key));
+    std::optional<ColdValue> now = HF_TRY(Read({&key, 1}, ReadDepth::kRow))[0];
+    if (!now || now->header.value_id == 0 || now->header.paged) return now;
+    if (now->header.type != memtable::ValueType::kString) return ReadLong(key, now->header);
+    if (now->header.value_id == named.value_id)
+      return std::unexpected(WithKey(std::move(block).error(), key));
+    named = now->header;
+  }
+}
+
+// Pieces of version 2 are only ever removed. So if a row names them after the snapshot was taken,
+// the snapshot has them.
+Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key) {
+  rocksdb::ManagedSnapshot moment(database_.db.get());
+  std::optional<ColdValue> value = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
+  if (!value || value->header.value_id == 0) return value;
+  if (value->header.paged || value->header.type == memtable::ValueType::kString)
+    return ReadLong(key, value->header);
+  auto pages = ReadPages(value->header, moment.snapshot());
+  if (!pages) return std::unexpected(WithKey(std::move(pages).error(), key));
+  value->pages = *std::move(pages);
+  return value;
+}
+
+// Straight into the block that memory will hold: a long value is never there twice.
+Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header) {
+  if (header.payload_bytes > kMostPayloadBytes)
+    return MakeError(
+        ErrorCode::kCorruption,
+        fmt::format("a cold value has an invalid length of {} bytes", header.payload_bytes));
+  BlockRef block = BlockRef::Adopt(CountedBlock::TryCreate(header.payload_bytes));
+  if (!block)
+    return MakeError(ErrorCode::kNoSpace, "the system has no memory for a value of this size");
+  uint64_t& size = block->size;
+  HF_TRY_STATUS(database_.ReadPieces(header, [&](std::string_view piece) -> Status {
+    HF_CHECK(size + piece.size() <= block->capacity);
+    piece.copy(block->data() + size, piece.size());
+    size += piece.size();
+    return {};
+  }));
+  return block;
+}
+
+Result<memtable::PageTree> ValueReader::ReadPages(const ColdHeader& header,
+                                                  const rocksdb::Snapshot* moment) {
+  memtable::PageTree pages;
+  const auto take = [&](uint64_t place, std::string_view page) -> Status {
+    AppendPiece(pages, header.type, place, page);
+    return {};
+  };
+  HF_TRY_STATUS(ReadPlacedPieces(database_, header, take, moment));
+  return pages;
+}
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,36 @@
+// Reads rows together with what they name: the chunks of a long string, the roots of a paged
+// collection, or pieces of version 2. LiveTier describes each function.
+//
+// It has no state of its own, and the database outlives it. Any thread may call it. Errors are
+// those of LiveTier. It is private to snapshot/.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/row_store.h"
+
+namespace holdfast::snapshot {
+
+class ValueReader {
+ public:
+  explicit ValueReader(TierDatabase& database) : database_(database), rows_(database) {}
+
+  Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
+                                                     ReadDepth depth);
+  Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
+  Result<BlockRef> ReadValue(const ColdHeader& header);
+  Result<memtable::PageTree> ReadPages(const ColdHeader& header, const rocksdb::Snapshot* moment);
+
+ private:
+  Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
+  Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
+
+  TierDatabase& database_;
+  const RowStore rows_;
+};
+
+}  // namespace holdfast::snapshot

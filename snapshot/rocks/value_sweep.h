@@ -1,0 +1,46 @@
+// Finds the rows that name a long value, and frees the values that nothing names any more.
+//
+// It has no state of its own, and the database outlives it. Any thread may call it. Errors are
+// those of LiveTier. It is private to snapshot/.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/row_store.h"
+
+namespace holdfast::snapshot {
+
+class ValueSweep {
+ public:
+  using IsHeld = LiveTier::IsHeld;
+  struct Namers {
+    std::vector<ColdValue> rows;           // These rows name the value. They have their payloads.
+    std::vector<std::string> stale_hints;  // These entries of `references` have no such row.
+  };
+
+  explicit ValueSweep(TierDatabase& database) : database_(database), rows_(database) {}
+
+  Result<Namers> NamersOf(uint64_t value_id);
+  // See LiveTier::SweepValues.
+  Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
+
+ private:
+  struct ValueRange {
+    uint64_t first;
+    uint64_t end;
+  };
+
+  Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
+  Status LookForLostRows(uint64_t value_id);
+  uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
+                        std::vector<uint64_t>& suspects);
+
+  TierDatabase& database_;
+  const RowStore rows_;
+};
+
+}  // namespace holdfast::snapshot

@@ -478,6 +478,7 @@ void CollectionModel::Residency() {
     return;
   }
   if (what == 18) return Below(2) == 0 ? QueuePostponed() : FreeDiscarded();
+  if (Below(4) == 0) tier_->ReportProbe();
   tier_->has_room = Below(5) != 0;
   now_ms_ += static_cast<UnixMs>(Below(20));
 }
@@ -544,6 +545,7 @@ void CollectionModel::Settle() {
   tier_->LandAll();
   for (const KeyHandle& key : AllKeys()) Spill(key, Below(2) == 0);
   tier_->LandAll();
+  tier_->ReportAllProbes();
   // A flushed table is freed only in the second round.
   FreeDiscarded();
   FreeDiscarded();

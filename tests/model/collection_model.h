@@ -1,4 +1,4 @@
-// Tests the rules N0 to N9 of docs/residency.md on the real code, in random steps. The keyspace,
+// Tests the rules N0 to N10 of docs/residency.md on the real code, in random steps. The keyspace,
 // its collections, their paging and the walk of a snapshot are the product's. The tier behind them
 // advances step by step (stepped_tier.h).
 //
@@ -172,6 +172,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   void SnapshotStep();
   void TakeCut();
   void Image(const keyspace::CutImage& image) override;
+  void Freeze();
   void CorrectCounts();
   void CheckCut();
   void Publish();
@@ -205,6 +206,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   std::array<Client, kClients> clients_;
   std::unique_ptr<keyspace::CutWalk> walk_;
   Checkpoint cut_;
+  bool frozen_ = false;
   std::vector<Share> shares_;
   std::optional<Prepared> prepared_;
 };

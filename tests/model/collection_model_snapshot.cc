@@ -260,12 +260,17 @@ void CollectionModel::SnapshotStep() {
     if (Below(6) == 0) TakeCut();
     return;
   }
-  if (walk_->aborted() || Below(60) == 0) {
+  if ((walk_->aborted() && !frozen_) || Below(60) == 0) {
     Saw("snapshot given up");
     return EndSnapshot();
   }
-  if (walk_->Step() && walk_->Step()) return;
-  if (!tier_->Idle()) return tier_->Land(true);
+  if (!frozen_) {
+    if (walk_->Step() && walk_->Step()) return;
+    if (!tier_->Idle()) return tier_->Land(true);
+    Freeze();
+  }
+  if (frozen_ && Below(6) != 0) return;  // The sealed generations are being flushed.
+  tier_->ReportAllProbes();
   CorrectCounts();
   CheckCut();
   if (violation_.empty()) Publish();
@@ -301,6 +306,14 @@ void CollectionModel::Image(const keyspace::CutImage& image) {
                                      image.entry, image.changes);
 }
 
+// S3
+void CollectionModel::Freeze() {
+  // A sweep is often under way when the freeze comes.
+  for (size_t left = Below(4); left > 0; --left) rows_.SweepStep(random_);
+  frozen_ = rows_.Freeze();
+  if (frozen_) keyspace_->write_back().ReleaseNewWrites();
+}
+
 void CollectionModel::CorrectCounts() {
   for (const Shard& shard : keyspace_->shards()) {
     for (const auto& correction : shard.residency->cut_corrections()) {
@@ -326,8 +339,8 @@ void CollectionModel::CheckCut() {
       const snapshot::ColdKey key{cut_.spaces[database], keyspace_->Handle(0, name).ref.order(),
                                   name};
       const auto value = contents.find(name);
-      const std::string differs = Differs(rows_.ReadOne(key, snapshot::ReadDepth::kValue),
-                                          value != contents.end() ? &value->second : nullptr);
+      const std::string differs =
+          Differs(rows_.ReadToSave(key), value != contents.end() ? &value->second : nullptr);
       if (!differs.empty()) Violate(fmt::format("{} in a checkpoint: {}", name, differs));
     }
   }
@@ -348,7 +361,8 @@ void CollectionModel::Publish() {
 
 // The walk goes on to its end.
 void CollectionModel::EndSnapshot() {
-  keyspace_->write_back().ReleaseNewWrites();
+  if (!std::exchange(frozen_, false)) keyspace_->write_back().ReleaseNewWrites();
+  rows_.Thaw();
   tier_->LetSpacesGo();
   walk_.reset();
 }

@@ -50,8 +50,10 @@ void MapPieces::Announce(uint64_t value_id, uint64_t number, std::string_view by
   }
 }
 
-void MapPieces::EraseValue(uint64_t value_id) {
-  std::erase_if(stored_, [&](const auto& piece) { return piece.second.value_id == value_id; });
+MapPieces::Pieces MapPieces::Among(const std::set<uint64_t>& numbers) const {
+  Pieces pieces;
+  for (const uint64_t number : numbers) pieces.emplace_hint(pieces.end(), number, seen_.at(number));
+  return pieces;
 }
 
 std::set<uint64_t> MapPieces::ValueIds() const {

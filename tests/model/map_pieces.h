@@ -45,7 +45,8 @@ class MapPieces final : public snapshot::PieceStore {
   void Announce(uint64_t value_id, uint64_t number, std::string_view bytes);
   void Store(uint64_t number) { stored_[number] = seen_.at(number); }
   void Erase(uint64_t number) { stored_.erase(number); }
-  void EraseValue(uint64_t value_id);
+  // Returns pieces that have been announced, even if they were erased since.
+  Pieces Among(const std::set<uint64_t>& numbers) const;
 
   const Pieces& stored() const { return stored_; }
   std::set<uint64_t> ValueIds() const;

@@ -60,17 +60,32 @@ void MemoryRows::Number(const CollectionImage& image, bool ahead) {
   Writer().Add(image, ahead ? kMostBytesAhead : UINT64_MAX);
 }
 
-void MemoryRows::FailToLand() {
+// A landing can also fail after its pieces were ingested, when it appends its rows.
+void MemoryRows::FailToLand(SeededRandom& random) {
   if (fault_ == Fault::kMarkedAfterFailure) Writer().MarkLanded();
   if (!numbered_.empty()) ++events["landing of pieces that failed"];
+  if (!numbered_.empty() && random.Below(2) == 0) {
+    ++events["landing that failed after its pieces"];
+    IngestPieces();
+  }
   numbered_.clear();
   writer_.reset();
 }
 
-void MemoryRows::TakeInPieces() {
+void MemoryRows::IngestPieces() {
   if (!numbered_.empty()) stored_counter_ = pieces_->NextNumber();
   if (fault_ == Fault::kRowBeforePieces) numbered_.swap(late_pieces_);
-  for (const uint64_t number : std::exchange(numbered_, {})) pieces_->Store(number);
+  for (const uint64_t number : numbered_) {
+    if (tables_.IsMarked(number))
+      report(fmt::format("the piece {} lands although it is marked as dead", number));
+    pieces_->Store(number);
+  }
+  tables_.Ingest(std::exchange(numbered_, {}));
+}
+
+void MemoryRows::TakeInPieces() {
+  if (frozen_ && !numbered_.empty()) ++events["pieces landed while the log was frozen"];
+  IngestPieces();
   Writer().MarkLanded();
   writer_.reset();
 }
@@ -116,30 +131,33 @@ Status MemoryRows::DropSpace(SpaceId space) {
 
 Result<std::vector<std::optional<ColdValue>>> MemoryRows::Read(std::span<const ColdKey> keys,
                                                                ReadDepth depth) {
-  std::vector<std::optional<ColdValue>> values(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const auto found = rows_.find(KeyOf(keys[i]));
-    if (found == rows_.end()) continue;
-    const snapshot::ColdRow row = DecodedRow(*found->second);
-    ColdValue& value = values[i].emplace();
-    value.header = row.header;
-    if (depth == ReadDepth::kHeader) continue;
-    if (!row.header.paged) {
-      value.payload = row.payload;
-      continue;
-    }
-    const snapshot::RootHolds holds = HF_TRY(pieces_->Hold(row.header, row.payload));
-    value.collection = HF_TRY(snapshot::PieceStore::Open(row.header, holds));
-    if (fault_ == Fault::kHoldNeverReleased) leaked_holds_.push_back(holds);
-  }
+  std::vector<std::optional<ColdValue>> values;
+  for (const ColdKey& key : keys) values.push_back(HF_TRY(ReadFrom(rows_, key, depth)));
   return values;
+}
+
+Result<std::optional<ColdValue>> MemoryRows::ReadFrom(const Rows& rows, const ColdKey& key,
+                                                      ReadDepth depth) {
+  const auto found = rows.find(KeyOf(key));
+  if (found == rows.end()) return std::nullopt;
+  const snapshot::ColdRow row = DecodedRow(*found->second);
+  ColdValue value{.header = row.header, .payload = {}};
+  if (depth == ReadDepth::kHeader) return value;
+  if (!row.header.paged) {
+    value.payload = row.payload;
+    return value;
+  }
+  const snapshot::RootHolds holds = HF_TRY(pieces_->Hold(row.header, row.payload));
+  value.collection = HF_TRY(snapshot::PieceStore::Open(row.header, holds));
+  if (fault_ == Fault::kHoldNeverReleased) leaked_holds_.push_back(holds);
+  return value;
 }
 
 // ---- sweeping in memory
 
 std::vector<HeldPieces> MemoryRows::RootsOfRows(uint64_t value_id) const {
   std::vector<HeldPieces> roots;
-  for (const auto& [key, bytes] : rows_) {
+  for (const auto& [key, bytes] : fault_ == Fault::kSweepIgnoresSpillLog ? flushed_rows_ : rows_) {
     const snapshot::ColdRow row = DecodedRow(*bytes);
     if (row.header.value_id != value_id) continue;
     const auto trees = snapshot::DecodeRoots(row.payload);
@@ -185,6 +203,8 @@ void MemoryRows::TakeRoots() {
 
 // The garbage that a cancelled sweep has found is deleted too.
 void MemoryRows::FindGarbage(SeededRandom& random, bool may_fail) {
+  // N8 allows this, because the roots were read before the freeze.
+  if (frozen_) ++events["earlier sweep went on while the log was frozen"];
   Sweeping sweeping = *std::exchange(sweeping_, std::nullopt);
   if (fault_ == Fault::kSweepReadsCounterLate) sweeping.roots->next_number = pieces_->NextNumber();
   snapshot::PieceSweep::Options options;
@@ -205,29 +225,58 @@ void MemoryRows::FindGarbage(SeededRandom& random, bool may_fail) {
   if (result && result->held_bytes > 0) ++events["sweep that spared held pieces"];
 }
 
+void MemoryRows::Mark(uint64_t number) {
+  tables_.Mark(number);
+  pieces_->Erase(number);
+}
+
+void MemoryRows::Clean(SeededRandom& random) {
+  const std::string_view event = tables_.CleanOne(random);
+  if (event.empty()) return;
+  ++events[std::string(event)];
+  const std::set<uint64_t> left = tables_.Numbers();
+  std::vector<uint64_t> lost;
+  for (const auto& [number, piece] : pieces_->stored()) {
+    if (!left.contains(number)) lost.push_back(number);
+  }
+  for (const uint64_t number : lost) pieces_->Erase(number);
+}
+
 void MemoryRows::DeleteGarbage(size_t most) {
   for (; most > 0 && !garbage_.empty(); --most, garbage_.pop_back()) {
-    pieces_->Erase(garbage_.back());
+    Mark(garbage_.back());
     ++events["piece swept"];
   }
 }
 
 // This stands for LiveTier::SweepValues.
 void MemoryRows::FreeUnnamedValues() {
+  if (frozen_ && fault_ != Fault::kValueFreedWhileFrozen) return;
   for (const uint64_t value_id : pieces_->ValueIds()) {
     const bool held = pieces_->IsHeld(value_id) && fault_ != Fault::kSweepFreesHeldValue;
-    if (held || !RootsOfRows(value_id).empty()) continue;
-    pieces_->EraseValue(value_id);
+    if (held || !RootsOfRows(value_id).empty() || overlooked_values_.contains(value_id)) continue;
+    std::vector<uint64_t> numbers;
+    for (const auto& [number, piece] : pieces_->stored()) {
+      if (piece.value_id == value_id) numbers.push_back(number);
+    }
+    for (const uint64_t number : numbers) Mark(number);
     ++events["value freed"];
   }
 }
 
 void MemoryRows::SweepStep(SeededRandom& random) {
+  if (random.Below(8) == 0) Clean(random);
+  if (fault_ == Fault::kSweepIgnoresSpillLog && random.Below(20) == 0) flushed_rows_ = rows_;
+  if (frozen_) FreeUnnamedValues();
   if (!garbage_.empty() && random.Below(2) == 0)
     return DeleteGarbage(random.Below(2) == 0 ? garbage_.size() : 1 + garbage_.size() / 2);
   if (sweeping_) {
     if (sweeping_->patience-- > 0 && !IsOvertaken()) return;
     if (sweeping_->roots) return FindGarbage(random, true);
+    if (frozen_ && fault_ != Fault::kSweepWhileFrozen) {
+      ++events["sweep held back by the freeze"];
+      return;
+    }
     sweeping_->patience = Patience(random);
     return TakeRoots();
   }
@@ -237,7 +286,9 @@ void MemoryRows::SweepStep(SeededRandom& random) {
   const auto& stored = pieces_->stored();
   const uint64_t last = stored.rbegin()->first;
   const uint64_t number = random.Below(3) != 0 ? last : random.Below(last + 1);
-  BeginSweep(stored.lower_bound(number)->second.value_id);
+  const uint64_t value_id = stored.lower_bound(number)->second.value_id;
+  if (overlooked_values_.contains(value_id)) return;
+  BeginSweep(value_id);
   sweeping_->patience = Patience(random);
 }
 
@@ -261,20 +312,24 @@ std::optional<std::set<uint64_t>> MemoryRows::ReachedBy(const memtable::TreeHold
 }
 
 void MemoryRows::SweepAll(SeededRandom& random) {
+  HF_CHECK(!frozen_);
+  flushed_rows_ = rows_;
   if (sweeping_ && !sweeping_->roots) TakeRoots();
   if (sweeping_) FindGarbage(random, false);
   DeleteGarbage(garbage_.size());
   FreeUnnamedValues();
   std::set<uint64_t> reached;
   for (const uint64_t value_id : pieces_->ValueIds()) {
+    if (overlooked_values_.contains(value_id)) continue;
     BeginSweep(value_id);
     TakeRoots();
     FindGarbage(random, false);
     DeleteGarbage(garbage_.size());
     for (const HeldPieces& root : RootsOfRows(value_id)) AddReached(root, reached);
   }
-  if (pieces_->stored().size() > reached.size())
-    report(fmt::format("{} pieces are left over", pieces_->stored().size() - reached.size()));
+  tables_.CleanAll();
+  if (const size_t left = tables_.Numbers().size(); left > reached.size())
+    report(fmt::format("{} pieces are left over", left - reached.size()));
 }
 
 // ---- checkpoints in memory
@@ -287,8 +342,24 @@ std::set<SpaceId> MemoryRows::Spaces(SpaceId end) {
   return spaces;
 }
 
+bool MemoryRows::Freeze() {
+  frozen_ = {.rows = rows_, .counter = stored_counter_};
+  return true;
+}
+
+Result<std::optional<ColdValue>> MemoryRows::ReadToSave(const ColdKey& key) {
+  return ReadFrom(frozen_.value().rows, key, ReadDepth::kValue);
+}
+
+// The checkpoint has the pieces that landed after the freeze, and it has no marks.
 int MemoryRows::Save() {
-  saved_[++last_saved_] = {.rows = rows_, .pieces = pieces_->stored(), .counter = stored_counter_};
+  const Frozen& frozen = frozen_.value();
+  Saved& saved = saved_[++last_saved_];
+  saved = {.rows = frozen.rows,
+           .pieces = pieces_->Among(tables_.Numbers()),
+           .tables = tables_.tables(),
+           .counter = fault_ == Fault::kCounterOfTheFreeze ? frozen.counter : stored_counter_};
+  if (saved.pieces.size() > pieces_->stored().size()) ++events["checkpoint with dead pieces"];
   return last_saved_;
 }
 
@@ -299,11 +370,18 @@ void MemoryRows::Restore(int saved) {
   sweeping_.reset();
   numbered_ = garbage_ = late_pieces_ = {};
   leaked_holds_.clear();
-  rows_ = std::move(from.rows);
+  frozen_.reset();
+  flushed_rows_ = rows_ = std::move(from.rows);
+  tables_ = PieceTables(fault_, std::move(from.tables));
   stored_counter_ = fault_ == Fault::kCounterNotRestored ? 1 : from.counter;
   pieces_ = std::make_shared<MapPieces>(std::move(from.pieces), stored_counter_, report);
   const std::set<uint64_t> ids = pieces_->ValueIds();
   next_value_id_ = ids.empty() ? 1 : *ids.rbegin() + 1;
+  overlooked_values_.clear();
+  for (const uint64_t id : ids) {
+    if (fault_ == Fault::kRemovedValueNotSweptAgain && RootsOfRows(id).empty())
+      overlooked_values_.insert(id);
+  }
 }
 
 // ---- on a disk

@@ -21,6 +21,7 @@
 #include "snapshot/rocks/piece_writer.h"
 #include "tests/model/collection_fault.h"
 #include "tests/model/map_pieces.h"
+#include "tests/model/piece_tables.h"
 
 namespace holdfast::model {
 
@@ -42,7 +43,14 @@ class ModelRows : public ColdRows {
   // Numbers the parts that the next call of Land, or of LandPieces if `ahead`, is going to store.
   virtual void Number(const memtable::CollectionImage& /*image*/, bool /*ahead*/) {}
   // The landing for which parts were numbered fails.
-  virtual void FailToLand() {}
+  virtual void FailToLand(SeededRandom& /*random*/) {}
+  // R21. Returns false if it cannot keep later rows out of the next checkpoint.
+  virtual bool Freeze() { return false; }
+  virtual void Thaw() {}
+  // Reads a row of the checkpoint that Save would make.
+  virtual Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) {
+    return ReadOne(key, snapshot::ReadDepth::kValue);
+  }
   virtual void SweepStep(SeededRandom& random) = 0;
   // Sweeps every value to the end, and reports any piece that is left although no row reaches it.
   virtual void SweepAll(SeededRandom& random) = 0;
@@ -77,7 +85,10 @@ class MemoryRows final : public ModelRows {
     return pieces_->Value(next_value_id_++);
   }
   void Number(const memtable::CollectionImage& image, bool ahead) override;
-  void FailToLand() override;
+  void FailToLand(SeededRandom& random) override;
+  bool Freeze() override;
+  void Thaw() override { frozen_.reset(); }
+  Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) override;
   void SweepStep(SeededRandom& random) override;
   void SweepAll(SeededRandom& random) override;
   bool MayHave(uint64_t number) const override { return pieces_->stored().contains(number); }
@@ -95,6 +106,11 @@ class MemoryRows final : public ModelRows {
   struct Saved {
     Rows rows;
     MapPieces::Pieces pieces;
+    std::vector<PieceTables::Table> tables;
+    uint64_t counter = 1;
+  };
+  struct Frozen {
+    Rows rows;  // The sealed generations and the tables have these.
     uint64_t counter = 1;
   };
   // A sweep whose value has been chosen.
@@ -107,10 +123,17 @@ class MemoryRows final : public ModelRows {
 
   static Key KeyOf(const snapshot::ColdKey& key) { return {key.space, std::string(key.name)}; }
   snapshot::PieceWriter& Writer();
+  void IngestPieces();
   void TakeInPieces();
   void PutRow(const snapshot::ColdWrite& write);
 
+  Result<std::optional<snapshot::ColdValue>> ReadFrom(const Rows& rows,
+                                                      const snapshot::ColdKey& key,
+                                                      snapshot::ReadDepth depth);
+
   std::vector<memtable::HeldPieces> RootsOfRows(uint64_t value_id) const;
+  void Mark(uint64_t number);
+  void Clean(SeededRandom& random);
   void BeginSweep(uint64_t value_id);
   bool IsOvertaken() const;
   void TakeRoots();
@@ -120,8 +143,11 @@ class MemoryRows final : public ModelRows {
   void AddReached(const memtable::HeldPieces& root, std::set<uint64_t>& reached) const;
 
   const Fault fault_;
-  Rows rows_;
+  Rows rows_;  // These have landed. The snapshot model has the steps of the spill log.
+  std::optional<Frozen> frozen_;
+  // A marked piece counts as missing here, because the cleaner may remove it at any time.
   std::shared_ptr<MapPieces> pieces_;
+  PieceTables tables_{fault_};
   uint64_t stored_counter_ = 1;
   uint64_t next_value_id_ = 1;
   std::map<int, Saved> saved_;
@@ -132,7 +158,9 @@ class MemoryRows final : public ModelRows {
   std::optional<Sweeping> sweeping_;
   std::vector<uint64_t> garbage_;  // These pieces are yet to be deleted.
 
-  // Only planted faults use these two.
+  // Only planted faults use these.
+  Rows flushed_rows_;
+  std::set<uint64_t> overlooked_values_;
   std::vector<uint64_t> late_pieces_;
   std::vector<snapshot::RootHolds> leaked_holds_;
 };

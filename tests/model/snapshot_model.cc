@@ -18,7 +18,7 @@ std::string_view NameOf(Bug bug) {
       "a landed write marks clean although the entry has changed",
       "an entry is evicted while a write of it is queued",
       "DEL leaves no tombstone for a spill in flight",
-      "a value from behind the cut is spilled before the checkpoint",
+      "a value from behind the cut is spilled before the freeze",
       "a dead space is removed from the tier during a snapshot",
       "a blind write does not cancel the load in flight",
       "a load installs without looking whether it is the one that is waited for",
@@ -27,7 +27,7 @@ std::string_view NameOf(Bug bug) {
       "the checkpoint has the counts of when it was published",
       "FLUSHDB drops what is unsaved",
       "the epoch flips after the log has switched",
-      "the checkpoint is linked before all images landed",
+      "the spill log is frozen before all images landed",
       "the manifest names a checkpoint that is not synced",
       "the manifest names a checkpoint before the log up to its cut is synced",
       "old files go before the directory of the manifest is synced",
@@ -44,6 +44,27 @@ std::string_view NameOf(Bug bug) {
       "a blind write of a key that was there is counted for ever",
       "a correction of the counts does not reach the cut",
       "a compaction filter drops expired rows",
+      "a flushed space is removed while the spill log is frozen",
+      "a dropped space keeps its rows in the spill log",
+      "a table with rows of a dropped space is ingested",
+      "recovery keeps the spill log",
+      "a read prefers the oldest generation",
+      "a read looks at the tables before the spill log",
+      "generations are flushed in any order",
+      "a generation leaves the spill log before its table is ingested",
+      "a failed flush is not retried",
+      "a probe ignores an earlier row in the spill log",
+      "a probe is answered after its own generation was ingested",
+      "a probe is lost when a later row replaces its row",
+      "a retried flush reports its probes again",
+      "the freeze does not seal the current generation",
+      "a later generation is ingested before the link",
+      "the hint of an expired key is removed between the cut and the freeze",
+      "the hint of an expired key is removed while the spill log is frozen",
+      "hints are swept while the spill log is frozen",
+      "the checkpoint is linked before the sealed generations are tables",
+      "the checkpoint is linked before the probes were reported",
+      "the counts of the cut are corrected at the freeze",
   };
   return kNames.at(static_cast<size_t>(bug));
 }
@@ -57,16 +78,16 @@ SnapshotModel::SnapshotModel(uint64_t seed, Bug bug) : random_(seed), bug_(bug) 
   flush_aborts_ = Chance(30);
   const int finish_loads = Chance(30) ? 1 : 6 + Random(10);
   // In the order of Step.
-  weights_ = {25 + Random(40),    Random(25),   10 + Random(25), Random(25),
-              6 + Random(10),     finish_loads, Random(10),      10 + Random(50),
-              Chance(20) ? 1 : 0, Random(4),    1 + Random(4)};
+  weights_ = {25 + Random(40), Random(25),     10 + Random(25), Random(25),         12 + Random(20),
+              finish_loads,    Random(10),     10 + Random(50), Chance(20) ? 1 : 0, Random(4),
+              5 + Random(30),  1 + Random(12), Random(10),      1 + Random(4)};
 }
 
 bool SnapshotModel::IsAlive(int space) const { return std::ranges::count(space_of_, space) > 0; }
 
 // R3
 bool SnapshotModel::IsUnsaved(const Entry& entry) const {
-  return BeforeCheckpoint() && entry.dirty && entry.epoch != epoch_;
+  return BeforeFreeze() && entry.dirty && entry.epoch != epoch_;
 }
 
 bool SnapshotModel::IsQueued(int space) const {
@@ -77,6 +98,7 @@ bool SnapshotModel::IsQueued(int space) const {
 }
 
 void SnapshotModel::Saw(std::string_view event) {
+  if (event.empty()) return;
   const auto found = events_.find(event);
   if (found != events_.end()) {
     ++found->second;
@@ -118,7 +140,7 @@ void SnapshotModel::Put(int cell, const Value& value, bool blind) {
     slot = Entry{};
     ++keys;
     // The filter says for sure that some keys are absent.
-    const bool unknown = blind && (tier_[static_cast<size_t>(cell)] || Chance(50));
+    const bool unknown = blind && (tier_.Find(cell) || Chance(50));
     slot->cold = unknown;
     if (unknown) slot->unknown = generation_;
     CancelLoad(cell);
@@ -133,7 +155,7 @@ void SnapshotModel::Delete(int cell) {
     if (!slot->value) return;
     BeforeChange(cell, *slot);
   } else {
-    if (!tier_[static_cast<size_t>(cell)]) return;
+    if (!tier_.Find(cell)) return;
     Saw("cold key deleted");
     slot = Entry{};
     slot->cold = true;
@@ -142,9 +164,8 @@ void SnapshotModel::Delete(int cell) {
   }
   --keys_[space];
   // R7
-  const bool needs_tombstone = Has(Bug::kNoTombstoneForSpillInFlight)
-                                   ? tier_[static_cast<size_t>(cell)].has_value()
-                                   : slot->cold;
+  const bool needs_tombstone =
+      Has(Bug::kNoTombstoneForSpillInFlight) ? tier_.Find(cell).has_value() : slot->cold;
   if (needs_tombstone) {
     Changed(*slot, std::nullopt);
   } else {
@@ -154,7 +175,7 @@ void SnapshotModel::Delete(int cell) {
 
 SnapshotModel::MaybeValue SnapshotModel::Get(int cell) {
   if (const auto& slot = memory_[static_cast<size_t>(cell)]) return slot->value;
-  const MaybeValue& row = tier_[static_cast<size_t>(cell)];
+  const MaybeValue row = tier_.Find(cell);
   if (!row) return std::nullopt;
   if (!replaying_) Violate("the model reads a cold key without a load");
   Install(cell, *row);
@@ -252,7 +273,7 @@ void SnapshotModel::Apply(const Record& record) {
 // Otherwise it asks for a load, and the command comes again.
 bool SnapshotModel::Resident(int database, int key) {
   const int cell = Cell(database, key);
-  if (memory_[static_cast<size_t>(cell)] || !tier_[static_cast<size_t>(cell)]) return true;
+  if (memory_[static_cast<size_t>(cell)] || !tier_.Find(cell)) return true;
   if (!placeholders_.contains(cell)) {
     loads_.push_back({.id = ++last_load_, .cell = cell, .database = database});
     placeholders_[cell] = last_load_;
@@ -357,11 +378,14 @@ void SnapshotModel::TwoKeys(int database, int key) {
 // ---- residency
 
 // R5: one ordered queue for each shard.
-void SnapshotModel::Queue(int cell, const Entry& entry) {
+void SnapshotModel::Queue(int cell, Entry& entry) {
   const auto index = static_cast<size_t>(cell);
-  if (BeforeCheckpoint() && std::exchange(has_image_[index], true))
+  if (BeforeFreeze() && std::exchange(has_image_[index], true))
     Violate("a second image of a key in one snapshot (R4)");
-  queues_[static_cast<size_t>(ShardOf(cell))].push_back({cell, entry.value, entry.version});
+  ColdWrite write{cell, entry.value, entry.version};
+  if (const auto cuts = std::exchange(entry.unknown, std::nullopt))
+    write.probe = {.cell = cell, .cuts = *cuts, .truth = tier_.Find(cell).has_value()};
+  queues_[static_cast<size_t>(ShardOf(cell))].push_back(write);
   ++queued_[index];
 }
 
@@ -371,10 +395,10 @@ void SnapshotModel::Spill() {
     const int cell = (start + i) % kCells;
     auto& slot = memory_[static_cast<size_t>(cell)];
     if (!slot || !slot->dirty || !IsAlive(SpaceOf(cell))) continue;
-    // R8: until the checkpoint is linked the tier gets images as of the cut only. Taking an unsaved
+    // R8: until the spill log is frozen the tier gets images as of the cut only. Taking an unsaved
     // entry is its visit.
     const bool unsaved = IsUnsaved(*slot);
-    if (BeforeCheckpoint() && !unsaved) {
+    if (BeforeFreeze() && !unsaved) {
       Saw("spill held back");
       if (!Has(Bug::kSpillsPostCutValue)) return;
       has_image_[static_cast<size_t>(cell)] = false;
@@ -388,20 +412,52 @@ void SnapshotModel::Spill() {
   }
 }
 
-// Just before the first cold write of a key that was written blindly.
-void SnapshotModel::LearnExistence(int cell) {
-  auto& slot = memory_[static_cast<size_t>(cell)];
-  if (!slot || !slot->unknown) return;
-  const int generation = *std::exchange(slot->unknown, std::nullopt);
-  if (!tier_[static_cast<size_t>(cell)]) return;
-  Saw("count corrected");
-  const auto space = static_cast<size_t>(SpaceOf(cell));
+// One step of the spill log's own work, or the probes that DBSIZE runs.
+void SnapshotModel::TierStep() {
+  const int choice = Random(20);
+  if (choice == 0) return tier_.AnswerOpenProbes();
+  if (choice < 4) return tier_.Seal();
+  Saw(tier_.FlushStep(random_));
+}
+
+// R20. Anything may have happened to the key since its row landed.
+void SnapshotModel::ReportProbe() {
+  const auto probe = tier_.TakeAnswer(random_);
+  if (!probe || !probe->answer) return;
+  Saw(memory_[static_cast<size_t>(probe->cell)] ? "count corrected"
+                                                : "count corrected after the key left memory");
+  const auto space = static_cast<size_t>(SpaceOf(probe->cell));
   --cold_only_[space];
   if (Has(Bug::kUnknownNeverCorrected)) return;
   --keys_[space];
-  if (generation > cut_generation_ || Has(Bug::kUnknownNotCorrectedInCut)) return;
-  Saw("count of a cut corrected");
+  if (probe->cuts > cut_generation_ || Has(Bug::kUnknownNotCorrectedInCut)) return;
+  if (phase_ == Phase::kFrozen && Has(Bug::kCountsCorrectedAtFreeze)) return;
+  Saw(phase_ == Phase::kFrozen ? "count of a cut corrected after the freeze"
+                               : "count of a cut corrected");
   --cut_.keys[space];
+}
+
+// R22. A hint is removed because its key was dealt with, or because it matches no row.
+void SnapshotModel::RemoveHint() {
+  auto& hints = tier_.tables().hints;
+  if (hints.empty()) return;
+  const auto hint = hints.begin() + Random(static_cast<int>(hints.size()));
+  const bool frozen = phase_ == Phase::kFrozen;
+  if (hint->expiry <= now_ && Chance(70)) {
+    if (BeforeFreeze() && !Has(Bug::kHintRemovedBeforeFreeze)) return;
+    if (frozen && !Has(Bug::kDueHintRemovedWhileFrozen)) return;
+    for (int database = 0; database < kDatabases; ++database) {
+      const int key = hint->cell % kKeys;
+      if (Cell(database, key) == hint->cell) ExpireIfDue(database, key);
+    }
+    Saw("due hint removed");
+  } else {
+    if (frozen && !Has(Bug::kHintsSweptWhileFrozen)) return;
+    const MaybeValue row = tier_.Find(hint->cell);
+    if (row && row->expiry == hint->expiry) return;
+    Saw("stale hint swept");
+  }
+  hints.erase(hint);
 }
 
 // R6
@@ -412,8 +468,7 @@ void SnapshotModel::Land(int shard) {
   const ColdWrite write = queue[static_cast<size_t>(at)];
   queue.erase(queue.begin() + at);
   const auto cell = static_cast<size_t>(write.cell);
-  LearnExistence(write.cell);
-  tier_[cell] = write.image;
+  Saw(tier_.Land({write.cell, write.image}, write.probe));
   --queued_[cell];
   auto& slot = memory_[cell];
   if (!slot) return;
@@ -440,8 +495,16 @@ void SnapshotModel::ReadLoad() {
   if (loads_.empty()) return;
   Load& load = loads_[static_cast<size_t>(Random(static_cast<int>(loads_.size())))];
   if (load.read) return;
-  load.read = true;
-  load.value = tier_[static_cast<size_t>(load.cell)];
+  // R18. The two looks are separate steps, so a flush may come between them.
+  const bool first = !std::exchange(load.begun, true);
+  load.read = !first;
+  if (first == Has(Bug::kTablesReadFirst)) {
+    load.value = tier_.tables().rows[static_cast<size_t>(load.cell)];
+  } else if (const LoggedTier::Row* row = tier_.FindInLog(load.cell)) {
+    Saw("row read from the spill log");
+    load.value = row->value;
+    load.read = true;
+  }
 }
 
 // R10: only if it is still waited for, the space lives and the key is absent.
@@ -492,14 +555,16 @@ void SnapshotModel::SyncLog() {
 
 // R9
 void SnapshotModel::DropDeadSpaces() {
-  if (BeforeCheckpoint() && !Has(Bug::kRangeDeleteDuringSnapshot)) return;
+  const bool kept = Has(Bug::kSpacesGoAtFreeze) ? BeforeFreeze() : BeforeCheckpoint();
+  if (kept && !Has(Bug::kRangeDeleteDuringSnapshot)) return;
   for (int space = 0; space < next_space_; ++space) {
     if (IsAlive(space) || IsQueued(space)) continue;
+    const bool again = std::exchange(dropped_[static_cast<size_t>(space)], true);
     for (int key = 0; key < kKeys; ++key) {
-      const auto cell = static_cast<size_t>(CellOf(space, key));
-      memory_[cell].reset();
-      tier_[cell].reset();
+      memory_[static_cast<size_t>(CellOf(space, key))].reset();
+      if (again && tier_.Find(CellOf(space, key))) Violate("a dropped space has a row (R9)");
     }
+    if (!again) Saw(tier_.Drop(CellOf(space, 0), CellOf(space + 1, 0)));
   }
 }
 
@@ -542,11 +607,20 @@ void SnapshotModel::Step() {
     case 9:
       DropDeadSpaces();
       break;
+    case 10:
+      TierStep();
+      break;
+    case 11:
+      ReportProbe();
+      break;
+    case 12:
+      RemoveHint();
+      break;
     default:
       Crash();
   }
   if (Has(Bug::kCompactionDropsExpired) && Chance(5)) {
-    for (MaybeValue& row : tier_) {
+    for (MaybeValue& row : tier_.tables().rows) {
       if (row && row->expiry != 0 && row->expiry <= now_) row.reset();
     }
   }
@@ -563,6 +637,21 @@ int SnapshotModel::Run(int most) {
   return steps;
 }
 
+// Counts the keys that were written blindly although the tier had them, and are not corrected yet.
+int64_t SnapshotModel::CountedTwice(int space) const {
+  int64_t count = tier_.CountedTwice(CellOf(space, 0), CellOf(space + 1, 0));
+  for (int cell = CellOf(space, 0); cell < CellOf(space + 1, 0); ++cell) {
+    const auto& slot = memory_[static_cast<size_t>(cell)];
+    count += slot && slot->unknown && tier_.Find(cell) ? 1 : 0;
+  }
+  for (const auto& queue : queues_) {
+    count += std::ranges::count_if(queue, [space](const ColdWrite& write) {
+      return write.probe && write.probe->truth && SpaceOf(write.cell) == space;
+    });
+  }
+  return count;
+}
+
 // What must hold after every step.
 void SnapshotModel::Check(std::string_view when) {
   const auto wrong = [&](std::string_view what) {
@@ -572,11 +661,11 @@ void SnapshotModel::Check(std::string_view when) {
     const int space = space_of_[static_cast<size_t>(database)];
     int64_t keys = 0;
     int64_t cold_only = 0;
-    int64_t to_correct = 0;
+    const int64_t to_correct = CountedTwice(space);
     for (int key = 0; key < kKeys; ++key) {
       const auto cell = static_cast<size_t>(CellOf(space, key));
       const auto& slot = memory_[cell];
-      const MaybeValue& row = tier_[cell];
+      const MaybeValue row = tier_.Find(CellOf(space, key));
       const MaybeValue& wanted =
           history_.back()[static_cast<size_t>(database)][static_cast<size_t>(key)];
       if ((slot ? slot->value : row) != wanted) wrong("the view is not the model's");
@@ -584,7 +673,6 @@ void SnapshotModel::Check(std::string_view when) {
         wrong("a clean entry is not its cold copy (R17)");
       keys += wanted ? 1 : 0;
       cold_only += !slot && row ? 1 : 0;
-      to_correct += slot && slot->unknown && row ? 1 : 0;
     }
     if (keys_[static_cast<size_t>(space)] != keys + to_correct) wrong("DBSIZE is wrong");
     if (cold_only_[static_cast<size_t>(space)] != cold_only + to_correct)

@@ -1,14 +1,14 @@
-// A model of residency, log, snapshots and recovery: the rules R1 to R17 and the steps S0 to S8
+// A model of residency, log, snapshots and recovery: the rules R1 to R22 and the steps S0 to S8
 // of docs/residency.md, small enough to run millions of random steps with a crash
 // at any of them. Each rule stands where it is kept, and nearly each can be left out (Bug): a model
 // that does not notice proves nothing.
 //
 // What it stands for: a few keys in two databases and two shards; values that show a lost, doubled
 // or reordered change; groups; TTLs; loads that take time; a cold-write queue for each shard;
-// eviction; FLUSHDB and SWAPDB; snapshots in their steps, aborted ones too, two of them kept; files
-// that lose what no sync covers, directory entries too; crashes, also inside recovery; restores to
-// an older time; parallel replay. What it takes for granted: each step is atomic, and RocksDB lands
-// writes in order and links all or nothing.
+// a spill log with late probes; expiry hints; eviction; FLUSHDB and SWAPDB; snapshots in their
+// steps, aborted ones too, two of them kept; files that lose what no sync covers, directory entries
+// too; crashes, also inside recovery; restores to an older time; parallel replay. What it takes for
+// granted: each step is atomic, and RocksDB lands writes in order and links all or nothing.
 //
 // After every step: the view through memory and tier equals a sequential model, clean entries equal
 // their cold copies, the counters are right. After recovery: the state is an exact prefix of whole
@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
+#include "tests/model/logged_tier.h"
 
 namespace holdfast::model {
 
@@ -66,6 +67,27 @@ enum class Bug {
   kUnknownNeverCorrected,        // docs/residency.md, "Existence unknown"
   kUnknownNotCorrectedInCut,     // docs/residency.md, "Existence unknown"
   kCompactionDropsExpired,       // R16
+  kSpacesGoAtFreeze,             // R9
+  kDropLeavesSpillLog,           // R9
+  kDroppedRowsIngested,          // R9
+  kSpillLogReused,               // R14
+  kOldestGenerationFirst,        // R18
+  kTablesReadFirst,              // R18
+  kFlushedOutOfOrder,            // R19
+  kLeavesLogBeforeIngestion,     // R19
+  kFailedFlushNotRetried,        // R19
+  kProbeIgnoresLog,              // R20
+  kProbeAfterIngestion,          // R20
+  kProbeLostWithItsRow,          // R20
+  kProbeRepeatedByRetry,         // R20
+  kFreezeWithoutSeal,            // R21
+  kLaterGenerationIngested,      // R21
+  kHintRemovedBeforeFreeze,      // R22
+  kDueHintRemovedWhileFrozen,    // R22
+  kHintsSweptWhileFrozen,        // R22
+  kLinksBeforeFlushed,           // S4
+  kLinksBeforeProbesReported,    // S4
+  kCountsCorrectedAtFreeze,      // S4
   kBugs,
 };
 std::string_view NameOf(Bug bug);
@@ -90,13 +112,10 @@ class SnapshotModel {
   static constexpr int kCells = kSpaces * kKeys;
   static constexpr size_t kKeptCheckpoints = 2;
 
-  struct Value {
-    uint64_t content = 0;
-    int expiry = 0;  // 0: none
-    friend bool operator==(const Value&, const Value&) = default;
-  };
-  using MaybeValue = std::optional<Value>;
-  using Cells = std::array<MaybeValue, kCells>;
+  static_assert(kCells == LoggedTier::kCells);
+
+  using Value = LoggedTier::Value;
+  using MaybeValue = LoggedTier::MaybeValue;
 
   // R1. In memory; what is not is absent, or cold.
   struct Entry {
@@ -112,11 +131,13 @@ class SnapshotModel {
     int cell = 0;
     MaybeValue image;  // none: a delete
     uint64_t version = 0;
+    std::optional<LoggedTier::Probe> probe = std::nullopt;
   };
   struct Load {
     int id = 0;
     int cell = 0;
     int database = 0;
+    bool begun = false;  // It has looked at one of the spill log and the tables.
     bool read = false;
     MaybeValue value = std::nullopt;
   };
@@ -153,11 +174,11 @@ class SnapshotModel {
   using Manifest = std::vector<Cut>;  // oldest first
   struct Checkpoint {
     int id = 0;
-    Cells rows = {};
+    LoggedTier::Tables tables = {};
     bool synced = false;
   };
   // How far the snapshot is.
-  enum class Phase { kIdle, kCut, kWalked, kLinked, kSealed, kRenamed };
+  enum class Phase { kIdle, kCut, kWalked, kFrozen, kLinked, kSealed, kRenamed };
 
   // ---- small questions
   int Random(int below) { return static_cast<int>(random_.Below(static_cast<uint64_t>(below))); }
@@ -168,7 +189,8 @@ class SnapshotModel {
   static int ShardOf(int cell) { return cell % kKeys % kShards; }
   static int SpaceOf(int cell) { return cell / kKeys; }
   bool IsAlive(int space) const;
-  bool BeforeCheckpoint() const { return phase_ == Phase::kCut || phase_ == Phase::kWalked; }
+  bool BeforeFreeze() const { return phase_ == Phase::kCut || phase_ == Phase::kWalked; }
+  bool BeforeCheckpoint() const { return BeforeFreeze() || phase_ == Phase::kFrozen; }
   bool IsUnsaved(const Entry& entry) const;
   bool IsQueued(int space) const;
   void Saw(std::string_view event);
@@ -196,10 +218,12 @@ class SnapshotModel {
   void ExpireIfDue(int database, int key);
   void Emit(Record record);
   void EndGroup();
-  void Queue(int cell, const Entry& entry);
+  void Queue(int cell, Entry& entry);
   void Spill();
   void Land(int shard);
-  void LearnExistence(int cell);
+  void TierStep();
+  void ReportProbe();
+  void RemoveHint();
   void Evict();
   void ReadLoad();
   void FinishLoad();
@@ -210,6 +234,7 @@ class SnapshotModel {
   void SnapshotStep();
   void TakeCut();
   void Walk();
+  void Freeze();
   void Link();
   void Publish();
   void RemoveOld(const Manifest& manifest);
@@ -225,13 +250,14 @@ class SnapshotModel {
   void OpenFrom(const Cut& cut, const Checkpoint& checkpoint, uint64_t last);
   void Replay(const std::vector<Record>& records);
   void ReplayOne(const Record& record);
+  int64_t CountedTwice(int space) const;
   void Check(std::string_view when);
 
   SeededRandom random_;
   const Bug bug_;
   std::string violation_;
   Events events_;
-  std::array<int, 11> weights_ = {};
+  std::array<int, 14> weights_ = {};
   bool flush_aborts_ = false;
 
   // Memory, lost in a crash.
@@ -244,6 +270,7 @@ class SnapshotModel {
   int next_space_ = kDatabases;
   std::array<int64_t, kSpaces> keys_ = {};
   std::array<int64_t, kSpaces> cold_only_ = {};
+  std::array<bool, kSpaces> dropped_ = {};
   int generation_ = 0;
   bool epoch_ = false;
   bool flip_late_ = false;
@@ -257,7 +284,7 @@ class SnapshotModel {
   uint64_t last_version_ = 0;
 
   // The disk.
-  Cells tier_ = {};
+  LoggedTier tier_{bug_};
   std::vector<LogFile> log_;
   std::vector<LogFile> stale_;  // that recovery should have removed
   Manifest manifest_;

@@ -15,6 +15,8 @@ void SnapshotModel::SnapshotStep() {
     case Phase::kCut:
       return Walk();
     case Phase::kWalked:
+      return Freeze();
+    case Phase::kFrozen:
       return Link();
     case Phase::kLinked:  // S5
       checkpoints_.back().synced = !Has(Bug::kPublishedBeforeSealed);
@@ -75,8 +77,8 @@ void SnapshotModel::Walk() {
   phase_ = Phase::kWalked;
 }
 
-// S3 and S4.
-void SnapshotModel::Link() {
+// S3
+void SnapshotModel::Freeze() {
   const bool landed = std::ranges::all_of(queues_, [](const auto& queue) { return queue.empty(); });
   if (!landed && !Has(Bug::kLinksBeforeAllLanded)) return;
   for (const auto& slot : memory_) {
@@ -84,21 +86,35 @@ void SnapshotModel::Link() {
     if (slot && slot->unknown && *slot->unknown <= cut_generation_ && bug_ == Bug::kNone)
       Violate("a count of the cut that is still to be corrected");
   }
+  tier_.Freeze();
+  phase_ = Phase::kFrozen;
+}
+
+// S4
+void SnapshotModel::Link() {
+  if (!tier_.ReadyToLink(cut_generation_)) return Chance(50) ? TierStep() : ReportProbe();
+  if (Chance(50)) return;  // The snapshot's thread may be slow.
+  const LoggedTier::Tables& tables = tier_.tables();
   cut_.checkpoint = ++last_checkpoint_;
-  checkpoints_.push_back({.id = last_checkpoint_, .rows = tier_});
+  checkpoints_.push_back({.id = last_checkpoint_, .tables = tables});
   for (int database = 0; database < kDatabases; ++database) {
     const int space = cut_.space_of[static_cast<size_t>(database)];
     int64_t keys = 0;
     for (int key = 0; key < kKeys; ++key) {
-      const MaybeValue& row = tier_[static_cast<size_t>(CellOf(space, key))];
+      const int cell = CellOf(space, key);
+      const MaybeValue& row = tables.rows[static_cast<size_t>(cell)];
       const State& wanted = history_[cut_.last];
       keys += row ? 1 : 0;
       if (row != wanted[static_cast<size_t>(database)][static_cast<size_t>(key)])
         Violate("the checkpoint is not the state at the cut (R17)");
+      if (row && row->expiry != 0 &&
+          std::ranges::count(tables.hints, LoggedTier::Hint{cell, row->expiry}) == 0)
+        Violate("a row of the checkpoint has an expiry but no hint (R22)");
     }
     if (keys != cut_.keys[static_cast<size_t>(space)])
       Violate("the counts of the cut are not those of the checkpoint");
   }
+  tier_.Thaw();
   phase_ = Phase::kLinked;
 }
 
@@ -135,6 +151,7 @@ void SnapshotModel::RemoveOld(const Manifest& manifest) {
 void SnapshotModel::Abort() {
   if (phase_ == Phase::kIdle || phase_ == Phase::kRenamed) return;
   Saw("snapshot aborted");
+  tier_.Thaw();
   if (phase_ == Phase::kLinked || phase_ == Phase::kSealed) checkpoints_.pop_back();
   if (std::exchange(flip_late_, false)) epoch_ = !epoch_;
   phase_ = Phase::kIdle;
@@ -163,9 +180,10 @@ uint64_t SnapshotModel::Acknowledged() const {
 }
 
 void SnapshotModel::Crash() {
-  static constexpr std::array<std::string_view, 6> kPhases = {
+  static constexpr std::array<std::string_view, 7> kPhases = {
       "crash without a snapshot",
       "crash before the walk is over",
+      "crash before the freeze",
       "crash before the checkpoint",
       "crash before the checkpoint is sealed",
       "crash before the manifest is renamed",
@@ -193,7 +211,7 @@ void SnapshotModel::Crash() {
     file.in_directory = true;
   }
   for (Checkpoint& checkpoint : checkpoints_) {
-    for (MaybeValue& row : checkpoint.rows) {
+    for (MaybeValue& row : checkpoint.tables.rows) {
       if (!checkpoint.synced && Chance(40)) row.reset();
     }
     checkpoint.synced = true;
@@ -306,7 +324,8 @@ bool SnapshotModel::CutLog(uint64_t last, uint64_t acknowledged, int depth) {
 
 // R14: the live tier is made of the checkpoint, never taken over.
 void SnapshotModel::OpenFrom(const Cut& cut, const Checkpoint& checkpoint, uint64_t last) {
-  if (!Has(Bug::kLiveTierReused)) tier_ = checkpoint.rows;
+  tier_.Restore(checkpoint.tables);
+  dropped_.fill(false);
   memory_.fill(std::nullopt);
   queued_.fill(0);
   for (auto& queue : queues_) queue.clear();
@@ -317,7 +336,7 @@ void SnapshotModel::OpenFrom(const Cut& cut, const Checkpoint& checkpoint, uint6
   keys_ = cut.keys;
   cold_only_.fill(0);
   for (int cell = 0; cell < kCells; ++cell)
-    cold_only_[static_cast<size_t>(SpaceOf(cell))] += tier_[static_cast<size_t>(cell)] ? 1 : 0;
+    cold_only_[static_cast<size_t>(SpaceOf(cell))] += tier_.Find(cell) ? 1 : 0;
   phase_ = Phase::kIdle;
   cut_generation_ = -1;
   flip_late_ = false;
@@ -338,6 +357,8 @@ void SnapshotModel::ReplayOne(const Record& record) {
   Apply(record);
   if (Chance(20)) Spill();
   if (Chance(20)) Land(Random(kShards));
+  if (Chance(20)) TierStep();
+  if (Chance(20)) ReportProbe();
   if (Chance(20)) Evict();
 }
 

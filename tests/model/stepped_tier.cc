@@ -42,6 +42,23 @@ Status SteppedTier::WaitUntilLanded() {
   return {};
 }
 
+Status SteppedTier::WaitUntilProbed() {
+  LandAll();
+  ReportAllProbes();
+  return {};
+}
+
+void SteppedTier::ReportProbe() {
+  if (answers_.empty()) return;
+  std::swap(answers_[parts_.random->Below(answers_.size())], answers_.back());
+  parts_.keyspace->write_back().Probed({&answers_.back(), 1});
+  answers_.pop_back();
+}
+
+void SteppedTier::ReportAllProbes() {
+  while (!answers_.empty()) ReportProbe();
+}
+
 void SteppedTier::LetSpacesGo() {
   keeps_spaces_ = false;
   forgotten_.insert(forgotten_.end(), held_.begin(), held_.end());
@@ -94,8 +111,7 @@ void SteppedTier::Probe() {
       HF_CHECK(row);
       const bool existed = (*row)[0].has_value();
       const bool expires = existed && (*row)[0]->header.expiry_ms != memtable::kNoExpiry;
-      const keyspace::ColdProbed probed{record.shard, record.space, record.cut, existed, expires};
-      parts_.keyspace->write_back().Probed({&probed, 1});
+      answers_.push_back({record.shard, record.space, record.cut, existed, expires});
     });
   }
   // The product lands pieces ahead only if they amount to many megabytes.
@@ -134,7 +150,7 @@ void SteppedTier::Write(bool fails) {
   const std::vector<ColdWrite> writes = WritesTaken();
   failing_ = fails;
   stage_ = Stage::kProbed;
-  if (fails) return parts_.rows->FailToLand();
+  if (fails) return parts_.rows->FailToLand(*parts_.random);
   if (!ahead_.empty()) {
     const Result<bool> complete = parts_.rows->LandPieces(*ahead_.back());
     HF_CHECK(complete);

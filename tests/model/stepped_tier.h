@@ -35,12 +35,15 @@ class SteppedTier final : public keyspace::ColdStore {
   // ---- steps
   void Land(bool may_fail);  // It takes one step of a landing.
   void LandAll();
+  // R20: an answer may be reported long after its row has landed.
+  void ReportProbe();
   void Read(bool may_fail);  // It takes one step of one read.
   void ReadAll();
   // R9: spaces that are forgotten from now on stay until LetSpacesGo.
   void KeepSpaces() { keeps_spaces_ = true; }
   void LetSpacesGo();
   bool Idle() const;
+  void ReportAllProbes();
 
   bool has_room = true;
 
@@ -52,6 +55,7 @@ class SteppedTier final : public keyspace::ColdStore {
   std::shared_ptr<memtable::Collection> OpenString(const CountedBlock&) override { return nullptr; }
   void Hurry() override {}
   Status WaitUntilLanded() override;
+  Status WaitUntilProbed() override;
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override;
   void ReadInPlace(std::span<const std::shared_ptr<keyspace::Load>> loads) override;
   void ForgetSpace(keyspace::SpaceId space) override {
@@ -89,6 +93,7 @@ class SteppedTier final : public keyspace::ColdStore {
   // The pieces of these collections land ahead of their rows, beginning with the last.
   std::vector<const memtable::CollectionImage*> ahead_;
   size_t reported_shards_ = 0;
+  std::vector<keyspace::ColdProbed> answers_;  // They have not been reported.
   std::vector<keyspace::SpaceId> forgotten_;
   std::vector<keyspace::SpaceId> held_;
   std::vector<keyspace::SpaceId> dropped_;  // They are dropped once what was taken has landed.

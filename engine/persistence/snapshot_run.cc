@@ -29,26 +29,37 @@ using keyspace::Shard;
 
 namespace {
 
-// R8: from the cut to the checkpoint.
+// Keeps what is newer than the cut out of the checkpoint. At first such writes stay in memory (R8).
+// After Freeze they land again, but stay in the spill log.
 class Hold {
  public:
   explicit Hold(ColdTier& tier, Keyspace& keyspace) : tier_(tier), keyspace_(keyspace) {
     tier_.KeepSpaces();
     keyspace_.write_back().HoldNewWrites();
   }
-  ~Hold() { End(); }
+  ~Hold() {
+    if (frozen_) {
+      tier_.live_tier().Thaw();
+    } else {
+      keyspace_.write_back().ReleaseNewWrites();
+      // A probe names its cut with only 8 bits, so it must not stay open across many of them.
+      static_cast<void>(tier_.live_tier().AnswerProbes());
+    }
+    tier_.LetSpacesGo();
+  }
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
-  void End() {
-    if (!std::exchange(held_, false)) return;
+
+  void Freeze() {
+    tier_.live_tier().Freeze();
+    frozen_ = true;
     keyspace_.write_back().ReleaseNewWrites();
-    tier_.LetSpacesGo();
   }
 
  private:
   ColdTier& tier_;
   Keyspace& keyspace_;
-  bool held_ = true;
+  bool frozen_ = false;
 };
 
 constexpr auto kCongestedPause = std::chrono::milliseconds(1);
@@ -138,12 +149,13 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(tier_.WaitUntilLanded());
-  CorrectCounts();
-  if (const auto damage = tier_.Damage())
-    return MakeError(ErrorCode::kCorruption, "the cold tier cannot be trusted: " + *damage);
+  hold->Freeze();
+  HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
   Status made = tier_.LinkCheckpoint(PathOf(name));
-  hold->End();
+  hold.reset();
+  if (made) made = CheckTrust();  // The probes may have met damage.
+  if (made) CorrectCounts();
   if (made) made = Seal(name);
   if (!made) {
     // Its links would keep on a full disk what the tier gives up.
@@ -153,6 +165,12 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   HF_TRY_STATUS(Publish(name, point.name));
   if (writer != nullptr) writer->SetBase(0, point);
   return RewriteOutcome::kDone;
+}
+
+Status SnapshotRun::CheckTrust() {
+  const std::optional<std::string> damage = tier_.Damage();
+  if (!damage) return {};
+  return MakeError(ErrorCode::kCorruption, "the cold tier cannot be trusted: " + *damage);
 }
 
 // S5.

@@ -37,6 +37,7 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
   void Image(const keyspace::CutImage& image) override;
   void TakeCounts();
   void CorrectCounts();
+  Status CheckTrust();
   Result<RewriteOutcome> Walk(keyspace::CutWalk& walk, WalkProgress& progress);
   Status Seal(const std::string& name);
   Status Publish(const std::string& name, const std::string& first_log);

@@ -29,6 +29,17 @@ constexpr size_t kHintsPerStep = 8192;
 constexpr uint64_t kHintsPartOfLimit = 32;
 constexpr auto kSnapshotHoldPause = std::chrono::milliseconds(2);
 
+// Repeats a sweep for as long as a snapshot keeps it from deleting (N8).
+template <typename Sweep>
+auto AfterSnapshot(const Sweep& sweep, const std::function<Status()>& step) -> decltype(sweep()) {
+  while (true) {
+    auto swept = sweep();
+    if (swept || swept.error().code != ErrorCode::kBusy) return swept;
+    std::this_thread::sleep_for(kSnapshotHoldPause);
+    HF_TRY_STATUS(step());
+  }
+}
+
 }  // namespace
 
 TierReclaimer::TierReclaimer(Execution& execution)
@@ -122,14 +133,15 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
 Status TierReclaimer::Sweep(const DiskBudget& budget, const std::function<Status()>& step) {
   uint64_t value_id = 0;
   do {
-    value_id = HF_TRY(tier_.Sweep(value_id, kValuesPerStep));
+    value_id = HF_TRY(AfterSnapshot([&] { return tier_.Sweep(value_id, kValuesPerStep); }, step));
     HF_TRY_STATUS(step());
   } while (value_id != 0);
   HF_TRY_STATUS(tier_.SweepPieces());
   if (tier_.live_tier().Layout().hint_bytes < budget.limit / kHintsPartOfLimit) return {};
   std::string hint;
   do {
-    hint = HF_TRY(tier_.live_tier().SweepHints(hint, kHintsPerStep));
+    hint = HF_TRY(
+        AfterSnapshot([&] { return tier_.live_tier().SweepHints(hint, kHintsPerStep); }, step));
     HF_TRY_STATUS(step());
   } while (!hint.empty());
   return {};

@@ -50,7 +50,8 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
           },
       .damaged = [this](const Error& error) { Distrust(error); },
       .logger = core.logger(),
-      .loading = [&core] { return core.loading(); }});
+      .loading = [&core] { return core.loading(); },
+      .pace = [this] { tier_->Pace(); }});
   const int64_t threads = core.config().Integer("cold-read-threads");
   reads_ = std::make_unique<ColdReads>(ColdReadsParts{
       .rows = &rows_,
@@ -66,6 +67,11 @@ Result<std::unique_ptr<ColdTier>> ColdTier::Open(Core& core,
   snapshot::LiveTierOptions watched = options;
   if (DiskWatch* watch = core.role() != nullptr ? core.role()->node().disk_watch() : nullptr)
     watched.disk = snapshot::WithDiskWatch(options.disk, *watch);
+  watched.probed = [&core](std::span<const snapshot::ProbeAnswers> answers) {
+    ReportProbeAnswers(answers, [&core](std::span<const keyspace::ColdProbed> found) {
+      core.keyspace().write_back().Probed(found);
+    });
+  };
   std::unique_ptr<snapshot::LiveTier> tier = HF_TRY(snapshot::LiveTier::Open(watched));
   return std::unique_ptr<ColdTier>(new ColdTier(core, std::move(tier)));
 }
@@ -90,6 +96,11 @@ void ColdTier::Stop() {
 void ColdTier::Close() {
   Stop();
   tier_.reset();
+}
+
+Status ColdTier::WaitUntilProbed() {
+  HF_TRY_STATUS(WaitUntilLanded());
+  return tier_->AnswerProbes();
 }
 
 void ColdTier::Distrust(const Error& error) {
@@ -259,6 +270,11 @@ void ColdTier::Add(commands::TierFields& fields) const {
   fields.emplace_back("cold_landings_failed", kEventCounter, writes.failed_landings);
   fields.emplace_back("cold_landings_held_by_compaction", kEventCounter,
                       writes.waits_for_compaction);
+  fields.emplace_back("cold_spill_log_rows", kCountGauge, tier.spill_log.rows);
+  fields.emplace_back("cold_spill_log_bytes", kBytesGauge, tier.spill_log.disk_bytes);
+  fields.emplace_back("cold_spill_log_flushes", kEventCounter, tier.spill_log.flushes);
+  fields.emplace_back("cold_spill_log_flushes_failed", kEventCounter,
+                      tier.spill_log.failed_flushes);
   fields.emplace_back("cold_last_landing_status", kStatusGauge, !writes.failing);
   const ColdReadsFigures reads = reads_->Figures();
   fields.emplace_back("cold_read_batches", kEventCounter, reads.batches);
@@ -322,6 +338,8 @@ ColdTier::Work ColdTier::WorkDone() const {
 }
 
 void ColdTier::Housekeep() {
+  const eviction::MemoryBudget& budget = core_.keyspace().budget();
+  tier_->SetMemoryLimit(budget.limited() ? budget.limit() : 0);
   held_bytes_.store(tier_->Figures().memory_bytes + references_.MemoryBytes());
   CountMemory();
   counted_.store(true, std::memory_order_release);

@@ -48,6 +48,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) override;
   void Hurry() override { writes_->Hurry(); }
   Status WaitUntilLanded() override { return writes_->WaitUntilLanded(); }
+  Status WaitUntilProbed() override;
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override {
     reads_->StartReads(std::move(loads));
   }

@@ -36,6 +36,15 @@ constexpr milliseconds kCongestedPause{5};
 constexpr milliseconds kLongestRetry{1000};  // the disk has room again, or works
 constexpr size_t kKeysPerProbe = 256;        // their rows are in memory meanwhile
 
+// The tag of a probe has the shard in its upper bits, so answers that are sorted by tag are also
+// sorted by shard.
+constexpr int kCutBits = 8;
+
+std::optional<uint32_t> ProbeTagOf(const ColdBatch::Record& record) {
+  if (!record.probe) return std::nullopt;
+  return uint32_t{record.shard} << kCutBits | record.cut;
+}
+
 // Calls `report` for all of them, in their order within each shard.
 template <typename Item>
 void ReportByShard(std::vector<Item>& items,
@@ -64,6 +73,26 @@ snapshot::ColdHeader RowHeaderOf(const ColdBatch::Record& record) {
   header.shape = named.shape;
   header.pieces_sum = named.pieces_sum;
   return header;
+}
+
+void ReportProbeAnswers(std::span<const snapshot::ProbeAnswers> answers,
+                        const std::function<void(std::span<const keyspace::ColdProbed>)>& report) {
+  std::vector<keyspace::ColdProbed> some;
+  for (const snapshot::ProbeAnswers& answer : answers) {
+    const keyspace::ColdProbed one{.shard = static_cast<uint16_t>(answer.tag >> kCutBits),
+                                   .space = answer.space,
+                                   .cut = static_cast<uint8_t>(answer.tag),
+                                   .existed = answer.existed,
+                                   .expires = answer.expires};
+    for (uint32_t i = 0; i < answer.count; ++i) {
+      if (some.size() == kMostReported || (!some.empty() && some.back().shard != one.shard)) {
+        report(some);
+        some.clear();
+      }
+      some.push_back(one);
+    }
+  }
+  if (!some.empty()) report(some);
 }
 
 ColdWrites::ColdWrites(ColdWritesParts parts) : parts_(std::move(parts)) {
@@ -331,14 +360,14 @@ std::vector<snapshot::ColdWrite> ColdWrites::WritesTaken() {
   for (const ColdBatch& batch : taken_) {
     batch.ForEach([&](const ColdBatch::Record& record) {
       if (!record.write || std::ranges::find(dead, record.space) != dead.end()) return;
-      writes.push_back(
-          {.key = RowKeyOf(record.address()),
-           .erase = record.erase,
-           .header = RowHeaderOf(record),
-           .payload = record.value(),
-           .collection = record.collection.get(),
-           .first_field_expiry_ms = record.facts.first_field_expiry_ms,
-           .frees_memory = record.evict || (!record.erase && record.leaving_bytes > 0)});
+      writes.push_back({.key = RowKeyOf(record.address()),
+                        .erase = record.erase,
+                        .header = RowHeaderOf(record),
+                        .payload = record.value(),
+                        .collection = record.collection.get(),
+                        .first_field_expiry_ms = record.facts.first_field_expiry_ms,
+                        .frees_memory = record.evict || (!record.erase && record.leaving_bytes > 0),
+                        .probe_tag = ProbeTagOf(record)});
     });
   }
   HF_CHECK(writes.size() <= items);
@@ -359,12 +388,15 @@ bool ColdWrites::LandTaken() {
   };
   if (!Retry(land)) return false;
   uint64_t bytes = 0;
+  uint64_t probes = 0;
   for (const snapshot::ColdWrite& write : writes) {
+    if (write.probe_tag) ++probes;
     bytes += write.key.name.size() + write.payload.size();
     if (write.collection != nullptr && !write.collection->InPieces())
       bytes += write.collection->unstored_bytes;
   }
   const std::lock_guard lock(mutex_);
+  probed_items_ += probes;
   landed_bytes_ += bytes;
   landed_items_ += writes.size();
   ++landings_;
@@ -380,12 +412,13 @@ bool ColdWrites::LandAndReport() {
 }
 
 // Nothing of these keys is on its way but what was taken, so what the tier has now is what it had
-// when they were written. False: Stop came first.
+// when they were written. The tier itself answers the probes that come with a write. False: Stop
+// came first.
 bool ColdWrites::Probe() {
   std::vector<const ColdBatch::Record*> records;
   for (const ColdBatch& batch : taken_) {
     batch.ForEach([&](const ColdBatch::Record& record) {
-      if (record.probe) records.push_back(&record);
+      if (record.probe && !record.write) records.push_back(&record);
     });
   }
   // Neighbours in the tier's order share tables, index blocks and often a data block.
@@ -465,6 +498,8 @@ void ColdWrites::ReportTaken() {
   std::vector<keyspace::ColdLanded> landed;
   uint64_t spilled_bytes = 0;
   for (ColdBatch& batch : taken_) {
+    // Writers slow down evenly if the delay is spread over the reports.
+    if (batch.items() > 0 && parts_.pace) parts_.pace();
     landed.clear();
     batch.ForEach([&](const ColdBatch::Record& record) {
       if (!record.write) return;

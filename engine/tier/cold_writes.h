@@ -40,14 +40,17 @@ namespace holdfast {
 struct ColdWritesParts {
   ColdRows* rows = nullptr;
   eviction::MemoryBudget* budget = nullptr;
-  // What was found before the first write of a key of which nobody knew; and what landed. A few
-  // dozen of one shard at a time. Called without locks, by the landing thread.
+  // The answers to probes that came without a write; and what landed. A few dozen of one shard at
+  // a time. Called without locks, by the landing thread.
   std::function<void(std::span<const keyspace::ColdProbed>)> probed;
   std::function<void(std::span<const keyspace::ColdLanded>)> landed;
   std::function<void(const Error&)> damaged;  // a read met damage; may be called so as well
   Logger* logger = nullptr;                   // may be null
   // Whether the store is still loading its data; may be null.
   std::function<bool()> loading = nullptr;
+  // It is called between the reports of a landing, and sleeps if the tier is behind. It may be
+  // null.
+  std::function<void()> pace = nullptr;
   // A batch is gathered for so long, unless there is much of it or somebody is in a hurry.
   std::chrono::milliseconds gather{50};
   std::chrono::milliseconds first_retry{50};
@@ -74,6 +77,10 @@ struct ColdWritesFigures {
 
 // What the row of an item says: of a value that the tier has, where that is.
 snapshot::ColdHeader RowHeaderOf(const ColdBatch::Record& record);
+
+// Reports the tier's answers to the probes of writes, a few dozen of one shard at a time.
+void ReportProbeAnswers(std::span<const snapshot::ProbeAnswers> answers,
+                        const std::function<void(std::span<const keyspace::ColdProbed>)>& report);
 
 class ColdWrites {
  public:

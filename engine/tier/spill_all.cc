@@ -210,6 +210,7 @@ Status ColdTier::SpillAll() {
     }
     HF_TRY_STATUS(WaitUntilLanded());
   } while (full);  // or a snapshot held it up
+  HF_TRY_STATUS(tier_->Flush());
   for (Shard& shard : keyspace.shards()) {
     for (int database = 0; database < keyspace.databases(); ++database) {
       HF_TRY_STATUS(CheckClean(shard, database));

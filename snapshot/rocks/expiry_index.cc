@@ -40,15 +40,18 @@ Result<std::string> ExpiryIndex::WithWholeName(std::string_view cold_key) {
 }
 
 Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
-  return Landing::Run(database_, [&](Landing& landing) {
-    for (const ExpiryHint& hint : hints) {
-      const auto key = DecodeColdKey(hint.cold_key);
-      HF_CHECK(key);
-      const std::string when = BigEndianKey(static_cast<uint64_t>(hint.expiry_ms));
-      landing.Erase(kExpiries,
-                    database_.PlaceOf(kExpiries, *key, when).value_or(when + EncodeColdKey(*key)));
-    }
-  });
+  Landing landing(database_);
+  for (const ExpiryHint& hint : hints) {
+    const auto key = DecodeColdKey(hint.cold_key);
+    HF_CHECK(key);
+    const std::string when = BigEndianKey(static_cast<uint64_t>(hint.expiry_ms));
+    landing.Erase(kExpiries,
+                  database_.PlaceOf(kExpiries, *key, when).value_or(when + EncodeColdKey(*key)));
+  }
+  HF_TRY_STATUS(landing.Write());
+  const std::lock_guard lock(database_.landing_mutex);
+  if (!database_.MayDelete()) return SnapshotIsLinking();
+  return landing.Ingest();
 }
 
 // The hint for a field of a hash cannot be checked against the header of the row, so it stays.
@@ -80,6 +83,7 @@ Result<std::string> ExpiryIndex::SweepHints(const std::string& from, size_t at_m
   Landing landing(database_);
   // A row may have landed with the same hint since then, so they are checked again under the lock.
   const std::lock_guard lock(database_.landing_mutex);
+  if (!database_.MayDelete()) return SnapshotIsLinking();
   hints = HF_TRY(StaleAmong(std::move(hints)));
   for (const std::string& stale : hints) landing.Erase(kExpiries, stale);
   HF_TRY_STATUS(landing.Write());

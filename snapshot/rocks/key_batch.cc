@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "holdfast/check.h"
+
 namespace holdfast::snapshot {
 
 void KeyBatch::Reserve(size_t bytes, size_t changes) {
@@ -28,10 +30,14 @@ void KeyBatch::Sort() {
     return order != 0 ? order < 0 : first.at < second.at;
   });
   size_t kept = 0;
-  for (const Change& change : changes_) {
+  for (Change& change : changes_) {
     const bool replaces = kept > 0 && changes_[kept - 1].prefix == change.prefix &&
                           Key(changes_[kept - 1]) == Key(change);
-    if (replaces) --kept;
+    if (replaces && changes_[--kept].probe_tag) {
+      // A key stays in memory until its write has landed, so no second blind write comes between.
+      HF_CHECK(!change.probe_tag);
+      change.probe_tag = changes_[kept].probe_tag;
+    }
     changes_[kept++] = change;
   }
   changes_.resize(kept);

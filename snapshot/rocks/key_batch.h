@@ -5,11 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
-
-#include "holdfast/check.h"
 
 namespace holdfast::snapshot {
 
@@ -21,7 +20,8 @@ class KeyBatch {
     uint64_t value_bytes = 0;
     uint32_t key_bytes = 0;
     bool erase = false;
-    std::string_view view = {};  // It is the value, if that was not copied.
+    std::optional<uint32_t> probe_tag = std::nullopt;  // See ColdWrite.
+    std::string_view view = {};                        // It is the value, if that was not copied.
   };
 
   void Reserve(size_t bytes, size_t changes);
@@ -37,7 +37,8 @@ class KeyBatch {
   }
   // Adds a change with an empty value. The key is copied.
   Change& Add(std::string_view key);
-  // Sorts the changes by their keys, and keeps only the last one of each key.
+  // Sorts the changes by their keys, and keeps only the last one of each key. It inherits the
+  // probe of an earlier one.
   void Sort();
 
   const std::vector<Change>& changes() const { return changes_; }

@@ -7,12 +7,14 @@
 
 #include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
+#include "snapshot/rocks/spill_log.h"
 
 namespace holdfast::snapshot {
 
 Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
                     bool urgent) {
   Landing landing(database);
+  landing.urgent_ = urgent;
   Status written;
   const auto build = [&] {
     fill(landing);
@@ -28,8 +30,13 @@ Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>&
     });
   }
   HF_TRY_STATUS(written);
-  const std::lock_guard lock(database.landing_mutex);
-  return landing.Ingest();
+  if (!landing.rows_.changes().empty()) HF_TRY_STATUS(database.spill->AwaitRoom());
+  {
+    const std::lock_guard lock(database.landing_mutex);
+    HF_TRY_STATUS(landing.Ingest());
+  }
+  database.spill->Report(landing.answered_);
+  return {};
 }
 
 Status Landing::EraseKeys(TierDatabase& database, Family family,
@@ -79,6 +86,7 @@ std::string Landing::PutCollection(const memtable::CollectionImage& image, ColdH
 }
 
 Status Landing::Write() {
+  rows_.Sort();
   if (pieces_.bytes() > 0) {  // N7
     counter_ = BigEndianKey(database_.pieces->NextNumber());
     Put(kReferences, PieceCounterKey(), counter_);
@@ -120,12 +128,19 @@ std::vector<rocksdb::IngestExternalFileArg> Landing::Files() const {
 }
 
 Status Landing::Ingest() {
-  const auto files = Files();
-  HF_CHECK(files.size() <= kFamilies);
-  if (files.empty()) return {};
-  HF_TRY_STATUS(database_.Ingest(files));
+  HF_CHECK(pending_[kRows].batch.changes().empty());
+  const auto ingest_files = [this] { return IngestFiles(); };
+  HF_TRY_STATUS(rows_.changes().empty()
+                    ? ingest_files()
+                    : database_.spill->Append(rows_, urgent_, ingest_files, answered_));
   NoteLanded();
   return {};
+}
+
+Status Landing::IngestFiles() {
+  const auto files = Files();
+  HF_CHECK(files.size() <= kFamilies);
+  return files.empty() ? Status() : database_.Ingest(files);
 }
 
 void Landing::NoteLanded() {

@@ -1,5 +1,6 @@
-// One atomic write to the live tier. Its changes are sorted into one file for each column family,
-// and RocksDB ingests these files together or not at all. Files that were not ingested are removed.
+// One atomic write to the live tier. Its rows are appended to the spill log. Its other changes are
+// sorted into one file for each column family, and RocksDB ingests these files together before the
+// rows become visible (N7). Files that were not ingested are removed.
 //
 // One thread at a time uses a landing, and the database outlives it. Errors are those of LiveTier.
 // It is private to snapshot/.
@@ -18,6 +19,7 @@
 #include "snapshot/rocks/key_batch.h"
 #include "snapshot/rocks/piece_writer.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/spill_probes.h"
 
 namespace holdfast::snapshot {
 
@@ -35,7 +37,7 @@ class Landing {
   Landing(const Landing&) = delete;
   Landing& operator=(const Landing&) = delete;
 
-  KeyBatch& rows() { return pending_[kRows].batch; }
+  KeyBatch& rows() { return rows_; }
   // Keys are copied, but a value must stay where it is until the landing is over.
   void Put(Family family, std::string_view key, std::string_view value = {});
   void Erase(Family family, std::string_view key);
@@ -67,10 +69,14 @@ class Landing {
 
   Status WriteFile(Family family);
   std::vector<rocksdb::IngestExternalFileArg> Files() const;
+  Status IngestFiles();
   void NoteLanded();
 
   TierDatabase& database_;
   std::array<Pending, kFamilies> pending_;
+  KeyBatch rows_;
+  bool urgent_ = false;
+  ProbeTally answered_;
   PieceWriter pieces_;
   std::vector<Written> written_;
   std::string counter_;

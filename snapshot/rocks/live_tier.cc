@@ -6,6 +6,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
+#include <mutex>
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/expiry_index.h"
@@ -14,6 +15,7 @@
 #include "snapshot/rocks/row_landing.h"
 #include "snapshot/rocks/row_scan.h"
 #include "snapshot/rocks/row_store.h"
+#include "snapshot/rocks/spill_log.h"
 #include "snapshot/rocks/table_cuts.h"
 #include "snapshot/rocks/value_reader.h"
 #include "snapshot/rocks/value_sweep.h"
@@ -92,6 +94,10 @@ bool LiveTier::Congested() const {
          (database_->merges_little.load() ? kMostUnmergedFiles : kMostNewestFiles);
 }
 
+void LiveTier::Pace() { database_->spill->Pace(); }
+Status LiveTier::AnswerProbes() { return database_->spill->AnswerProbes(); }
+Status LiveTier::Flush() { return database_->spill->Flush(); }
+
 Result<memtable::KeyOrder> LiveTier::List(SpaceId space, memtable::KeyOrder from,
                                           memtable::KeyOrder end, size_t enough,
                                           const TakeRow& take) {
@@ -127,6 +133,7 @@ Result<std::string> LiveTier::SweepHints(const std::string& from, size_t at_most
 // Whole files first: afterwards that would take the file of the tombstone along, and what older
 // files hold of the space would be back.
 Status LiveTier::DropSpace(SpaceId space) {
+  database_->spill->DropSpace(space);
   const std::string from = ColdKeyBound(space, 0);
   const std::string end = ColdKeyBound(space, memtable::kOrderEnd);
   const rocksdb::Slice first = ToSlice(from);
@@ -148,7 +155,22 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
   return ValueSweep(*database_).SweepValues(from, at_most, is_referenced);
 }
 
+void LiveTier::SetMemoryLimit(uint64_t bytes) { database_->spill->sizes().SetMemoryLimit(bytes); }
+
+void LiveTier::Freeze() {
+  const std::lock_guard lock(database_->landing_mutex);
+  database_->frozen = true;
+  database_->spill->Freeze();
+}
+
+void LiveTier::Thaw() {
+  const std::lock_guard lock(database_->landing_mutex);
+  database_->frozen = false;
+  database_->spill->Thaw();
+}
+
 Status LiveTier::Checkpoint(const std::string& path) {
+  HF_TRY_STATUS(database_->spill->FlushUnfrozen());
   // Then the call is links.
   uint64_t in_memory = 0;
   for (rocksdb::ColumnFamilyHandle* family : database_->families) {
@@ -173,6 +195,7 @@ std::optional<Error> LiveTier::Damage() {
 
 Status LiveTier::Compact() {
   if (auto damage = Damage()) return std::unexpected(*std::move(damage));
+  HF_TRY_STATUS(Flush());
   return database_->full_compaction->Run();
 }
 
@@ -200,10 +223,14 @@ void LiveTier::Cancel() {
   database_->limiter->LetGo();
 }
 
-void LiveTier::SetTableBytes(uint64_t bytes) { database_->cuts->SetTableBytes(bytes); }
+void LiveTier::SetTableBytes(uint64_t bytes) {
+  database_->cuts->SetTableBytes(bytes);
+  database_->spill->sizes().SetTableBytes(bytes);
+}
 
 LiveTierLayout LiveTier::Layout() const {
   LiveTierLayout layout;
+  layout.bytes = layout.unmerged_bytes = database_->spill->Figures().disk_bytes;
   for (size_t family = 0; family < kFamilies; ++family) {
     rocksdb::ColumnFamilyMetaData metadata;
     database_->db->GetColumnFamilyMetaData(database_->families[family], &metadata);
@@ -229,6 +256,9 @@ uint64_t LiveTier::PieceBytesRead() const { return database_->pieces->bytes_read
 
 LiveTierFigures LiveTier::Figures() const {
   LiveTierFigures figures;
+  figures.spill_log = database_->spill->Figures();
+  figures.memory_bytes = figures.spill_log.memory_bytes;
+  figures.disk_bytes = figures.spill_log.disk_bytes;
   for (rocksdb::ColumnFamilyHandle* family : database_->families) {
     const auto property = [&](const char* name) {
       uint64_t value = 0;

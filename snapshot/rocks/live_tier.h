@@ -8,9 +8,9 @@
 //   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
 //   references  (value id, cold key): who may name a value; a hint as well
 //
-// Everything is written as sorted files that RocksDB takes in whole: nothing ever lies in its
-// memtables, so a checkpoint is hard links, and no write waits for a flush. Nothing of the tier is
-// synced, as it is made again after a crash: who makes a checkpoint syncs each file in it.
+// Rows first go to the spill log (spill_log.h). Everything reaches RocksDB as sorted files that it
+// takes in whole: nothing ever lies in its memtables, so a checkpoint is hard links. Nothing of the
+// tier is synced, as it is made again after a crash: who makes a checkpoint syncs each file in it.
 //
 // Any thread may call anything; Land takes the writes of one key from one thread at a time. Calls
 // read and write the disk and may take seconds: never under a shard's lock or on an I/O thread.
@@ -18,6 +18,7 @@
 // nothing has changed then.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -43,6 +44,15 @@ namespace holdfast::snapshot {
 
 struct TierDatabase;
 
+// So many probes with this tag got the same answer.
+struct ProbeAnswers {
+  SpaceId space = 0;
+  uint32_t tag = 0;
+  bool existed = false;  // The key had a row before the write.
+  bool expires = false;  // That row had an expiry.
+  uint32_t count = 0;
+};
+
 struct LiveTierOptions {
   std::string directory;    // the tier's own: the files that lie there go. Its parent exists
   std::string checkpoint;   // to begin with; empty: an empty tier
@@ -52,6 +62,13 @@ struct LiveTierOptions {
   bool zstd = true;      // The last level is compressed with zstd. All others use LZ4.
   std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // null: the machine's
   uint64_t memory_limit = 0;  // The store's limit in bytes at the start, or 0 if it has none.
+  // The spill log is flushed after this time without a landing.
+  std::chrono::milliseconds spill_idle_time{1000};
+  // It is called by Land, by AnswerProbes and by a thread of the tier. It may take shard locks.
+  using Probed = std::function<void(std::span<const ProbeAnswers>)>;
+  Probed probed = nullptr;
+  // If a probe cannot read a row for so long, the row counts as damaged.
+  std::chrono::milliseconds probe_patience{20'000};
 };
 
 // One change of a row. Refers to the caller's bytes.
@@ -69,6 +86,8 @@ struct ColdWrite {
   UnixMs first_field_expiry_ms = memtable::kNoExpiry;
   // Memory is freed when it has landed, so writers may be waiting for it.
   bool frees_memory = false;
+  // If it is set, the tier reports with this tag whether the key had a row before this write.
+  std::optional<uint32_t> probe_tag = std::nullopt;
 };
 
 struct ColdValue {
@@ -86,7 +105,16 @@ enum class ReadDepth {
   kValue,  // wherever it lies
 };
 
+struct SpillLogFigures {
+  uint64_t rows = 0;
+  uint64_t disk_bytes = 0;
+  uint64_t memory_bytes = 0;
+  uint64_t flushes = 0;
+  uint64_t failed_flushes = 0;
+};
+
 struct LiveTierFigures {
+  SpillLogFigures spill_log;  // The next two include its bytes.
   uint64_t memory_bytes = 0;  // filters, indexes, memtables
   uint64_t disk_bytes = 0;
   uint64_t newest_files = 0;        // not compacted yet: each may cost a read a look
@@ -100,7 +128,7 @@ struct LiveTierFigures {
   uint64_t faults = 0;  // See memtable/page_tree.h.
 };
 
-// The sizes of the tables that the tier uses.
+// The sizes of the tables that the tier uses, and of its spill log.
 struct LiveTierLayout {
   uint64_t bytes = 0;
   uint64_t unmerged_bytes = 0;  // the part that has not reached the bottom level
@@ -143,6 +171,12 @@ class LiveTier {
   Result<bool> LandPieces(const memtable::CollectionImage& image);
   // True: writers should be held back, the files that landed are not compacted fast enough.
   bool Congested() const;
+  // Sleeps for a moment if rows land faster than the spill log is flushed.
+  void Pace();
+  // Reports the answers to the probes of all writes that have landed. It flushes nothing.
+  Status AnswerProbes();
+  // Waits until all rows that have landed are in tables.
+  Status Flush();
 
   // Calls `take` for the rows of [from, end) of a space in order, for `enough` or a few more: rows
   // of one order come together. Returns where to go on; `end`: all were seen.
@@ -200,7 +234,14 @@ class LiveTier {
   void SetTableBytes(uint64_t bytes);
   // What compactions may write; 0: no limit, as at first. Landings do not count.
   void SetCompactionRate(uint64_t bytes_per_s);
-  // Hard links to everything there is, or copies, in `path`, which must not exist. Not synced.
+  // The size of the spill log follows this limit. 0 means that there is none.
+  void SetMemoryLimit(uint64_t bytes);
+  // Between these two calls, a checkpoint gets the rows that had landed at Freeze and no newer
+  // ones. The functions that delete hints or values fail with kBusy meanwhile (N8).
+  void Freeze();
+  void Thaw();
+  // Hard links to everything there is, or copies, in `path`, which must not exist. Not synced. The
+  // probes of the rows in it have been reported when it returns.
   Status Checkpoint(const std::string& path);
   // What work in the background met that nobody was told of: a table that cannot be read right. All
   // else goes on, but for Compact.

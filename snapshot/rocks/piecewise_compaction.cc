@@ -143,6 +143,7 @@ Status PiecewiseCompaction::KeepUp() {
 Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status()>& between) {
   HF_CHECK(piece_bytes > 0);
   if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
+  HF_TRY_STATUS(tier_.Flush());
   std::array<uint64_t, kFamilies> dead_bytes{};
   for (size_t family = 0; family < kFamilies; ++family)
     dead_bytes[family] = database_.full_compaction->dead_bytes(family);

@@ -16,6 +16,7 @@
 #include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/landing_files.h"
 #include "snapshot/rocks/row_table.h"
+#include "snapshot/rocks/spill_log.h"
 #include "snapshot/rocks/tier_files.h"
 
 namespace holdfast::snapshot {
@@ -225,6 +226,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   }
   database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
   HF_TRY_STATUS(database->OpenPieces());
+  database->spill = std::make_unique<SpillLog>(*database, options);
   return database;
 }
 
@@ -267,8 +269,11 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   return database;
 }
 
+TierDatabase::TierDatabase() = default;
+
 TierDatabase::~TierDatabase() {
   if (db == nullptr) return;
+  spill.reset();
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
   rocksdb::CancelAllBackgroundWork(db.get(), false);

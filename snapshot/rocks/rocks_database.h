@@ -52,6 +52,8 @@ inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data
 std::string BigEndianKey(uint64_t value, std::string_view rest = {});
 uint64_t FromBigEndian(std::string_view bytes);
 
+class SpillLog;
+
 rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path);
 
 struct TierDatabase {
@@ -60,6 +62,7 @@ struct TierDatabase {
   // Nothing in the directory is changed; nothing may be written. For looking at each row once:
   // without filters, with little in memory.
   static Result<std::unique_ptr<TierDatabase>> OpenForReading(const std::string& directory);
+  TierDatabase();
   ~TierDatabase();
 
   rocksdb::ColumnFamilyHandle* family(Family which) const { return families[which]; }
@@ -124,6 +127,7 @@ struct TierDatabase {
   std::unique_ptr<FullCompaction> full_compaction;
   std::shared_ptr<RocksPieces> pieces;
   std::unique_ptr<GarbageLedger> garbage;
+  std::unique_ptr<SpillLog> spill;  // It is null in a database that is only read.
   std::atomic<uint64_t> piece_bytes_landed{0};
   // Held while files are taken in: readers see a landing family by family, so whoever concludes
   // from one family what another does not have must not look in between.

@@ -1,5 +1,5 @@
-// Visits the rows of the live tier or of a checkpoint in the order of their keys. The rows of
-// spaces that were dropped may still appear.
+// Visits the rows of the live tier or of a checkpoint in the order of their keys. It merges the
+// spill log with RocksDB. The rows of spaces that were dropped may still appear.
 //
 // One thread uses a cursor, and the RowStore outlives it. A cursor stops being valid at an error,
 // which Finish returns. It is private to snapshot/.
@@ -7,6 +7,7 @@
 
 #include <rocksdb/db.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "snapshot/rocks/cold_key.h"
 #include "snapshot/rocks/cold_row.h"
 #include "snapshot/rocks/row_store.h"
+#include "snapshot/rocks/spill_merge.h"
 
 namespace holdfast::snapshot {
 
@@ -27,7 +29,7 @@ class RowCursor {
 
   void Seek(SpaceId space, memtable::KeyOrder order);
   void Next();
-  bool Valid() const;
+  bool Valid() const { return at_ != At::kEnd; }
   // `doing` begins the message of an error.
   Status Finish(std::string_view doing) const;
 
@@ -38,10 +40,18 @@ class RowCursor {
   Result<ColdRow> Header();  // The payload of this result must not be used.
 
  private:
+  void Settle();
+  std::string_view Stored() const;
+
   const RowStore& rows_;
   const std::string end_;
   const rocksdb::Slice bound_;
-  std::unique_ptr<rocksdb::Iterator> stored_;
+  // The view is taken before the iterator, so a generation that is flushed in between is in both.
+  const std::shared_ptr<const SpillView> view_;
+  const std::unique_ptr<rocksdb::Iterator> stored_;
+  SpillMerge spilled_;
+  enum class At : uint8_t { kEnd, kStored, kSpilled };
+  At at_ = At::kEnd;
   std::string scratch_;
 };
 

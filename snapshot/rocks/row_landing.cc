@@ -14,7 +14,12 @@ class RowLanding {
   RowLanding(TierDatabase& database, Landing& landing) : database_(database), landing_(landing) {}
 
   void Add(const ColdWrite& write) {
-    if (write.erase) return landing_.Erase(kRows, PlaceOf(write.key));
+    if (write.erase) {
+      KeyBatch::Change& change = landing_.rows().Add(PlaceOf(write.key));
+      change.erase = true;
+      change.probe_tag = write.probe_tag;
+      return;
+    }
     ColdHeader header = write.header;
     std::string joined;
     std::string_view payload = write.payload;
@@ -29,7 +34,7 @@ class RowLanding {
       PutChunks(payload, header);
       payload = {};
     }
-    PutRow(write.key, header, payload);
+    PutRow(write.key, header, payload).probe_tag = write.probe_tag;
     PutHints(write, header);
   }
 
@@ -47,19 +52,19 @@ class RowLanding {
     }
   }
 
-  void PutRow(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
+  KeyBatch::Change& PutRow(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
     if (!IsCut(key.name)) [[likely]] {
-      landing_.rows().Add([&](std::string& bytes) { AppendColdKey(bytes, key); },
-                          [&](std::string& bytes) { AppendColdRow(bytes, header, payload); });
-      return;
+      return landing_.rows().Add(
+          [&](std::string& bytes) { AppendColdKey(bytes, key); },
+          [&](std::string& bytes) { AppendColdRow(bytes, header, payload); });
     }
     const std::string place = PlaceOf(key);
     const bool is_whole = place.size() == kColdKeyNameOffset + key.name.size();
-    landing_.rows().Add([&](std::string& bytes) { bytes += place; },
-                        [&](std::string& bytes) {
-                          if (!is_whole) AppendRowName(bytes, key.name);
-                          AppendColdRow(bytes, header, payload);
-                        });
+    return landing_.rows().Add([&](std::string& bytes) { bytes += place; },
+                               [&](std::string& bytes) {
+                                 if (!is_whole) AppendRowName(bytes, key.name);
+                                 AppendColdRow(bytes, header, payload);
+                               });
   }
 
   void PutHints(const ColdWrite& write, const ColdHeader& header) {

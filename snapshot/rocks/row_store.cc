@@ -7,6 +7,7 @@
 #include "holdfast/check.h"
 #include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/spill_log.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -26,7 +27,17 @@ Error WithKey(Error error, const ColdKey& key) {
   return error;
 }
 
+std::shared_ptr<const SpillView> RowStore::Spilled() const {
+  return database_.spill != nullptr ? database_.spill->View() : nullptr;
+}
+
 Result<std::string> RowStore::PlaceOf(const ColdKey& key) const {
+  if (const auto spilled = IsCut(key.name) ? Spilled() : nullptr) [[unlikely]] {
+    std::string whole = EncodeWholeKey(key);
+    std::string buffer;
+    if (const auto found = HF_TRY(spilled->Find(whole, /*only_cached=*/false, buffer)))
+      return found->erased ? EncodeColdKey(key) : std::move(whole);
+  }
   return database_.PlaceOf(kRows, key);
 }
 
@@ -61,26 +72,47 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadEach(
     bool only_cached) const {
   HF_CHECK(keys.size() == places.size());
   std::vector<Result<std::optional<ColdValue>>> found(keys.size());
-  std::vector<rocksdb::Slice> asked(places.begin(), places.end());
+  std::vector<rocksdb::Slice> asked;  // These places are not in the spill log.
+  std::vector<size_t> askers;
+  asked.reserve(keys.size());
+  askers.reserve(keys.size());
+  std::string buffer;
+  std::string scratch;
+  const std::shared_ptr<const SpillView> spilled = Spilled();
+  if (spilled != nullptr && places.size() > 1) {
+    for (const std::string& place : places) spilled->Prefetch(place);
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const Result<std::optional<SpilledRow>> logged =
+        spilled != nullptr ? spilled->Find(places[i], only_cached, buffer) : std::nullopt;
+    if (!logged) {
+      found[i] = std::unexpected(logged.error());
+    } else if (!logged->has_value()) {
+      asked.emplace_back(places[i]);
+      askers.push_back(i);
+    } else if (!(*logged)->erased) {
+      found[i] = ValueOf(keys[i], (*logged)->row, with_payloads, scratch);
+    }
+  }
   std::vector<rocksdb::PinnableSlice> rows(asked.size());
   std::vector<rocksdb::Status> statuses(asked.size());
   const rocksdb::ReadOptions options = only_cached ? OnlyCached() : rocksdb::ReadOptions();
   if (asked.size() == 1) {
     // This costs half as much as a list of one key.
     statuses[0] = database_.db->Get(options, database_.family(kRows), asked[0], rows.data());
-  } else {
+  } else if (!asked.empty()) {
     database_.db->MultiGet(options, database_.family(kRows), asked.size(), asked.data(),
                            rows.data(), statuses.data());
   }
-  std::string scratch;
-  for (size_t i = 0; i < asked.size(); ++i) {
-    HF_CHECK(!statuses[i].IsIncomplete());
-    if (statuses[i].ok()) {
-      found[i] = ValueOf(keys[i], ToView(rows[i]), with_payloads, scratch);
-    } else if (only_cached && statuses[i].IsTimedOut()) {
+  for (size_t at = 0; at < asked.size(); ++at) {
+    const size_t i = askers[at];
+    HF_CHECK(!statuses[at].IsIncomplete());
+    if (statuses[at].ok()) {
+      found[i] = ValueOf(keys[i], ToView(rows[at]), with_payloads, scratch);
+    } else if (only_cached && statuses[at].IsTimedOut()) {
       found[i] = NotCached();
-    } else if (!statuses[i].IsNotFound()) {
-      found[i] = std::unexpected(FromRocks(statuses[i], "reading a cold key").error());
+    } else if (!statuses[at].IsNotFound()) {
+      found[i] = std::unexpected(FromRocks(statuses[at], "reading a cold key").error());
     }
   }
   return found;
@@ -97,13 +129,21 @@ Result<std::optional<ColdValue>> RowStore::ValueOf(const ColdKey& key, std::stri
 }
 
 Result<std::optional<RowStore::Found>> RowStore::ReadAt(std::string_view place) const {
+  std::string buffer;
+  std::optional<SpilledRow> logged;
+  if (const auto spilled = Spilled())
+    logged = HF_TRY(spilled->Find(place, /*only_cached=*/false, buffer));
+  if (logged && logged->erased) return std::nullopt;
   rocksdb::PinnableSlice stored;
-  const rocksdb::Status status =
-      database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &stored);
-  if (status.IsNotFound()) return std::nullopt;
-  HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
+  if (!logged) {
+    const rocksdb::Status status =
+        database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &stored);
+    if (status.IsNotFound()) return std::nullopt;
+    HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
+  }
   std::string scratch;
-  const ColdRow row = HF_TRY(database_.codec->DecodeHeader(ToView(stored), scratch));
+  const ColdRow row =
+      HF_TRY(database_.codec->DecodeHeader(logged ? logged->row : ToView(stored), scratch));
   return Found{.header = row.header, .name = std::string(row.name)};
 }
 

@@ -1,10 +1,11 @@
-// Looks rows up by their keys. It reads nothing that a row only names, such as chunks or pieces.
-// The *place* of a row is its key as RocksDB has it.
+// Looks rows up by their keys, first in the spill log and then in RocksDB. It reads nothing that a
+// row only names, such as chunks or pieces. The *place* of a row is its key as RocksDB has it.
 //
 // It has no state of its own, and the database outlives it. Any thread may call it. Errors are
 // those of LiveTier. It is private to snapshot/.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,7 +17,7 @@
 
 namespace holdfast::snapshot {
 
-struct TierDatabase;
+struct SpillView;
 
 Result<ColdKey> KeyAtPlace(std::string_view place);
 // Adds to the message which key it concerns, without the key's name.
@@ -26,6 +27,9 @@ class RowStore {
  public:
   explicit RowStore(const TierDatabase& database) : database_(database) {}
   const TierDatabase& database() const { return database_; }
+
+  // Returns null if RocksDB has all rows.
+  std::shared_ptr<const SpillView> Spilled() const;
 
   // Returns the place at which the key's row is, or is going to be.
   Result<std::string> PlaceOf(const ColdKey& key) const;

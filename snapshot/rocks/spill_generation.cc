@@ -137,8 +137,10 @@ void SpillGeneration::Prefetch(const ColdKey& key) const {
 Result<std::optional<SpilledRow>> SpillGeneration::Find(const ColdKey& key, std::string_view place,
                                                         bool only_cached,
                                                         std::string& buffer) const {
-  // The loop goes past its first record only if two names have the same order, which is rare.
-  for (size_t index = CellOf(key.space, key.order).second & number_mask_; index-- > 0;) {
+  const size_t newest = CellOf(key.space, key.order).second & number_mask_;
+  // The loop goes past its first record only if two names have the same order, or if the newest
+  // record's segment is still being published. Both are rare.
+  for (size_t index = newest == 0 ? 0 : std::min(newest, rows()); index-- > 0;) {
     if (records_[index].position() != std::pair(key.space, key.order)) continue;
     HF_TRY_STATUS(Read(index, index + 1, only_cached, buffer));
     const SpilledRow row = HF_TRY(Parse(index, index, buffer));

@@ -22,6 +22,7 @@ class FakeColdRows final : public ColdRows {
     Key key;
     bool erase;
     std::string value;
+    std::optional<uint32_t> probe_tag;
   };
 
   // ---- what a test does with it; any thread
@@ -114,7 +115,7 @@ class FakeColdRows final : public ColdRows {
       const Key key = KeyOf(write.key);
       if (write.collection != nullptr && write.collection->InPieces())
         pieces_->Land(*write.collection);
-      landed_.push_back({key, write.erase, std::string(write.payload)});
+      landed_.push_back({key, write.erase, std::string(write.payload), write.probe_tag});
       if (write.erase) {
         rows_.erase(key);
       } else {

@@ -83,7 +83,6 @@ class ColdWritesTest : public testing::Test {
   }
   void NoteProbe(const ColdProbed& item) {
     const std::lock_guard lock(mutex_);
-    reports_before_probe_ = reports_.size();
     EXPECT_TRUE(probed_.emplace(std::pair(item.shard, item.cut), item).second);
   }
   std::vector<Report> reports() const {
@@ -125,7 +124,6 @@ class ColdWritesTest : public testing::Test {
   mutable std::mutex mutex_;
   std::vector<Report> reports_;
   std::map<std::pair<uint16_t, uint8_t>, ColdProbed> probed_;  // by shard and cut
-  size_t reports_before_probe_ = 0;
   std::atomic<int> damaged_{0};
   std::unique_ptr<ColdWrites> writes_;
 };
@@ -182,41 +180,48 @@ ColdItem Probing(ColdItem item, uint8_t cut) {
   return item;
 }
 
-TEST_F(ColdWritesTest, AProbeSaysWhatWasThereBeforeTheWrite) {
+ColdItem Question(std::string_view name, uint16_t shard, uint8_t cut) {
+  return Probing({.shard = shard, .key = {0, shard, name}, .write = false}, cut);
+}
+
+TEST_F(ColdWritesTest, AProbeAloneIsAnsweredAndTheProbeOfAWriteIsPassedOn) {
   Make();
   rows_.PutRow({0, 1, "there"}, "old");
-  writes_->Queue(Probing(Put("there", "new", 1), 7));
-  writes_->Queue(Probing(Put("fresh", "new", 2), 8));
-  writes_->Queue(Probing(Erase("gone", 3), 9));
-  ColdItem question = Probing({.shard = 4, .key = {0, 4, "only asked for"}}, 10);
-  question.write = false;
-  writes_->Queue(question);
+  writes_->Queue(Question("there", 1, 7));
+  writes_->Queue(Question("absent", 2, 8));
+  writes_->Queue(Probing(Erase("gone", 300), 255));
   ASSERT_TRUE(writes_->WaitUntilLanded());
-  ASSERT_EQ(probed_.size(), 4U);
-  EXPECT_EQ(reports_before_probe_, 0U);
+  ASSERT_EQ(probed_.size(), 2U);
   EXPECT_TRUE((probed_[{1, 7}].existed));
   EXPECT_FALSE((probed_[{2, 8}].existed));
-  EXPECT_FALSE((probed_[{3, 9}].existed));
-  EXPECT_FALSE((probed_[{4, 10}].existed));
-  EXPECT_EQ(reports().size(), 3U);
-  EXPECT_EQ(rows_.landed().size(), 3U);
-  EXPECT_EQ(writes_->Figures().probed_items, 4U);
+  EXPECT_EQ(reports().size(), 1U);
+  EXPECT_EQ(writes_->Figures().probed_items, 3U);
   ExpectNothingCounted();
+  ASSERT_EQ(rows_.landed().size(), 1U);
+  const snapshot::ProbeAnswers answers{
+      .space = 5, .tag = rows_.landed()[0].probe_tag.value_or(0), .existed = true, .count = 150};
+  size_t reported = 0;
+  ReportProbeAnswers({&answers, 1}, [&](std::span<const ColdProbed> some) {
+    EXPECT_LE(some.size(), keyspace::kMostReported);
+    for (const ColdProbed& one : some)
+      reported += one.shard == 300 && one.cut == 255 && one.space == 5 && one.existed ? 1 : 0;
+  });
+  EXPECT_EQ(reported, 150U);
 }
 
 TEST_F(ColdWritesTest, ADamagedRowIsTakenForNoneAndReported) {
   Make();
   rows_.PutRow({0, 1, "there"}, "old");
   rows_.Break("damaged");
-  writes_->Queue(Probing(Put("there", "new", 1), 1));
-  writes_->Queue(Probing(Put("damaged", "new", 2), 2));
-  writes_->Queue(Probing(Put("fresh", "new", 3), 3));
+  writes_->Queue(Question("there", 1, 1));
+  writes_->Queue(Question("damaged", 2, 2));
+  writes_->Queue(Question("fresh", 3, 3));
   ASSERT_TRUE(writes_->WaitUntilLanded());
   EXPECT_TRUE((probed_[{1, 1}].existed));
   EXPECT_FALSE((probed_[{2, 2}].existed));
   EXPECT_FALSE((probed_[{3, 3}].existed));
   EXPECT_GE(damaged_.load(), 1);
-  EXPECT_EQ(reports().size(), 3U);
+  EXPECT_EQ(probed_.size(), 3U);
 }
 
 // One row that a broken sector holds back would hold back all writes, for ever.
@@ -224,20 +229,21 @@ TEST_F(ColdWritesTest, ARowThatCannotBeReadForGoodIsTakenForNoneAndReported) {
   Make(milliseconds(1), milliseconds(1), milliseconds(0));
   rows_.PutRow({0, 1, "there"}, "old");
   rows_.Break("unreadable", ErrorCode::kIoError);
-  writes_->Queue(Probing(Put("there", "new", 1), 1));
-  writes_->Queue(Probing(Put("unreadable", "new", 2), 2));
+  writes_->Queue(Question("there", 1, 1));
+  writes_->Queue(Question("unreadable", 2, 2));
   AwaitLanded();
   EXPECT_TRUE((probed_[{1, 1}].existed));
   EXPECT_FALSE((probed_[{2, 2}].existed));
   EXPECT_GE(writes_->Figures().failed_landings, 1U);
   EXPECT_EQ(damaged_.load(), 1);
-  EXPECT_EQ(reports().size(), 2U);
+  EXPECT_EQ(probed_.size(), 2U);
 }
 
 TEST_F(ColdWritesTest, AProbeIsAnsweredWhileNothingCanLandAndOnce) {
   Make();
   rows_.Fail(true);
-  writes_->Queue(Probing(Put("k", "v"), 1));
+  writes_->Queue(Question("asked", 0, 1));
+  writes_->Queue(Put("k", "v"));
   EXPECT_FALSE(writes_->WaitUntilLanded());
   rows_.Fail(false);
   AwaitLanded();

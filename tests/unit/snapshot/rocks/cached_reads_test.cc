@@ -35,7 +35,7 @@ class CachedReadsTest : public testing::Test {
     for (size_t i = 0; i < kRowCount; ++i)
       writes.push_back({.key = Key(i), .header = {.size = 500}, .payload = values_[i]});
     // The second landing overlaps the first, so the compaction has to write new tables.
-    for (int i = 0; i < 2; ++i) ASSERT_TRUE(tier_->Land(writes));
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(tier_->Land(writes) && tier_->Flush());
     ASSERT_TRUE(tier_->Compact());
   }
   void TearDown() override {

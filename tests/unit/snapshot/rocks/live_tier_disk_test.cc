@@ -81,7 +81,7 @@ class LiveTierDiskTest : public testing::Test {
   static ColdKey KeyOf(const std::string& name, SpaceId space = 1) {
     return {space, memtable::MakeKeyRef({1, 2}, name).order(), name};
   }
-  // So many rows of 200 bytes, with names that were not there.
+  // So many rows of 200 bytes, with names that were not there, in a table of their own.
   Status Land(int rows, SpaceId space = 1) {
     std::vector<std::string> names;
     std::vector<std::string> values;
@@ -95,7 +95,7 @@ class LiveTierDiskTest : public testing::Test {
           {.key = KeyOf(names[i], space), .header = {.size = 200}, .payload = values[i]});
     HF_TRY_STATUS(tier_->Land(writes));
     landed_ += rows;
-    return {};
+    return tier_->Flush();
   }
   void ExpectAllThere(int step = 1) {
     for (int i = 0; i < landed_; i += step) {
@@ -218,12 +218,14 @@ TEST_F(LiveTierDiskTest, AFileThatCannotBeReadIsNotTakenIn) {
     const bool hit = call == DiskCall::kRead && path.contains("landing-");
     return hit ? BadSector(path) : rocksdb::IOStatus::OK();
   });
-  const Status landed = tier_->Land(writes);
-  ASSERT_FALSE(landed);
-  EXPECT_EQ(landed.error().code, ErrorCode::kIoError) << landed.error().message;
-  EXPECT_EQ(Listed(), 0u);
-  disk_->Heal();
   ASSERT_TRUE(tier_->Land(writes));
+  const Status flushed = tier_->Flush();
+  ASSERT_FALSE(flushed);
+  EXPECT_EQ(flushed.error().code, ErrorCode::kIoError) << flushed.error().message;
+  EXPECT_EQ(tier_->Figures().spill_log.rows, writes.size());
+  disk_->Heal();
+  ASSERT_TRUE(tier_->Flush());
+  EXPECT_EQ(Listed(), writes.size());
   const auto read = tier_->Read({&writes[0].key, 1}, ReadDepth::kValue);
   ASSERT_TRUE(read);
   EXPECT_TRUE((*read)[0]);

@@ -76,7 +76,7 @@ class LiveTierFaultTest : public testing::Test {
     }
     HF_TRY_STATUS(tier_->Land(writes));
     landed_ += rows;
-    return {};
+    return tier_->Flush();
   }
   static ColdKey KeyOf(const std::string& name) {
     const memtable::KeyRef ref = memtable::MakeKeyRef({1, 2}, name);

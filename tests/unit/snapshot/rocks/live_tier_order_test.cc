@@ -97,6 +97,7 @@ class LiveTierOrder : public testing::Test {
       const std::string name = std::to_string(i);
       ASSERT_TRUE(tier_->Land(std::vector<ColdWrite>{{.key = {1, 1500, name}, .erase = true},
                                                      {.key = {1, 3000, name}, .erase = true}}));
+      ASSERT_TRUE(tier_->Flush());
     }
   }
 
@@ -107,6 +108,7 @@ class LiveTierOrder : public testing::Test {
 TEST_F(LiveTierOrder, ADeleteHidesWhatItDeletes) {
   ASSERT_EQ(Walk(), (std::vector<uint64_t>{3, 3}));
   ASSERT_TRUE(tier_->Land(std::vector<ColdWrite>{{.key = kHigh, .erase = true}}));
+  ASSERT_TRUE(tier_->Flush());
   EXPECT_EQ(Read(kHigh), "none");
   EXPECT_EQ(Walk(), std::vector<uint64_t>{3});
   CompactAll();
@@ -118,6 +120,7 @@ TEST_F(LiveTierOrder, ADeleteHidesWhatItDeletes) {
 TEST_F(LiveTierOrder, AWriteReplacesWhatWasThere) {
   ASSERT_TRUE(tier_->Land(
       std::vector<ColdWrite>{{.key = kHigh, .header = {.size = 6}, .payload = "newest"}}));
+  ASSERT_TRUE(tier_->Flush());
   EXPECT_EQ(Read(kHigh), "newest");
   EXPECT_EQ(Walk(), (std::vector<uint64_t>{3, 6}));
   CompactAll();

@@ -66,6 +66,7 @@ TEST(LiveTierSpaces, ReadsGiveWhatLandedLast) {
         model[{space, key}] = values.back();
       }
       ASSERT_TRUE(tier->Land(writes));
+      ASSERT_TRUE(step % 4 == 0 || tier->Flush());
       for (const SpaceId space : spaces) {
         for (int key = 0; key < kKeys; ++key) {
           const ColdKey cold = key_of(space, key);

@@ -432,7 +432,7 @@ TEST(LiveTierTest, CountsFilesThatAreNotCompactedYet) {
   for (uint64_t landed = 0; landed < 5; ++landed) {
     EXPECT_EQ(tier->Figures().newest_files, landed);
     EXPECT_FALSE(tier->Congested());
-    ASSERT_TRUE(LandRandom(*tier, model, random));
+    ASSERT_TRUE(LandRandom(*tier, model, random) && tier->Flush());
   }
 }
 
@@ -470,7 +470,7 @@ TEST(LiveTierTest, WhatWasFreedOrDroppedLeavesTheDisk) {
     writes.push_back({.key = {1, i, "k"}, .header = {.size = payload.size()}, .payload = payload});
   for (uint64_t i = 20; i < 10'000; ++i)
     writes.push_back({.key = {2, i, "k"}, .header = {.size = small.size()}, .payload = small});
-  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_TRUE(tier->Land(writes) && tier->Flush());
   const uint64_t before = tier->Figures().disk_bytes;
   tier->CompactDead(true);
   ASSERT_TRUE(tier->DropSpace(1));
@@ -501,7 +501,7 @@ TEST(LiveTierTest, CompactionsKeepToTheirRate) {
     writes.push_back(
         {.key = {0, i, "key"}, .header = {.size = payloads[i].size()}, .payload = payloads[i]});
   }
-  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_TRUE(tier->Land(writes) && tier->Flush());
   tier->SetCompactionRate(1000);
   EXPECT_EQ(tier->Figures().compacted_bytes, 0u);
   std::atomic<bool> over{false};
@@ -536,7 +536,7 @@ TEST(LiveTierTest, ReadersBesideLandings) {
     for (const std::string& name : names)
       writes.push_back(
           {.key = {0, 1, name}, .header = {.size = payload.size()}, .payload = payload});
-    return tier->Land(writes).has_value();
+    return tier->Land(writes) && (number % 3 != 0 || tier->Flush());
   };
   ASSERT_TRUE(land(0));
   std::atomic<bool> stop{false};

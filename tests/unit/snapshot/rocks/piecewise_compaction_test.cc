@@ -49,12 +49,12 @@ class PiecewiseCompactionTest : public testing::Test {
                         .header = {.expiry_ms = expiry_ms, .size = bytes},
                         .payload = values.emplace_back(ValueAt(i, bytes))});
     }
-    ASSERT_TRUE(tier_->Land(writes));
+    ASSERT_TRUE(tier_->Land(writes) && tier_->Flush());
   }
   void EraseEveryFourth(uint64_t keys) {
     std::vector<ColdWrite> writes;
     for (uint64_t i = 0; i < keys; i += 4) writes.push_back({.key = KeyAt(i), .erase = true});
-    ASSERT_TRUE(tier_->Land(writes));
+    ASSERT_TRUE(tier_->Land(writes) && tier_->Flush());
     ASSERT_EQ(tier_->SweepValues(0, keys + 1, [](uint64_t) { return false; }), 0u);
   }
   // Returns the most that one step wrote.

@@ -1,12 +1,13 @@
 // The load generator of bench/beyond_memory.py. Each client sends a batch of commands, waits for
 // all of the replies and checks them, and then sends its next batch.
 //
-//   collection_load PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED]
+//   collection_load PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED [VALUES]]
 //
 // WORK is a name in kWorks. ELEMENTS is the size of the data set. The load ends after COMMANDS
 // commands or SECONDS seconds, whichever comes first; COMMANDS may be 0 for no limit. A WORK that
 // starts with "fill" ends when it has added all elements, and skips the first FILLED of them. The
-// fill of a stream needs one client.
+// fill of a stream needs one client. A WORK that starts with "hot" pauses for a millisecond before
+// each batch. VALUES is json, which is the default, random, mixed or small (see load_values.h).
 //
 // The output is one line: the number of commands, the elapsed seconds, the p99 latency in seconds,
 // and 1 if the time ran out or else 0. A latency runs from sending a batch to reading the reply.
@@ -29,13 +30,19 @@
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
+
+#include "bench/load_values.h"
 
 namespace {
 
+using holdfast::bench::Document;
+using holdfast::bench::NextRandom;
+using holdfast::bench::Values;
 using Clock = std::chrono::steady_clock;
 
-constexpr size_t kValueBytes = 256;
+constexpr uint64_t kHotKeys = 4;
 constexpr uint64_t kHashes = 240;
 constexpr uint64_t kFieldsOfSmallHash = 10;
 constexpr uint64_t kRangeLength = 10;
@@ -59,54 +66,6 @@ Number Parse(std::string_view text) {
 double SecondsSince(Clock::time_point start) {
   return std::chrono::duration<double>(Clock::now() - start).count();
 }
-
-// Returns the next number of the SplitMix64 generator.
-uint64_t NextRandom(uint64_t& state) {
-  uint64_t bits = state += 0x9e3779b97f4a7c15;
-  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
-  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
-  return bits ^ (bits >> 31);
-}
-
-// A JSON document that depends only on its number. Documents share their field names and differ in
-// their values, so a block of them compresses about as well as real records do.
-class Document {
- public:
-  explicit Document(uint64_t number) {
-    std::ranges::copy(kPattern, bytes_.begin());
-    uint64_t state = number;
-    for (size_t at = kPattern.rfind('N'); kPattern[at] == 'N'; --at, number /= 10)
-      bytes_[at] = static_cast<char>('0' + number % 10);
-    uint64_t bits = 0;
-    for (size_t i = 0; i < kRandomPlaces.size(); ++i, bits >>= 8) {
-      if (i % 8 == 0) bits = NextRandom(state);
-      char& byte = bytes_[kRandomPlaces[i]];
-      byte = "0123456789abcdef"[(bits & 255) * (byte == '#' ? 10 : 16) >> 8];
-    }
-  }
-
-  std::string_view text() const { return {bytes_.data(), bytes_.size()}; }
-
- private:
-  // N is a digit of the document's number, # is a random digit, and % is a random hex digit.
-  static constexpr std::string_view kPattern =
-      R"({"id":"NNNNNNNNNNNN","type":"order.created","time":"2026-01-1#T1#:3#:2#.###Z",)"
-      R"("trace":"%%%%%%%%%%%%%%%%%%%%%%%%%%%%%%%%","email":"user#######@example.com",)"
-      R"("items":[{"sku":"%%%%%%%%","count":1#,"price":1##.##}],"currency":"EUR",)"
-      R"("status":"pending","retry":#})";
-  static_assert(kPattern.size() == kValueBytes);
-
-  static constexpr auto kRandomPlaces = [] {
-    std::array<size_t, std::ranges::count(kPattern, '#') + std::ranges::count(kPattern, '%')> all{};
-    size_t found = 0;
-    for (size_t at = 0; at < kPattern.size(); ++at) {
-      if (kPattern[at] == '#' || kPattern[at] == '%') all[found++] = at;
-    }
-    return all;
-  }();
-
-  std::array<char, kValueBytes> bytes_;
-};
 
 // Draws ranks from 0 to count - 1 with a Zipf exponent of 0.99, by inverting the integral of the
 // density.
@@ -140,8 +99,12 @@ struct Expected {
 // Generates commands. Each public method that returns Expected appends one command to output().
 class Commands {
  public:
-  Commands(uint64_t elements, uint64_t seed, uint64_t filled)
-      : elements_(elements), zipf_(elements), random_(NextRandom(seed)), added_(filled) {}
+  Commands(uint64_t elements, uint64_t seed, uint64_t filled, Values values)
+      : values_(values),
+        elements_(elements),
+        zipf_(elements),
+        random_(NextRandom(seed)),
+        added_(filled) {}
 
   std::string& output() { return output_; }
   bool filled() const { return added_ == elements_; }
@@ -153,6 +116,11 @@ class Commands {
     // The factor is a prime that scatters the popular keys, so that they were not added together.
     const uint64_t element = zipf_.Rank(NextRandom(random_)) * 2'654'435'761 % elements_;
     return Below(10) == 0 ? SetString(element) : GetString(element);
+  }
+  Expected GetHotString() { return GetString(turn_++ % kHotKeys); }
+  Expected IncrementHotCounter() {
+    Append({"INCR", "counter:" + std::to_string(turn_++ % kHotKeys)});
+    return {':', 0};
   }
 
   Expected FillSmallHashes() {
@@ -181,7 +149,7 @@ class Commands {
 
   Expected FillStream() {
     ++added_;
-    Append({"XADD", "stream", std::to_string(added_), "data", Document(added_).text()});
+    Append({"XADD", "stream", std::to_string(added_), "data", Document(values_, added_).text()});
     return {'$', 0};
   }
   Expected AddOrReadEntries() {
@@ -200,7 +168,7 @@ class Commands {
     Append({"HSET", HashOf(added_)}, 2 * count);
     for (uint64_t i = 0; i < count; ++i, ++added_) {
       AppendArgument(FieldOf(added_));
-      AppendArgument(Document(added_).text());
+      AppendArgument(Document(values_, added_).text());
     }
     return {':', 0, static_cast<int64_t>(count)};
   }
@@ -220,12 +188,12 @@ class Commands {
     Append({"ZADD", "zset"}, 2 * count);
     for (uint64_t i = 0; i < count; ++i, ++added_) {
       AppendArgument(std::to_string(added_));
-      AppendArgument(Document(added_).text());
+      AppendArgument(Document(values_, added_).text());
     }
     return {':', 0, static_cast<int64_t>(count)};
   }
   Expected GetScore() {
-    Append({"ZSCORE", "zset", Document(Below(elements_)).text()});
+    Append({"ZSCORE", "zset", Document(values_, Below(elements_)).text()});
     return {'$', 0};
   }
   // This needs the scores that the fill gave, so it must run before ChangeScore.
@@ -235,14 +203,15 @@ class Commands {
     return {'*', kRangeLength};
   }
   Expected ChangeScore() {
-    Append({"ZADD", "zset", std::to_string(Below(elements_)), Document(Below(elements_)).text()});
+    Append({"ZADD", "zset", std::to_string(Below(elements_)),
+            Document(values_, Below(elements_)).text()});
     return {':', 0, 0};
   }
 
  private:
   uint64_t Below(uint64_t limit) { return NextRandom(random_) % limit; }
   uint64_t RangeStart() { return Below(elements_ - kRangeLength + 1); }
-  Document NewDocument() { return Document(NextRandom(random_)); }
+  Document NewDocument() { return {values_, NextRandom(random_)}; }
 
   Expected GetString(uint64_t element) {
     Append({"GET", "key:" + std::to_string(element)});
@@ -274,6 +243,7 @@ class Commands {
     output_.append(argument).append("\r\n");
   }
 
+  const Values values_;
   const uint64_t elements_;
   const Zipf zipf_;
   uint64_t random_;
@@ -292,6 +262,8 @@ constexpr auto kWorks = std::to_array<Work>({
     {"zipf", &Commands::UsePopularString},
     {"get", &Commands::GetAnyString},
     {"set", &Commands::SetAnyString},
+    {"hot-get", &Commands::GetHotString},
+    {"hot-incr", &Commands::IncrementHotCounter},
     {"fill-small-hashes", &Commands::FillSmallHashes},
     {"hset-small", &Commands::OverwriteFieldOfSmallHash},
     {"rpush", &Commands::Push},
@@ -314,7 +286,7 @@ struct Reply {
 };
 
 // Advances reply.end over one RESP2 value. Returns false if the value has not fully arrived.
-bool ScanValue(std::string_view input, Reply& reply) {
+bool ScanValue(std::string_view input, Values values, Reply& reply) {
   if (reply.end >= input.size()) return false;
   const char type = input[reply.end];
   if (type != ':' && type != '$' && type != '*') {
@@ -334,10 +306,10 @@ bool ScanValue(std::string_view input, Reply& reply) {
   if (*stop != '\r') Die("the server sent a malformed reply");
   if (type == '$' && number >= 0) {
     reply.end += static_cast<size_t>(number) + 2;
-    reply.documents += static_cast<size_t>(number) == kValueBytes ? 1 : 0;
+    reply.documents += Document::CanHaveSize(values, static_cast<size_t>(number)) ? 1 : 0;
   }
   for (int64_t i = 0; type == '*' && i < number; ++i) {
-    if (!ScanValue(input, reply)) return false;
+    if (!ScanValue(input, values, reply)) return false;
   }
   reply.number = number;
   return reply.end <= input.size();
@@ -345,7 +317,8 @@ bool ScanValue(std::string_view input, Reply& reply) {
 
 class Client {
  public:
-  explicit Client(uint16_t port) : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
+  Client(uint16_t port, Values values)
+      : socket_(::socket(AF_INET, SOCK_STREAM, 0)), values_(values) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
@@ -382,7 +355,7 @@ class Client {
     const auto latency = static_cast<float>(SecondsSince(sent_at_));
     std::string_view rest(bytes.data(), static_cast<size_t>(got));
     if (!input_.empty()) rest = input_.append(rest);
-    for (Reply reply; ScanValue(rest, reply); reply = {}) {
+    for (Reply reply; ScanValue(rest, values_, reply); reply = {}) {
       Check(rest.substr(0, reply.end), reply);
       latencies.push_back(latency);
       rest.remove_prefix(reply.end);
@@ -401,6 +374,7 @@ class Client {
   }
 
   const int socket_;
+  const Values values_;
   std::string input_;  // The start of a reply that has not fully arrived.
   std::deque<Expected> expected_;
   Clock::time_point sent_at_;
@@ -416,14 +390,24 @@ struct Options {
   double seconds;
   uint64_t seed;
   uint64_t filled;
+  Values values;
 };
+
+Values ParseValues(std::string_view name) {
+  if (name == "json") return Values::kJson;
+  if (name == "random") return Values::kRandom;
+  if (name == "mixed") return Values::kMixed;
+  if (name == "small") return Values::kSmall;
+  Die("there are no values named " + std::string(name));
+}
 
 class Load {
  public:
   explicit Load(const Options& options)
-      : options_(options), commands_(options.elements, options.seed, options.filled) {
+      : options_(options),
+        commands_(options.elements, options.seed, options.filled, options.values) {
     for (size_t i = 0; i < options.clients; ++i)
-      polled_.push_back({clients_.emplace_back(options.port).socket(), POLLIN, 0});
+      polled_.push_back({clients_.emplace_back(options.port, options.values).socket(), POLLIN, 0});
   }
 
   void Run() {
@@ -450,6 +434,8 @@ class Load {
   }
 
   void SendBatch(Client& client) {
+    if (options_.work.name.starts_with("hot"))
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     for (size_t i = 0; i < options_.batch && !done(); ++i, ++sent_)
       client.Expect((commands_.*options_.work.next)());
     client.Send(commands_.output());
@@ -468,8 +454,8 @@ class Load {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 9 && argc != 10)
-    Die("usage: PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED]");
+  if (argc < 9 || argc > 11)
+    Die("usage: PORT WORK CLIENTS BATCH ELEMENTS COMMANDS SECONDS SEED [FILLED [VALUES]]");
   const auto work = std::ranges::find(kWorks, std::string_view(argv[2]), &Work::name);
   if (work == kWorks.end()) Die("there is no work named " + std::string(argv[2]));
   const Options options{.port = Parse<uint16_t>(argv[1]),
@@ -480,7 +466,8 @@ int main(int argc, char** argv) {
                         .commands = Parse<uint64_t>(argv[6]),
                         .seconds = Parse<double>(argv[7]),
                         .seed = Parse<uint64_t>(argv[8]),
-                        .filled = argc == 10 ? Parse<uint64_t>(argv[9]) : 0};
+                        .filled = argc > 9 ? Parse<uint64_t>(argv[9]) : 0,
+                        .values = ParseValues(argc > 10 ? argv[10] : "json")};
   if (options.clients == 0 || options.batch == 0) Die("CLIENTS and BATCH must be at least 1");
   if (options.elements < kRangeLength) Die("ELEMENTS is smaller than one range");
   if (options.filled >= options.elements) Die("FILLED must be smaller than ELEMENTS");

@@ -1,0 +1,1 @@
+"""The parts of bench/beyond_memory.py."""

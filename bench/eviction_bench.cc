@@ -4,12 +4,14 @@
 #include <benchmark/benchmark.h>
 #include <fmt/format.h>
 
+#include <atomic>
 #include <cmath>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "eviction/victim.h"
+#include "eviction/victim_group.h"
 #include "memtable/table.h"
 
 namespace holdfast::eviction {
@@ -34,13 +36,15 @@ class Store {
     memtable::Table& table = TableOf(key);
     memtable::Entry* entry = table.SetString(key, table.Find(key), {value_});
     entry->set_eviction_state(rule.use == StateUse::kQueueBits
-                                  ? queues_[key.slot >> 6].Enter(key.hash)
+                                  ? queues_[key.slot >> 6].Enter(key.hash, {key, 0})
                                   : rule.NewState());
   }
   void Evict(const VictimRule& rule) {
     const size_t shard = random_.Below(kShards);
     memtable::Table& table = *tables_[shard];
-    memtable::Entry* victim = ChooseVictim(table, rule, table.size(), queues_[shard], random_);
+    const std::atomic<memtable::Table*> tables[] = {&table};
+    memtable::Entry* victim =
+        VictimGroup({tables, queues_[shard], table.size()}, 0, rule, random_).Next().entry;
     const memtable::KeyRef key = memtable::MakeKeyRef(kSeed, victim->key());
     if (rule.access.use == StateUse::kQueueBits) queues_[shard].Evicted(key.hash, table.size());
     table.Erase(key, victim);

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <charconv>
 #include <cstdio>
@@ -21,6 +22,7 @@
 
 #include "bench/exact_s3fifo.h"
 #include "eviction/victim.h"
+#include "eviction/victim_group.h"
 #include "eviction/victim_pool.h"
 #include "memtable/table.h"
 
@@ -67,7 +69,7 @@ class Cache {
     }
     while (size_ >= capacity_) Evict();
     memtable::Entry* entry = shard.table->SetInteger(ref, nullptr, 1, memtable::kNoExpiry);
-    entry->set_eviction_state(policy_.rank == Rank::kQueues ? shard.queues.Enter(ref.hash)
+    entry->set_eviction_state(policy_.rank == Rank::kQueues ? shard.queues.Enter(ref.hash, {ref, 0})
                                                             : rule_.access.NewState());
     ++size_;
     return false;
@@ -92,8 +94,9 @@ class Cache {
       }
     }
     if (VictimPool::Serves(rule_.policy)) return EvictFromPool(*shard);
+    const std::atomic<memtable::Table*> tables[] = {shard->table.get()};
     memtable::Entry* victim =
-        ChooseVictim(*shard->table, rule_, shard->table->size(), shard->queues, random_);
+        VictimGroup({tables, shard->queues, shard->table->size()}, 0, rule_, random_).Next().entry;
     const memtable::KeyRef ref = memtable::MakeKeyRef(kSeed, victim->key());
     if (policy_.rank == Rank::kQueues) shard->queues.Evicted(ref.hash, shard->table->size());
     shard->table->Erase(ref, victim);

@@ -3,7 +3,7 @@
 //
 //   kClock      seconds modulo 2^24 (194 days)
 //   kCounter    minutes modulo 2^16 | 8-bit logarithmic counter, as in Redis
-//   kQueueBits  21-bit stamp of entering the queue | main queue? | 2 bits of hits
+//   kQueueBits  20-bit stamp of entering the queue | unused? | main queue? | 2 bits of hits
 //
 // An AccessRule is what an executing thread prepares once a turn and hands to all its commands. The
 // bits are read and written under the shard's lock; they are no part of the contents, so that
@@ -63,12 +63,17 @@ inline uint32_t GrownCounter(uint32_t counter, uint32_t log_factor, SeededRandom
 // ---- the queues
 inline constexpr uint32_t kHitsMask = 3;
 inline constexpr uint32_t kMainBit = 4;
+// The key was loaded for a command that has not used it yet. That use is the miss, and not a hit.
+inline constexpr uint32_t kUnusedBit = 8;
+// A stamp omits the lowest of the clock's 21 bits, so an age may be too high by one.
 inline constexpr uint32_t kStampShift = 3;
-inline constexpr uint32_t kStampMask = (1u << 21) - 1;
+inline constexpr uint32_t kQueueAgeMask = (1U << 21) - 1;
+inline constexpr uint32_t kStampMask = kQueueAgeMask - 1;
+constexpr bool IsUnused(uint32_t state) { return (state & kUnusedBit) != 0; }
 constexpr uint32_t QueueHits(uint32_t state) { return state & kHitsMask; }
 constexpr bool InMain(uint32_t state) { return (state & kMainBit) != 0; }
 constexpr uint32_t QueueAge(uint32_t state, uint32_t clock) {
-  return (clock - (state >> kStampShift)) & kStampMask;
+  return (clock - ((state >> kStampShift) & kStampMask)) & kQueueAgeMask;
 }
 constexpr uint32_t QueueState(bool main, uint32_t clock, uint32_t hits) {
   return ((clock & kStampMask) << kStampShift) | (main ? kMainBit : 0) | hits;
@@ -97,7 +102,11 @@ struct AccessRule {
         if (state != clock) entry.set_eviction_state(clock);
         return;
       case StateUse::kQueueBits:
-        if (QueueHits(state) != kHitsMask) entry.set_eviction_state(state + 1);
+        if (IsUnused(state)) {
+          entry.set_eviction_state(state & ~kUnusedBit);
+        } else if (QueueHits(state) != kHitsMask) {
+          entry.set_eviction_state(state + 1);
+        }
         return;
       case StateUse::kCounter:
         return Count(entry, state, random);

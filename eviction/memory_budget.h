@@ -53,6 +53,10 @@ class MemoryBudget {
       return false;
     return wanted > high || more + staying() > high - AheadOf(high);
   }
+  uint64_t high() const {
+    const uint64_t mark = high_.load(std::memory_order_relaxed);
+    return mark - AheadOf(mark);
+  }
   // it may rest (98%),
   uint64_t low() const {
     const uint64_t low = low_.load(std::memory_order_relaxed);

@@ -35,8 +35,10 @@ SimulatedKey* MiniatureCache::FindLive(const SampledUse& use) {
 bool MiniatureCache::Read(const SampledUse& use) {
   SimulatedKey* key = FindLive(use);
   if (key == nullptr) {
-    // A cold key is loaded for a command that uses its value, and that use is its first access.
-    if (use.bytes != 0 && (use.touches || !spills_)) Admit(use, spills_);
+    // A cold key is loaded for a command that uses its value. Its counter continues from what the
+    // tier has kept, but the queues do not take the miss for a hit.
+    if (use.bytes != 0 && (use.touches || !spills_))
+      Admit(use, spills_ && rule_.access.use != StateUse::kQueueBits);
     return false;
   }
   key->awaits_refill = use.bytes == 0 && !spills_ ? 1 : 0;

@@ -12,25 +12,40 @@ using memtable::Entry;
 
 namespace {
 
-// Measured on real traces (bench/hit_ratio.py): half and twice as much cost 0.1 to 0.3 points.
-constexpr size_t kTurnShare = 14;
+// Both shares were measured on real traces (bench/hit_ratio.py).
+constexpr size_t kSampledTurnShare = 14;
+// A ring yields a key as soon as it is due, whereas a sample takes a while to find it.
+constexpr size_t kListedTurnShare = 10;
+// A key of the small queue is due when so many have entered after it.
+size_t TurnOf(const SmallQueue& ring, size_t resident) {
+  return ring.capacity() == 0 ? resident / kSampledTurnShare : resident / kListedTurnShare;
+}
 // The ghost table is never asked about more evictions than this.
 constexpr uint64_t LongestHorizon(size_t resident) { return resident + resident / 4; }
 // A key of the main queue that is younger than this is not worth taking from the first sample.
 constexpr size_t OldInMain(size_t resident) { return resident * 3 / 5; }
+// The ring lists at most this share of the keys. The small queue is longer only while the main
+// queue is still short, and then nearly every sample has a victim.
+constexpr size_t kLongestRingShare = 4;
+constexpr uint32_t kLongestSearchInterval = 64;
 
 }  // namespace
 
-uint32_t ShardQueues::Enter(uint64_t hash) {
+uint32_t ShardQueues::Enter(uint64_t hash, KeyHint hint) {
   if (ghost_.Take(hash, horizon_)) return EnterMain();
-  return QueueState(false, ++small_clock_, 0);
+  return EnterSmall(hint, 0);
+}
+
+uint32_t ShardQueues::EnterSmall(KeyHint hint, uint32_t hits) {
+  ring_.Push(hint);
+  return QueueState(false, ++small_clock_, hits);
 }
 
 uint32_t ShardQueues::EnterMain() { return QueueState(true, ++main_clock_, 0); }
 
-uint32_t ShardQueues::Return(bool main, uint32_t hits) {
+uint32_t ShardQueues::Return(bool main, uint32_t hits, KeyHint hint) {
   HF_CHECK(hits <= kHitsMask);
-  return QueueState(main, main ? ++main_clock_ : ++small_clock_, hits);
+  return main ? QueueState(true, ++main_clock_, hits) : EnterSmall(hint, hits);
 }
 
 template <typename Item>
@@ -50,18 +65,22 @@ Item* ShardQueues::Oldest(std::span<Item* const> sample, bool main) const {
 
 // Whether the key whose turn it is stays, at the main queue's end.
 template <typename Item>
-bool ShardQueues::MovesOn(Item& entry) {
+bool ShardQueues::MovesOn(Item& entry, size_t resident) {
   const uint32_t state = entry.eviction_state();
   const uint32_t hits = QueueHits(state);
   if (hits == 0) return false;
-  entry.set_eviction_state(QueueState(true, ++main_clock_, InMain(state) ? hits - 1 : 0));
+  uint32_t stamp = ++main_clock_;
+  // One hit often belongs to the access that brought the key in. The published algorithm asks for
+  // two. Here the key is promoted with one, but enters near the head of the main queue.
+  if (!InMain(state) && hits == 1) stamp -= static_cast<uint32_t>(OldInMain(resident));
+  entry.set_eviction_state(QueueState(true, stamp, InMain(state) ? hits - 1 : 0));
   return true;
 }
 
 template <typename Item>
 Item* ShardQueues::ChooseItem(std::span<Item* const> sample, size_t resident, bool more) {
   HF_CHECK(!sample.empty());
-  const size_t turn = resident / kTurnShare;
+  const size_t turn = TurnOf(ring_, resident);
   // Each round takes a hit away or moves a key out of the small queue: it ends.
   for (;;) {
     Item* small = Oldest(sample, false);
@@ -73,13 +92,7 @@ Item* ShardQueues::ChooseItem(std::span<Item* const> sample, size_t resident, bo
         main != nullptr && QueueAge(main->eviction_state(), main_clock_) >= OldInMain(resident);
     if (more && !small_due && !main_due) return nullptr;
     Item* first = main == nullptr || small_due ? small : main;
-    const uint32_t before = first->eviction_state();
-    if (!MovesOn(*first)) return first;
-    // One hit often belongs to the access that brought the key in. The published algorithm asks for
-    // two. Here the key is promoted with one, but enters near the head of the main queue.
-    if (!InMain(before) && QueueHits(before) == 1)
-      first->set_eviction_state(
-          QueueState(true, main_clock_ - static_cast<uint32_t>(OldInMain(resident)), 0));
+    if (!MovesOn(*first, resident)) return first;
     if (more) return nullptr;
   }
 }
@@ -91,6 +104,56 @@ Entry* ShardQueues::Choose(std::span<Entry* const> sample, size_t resident, bool
 SimulatedKey* ShardQueues::Choose(std::span<SimulatedKey* const> sample, size_t resident,
                                   bool more) {
   return ChooseItem(sample, resident, more);
+}
+
+size_t ShardQueues::DueHints(size_t resident) const {
+  return ring_.size() - std::min(ring_.size(), TurnOf(ring_, resident));
+}
+
+Entry* ShardQueues::TakeOldest(std::span<Entry* const> candidates, size_t resident) {
+  HF_CHECK(ring_.size() > 0);
+  ring_.Pop();
+  if (hints_until_search_ > 0) --hints_until_search_;
+  const uint32_t entered = QueueState(false, small_clock_ - static_cast<uint32_t>(ring_.size()), 0);
+  for (Entry* entry : candidates) {
+    if ((entry->eviction_state() & ~(kHitsMask | kUnusedBit)) != entered) continue;
+    return MovesOn(*entry, resident) || entry->ticket() != 0 ? nullptr : entry;
+  }
+  return nullptr;
+}
+
+Entry* ShardQueues::ChooseUnlisted(std::span<Entry* const> sample, size_t resident) {
+  const size_t listed = std::max(ring_.size(), TurnOf(ring_, resident));
+  bool found = false;
+  while (Entry* oldest = Oldest(sample, false)) {
+    if (QueueAge(oldest->eviction_state(), small_clock_) <= listed) break;
+    found = true;
+    search_interval_ = 0;
+    if (!MovesOn(*oldest, resident)) return oldest;
+  }
+  if (!found) search_interval_ = std::min(2 * search_interval_ + 1, kLongestSearchInterval);
+  hints_until_search_ = search_interval_;
+  return nullptr;
+}
+
+void ShardQueues::Postpone(Entry& entry, KeyHint hint) {
+  const uint32_t state = entry.eviction_state();
+  if (InMain(state)) return;
+  entry.set_eviction_state(EnterSmall(hint, QueueHits(state)) | (state & kUnusedBit));
+}
+
+void ShardQueues::FitRing(size_t resident) {
+  constexpr size_t kLeastHints = 4;
+  const size_t wanted =
+      std::clamp<size_t>(resident / kLongestRingShare, kLeastHints, kQueueAgeMask / 2);
+  if (ring_.capacity() + ring_.capacity() / 4 < wanted || ring_.capacity() / 2 > wanted)
+    ring_.Resize(wanted);
+}
+
+void ShardQueues::Reset() {
+  ghost_.Resize(0);
+  ring_.Resize(0);
+  hints_until_search_ = search_interval_ = 0;
 }
 
 void ShardQueues::Evicted(uint64_t hash, size_t resident) {

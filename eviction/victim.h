@@ -1,5 +1,5 @@
-// Which key of a table goes next. The caller holds the shard's lock, erases what is chosen, and
-// tells the shard's queues (ShardQueues::Evicted) if they rank.
+// Which key of a sample goes next (see also victim_group.h). The caller holds the shard's lock,
+// erases what is chosen, and tells the shard's queues (ShardQueues::Evicted) if they rank.
 #pragma once
 
 #include <cstdint>

@@ -78,6 +78,9 @@ class Index {
   // `expiring_only`) and returns how many there are: fewer than asked for if the index has no more,
   // or none nearby. They are on their way to the cache, to be read and written.
   size_t Sample(uint64_t seed, bool expiring_only, std::span<Entry*> out) const;
+  // Fills `out` with entries that have the key's tag and lie where the key would, and returns how
+  // many there are. The key's name is not used. Entries in a spill list are not found.
+  size_t FindByTag(const KeyRef& key, std::span<Entry*> out) const;
 
  private:
   static constexpr uint32_t kMaxWidth = 12;

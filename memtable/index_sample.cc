@@ -85,4 +85,18 @@ size_t Index::Sample(uint64_t seed, bool expiring_only, std::span<Entry*> out) c
   return taken;
 }
 
+size_t Index::FindByTag(const KeyRef& key, std::span<Entry*> out) const {
+  if (empty()) return 0;
+  const uint64_t position = PositionOf(key.order());
+  const Leaf leaf = Descend(position);
+  const uint32_t home = leaf.HomeOf(position);
+  const uint32_t window = leaf.buckets[home].Load().Displaced() ? kWindow : 1;
+  size_t taken = 0;
+  for (uint32_t i = 0; i < window; ++i) {
+    const Bucket& bucket = leaf.buckets[(home + i) % kBuckets];
+    taken += Take(bucket, bucket.Load().Match(TagOf(key.hash)), out.subspan(taken));
+  }
+  return taken;
+}
+
 }  // namespace holdfast::memtable

@@ -154,6 +154,10 @@ class Table {
   size_t Sample(uint64_t seed, bool expiring_only, std::span<Entry*> out) const {
     return index_.Sample(seed, expiring_only, out);
   }
+  // Finds the entries that may be those of a key whose name is not known: see Index::FindByTag.
+  size_t FindByTag(const KeyRef& key, std::span<Entry*> out) const {
+    return index_.FindByTag(key, out);
+  }
   // Entries may have a TTL, or hashes fields that do.
   bool MayExpire() const { return index_.MayExpire(); }
   // Looks at up to `segments` segments, going round from where the last call stopped, and calls

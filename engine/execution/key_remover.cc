@@ -13,6 +13,7 @@
 #include "engine/keyspace/eviction_action.h"
 #include "engine/tier/cold_tier.h"
 #include "eviction/victim.h"
+#include "eviction/victim_group.h"
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
 #include "memtable/field_plans.h"
@@ -70,8 +71,9 @@ EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool
   const int64_t started_ns = thread_.core.clock().MonotonicNs();
   EvictionEnd end = EvictionEnd::kReached;
   int fruitless = 0;
-  for (int tried = 1; budget.staying() > target_bytes; ++tried) {
-    const Victim victim = EvictNext();
+  int tried = 0;  // It counts the keys since the clock was read.
+  while (budget.staying() > target_bytes) {
+    const Victim victim = EvictNext(target_bytes);
     if (victim == Victim::kNoKeys) {
       end = EvictionEnd::kNothingLeft;
       break;
@@ -90,7 +92,9 @@ EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool
         break;
       }
     }
-    if (tried % kKeysPerClockRead != 0) continue;
+    tried += std::max(visit_.keys, 1);
+    if (tried < kKeysPerClockRead) continue;
+    tried = 0;
     if (!MayEvict()) {
       end = EvictionEnd::kHeld;
       break;
@@ -107,7 +111,8 @@ EvictionEnd KeyRemover::EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool
   return end;
 }
 
-KeyRemover::Victim KeyRemover::EvictNext() {
+KeyRemover::Victim KeyRemover::EvictNext(uint64_t target_bytes) {
+  visit_ = {};
   const EvictionRules& rules = thread_.batch.rules();
   if (rules.spills && pages_.PagesAreNext()) {
     const keyspace::PagesShed shed = thread_.keyspace.paging().ShedNext(rules.policy.expiring_only);
@@ -116,14 +121,13 @@ KeyRemover::Victim KeyRemover::EvictNext() {
   }
   const keyspace::ShardPicker::Place place =
       picker_.Pick(rules.policy.expiring_only, thread_.batch.eviction_random());
-  victim_bytes_ = 0;
   Victim victim = Victim::kNoKeys;
   if (place.shard != nullptr) {
     victim = eviction::VictimPool::Serves(rules.policy)
                  ? EvictFromPool(*place.shard, place.database)
-                 : EvictFromTable(*place.shard, place.database);
+                 : EvictGroup(*place.shard, place.database, target_bytes);
   }
-  pages_.NoteKey(victim_bytes_);
+  pages_.NoteKey(visit_.bytes);
   return victim;
 }
 
@@ -141,21 +145,34 @@ void KeyRemover::RecordEvictionLatency(int64_t started_ns) {
     core.statistics().LatencyAdd("eviction-cycle", thread_.batch.now_ms(), elapsed_ms);
 }
 
-KeyRemover::Victim KeyRemover::EvictFromTable(keyspace::Shard& shard, int database) {
+// Evicts some keys of the shard under one lock, but no more than the target calls for.
+KeyRemover::Victim KeyRemover::EvictGroup(keyspace::Shard& shard, int database,
+                                          uint64_t target_bytes) {
   BatchState& batch = thread_.batch;
   LockedShards locks(thread_.keyspace);
   locks.LockOne(shard);
-  const memtable::Table* table = shard.table(database);
-  if (table == nullptr || (!batch.rules().spills && shard.in_steps)) return Victim::kNone;
-  memtable::Entry* victim = eviction::ChooseVictim(
-      *table, {batch.rules().policy, batch.rules().tuning, batch.access_rule()}, shard.keys(),
-      shard.queues, batch.eviction_random());
-  if (victim == nullptr) return Victim::kNone;
-  // The name is still needed after the entry has been freed, to delete its row in the tier.
-  const std::string name(victim->key());
-  const KeyHandle key = thread_.keyspace.Handle(database, name);
-  HF_CHECK(key.shard == &shard);
-  return Evict(key, victim, locks);
+  if (!batch.rules().spills && shard.in_steps) return Victim::kNone;
+  const eviction::VictimRule rule{batch.rules().policy, batch.rules().tuning, batch.access_rule()};
+  const size_t queue_bytes = shard.queues.allocated_bytes();
+  eviction::VictimGroup group(
+      {{shard.tables.get(), static_cast<size_t>(shard.used_databases)}, shard.queues, shard.keys()},
+      database, rule, batch.eviction_random());
+  shard.memory.Add(static_cast<int64_t>(shard.queues.allocated_bytes() - queue_bytes),
+                   batch.budget());
+  KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+  Victim result = Victim::kNone;
+  std::string name;  // It is still needed after the entry has been freed.
+  for (auto victim = group.Next(); victim.entry != nullptr; victim = group.Next()) {
+    name = victim.entry->key();
+    const KeyHandle key = thread_.keyspace.Handle(victim.database, name);
+    HF_CHECK(key.shard == &shard);
+    result = Evict(key, victim.entry, access);
+    if (result != Victim::kEvicted || visit_.shed_pages || visit_.too_large ||
+        batch.budget().staying() <= target_bytes)
+      break;
+  }
+  EndVisit(access, locks);
+  return visit_.keys > 0 ? Victim::kEvicted : result;
 }
 
 // Adds a sample of the table to the pool, and evicts the best candidate of any shard.
@@ -175,45 +192,59 @@ KeyRemover::Victim KeyRemover::EvictFromPool(keyspace::Shard& shard, int databas
     const memtable::Table* table = key.shard->table(key.database);
     memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
     if (entry != nullptr && eviction::VictimPool::StillDue(*candidate, *entry, rule) &&
-        (batch.rules().spills || !key.shard->in_steps))
-      return Evict(key, entry, locks);
+        (batch.rules().spills || !key.shard->in_steps)) {
+      KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+      const Victim victim = Evict(key, entry, access);
+      EndVisit(access, locks);
+      return victim;
+    }
     locks.Release();
   }
   return Victim::kNone;
 }
 
-// The key's lock is held, and is released here.
+// The key's lock is held. EndVisit must follow.
 KeyRemover::Victim KeyRemover::Evict(const KeyHandle& key, memtable::Entry* entry,
-                                     LockedShards& locks) {
+                                     KeyAccess& access) {
   const bool spills = thread_.batch.rules().spills;
-  HF_DCHECK(locks.Holds(*key.shard));
+  HF_DCHECK(key.shard->lock.Held());
   HF_CHECK(spills || !key.shard->in_steps);
   if (keyspace::Paging& paging = thread_.keyspace.paging(); spills && paging.ShedsPages(*entry)) {
     const keyspace::PagesShed shed = paging.Shed(key, *entry);
     // If no page can leave although nothing is changed, the roots alone are that large.
     if (!shed.stuck || entry->Has(memtable::kDirty)) {
-      locks.Release();
-      victim_bytes_ = shed.freed_bytes;
+      visit_.shed_pages = true;
+      visit_.bytes += shed.freed_bytes;
       return shed.stuck ? Victim::kMustStay : VictimOf(shed);
     }
   }
   const uint64_t bytes = entry->AllocatedBytes();
-  std::optional<std::string> too_large;  // The key's name may be freed with its entry.
-  if (LargeKeyWarnings::IsTooLarge(bytes, thread_.batch.budget().limit()))
-    too_large.emplace(key.name());
-  KeyAccess access(thread_.keyspace, OwnAccess(thread_));
-  const bool evicted = thread_.execution.eviction_action(spills).Evict(access, key, entry);
-  committer_.Commit(access, locks);
-  locks.Release();
-  committer_.Finish();
-  if (!evicted) return Victim::kMustStay;
-  victim_bytes_ = bytes;
+  if (!thread_.execution.eviction_action(spills).Evict(access, key, entry)) {
+    if (thread_.batch.access_rule().use == eviction::StateUse::kQueueBits)
+      key.shard->queues.Postpone(*entry, {key.ref, key.database});
+    return Victim::kMustStay;
+  }
+  ++visit_.keys;
+  visit_.bytes += bytes;
   thread_.batch.budget().NoteVictim(bytes);
   // The last snapshot has the key, and a later DEL of it finds nothing to change.
   if (!spills) thread_.stats.counters().changes.Add(1);
-  if (too_large) [[unlikely]]
-    thread_.execution.large_key_warnings().Warn(key.database, *too_large, bytes, spills);
+  if (LargeKeyWarnings::IsTooLarge(bytes, thread_.batch.budget().limit())) [[unlikely]] {
+    visit_.too_large = {key.database, std::string(key.name())};
+    visit_.too_large_bytes = bytes;
+  }
   return Victim::kEvicted;
+}
+
+// Logs what the visit has deleted, and releases the lock.
+void KeyRemover::EndVisit(KeyAccess& access, LockedShards& locks) {
+  committer_.Commit(access, locks);
+  locks.Release();
+  committer_.Finish();
+  if (const auto key = std::exchange(visit_.too_large, std::nullopt)) [[unlikely]] {
+    thread_.execution.large_key_warnings().Warn(key->database, key->key, visit_.too_large_bytes,
+                                                thread_.batch.rules().spills);
+  }
 }
 
 Status KeyRemover::MakeRoomForReplay(const PreparedCommand& command) {

@@ -78,15 +78,23 @@ class KeyRemover {
   // kPassed: a hand has moved on through a large collection, but has evicted nothing yet.
   enum class Victim : uint8_t { kEvicted, kPassed, kNone, kMustStay, kNoKeys };
   enum class Lookup : uint8_t { kLocked, kNoSuchKey, kUnreadable };
+  // What one visit to a shard has evicted.
+  struct Visit {
+    int keys = 0;
+    uint64_t bytes = 0;
+    bool shed_pages = false;
+    std::optional<keyspace::KeyName> too_large;
+    uint64_t too_large_bytes = 0;
+  };
 
   bool MayEvict() const { return thread_.batch.rules().spills || MayDrop(); }
   EvictionEnd EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool persistent);
-  Victim EvictNext();
+  Victim EvictNext(uint64_t target_bytes);
   Victim VictimOf(const keyspace::PagesShed& shed);
-  Victim EvictFromTable(keyspace::Shard& shard, int database);
+  Victim EvictGroup(keyspace::Shard& shard, int database, uint64_t target_bytes);
   Victim EvictFromPool(keyspace::Shard& shard, int database);
-  Victim Evict(const keyspace::KeyHandle& key, memtable::Entry* entry,
-               keyspace::LockedShards& locks);
+  Victim Evict(const keyspace::KeyHandle& key, memtable::Entry* entry, keyspace::KeyAccess& access);
+  void EndVisit(keyspace::KeyAccess& access, keyspace::LockedShards& locks);
   void RecordEvictionLatency(int64_t started_ns);
   Lookup LockWithHeader(keyspace::KeyHandle& key, std::optional<keyspace::SpaceId> space,
                         bool only_cold, keyspace::LockedShards& locks);
@@ -99,7 +107,7 @@ class KeyRemover {
   Committer& committer_;
   keyspace::ShardPicker picker_;
   PageEviction pages_;
-  uint64_t victim_bytes_ = 0;  // The size of what the last turn of the keys has evicted.
+  Visit visit_;
   eviction::VictimPool pool_;
   uint64_t pool_generation_ = 0;  // The pool was filled under these eviction rules.
   int replays_until_eviction_ = 0;

@@ -237,7 +237,8 @@ Entry* KeyAccess::Changed(const KeyHandle& key, Entry* entry, const Place& place
   }
   if (place.created) {
     const bool queued = rule_.use == eviction::StateUse::kQueueBits;
-    entry->set_eviction_state(queued ? key.shard->queues.Enter(key.ref.hash) : rule_.NewState());
+    entry->set_eviction_state(
+        queued ? key.shard->queues.Enter(key.ref.hash, {key.ref, key.database}) : rule_.NewState());
   } else if (options_.touch || rule_.use == eviction::StateUse::kClock) {
     Renew(key, *entry);
   }

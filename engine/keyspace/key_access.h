@@ -214,8 +214,16 @@ class KeyAccess {
   void TellOfChange(const KeyHandle& key, Change change);
   void TellCaches(const KeyHandle& key, Change change);
   void Renew(const KeyHandle& key, memtable::Entry& entry) {
-    rule_.Touch(entry, options_.random != nullptr ? *options_.random : random_);
+    if (rule_.use != eviction::StateUse::kQueueBits || !RepeatsFirstUse(key, entry))
+      rule_.Touch(entry, options_.random != nullptr ? *options_.random : random_);
     key.shard->hot_keys.Note(key.ref.hash, key.database, rule_);
+  }
+  // An execution that reads a loaded key and then changes it, as GETEX does, is still one miss.
+  bool RepeatsFirstUse(const KeyHandle& key, const memtable::Entry& entry) {
+    const auto hash = static_cast<uint32_t>(key.ref.hash);
+    if (!eviction::IsUnused(entry.eviction_state())) return hash == first_used_hash_;
+    first_used_hash_ = hash;
+    return false;
   }
   memtable::Entry* Count(const KeyHandle& key, memtable::Entry* found, bool touches = false) {
     ShardCounters& counters = key.shard->counters;
@@ -232,7 +240,8 @@ class KeyAccess {
   eviction::AccessRule rule_;
   SeededRandom random_{0};
   uint64_t changes_ = 0;
-  bool overwrites_ = false;  // whatever its keys were
+  bool overwrites_ = false;       // whatever its keys were
+  uint32_t first_used_hash_ = 0;  // It identifies the last loaded key that was used first here.
   // Keys that this execution erased without a trace from shards that have cold keys: they were in
   // memory, so nobody asked for them, and they are known to be nowhere now (DEL k k).
   std::unique_ptr<SpacedNames> erased_;  // null: none

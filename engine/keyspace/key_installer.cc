@@ -92,10 +92,15 @@ void KeyInstaller::InstallHeader(Load& load, const ColdFacts& facts,
 
 // What a policy sees of a key that comes back because somebody asked for it. The queues take it as
 // new unless they remember it: a scan of cold keys must not drive out what is hot.
-uint32_t KeyInstaller::StateOfLoaded(Shard& shard, const memtable::KeyRef& key, uint8_t rank,
+//
+// The command that asked has yet to use the key, so the key begins one use behind a new key.
+uint32_t KeyInstaller::StateOfLoaded(const KeyHandle& key, uint8_t rank,
                                      const eviction::AccessRule& rule) {
-  if (rule.use == eviction::StateUse::kQueueBits) return shard.queues.Enter(key.hash);
-  return StateByRank(rank, rule);
+  if (rule.use == eviction::StateUse::kQueueBits)
+    return key.shard->queues.Enter(key.ref.hash, {key.ref, key.database}) | eviction::kUnusedBit;
+  if (rule.use != eviction::StateUse::kCounter) return StateByRank(rank, rule);
+  return std::max(eviction::StateOfRank(rule, rank).value_or(0),
+                  eviction::CounterState(rule.minutes, eviction::kCounterStart - 1));
 }
 
 // A counter that had come down to nothing begins again as a new key's: it was asked for.
@@ -115,7 +120,7 @@ void KeyInstaller::Install(Shard& shard, Load& load, ColdValue& value,
   if (load.pins == 0) return;
   Entry* entry = PutClean(key, value);
   if (entry->reference() != nullptr) ++shard.counters.referenced;
-  entry->set_eviction_state(StateOfLoaded(shard, key.ref, value.facts.rank, rule));
+  entry->set_eviction_state(StateOfLoaded(key, value.facts.rank, rule));
   ++shard.counters.loaded;
   keyspace_.CountBytes(shard, database);
 }
@@ -234,10 +239,11 @@ bool KeyInstaller::InstallOneWarm(Shard& shard, int database, WarmKey& warm,
   if (shard.residency->Pinned(keyspace_.space(database), key.ref)) return false;
   if (keyspace_.TableFor(shard, database).Find(key.ref) != nullptr) return false;
   Entry* entry = PutClean(key, warm.value);
-  entry->set_eviction_state(
-      rule.use == eviction::StateUse::kQueueBits
-          ? shard.queues.Return(eviction::InMainQueue(warm.rank), eviction::HitsOfRank(warm.rank))
-          : eviction::StateOfRank(rule, warm.rank).value_or(rule.NewState()));
+  entry->set_eviction_state(rule.use == eviction::StateUse::kQueueBits
+                                ? shard.queues.Return(eviction::InMainQueue(warm.rank),
+                                                      eviction::HitsOfRank(warm.rank),
+                                                      {key.ref, database})
+                                : eviction::StateOfRank(rule, warm.rank).value_or(rule.NewState()));
   return true;
 }
 

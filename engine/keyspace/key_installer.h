@@ -61,7 +61,7 @@ class KeyInstaller {
   bool InstallOneWarm(Shard& shard, int database, WarmKey& warm, const eviction::AccessRule& rule,
                       UnixMs now_ms);
   memtable::Entry* PutClean(const KeyHandle& key, ColdValue& value);
-  static uint32_t StateOfLoaded(Shard& shard, const memtable::KeyRef& key, uint8_t rank,
+  static uint32_t StateOfLoaded(const KeyHandle& key, uint8_t rank,
                                 const eviction::AccessRule& rule);
   static uint32_t StateByRank(uint8_t rank, const eviction::AccessRule& rule);
 

@@ -95,7 +95,7 @@ TEST_F(AccessRuleTest, QueueHitsSaturateAndChangeNothingElse) {
   EXPECT_TRUE(InMain(born + 3));
   EXPECT_EQ(QueueHits(born + 3), 3u);
   EXPECT_EQ(QueueAge(born, 0x1abcde + 10), 10u);
-  EXPECT_EQ(QueueAge(QueueState(false, kStampMask, 0), 4), 5u);  // the stamp turned over
+  EXPECT_EQ(QueueAge(QueueState(false, kStampMask, 0), 4), 6U);  // the stamp turned over
 }
 
 }  // namespace

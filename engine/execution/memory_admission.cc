@@ -1,11 +1,13 @@
 #include "engine/execution/memory_admission.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "aof/write/log_front.h"
 #include "engine/commands/shared/long_value.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/eviction_cycle.h"
+#include "engine/keyspace/cut_walk.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
@@ -35,6 +37,43 @@ bool MayDirtyKeys(const Session& session, const CommandEntry& entry) {
   return commands::NamesKeys(entry.spec->locking) && (writes || entry.Has(commands::kMayReplicate));
 }
 
+constexpr uint64_t kEntryBytes = 64;  // A key or an element takes about this beside its bytes.
+
+// These commands change an integer in its place.
+bool IsCounting(const CommandEntry& entry) {
+  const std::string_view name = entry.spec->name;
+  return name == "incr" || name == "decr" || name == "incrby" || name == "decrby";
+}
+
+// Estimates the memory that a write of a key takes or keeps from being evicted. Returns nothing if
+// the key is not wholly in memory, or if the command may add much more than its arguments.
+std::optional<uint64_t> CostOfResidentWrite(keyspace::Keyspace& keyspace, const KeyHandle& key,
+                                            const PreparedCommand& command) {
+  const bool overwrites = Overwrites(keyspace, command);
+  if (!overwrites && !command.entry->Has(commands::kFast)) return std::nullopt;
+  keyspace::LockedShards locks(keyspace);
+  locks.LockOne(*key.shard);
+  const memtable::Table* table = key.shard->table(key.database);
+  const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (entry == nullptr || entry->Has(memtable::kTombstone) || entry->IsPartial())
+    return std::nullopt;
+  uint64_t bytes = ArgumentBytes(command.args) + kEntryBytes;
+  if (entry->type() == memtable::ValueType::kString) {
+    const uint64_t length = entry->StringLength();
+    const bool counts = entry->Integer() && IsCounting(*command.entry);
+    const bool fits = overwrites && command.args.size() == 3 && command.args[2].size() <= length &&
+                      length <= memtable::kInlineValueLimit;
+    // A string that grows may get twice its room.
+    if (!overwrites) bytes += length;
+    if (counts || fits) bytes = 0;
+  }
+  // Such an entry was free to leave, or was about to, or has to be copied for a snapshot.
+  if (!entry->Has(memtable::kDirty) || entry->ticket() != 0 ||
+      keyspace::CutWalk::Unsaved(*key.shard, *entry))
+    bytes += entry->AllocatedBytes();
+  return bytes;
+}
+
 }  // namespace
 
 bool MemoryAdmission::IgnoresLimit() const {
@@ -61,15 +100,29 @@ MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
       !execution.cold_tier()->Congested())
     return Grant();
   const MemoryVerdict waited = WaitOrGiveUp();
-  // The cost of a plain SET is known, so a few small ones need not wait behind a slow disk.
-  constexpr uint64_t kEntryBytes = 64;
-  constexpr uint64_t kLentPart = 400;
-  if (thread_.batch.rules().spills && Overwrites(thread_.keyspace, command) &&
-      execution.memory_stall().Borrow(ArgumentBytes(command.args) + kEntryBytes,
-                                      thread_.batch.budget().limit() / kLentPart))
-    return MemoryVerdict::kGranted;
+  if (PassesStall(session, command)) return MemoryVerdict::kGranted;
   const bool may_free = entry.Has(commands::kFrees) || IsExec(entry);
   return waited == MemoryVerdict::kRefused && !grows && may_free ? MemoryVerdict::kGranted : waited;
+}
+
+// Small writes whose cost is known need not wait behind a slow disk. Those that bring in other keys
+// cannot use up the allowance, so that clients of hot keys do not wait for them.
+bool MemoryAdmission::PassesStall(const Session& session, const PreparedCommand& command) {
+  constexpr uint64_t kLentPart = 400;
+  if (!thread_.batch.rules().spills || !command.entry->one_key) return false;
+  HF_DCHECK(command.key.shard != nullptr);
+  MemoryStall& stall = thread_.execution.memory_stall();
+  const uint64_t allowance = thread_.batch.budget().limit() / kLentPart;
+  if (Overwrites(thread_.keyspace, command) &&
+      stall.Borrow(ArgumentBytes(command.args) + kEntryBytes, allowance - allowance / 4))
+    return true;
+  // A command in a transaction is only queued now, which takes memory whatever its key is.
+  if (session.transaction.open) return false;
+  KeyHandle key = command.key;
+  key.database = session.database;
+  const std::optional<uint64_t> bytes = CostOfResidentWrite(thread_.keyspace, key, command);
+  if (!bytes) return false;
+  return *bytes == 0 || (!thread_.batch.budget().BeyondLeeway() && stall.Borrow(*bytes, allowance));
 }
 
 MemoryVerdict MemoryAdmission::AdmitScript(const Session& session,
@@ -209,6 +262,18 @@ bool MemoryAdmission::ScriptMustWait() {
 void MemoryAdmission::MakeRoomForReads() {
   eviction::MemoryBudget& budget = thread_.batch.budget();
   if (!budget.AboveHigh(0)) return;
+  // To free a little here costs less than to wake another thread, and the next read can reuse the
+  // memory while it is in this processor's cache. Larger amounts are left to that thread.
+  if (thread_.batch.evicts() && thread_.batch.rules().spills && !budget.AboveLimit(0)) {
+    constexpr uint64_t kStepBytes = 16 << 10;
+    const uint64_t high = budget.high();
+    const uint64_t step = std::min(kStepBytes, high / 200);
+    const uint64_t staying = budget.staying();
+    if (staying <= high) return;
+    if (staying - high <= high / 100 &&
+        remover_.EvictForCommand(high - step) == EvictionEnd::kReached)
+      return;
+  }
   thread_.execution.eviction_cycle().Wake();
   if (budget.FarAboveLimit() && thread_.batch.evicts()) remover_.EvictForCommand(budget.limit());
 }

@@ -3,10 +3,10 @@
 // Only writes look at the budget, which costs one load if there is no limit. Above 99% of
 // `maxmemory` a write wakes background eviction, which works down to 98%. Above the limit it evicts
 // keys itself, for as long as `maxmemory-eviction-tenacity` says. A quarter percent above the limit
-// it is parked until there is room, and if no room comes for ten seconds it is refused.
-// The first two marks are lower under heavy spills (MemoryBudget::SetAhead). A replica with
-// `replica-ignore-maxmemory` spills and waits in the same way, but it refuses nothing for lack of
-// memory. One thread uses this class.
+// it is parked until there is room, and if no room comes for ten seconds it is refused. Small
+// writes whose cost is known pass meanwhile, within an allowance. The first two marks are lower
+// under heavy spills (MemoryBudget::SetAhead). A replica with `replica-ignore-maxmemory` spills and
+// waits in the same way, but it refuses nothing for lack of memory. One thread uses this class.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,8 @@ class MemoryAdmission {
                       std::span<const keyspace::KeyHandle> keys) const;
   bool ScriptMustWait();
 
-  // Keys that are read from the tier push others out, so readers evict as writers do.
+  // Keys that are read from the tier push others out, so a reader frees as much as was read. The
+  // caller holds no lock and runs no script.
   void MakeRoomForReads();
   // Evicts down to the low mark, however long that takes.
   void EvictToLowMark();
@@ -58,6 +59,7 @@ class MemoryAdmission {
                                std::span<const std::string_view> args) const;
   MemoryVerdict AdmitUnderLimit(const commands::Session& session, const PreparedCommand& command);
   MemoryVerdict MakeRoom(const commands::Session& session, std::span<const std::string_view> args);
+  bool PassesStall(const commands::Session& session, const PreparedCommand& command);
   MemoryVerdict Grant();
   MemoryVerdict WaitOrGiveUp();
   bool HoldsItsValue(const commands::Session& session, const PreparedCommand& command) const;

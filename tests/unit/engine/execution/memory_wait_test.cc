@@ -22,13 +22,9 @@ class MemoryWaitTest : public TierFixture<aof::PosixFileSystem> {
   void SetUp() override {
     clock_ = &test_clock_;
     Open({{"maxmemory", "4mb"}});
-    ASSERT_EQ(Run("SET pinned v"), "OK");
-    keyspace::Keyspace& keyspace = db_->store().keyspace();
-    const keyspace::KeyHandle key = keyspace.Handle(0, "pinned");
-    keyspace::LockedShards locks(keyspace);
-    locks.LockOne(*key.shard);
-    pin_->PinResident(keyspace, key);
-    locks.Release();
+    ASSERT_EQ(Run("MSET pinned v counter 0 text abc"), "OK");
+    ASSERT_EQ(Run("HSET hash f v"), "1");
+    for (const char* name : {"pinned", "counter", "text", "hash"}) Pin(name);
     ASSERT_EQ(Run("SETRANGE pinned 6000000 x"), "6000001");
     executor_.emplace(db_->store().execution());
     client_.emplace(*executor_);
@@ -38,6 +34,19 @@ class MemoryWaitTest : public TierFixture<aof::PosixFileSystem> {
     client_.reset();
     executor_.reset();
     Close();
+  }
+  void Pin(std::string_view name) {
+    keyspace::Keyspace& keyspace = db_->store().keyspace();
+    const keyspace::KeyHandle key = keyspace.Handle(0, name);
+    keyspace::LockedShards locks(keyspace);
+    locks.LockOne(*key.shard);
+    pin_->PinResident(keyspace, key);
+  }
+  // Returns how many commands pass before one has to wait. The pattern takes a number.
+  int Passing(std::string_view pattern) {
+    int passed = 0;
+    while (passed < 1000 && client_->Try(fmt::format(fmt::runtime(pattern), passed))) ++passed;
+    return passed;
   }
   void Unpin() { pin_->Release(db_->store().keyspace()); }
   // Tries the command once a second by the store's clock. Returns its reply and the seconds waited.
@@ -77,6 +86,27 @@ TEST_F(MemoryWaitTest, OnlyAFewSmallSetsPass) {
   while (passed < 10'000 && client_->Try(fmt::format("SET key:{} v", passed)) == "OK") ++passed;
   EXPECT_GT(passed, 100);
   EXPECT_LT(passed, 200);
+}
+
+TEST_F(MemoryWaitTest, WritesThatAddNothingToAChangedKeyDoNotWait) {
+  ASSERT_LT(Passing("SET key:{} v"), 200);
+  EXPECT_EQ(Passing("INCRBY counter {}"), 1000);
+  EXPECT_EQ(Passing("SET text {:03}"), 1000);
+  EXPECT_EQ(Passing("INCR absent:{}"), 0);
+  EXPECT_EQ(Passing("SETRANGE text 100000 {}"), 0);
+  EXPECT_EQ(Passing("HSET hash {} v"), 0) << "Memory is far above the limit.";
+}
+
+TEST_F(MemoryWaitTest, OverwritesLeaveAPartOfTheAllowanceToResidentKeys) {
+  eviction::MemoryBudget& budget = db_->store().keyspace().budget();
+  // This leaves the memory above the mark at which writers wait, but within the leeway.
+  const auto excess = static_cast<int64_t>(budget.used() - budget.limit() - budget.Leeway() / 2);
+  budget.Add(-excess);
+  ASSERT_LT(Passing("SET {{one-shard}}:{} v"), 200);
+  const int passed = Passing("HSET hash {} v");
+  EXPECT_GT(passed, 20);
+  EXPECT_LT(passed, 60);
+  budget.Add(excess);
 }
 
 }  // namespace

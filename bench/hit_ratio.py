@@ -5,6 +5,8 @@
   bench/hit_ratio.py --shards 1   one shard instead of as many (up to 256) as have 64 entries each
   bench/hit_ratio.py --also P2.lis.zst P12.lis.zst --policies s3fifo exact
                                   adds traces in the format of the ARC paper, or as NAME.u64.zst
+  bench/hit_ratio.py --through arc-oltp [--server PROGRAM]
+                                  reads one trace from a real server that spills
 
 Runs build/bench/bench/hit_ratio_bench: the engine's own policy code on its tables, every entry one
 unit. The policy `exact` is the published S3-FIFO, and `baseline` is allkeys-s3fifo in the program
@@ -13,6 +15,11 @@ Redis's LRU with 5 and 10 samples, its LFU at 1,000 and 10,000 requests a second
 lists, and what knowing the future would give. Bars of allkeys-s3fifo: a mean of 60.26, no cell a point
 below exact LRU or the best of Redis's, corda-vault at least 33.0, and on the traces of --also no cell
 two points below the exact algorithm.
+
+With --through, all keys of the trace are stored and moved to disk first. One client then reads them
+in pipelines, and each key that the server loads from disk is a miss. The limits are 10% and 20% of
+the values' bytes. The server also spends memory on other things, so the table shows how many keys
+it held at the end.
 """
 
 import argparse
@@ -23,6 +30,12 @@ import subprocess
 import sys
 
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(REPOSITORY, "tests", "compat"))
+
+from advice import figures  # noqa: E402
+from server_process import ServerProcess, add_server_argument, server_under_test  # noqa: E402
+
+SERVER_SIZES, VALUE_BYTES, PIPELINE = (10, 20), 500, 32
 SIZES = ("1", "5", "10", "20")  # percent of the keys
 COLUMNS = ("LRU", "redis-lru-5", "redis-lru-10", "redis-lfu@1k", "redis-lfu@10k", "S3-FIFO", "OPT")
 KNOWN = {
@@ -96,6 +109,32 @@ def report_other_trace(arguments: argparse.Namespace, path: str) -> list[str]:
     return missed
 
 
+def report_through_server(binary: str, path: str) -> None:
+    """Prints the share of a trace's reads that a server with `spill` answers from memory."""
+    trace = array.array("Q", read_trace(path))
+    keys, value = max(trace) + 1, b"v" * VALUE_BYTES
+    print("| maxmemory | keys in memory | reads | cold reads | hit ratio |\n|" + "---|" * 5)
+    for percent in SERVER_SIZES:
+        limit = keys * VALUE_BYTES * percent // 100
+        flags = ["--appendonly", "no", "--save", "", "--io-threads", 1,
+                 "--enable-debug-command", "local"]
+        with ServerProcess(binary, flags) as server, server.connect() as client:
+            for first in range(0, keys, 1000):
+                client.must("MSET", *(word for key in range(first, min(first + 1000, keys))
+                                      for word in (key, value)))
+            client.must("DEBUG", "SPILL")
+            client.must("CONFIG", "SET", "maxmemory", limit)
+            for at in range(0, len(trace), PIPELINE):
+                replies = client.pipeline([("GET", key) for key in trace[at:at + PIPELINE]])
+                if any(len(reply) < VALUE_BYTES for reply in replies):
+                    sys.exit("the server did not return a value: %r" % min(replies, key=len))
+            info = figures(client, "tiering")
+        loaded = int(info["loaded_keys"])
+        print("| %.1f MB | %d | %d | %d | %.2f |"
+              % (limit / 2**20, keys - int(info["cold_keys"]), len(trace), loaded,
+                 100 * (1 - loaded / len(trace))), flush=True)
+
+
 def judge(trace, size, ratio, known):
     """What of the bars a cell of allkeys-s3fifo misses."""
     missed = []
@@ -118,7 +157,15 @@ def main():
     parser.add_argument("--policies", nargs="+", choices=POLICIES, default=POLICIES,
                         help="s3fifo and exact always run")
     parser.add_argument("--also", nargs="+", default=[], metavar="TRACE")
+    parser.add_argument("--through", choices=KNOWN, help="read this trace from a real server")
+    add_server_argument(parser)
     arguments = parser.parse_args()
+    if arguments.through:
+        path = os.path.join(arguments.traces, arguments.through + ".u64.zst")
+        if not shutil.which("zstd") or not os.path.exists(path):
+            sys.exit("needs zstd and %s; give the folder of the traces" % path)
+        report_through_server(server_under_test(arguments), path)
+        return 0
     policies = arguments.policies = list(dict.fromkeys(
         ["s3fifo", "exact", *arguments.policies] + (["baseline"] if arguments.baseline else [])))
     paths = {name: os.path.join(arguments.traces, name + ".u64.zst") for name in KNOWN}

@@ -7,9 +7,10 @@
 namespace holdfast::keyspace {
 namespace {
 
-// Long enough to outlast one command, short enough not to burn a core that the holder needs. Then
-// it sleeps: to yield would put it behind everything that is ready to run, for milliseconds.
-constexpr int kSpins = 100;
+// This outlasts a command on a large collection, and takes less time than the shortest sleep does.
+// A longer spin would burn a core that the holder may need. After it the thread sleeps: to yield
+// would put it behind everything that is ready to run, for milliseconds.
+constexpr int kSpins = 1000;
 constexpr auto kFirstSleep = std::chrono::microseconds(20);
 constexpr auto kLongestSleep = std::chrono::microseconds(100);
 // Twice as long as who waits may sleep, so often that it has met a core by then.

@@ -19,4 +19,10 @@ std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads();
 // The options for a read that must not wait for the disk.
 rocksdb::ReadOptions OnlyCached();
 
+// RocksDB holds a mutex while it opens a table, and a read that needs that table waits for the
+// mutex whatever its options say. So a thread that must not wait asks this before it reads. `disk`
+// is the result of DiskWithCachedReads or a wrapper of it. For any other file system the answer is
+// false.
+bool IsOpeningTable(const rocksdb::FileSystem& disk);
+
 }  // namespace holdfast::snapshot

@@ -2,12 +2,14 @@
 //
 // All trees that descend from one another share a StoredValue (rule N0 in docs/residency.md). Each
 // of them has a TreeHold, which keeps the sweep from removing pieces that it may still read (N4).
-// Any thread may use these objects, under any lock. Only PieceSource::Read can fail or block.
+// Any thread may use these objects, under any lock. Only the reads of PieceSource can fail or
+// block.
 #pragma once
 
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -34,6 +36,13 @@ class PieceSource {
   // match what its parent says.
   virtual Result<std::vector<TreePart>> Read(const TreeHold& hold, std::span<const PieceRef> pieces,
                                              ReadExtent extent) = 0;
+  // Reads as Read does with kPiece, but never waits for the disk, so an I/O thread may call it. It
+  // returns nothing if it would have to wait or if it fails. Read then gives the parts or the
+  // error.
+  virtual std::optional<std::vector<TreePart>> ReadCached(const TreeHold& /*hold*/,
+                                                          std::span<const PieceRef> /*pieces*/) {
+    return std::nullopt;
+  }
   // Reads a piece that a command has reached although its plan did not ask for it. The command may
   // be half done, so the process ends if the piece cannot be read.
   virtual TreePart Fault(const TreeHold& hold, const PieceRef& piece) = 0;

@@ -30,6 +30,8 @@ class StreamInput {
   const std::string& error() const { return parser_.error(); }
   // The bytes from the next request on.
   std::string_view Pending() const { return bytes_.substr(offset_); }
+  // The bytes from the request at this offset on.
+  std::string_view From(size_t offset) const { return bytes_.substr(offset); }
   size_t PendingBytes() const { return bytes_.size() - offset_; }
   // The pending bytes that are complete arguments of an incomplete request.
   size_t ArgumentBytes() const;

@@ -67,12 +67,13 @@ StreamRunner::State StreamRunner::Run(Executor& executor, const Work& work,
   // ends a connection.
   if (IsHttpRequest(command)) [[unlikely]]
     return State::kClosed;
-  const Outcome outcome = ExecuteRequest(session_, command, output_.reply(), [&](ReplySink& reply) {
+  const auto execute = [&](ReplySink& reply) {
     return ExecuteWhole(executor, session_, command, reply);
-  });
-  if (outcome == Outcome::kParked) [[unlikely]] {
+  };
+  while (ExecuteRequest(session_, command, output_.reply(), execute) == Outcome::kParked) {
+    if (read_ahead_.OnParked(executor, session_, input_.From(work.offset), input_.limits()))
+      continue;
     input_.PutBack(work.offset);
-    read_ahead_.OnParked(executor, session_, input_.Pending(), input_.limits());
     return State::kParked;
   }
   output_.FinishReply();

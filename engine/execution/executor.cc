@@ -58,7 +58,10 @@ Executor::Executor(Execution& execution) : thread_(execution) {}
 
 Executor::~Executor() = default;
 
-void Executor::BeginTurn() { thread_.BeginTurn(); }
+void Executor::BeginTurn() {
+  thread_.BeginTurn();
+  thread_.loader.inline_reader().BeginTurn();
+}
 
 void Executor::EndTurn() {
   admission_.EndTurn();
@@ -108,7 +111,11 @@ inline Outcome Executor::Call(Session& session, const PreparedCommand& command, 
   bool was_blocked = false;
   Outcome outcome = Outcome::kReplied;
   if (session.deferred == nullptr) [[likely]] {
+    // Reading the tier does not count towards a command's duration, whichever thread does it.
+    const InlineReader& reader = thread_.loader.inline_reader();
+    const uint64_t read_ticks = reader.turn_ticks();
     outcome = Dispatch(session, command, reply);
+    record.started_ticks += reader.turn_ticks() - read_ticks;
   } else {
     was_blocked = WaitsForKeys(session);
     outcome = ContinueDeferred(session, command, reply, record);
@@ -182,6 +189,10 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
   HF_DCHECK(parked == (session.wait.reason != WaitReason::kNone));
   if (session.loads != nullptr) [[unlikely]]
     thread_.loader.Settle(session, *outcome);
+  if (thread_.loader.inline_reader().TakeHasReadPages()) [[unlikely]] {
+    memory_.MakeRoomForReads();
+    thread_.stats.RestartTimer();
+  }
   if (session.caching_given && !parked) [[unlikely]]
     commands::EndCaching(session, command.entry);
   // A read of the tier is part of running a command. Whoever sees a client blocked in BLPOP must be
@@ -268,10 +279,12 @@ void Executor::LookAhead(Session& session, const PreparedCommand& command) {
   thread_.loader.LookAhead(session, command);
 }
 
-void Executor::StartLoads(Session& session) {
+bool Executor::StartLoads(Session& session) {
   HF_CHECK(WantsLoads(session));
   memory_.MakeRoomForReads();
-  session.loads->Start(thread_.keyspace);
+  const bool ready = thread_.loader.inline_reader().Start(*session.loads);
+  thread_.stats.RestartTimer();
+  return ready;
 }
 
 void Executor::ReleaseLoads(Session& session) { thread_.loader.Release(session); }

@@ -56,11 +56,13 @@ class Executor final {
 
   // After a command was parked for cold keys, the caller may add the keys of the next commands with
   // LookAhead, and must then call StartLoads. It calls ReleaseLoads once these commands have run.
+  // StartLoads returns true if the page cache had all keys. The session's listener is not told
+  // then, and the command can be executed again at once.
   static bool WantsLoads(const commands::Session& session) {
     return session.loads != nullptr && !session.loads->started();
   }
   void LookAhead(commands::Session& session, const PreparedCommand& command);
-  void StartLoads(commands::Session& session);
+  bool StartLoads(commands::Session& session);
   void ReleaseLoads(commands::Session& session);
 
   // Answers a command that was parked with an error instead, and counts it as rejected.

@@ -28,14 +28,14 @@ commands::WaitState WaitToSchedule(const commands::Session& session, int64_t now
   return wait;
 }
 
-void PipelineReadAhead::OnParked(Executor& executor, commands::Session& session,
+bool PipelineReadAhead::OnParked(Executor& executor, commands::Session& session,
                                  std::string_view input, const aof::RequestLimits& limits) {
   constexpr size_t kMostRequests = 128;
   constexpr size_t kMostBytes = 64 << 10;
   if (!Executor::WantsLoads(session)) {
     // No retry during a pause would unpin the keys if memory became short.
     if (session.wait.reason == commands::WaitReason::kPause) executor.ReleaseLoads(session);
-    return;
+    return false;
   }
   aof::RequestParser parser(limits);
   aof::Request request;
@@ -44,13 +44,13 @@ void PipelineReadAhead::OnParked(Executor& executor, commands::Session& session,
   while (pinned_requests_ < kMostRequests && offset < std::min(input.size(), kMostBytes) &&
          parser.Parse(input.substr(offset), request) == aof::RequestParser::Outcome::kComplete) {
     offset += parser.consumed();
+    if (++pinned_requests_ == 1) continue;  // The parked request has asked for its own keys.
     PreparedCommand command{.args = request.args, .entry = nullptr, .key = {}};
     executor.Prepare(session, command);
-    // The parked request has already asked for its own keys.
-    if (++pinned_requests_ > 1) executor.LookAhead(session, command);
+    executor.LookAhead(session, command);
   }
   HF_CHECK(pinned_requests_ > 0);
-  executor.StartLoads(session);
+  return executor.StartLoads(session);
 }
 
 }  // namespace holdfast

@@ -83,9 +83,9 @@ commands::WaitState WaitToSchedule(const commands::Session& session, int64_t now
 // them pinned until all those requests have run. Each client has one.
 class PipelineReadAhead {
  public:
-  // The executor has parked a request. `input` begins with that request, and the caller parses it
-  // again for the next attempt.
-  void OnParked(Executor& executor, commands::Session& session, std::string_view input,
+  // The executor has parked a request. `input` begins with that request. Returns true if its keys
+  // have been read from the page cache, so that the caller can execute it again at once.
+  bool OnParked(Executor& executor, commands::Session& session, std::string_view input,
                 const aof::RequestLimits& limits);
   void OnCompleted(Executor& executor, commands::Session& session) {
     if (session.loads != nullptr && --pinned_requests_ == 0) executor.ReleaseLoads(session);

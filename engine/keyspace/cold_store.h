@@ -27,6 +27,7 @@
 namespace holdfast::keyspace {
 
 struct Load;
+struct PieceLoad;
 
 using SpaceId = uint32_t;
 
@@ -145,6 +146,10 @@ struct ColdHint {
   std::string name;
 };
 
+// These limits keep one attempt to read from the page cache well below a millisecond.
+inline constexpr size_t kMostCachedLoads = 32;
+inline constexpr uint64_t kMostCachedPieceBytes = uint64_t{128} << 10;
+
 class ColdStore {
  public:
   virtual ~ColdStore() = default;
@@ -175,6 +180,14 @@ class ColdStore {
   virtual void StartReads(std::vector<std::shared_ptr<Load>> loads) = 0;
   // The same on this thread: they are all reported when this returns. May take seconds.
   virtual void ReadInPlace(std::span<const std::shared_ptr<Load>> loads) = 0;
+  // These two read on this thread what the kernel's page cache has, and never wait for the disk.
+  // What they leave, also after an error, has to be read by one of the two functions above.
+  //
+  // The first takes up to kMostCachedLoads loads. It reports those that it has read, and sets them
+  // to null. It returns false if further attempts are not worthwhile for now.
+  virtual bool ReadCachedLoads(std::span<std::shared_ptr<Load>> /*loads*/) { return false; }
+  // The second returns true if it has set all parts.
+  virtual bool ReadCachedPieces(PieceLoad& /*load*/) { return false; }
   // Calls `take` for the keys of [from, end) of a space in order, for `enough` or a few more: keys
   // of one order come together. Returns where to go on; `end`: all were seen. May take seconds.
   using TakeName = std::function<void(const ColdAddress& key, const ColdFacts& facts)>;

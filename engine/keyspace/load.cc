@@ -53,22 +53,23 @@ memtable::Entry* PartlyCold(const KeyHandle& key) {
   return entry != nullptr && entry->object() != nullptr && entry->IsPartial() ? entry : nullptr;
 }
 
-// Puts in what has arrived, and returns what the plan still lacks.
-std::vector<memtable::MissingPart> RunPlan(Keyspace& keyspace, const KeyHandle& key,
-                                           const LoadSet::Plan& plan) {
-  memtable::Entry* entry = key.shard->cold_keys != 0 ? PartlyCold(key) : nullptr;
-  if (entry == nullptr) return {};
-  const uint64_t value_id = entry->object()->pages.hold()->value()->id();
-  const auto arrived = [&residency = *key.shard->residency, value_id](uint64_t number) {
+// Finds the parts of one value that have been read.
+struct ArrivedParts {
+  const ShardResidency& residency;
+  std::span<const PieceLoad> read;
+  uint64_t value_id;
+
+  const memtable::TreePart* operator()(uint64_t number) const {
+    for (const PieceLoad& load : read) {
+      const auto piece = std::ranges::find(load.pieces, number, &memtable::PieceRef::number);
+      if (piece != load.pieces.end() && load.value_id() == value_id)
+        return &load.parts[static_cast<size_t>(piece - load.pieces.begin())];
+    }
     const ShardResidency::PieceSlot* slot = residency.FindPiece(value_id, number);
-    const bool read = slot != nullptr && slot->load->state == Load::State::kInstalled;
-    return read ? &slot->load->pieces->parts[slot->index] : nullptr;
-  };
-  const Paging::Move move(keyspace, key, *entry);
-  memtable::PageWants wants(*entry->object(), arrived);
-  plan(wants, *entry);
-  return wants.TakeMissing();
-}
+    const bool arrived = slot != nullptr && slot->load->state == Load::State::kInstalled;
+    return arrived ? &slot->load->pieces->parts[slot->index] : nullptr;
+  }
+};
 
 // Whether the parts are so many that eviction would undo the work while they are being read.
 bool AreMany(std::span<const memtable::MissingPart> missing) {
@@ -99,6 +100,13 @@ bool Fits(const PieceLoad& load, const memtable::MissingPart& part) {
 Status PieceLoad::Read() {
   parts = HF_TRY(hold->source().Read(*hold, pieces, extent));
   return {};
+}
+
+bool PieceLoad::ReadCached() {
+  HF_CHECK(extent == memtable::ReadExtent::kPiece);
+  auto read = hold->source().ReadCached(*hold, pieces);
+  if (read) parts = *std::move(read);
+  return read.has_value();
 }
 
 LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need need,
@@ -154,7 +162,7 @@ void LoadSet::Await(Load& load) {
 
 LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
   HF_CHECK(!started_);
-  const std::vector<memtable::MissingPart> missing = RunPlan(keyspace, key, plan);
+  const std::vector<memtable::MissingPart> missing = MissingPages(keyspace, key, plan);
   if (missing.empty()) return Presence::kThere;
   const bool is_limited =
       most_page_bytes_ != 0 && PartlyCold(key)->type() != memtable::ValueType::kString;
@@ -171,7 +179,7 @@ LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, c
 
 void LoadSet::WantPagesAhead(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
   HF_CHECK(!started_ && optional_);
-  const std::vector<memtable::MissingPart> missing = RunPlan(keyspace, key, plan);
+  const std::vector<memtable::MissingPart> missing = MissingPages(keyspace, key, plan);
   if (missing.empty() || AreMany(missing) || !keyspace.read_ahead().HasRoom(keyspace.budget()))
     return;
   if (WantParts(keyspace, key, missing) == Presence::kCold)
@@ -179,7 +187,21 @@ void LoadSet::WantPagesAhead(Keyspace& keyspace, const KeyHandle& key, const Pla
 }
 
 bool LoadSet::HasPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan) {
-  return RunPlan(keyspace, key, plan).empty();
+  return MissingPages(keyspace, key, plan).empty();
+}
+
+// The plan puts the parts that have arrived into the tree.
+std::vector<memtable::MissingPart> LoadSet::MissingPages(Keyspace& keyspace, const KeyHandle& key,
+                                                         const Plan& plan,
+                                                         std::span<const PieceLoad> read) {
+  memtable::Entry* entry = key.shard->cold_keys != 0 ? PartlyCold(key) : nullptr;
+  if (entry == nullptr) return {};
+  const ArrivedParts arrived{*key.shard->residency, read,
+                             entry->object()->pages.hold()->value()->id()};
+  const Paging::Move move(keyspace, key, *entry);
+  memtable::PageWants wants(*entry->object(), std::cref(arrived));
+  plan(wants, *entry);
+  return wants.TakeMissing();
 }
 
 // A piece that somebody is already reading is not read again. The others are divided into loads
@@ -229,7 +251,11 @@ void LoadSet::InheritPieces(LoadSet& previous) {
 }
 
 void LoadSet::WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need) {
-  first_pins_ = std::min(first_pins_, pinned_.size());
+  if (first_pins_ == SIZE_MAX) {
+    first_pins_ = pinned_.size();
+    pinned_.reserve(kMostCachedLoads);
+    to_read_.reserve(kMostCachedLoads);
+  }
   optional_ = true;
   if (!keyspace.read_ahead().HasRoom(keyspace.budget())) return;
   if (Want(keyspace, key, std::min(need, Need::kRow)) == Presence::kCold)
@@ -299,6 +325,25 @@ void LoadSet::Start(Keyspace& keyspace) {
   CountDown();
 }
 
+bool LoadSet::StartWithCached(Keyspace& keyspace, const std::function<bool()>& has_time) {
+  HF_CHECK(!started_);
+  for (std::span rest(to_read_); !rest.empty() && has_time();) {
+    const std::span some = rest.first(std::min(rest.size(), kMostCachedLoads));
+    if (!keyspace.cold_store()->ReadCachedLoads(some)) break;
+    rest = rest.subspan(some.size());
+  }
+  std::erase(to_read_, nullptr);
+  // If only the caller's own count is left, no other thread changes it any more.
+  if (outstanding_.load(std::memory_order_acquire) > 1) {
+    Start(keyspace);
+    return false;
+  }
+  HF_CHECK(to_read_.empty());
+  started_ = true;
+  outstanding_.store(0, std::memory_order_release);
+  return true;
+}
+
 void LoadSet::ReadInPlace(Keyspace& keyspace) {
   HF_CHECK(!std::exchange(started_, true));
   if (!to_read_.empty()) {
@@ -311,10 +356,10 @@ void LoadSet::ReadInPlace(Keyspace& keyspace) {
 }
 
 void LoadSet::CountDown() {
-  const std::lock_guard lock(mutex_);
   const int32_t before = outstanding_.fetch_sub(1, std::memory_order_acq_rel);
   HF_CHECK(before > 0);
   if (before > 1) return;
+  const std::lock_guard lock(mutex_);
   ready_.notify_all();
   if (listener_ != nullptr) listener_->OnLoaded();
 }

@@ -45,6 +45,8 @@ struct PieceLoad {
   uint64_t value_id() const { return hold->value()->id(); }
   // Reads the tier, so no lock is held.
   Status Read();
+  // The same for kPiece without waiting for the disk. Returns false if Read has to do it.
+  bool ReadCached();
 };
 
 struct Load {
@@ -132,6 +134,10 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   void WantPagesAhead(Keyspace& keyspace, const KeyHandle& key, const Plan& plan);
   // Runs the plan without starting any read. Returns true if it lacks nothing.
   static bool HasPages(Keyspace& keyspace, const KeyHandle& key, const Plan& plan);
+  // The same, but it returns what the plan lacks. The plan may also take parts from `read`.
+  static std::vector<memtable::MissingPart> MissingPages(Keyspace& keyspace, const KeyHandle& key,
+                                                         const Plan& plan,
+                                                         std::span<const PieceLoad> read = {});
   // Takes over the pieces that the set of the command's previous try has pinned.
   void InheritPieces(LoadSet& previous);
   // Values that are wanted from now on may be left in the tier if memory is short.
@@ -145,6 +151,9 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
 
   // No lock held. Starts what has to be read. Once: then the set wants nothing more.
   void Start(Keyspace& keyspace);
+  // The same, but it first reads on this thread what the page cache has, for as long as `has_time`
+  // agrees. It returns true if the set is ready then, and the listener is not told in that case.
+  bool StartWithCached(Keyspace& keyspace, const std::function<bool()>& has_time);
   // The same, and waits until all is there, reading on this thread what nobody else reads.
   void ReadInPlace(Keyspace& keyspace);
   bool started() const { return started_; }

@@ -27,6 +27,7 @@ std::shared_ptr<Load> ShardResidency::Make(SpaceId space, uint16_t shard,
 
 const ShardResidency::PieceSlot* ShardResidency::FindPiece(uint64_t value_id,
                                                            uint64_t number) const {
+  if (pieces_.empty()) return nullptr;
   const auto found = pieces_.find({value_id, number});
   return found != pieces_.end() ? &found->second : nullptr;
 }

@@ -53,6 +53,15 @@ bool IsSmall(const Load& load) {
   return load.pieces == nullptr || BytesToRead(*load.pieces) <= kQuickReadBytes;
 }
 
+// Subtrees take many reads, and so do the chunks of a long string.
+bool SuitsInlineRead(const keyspace::PieceLoad& load) {
+  return load.extent == memtable::ReadExtent::kPiece &&
+         load.hold->kind().type != memtable::ValueType::kString &&
+         BytesToRead(load) <= keyspace::kMostCachedPieceBytes;
+}
+
+bool ReadsRow(const Load& load) { return load.pieces == nullptr && !load.reference; }
+
 Error Closing() { return {ErrorCode::kUnavailable, "the store is closing"}; }
 
 }  // namespace
@@ -127,6 +136,7 @@ ColdReadsFigures ColdReads::Figures() const {
   return {.reads = read(reads_),
           .batches = read(batches_),
           .inline_reads = read(inline_reads_),
+          .inline_pieces = read(inline_pieces_),
           .absent = read(absent_),
           .bytes = read(bytes_),
           .long_values = read(long_values_),
@@ -152,9 +162,11 @@ void ColdReads::Start() {
   for (size_t i = 0; i < parts_.threads; ++i) threads_.push_back(NewThread([this] { ReadLoop(); }));
   threads_.push_back(NewThread([this] { LongLoop(UINT64_MAX); }));
   threads_.push_back(NewThread([this] { LongLoop(kBriefBytes); }));
+  running_.store(true, std::memory_order_relaxed);
 }
 
 void ColdReads::Stop() {
+  running_.store(false, std::memory_order_relaxed);
   {
     const std::lock_guard lock(mutex_);
     stop_ = true;
@@ -163,7 +175,6 @@ void ColdReads::Stop() {
   wake_long_.notify_all();
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
-  quick_.store(false, std::memory_order_relaxed);  // StartReads has to refuse from now on.
   std::deque<Request> unread;
   std::deque<LongRequest> unread_long;
   {
@@ -177,7 +188,6 @@ void ColdReads::Stop() {
 
 void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
   const Clock::time_point now = Clock::now();
-  if (loads.size() == 1 && ReadIfCached({loads.front(), now})) return;
   bool stopped = false;
   {
     const std::lock_guard lock(mutex_);
@@ -203,29 +213,6 @@ void ColdReads::StartReads(std::vector<std::shared_ptr<Load>> loads) {
   }
 }
 
-// Handing one read to another thread and back costs more than a read from the page cache. Returns
-// true if the load has been reported.
-bool ColdReads::ReadIfCached(const Request& request) {
-  const Load& load = *request.load;
-  if (load.reference || load.pieces != nullptr) return false;
-  // A busy reader may be opening a table, and RocksDB would make this thread wait for it.
-  if (busy_.load(std::memory_order_acquire) > 0 || !quick_.load(std::memory_order_relaxed) ||
-      !backoff_.TakeTurn())
-    return false;
-  auto row = parts_.rows->ReadCached(RowKeyOf(load.address()));
-  const bool is_complete = row && !(*row && (*row)->header.fields_expire && IsAsked(load.need));
-  if (is_complete && Clock::now() - request.asked < parts_.slow_inline_read) {
-    backoff_.NoteQuick();
-  } else {
-    backoff_.NoteWasted();
-  }
-  if (!is_complete) return false;
-  batches_.fetch_add(1, std::memory_order_relaxed);
-  inline_reads_.fetch_add(1, std::memory_order_relaxed);
-  HF_CHECK(!ReadRow(request, std::move(row)));
-  return true;
-}
-
 void ColdReads::ReadLoop() {
   NameThisThread("cold-read");
   std::vector<Request> batch;
@@ -245,18 +232,38 @@ void ColdReads::ReadLoop() {
     const bool left_some = !waiting_.empty();
     lock.unlock();
     if (left_some) wake_.notify_one();
-    const int64_t waits = ThreadWaits();
-    busy_.fetch_add(1, std::memory_order_relaxed);
-    std::vector<LongRequest> longs = ReadBatch(batch);
-    quick_.store((ThreadWaits() - waits) * kReadsPerWait < std::ssize(batch),
-                 std::memory_order_relaxed);
-    busy_.fetch_sub(1, std::memory_order_release);
+    std::vector<LongRequest> longs = ReadShare(batch);
     batch.clear();
     lock.lock();
     // If Stop came, it refuses them.
     for (LongRequest& request : longs) waiting_long_.push_back(std::move(request));
     if (!longs.empty()) wake_long_.notify_all();
   }
+}
+
+// Reads the batch of one of the pool's threads, and notes whether that had to wait for the disk.
+std::vector<ColdReads::LongRequest> ColdReads::ReadShare(std::vector<Request>& batch) {
+  const int64_t waits_before = ThreadWaits();
+  const bool submits = batch.size() > 1 && !quick_.load(std::memory_order_relaxed);
+  // Reads that were submitted together may all end during one wait.
+  const int64_t reads = submits ? 1 : std::ssize(batch);
+  if (submits) SubmitReads(batch);
+  std::vector<LongRequest> longs = ReadBatch(batch);
+  quick_.store((ThreadWaits() - waits_before) * kReadsPerWait < reads, std::memory_order_relaxed);
+  return longs;
+}
+
+// RocksDB reads the blocks of a batch one after the other. A read that misses the page cache makes
+// the kernel fetch the block, so after this pass the disk works on all of them at once. The loads
+// that were found are reported and removed.
+void ColdReads::SubmitReads(std::vector<Request>& batch) {
+  for (Request& request : batch) {
+    const keyspace::PieceLoad* pieces = request.load->pieces.get();
+    if (pieces != nullptr && SuitsInlineRead(*pieces) && ReadPiecesIfCached(request))
+      request.load.reset();
+  }
+  ReadKeysIfCached(batch);
+  std::erase_if(batch, [](const Request& request) { return request.load == nullptr; });
 }
 
 void ColdReads::LongLoop(uint64_t longest) {
@@ -298,6 +305,90 @@ void ColdReads::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
     }
     for (const LongRequest& request : longs) ReadLong(request);
   }
+}
+
+// ---- reading from the page cache
+
+bool ColdReads::MayReadInline(InlineReadBackoff& backoff) {
+  return running_.load(std::memory_order_relaxed) && backoff.TakeTurn() &&
+         !parts_.rows->IsOpeningTable();
+}
+
+// Returns true if the attempt was worthwhile.
+bool ColdReads::NoteInlineRead(InlineReadBackoff& backoff, CacheHits hits,
+                               Clock::duration time) const {
+  HF_DCHECK(hits.tried > 0 && hits.found <= hits.tried);
+  const bool worthwhile = 2 * hits.found > hits.tried && time < parts_.slow_inline_read;
+  worthwhile ? backoff.NoteQuick() : backoff.NoteWasted();
+  return worthwhile;
+}
+
+bool ColdReads::ReadCachedPieces(keyspace::PieceLoad& load) {
+  if (!SuitsInlineRead(load) || !MayReadInline(piece_backoff_)) return false;
+  const Clock::time_point asked = Clock::now();
+  const bool found = load.ReadCached();
+  const Clock::duration time = Clock::now() - asked;
+  NoteInlineRead(piece_backoff_, {.tried = 1, .found = found ? 1U : 0U}, time);
+  if (!found) return false;
+  latencies_.Add(time);
+  inline_pieces_.fetch_add(load.pieces.size(), std::memory_order_relaxed);
+  return true;
+}
+
+bool ColdReads::ReadCachedLoads(std::span<std::shared_ptr<Load>> loads) {
+  HF_CHECK(loads.size() <= keyspace::kMostCachedLoads);
+  bool worthwhile = true;
+  uint64_t piece_bytes = 0;
+  size_t rows = 0;
+  for (std::shared_ptr<Load>& load : loads) {
+    if (ReadsRow(*load)) ++rows;
+    if (load->pieces == nullptr || !worthwhile) continue;
+    piece_bytes += BytesToRead(*load->pieces);
+    worthwhile = piece_bytes <= keyspace::kMostCachedPieceBytes && ReadCachedPieces(*load->pieces);
+    if (worthwhile) parts_.loaded(std::exchange(load, nullptr), std::nullopt);
+  }
+  if (rows == 0) return worthwhile;
+  if (!MayReadInline(key_backoff_)) return false;
+  const Clock::time_point asked = Clock::now();
+  std::array<Request, keyspace::kMostCachedLoads> batch;
+  for (size_t i = 0; i < loads.size(); ++i) batch[i] = {std::move(loads[i]), asked};
+  const CacheHits hits = ReadKeysIfCached(std::span(batch).first(loads.size()));
+  for (size_t i = 0; i < loads.size(); ++i) loads[i] = std::move(batch[i].load);
+  inline_reads_.fetch_add(hits.found, std::memory_order_relaxed);
+  return NoteInlineRead(key_backoff_, hits, Clock::now() - asked) && worthwhile;
+}
+
+bool ColdReads::ReadPiecesIfCached(const Request& request) {
+  if (!request.load->pieces->ReadCached()) return false;
+  latencies_.Add(Clock::now() - request.asked);
+  parts_.loaded(request.load, std::nullopt);
+  return true;
+}
+
+// Looks for all rows of the batch at once. A load that is reported is set to null. An error counts
+// as a miss, so it is the read that may wait which reports it.
+ColdReads::CacheHits ColdReads::ReadKeysIfCached(std::span<Request> batch) {
+  const auto reads_row = [](const Request& request) {
+    return request.load != nullptr && ReadsRow(*request.load);
+  };
+  std::vector<snapshot::ColdKey> keys;
+  keys.reserve(batch.size());
+  for (const Request& request : batch) {
+    if (reads_row(request)) keys.push_back(RowKeyOf(request.load->address()));
+  }
+  if (keys.empty()) return {};
+  ColdRows::CachedRows rows = parts_.rows->ReadCached(keys);
+  HF_CHECK(rows.size() == keys.size());
+  CacheHits hits;
+  for (Request& request : batch) {
+    if (!reads_row(request)) continue;
+    auto& row = rows[hits.tried++];
+    if (!row || ReadRow(request, std::move(row)).has_value()) continue;
+    request.load.reset();
+    ++hits.found;
+  }
+  if (hits.found > 0) batches_.fetch_add(1, std::memory_order_relaxed);
+  return hits;
 }
 
 // ---- reading; without locks

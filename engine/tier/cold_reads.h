@@ -3,6 +3,9 @@
 // threads of their own, one after the other, so that they hold up nobody else and there is memory
 // for few of them only; one of the two leaves the longest to the other.
 //
+// Before that, the thread that asks may read what the kernel's page cache has. These attempts
+// become rare while they mostly miss.
+//
 // A read that fails is reported with its error, and only to those who wait for that key. What
 // waits is bounded by those who ask: a connection looks a bounded number of commands ahead, and
 // waits then.
@@ -62,8 +65,9 @@ struct ColdReadsFigures {
   uint64_t reads = 0;         // of keys
   uint64_t batches = 0;       // of these reads
   uint64_t inline_reads = 0;  // The thread that asked for these keys read them from the page cache.
-  uint64_t absent = 0;        // keys that were not there
-  uint64_t bytes = 0;         // of values
+  uint64_t inline_pieces = 0;  // The same for pieces of collections.
+  uint64_t absent = 0;         // keys that were not there
+  uint64_t bytes = 0;          // of values
   uint64_t long_values = 0;
   uint64_t errors = 0;
   uint64_t waiting = 0;
@@ -86,10 +90,10 @@ class ColdReads {
   // What waits is reported as kUnavailable, as is what comes later.
   void Stop();
 
-  // A single key that is in the page cache may be read on this thread, and is then reported before
-  // this returns. See LiveTier::ReadCached for what that can wait for.
+  // See ColdStore for these four.
+  bool ReadCachedLoads(std::span<std::shared_ptr<keyspace::Load>> loads);
+  bool ReadCachedPieces(keyspace::PieceLoad& load);
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads);
-  // On this thread: all are reported when it returns.
   void ReadInPlace(std::span<const std::shared_ptr<keyspace::Load>> loads);
   ColdReadsFigures Figures() const;
   uint64_t Waiting() const;
@@ -107,7 +111,18 @@ class ColdReads {
     snapshot::ColdHeader header;
   };
 
-  bool ReadIfCached(const Request& request);
+  // How many loads were looked for in the page cache, and how many of them were found.
+  struct CacheHits {
+    size_t tried = 0;
+    size_t found = 0;
+  };
+
+  bool MayReadInline(InlineReadBackoff& backoff);
+  bool NoteInlineRead(InlineReadBackoff& backoff, CacheHits hits, Clock::duration time) const;
+  bool ReadPiecesIfCached(const Request& request);
+  CacheHits ReadKeysIfCached(std::span<Request> batch);
+  void SubmitReads(std::vector<Request>& batch);
+  std::vector<LongRequest> ReadShare(std::vector<Request>& batch);
   void ReadLoop();
   void LongLoop(uint64_t longest);
   std::vector<LongRequest> ReadBatch(std::span<const Request> batch);
@@ -129,9 +144,12 @@ class ColdReads {
   std::atomic<uint64_t> long_values_{0};
   std::atomic<uint64_t> errors_{0};
   std::atomic<uint64_t> inline_reads_{0};
+  std::atomic<uint64_t> inline_pieces_{0};
   std::atomic<bool> quick_{false};  // The last batch did not have to wait for the disk.
-  std::atomic<int> busy_{0};        // The number of the pool's threads that are reading a batch.
-  InlineReadBackoff backoff_;
+  std::atomic<bool> running_{false};
+  // Rows and pieces are in different files, and the page cache may have only one kind.
+  InlineReadBackoff key_backoff_;
+  InlineReadBackoff piece_backoff_;
 
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;

@@ -51,10 +51,11 @@ class ColdRows {
   virtual Result<std::vector<std::optional<snapshot::ColdValue>>> Read(
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) = 0;
   // See LiveTier::ReadCached. By default nothing can be read without waiting.
-  virtual Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) {
-    static_cast<void>(key);
-    return MakeError(ErrorCode::kUnavailable, "not cached");
+  using CachedRows = std::vector<Result<std::optional<snapshot::ColdValue>>>;
+  virtual CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) {
+    return CachedRows(keys.size(), MakeError(ErrorCode::kUnavailable, "not cached"));
   }
+  virtual bool IsOpeningTable() const { return false; }
   virtual Result<std::optional<snapshot::ColdValue>> ReadLong(
       const snapshot::ColdKey& key, const snapshot::ColdHeader& header) = 0;
   virtual Result<BlockRef> ReadValue(const snapshot::ColdHeader& header) = 0;
@@ -86,8 +87,8 @@ class LiveTierRows final : public ColdRows {
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override {
     return tier_.Read(keys, depth);
   }
-  Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) override {
-    return tier_.ReadCached(key);
+  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) override {
+    return tier_.ReadCached(keys);
   }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {

@@ -1,6 +1,6 @@
-// Decides whether a thread that asks for a cold key should first try to read it itself. A try that
-// misses the page cache, or that is slow, is wasted. After each such try twice as many reads go
-// straight to the pool, so a file system that cannot read without waiting is seldom asked.
+// Decides whether a thread that asks for cold keys or pages should first try to read them itself. A
+// try that mostly misses the page cache, or that is slow, is wasted. After each such try twice as
+// many are skipped, so a file system that cannot read without waiting is seldom asked.
 //
 // ColdReads owns it. Any thread may call it, and an update that is lost in a race does no harm.
 #pragma once

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -30,6 +31,11 @@ Result<TreePart> PartOf(std::string_view bytes, const PieceRef& piece, memtable:
   for (const StoredChild& child : stored)
     children.push_back(memtable::ColdChild(child.piece, child.fence));
   return TreePart::OfNode(piece, children);
+}
+
+// Such a piece is not stored as it is, but is made from the chunks of a long string.
+bool IsMadeFromChunks(const TreeHold& hold, const PieceRef& piece) {
+  return hold.kind().type == ValueType::kString && IsImplied(piece);
 }
 
 bool RootsFitRow(const TreeRoots& roots, const ColdHeader& header) {
@@ -115,6 +121,26 @@ Result<std::vector<TreePart>> PieceStore::Read(const TreeHold& hold,
   return parts;
 }
 
+// Damage is not reported here, because the caller repeats a failed read with Read.
+std::optional<std::vector<TreePart>> PieceStore::ReadCached(const TreeHold& hold,
+                                                            std::span<const PieceRef> pieces) {
+  if (std::ranges::any_of(pieces, [&](const auto& piece) { return IsMadeFromChunks(hold, piece); }))
+    return std::nullopt;
+  std::vector<TreePart> parts;
+  parts.reserve(pieces.size());
+  uint64_t read_bytes = 0;
+  const auto take = [&](const PieceRef& piece, std::string_view bytes) -> Status {
+    parts.push_back(HF_TRY(PartOf(bytes, piece, hold.kind())));
+    read_bytes += bytes.size();
+    return {};
+  };
+  if (!GetCached(hold.value()->id(), pieces, std::cref(take))) return std::nullopt;
+  HF_CHECK(parts.size() == pieces.size());
+  bytes_read_.fetch_add(read_bytes, std::memory_order_relaxed);
+  pieces_read_.fetch_add(parts.size(), std::memory_order_relaxed);
+  return parts;
+}
+
 // Stored pieces that follow one another are read together.
 Result<std::vector<TreePart>> PieceStore::ReadParts(const TreeHold& hold,
                                                     std::span<const PieceRef> pieces) {
@@ -131,9 +157,7 @@ Result<std::vector<TreePart>> PieceStore::ReadParts(const TreeHold& hold,
     if (chunk) bytes_read_.fetch_add(chunk->size(), std::memory_order_relaxed);
     return chunk;
   });
-  const auto is_implied = [&hold](const PieceRef& piece) {
-    return hold.kind().type == ValueType::kString && IsImplied(piece);
-  };
+  const auto is_implied = [&hold](const PieceRef& piece) { return IsMadeFromChunks(hold, piece); };
   while (parts.size() < pieces.size()) {
     const std::span<const PieceRef> rest = pieces.subspan(parts.size());
     if (is_implied(rest.front())) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,6 +53,8 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   Result<std::vector<memtable::TreePart>> Read(const memtable::TreeHold& hold,
                                                std::span<const memtable::PieceRef> pieces,
                                                memtable::ReadExtent extent) override;
+  std::optional<std::vector<memtable::TreePart>> ReadCached(
+      const memtable::TreeHold& hold, std::span<const memtable::PieceRef> pieces) override;
   memtable::TreePart Fault(const memtable::TreeHold& hold,
                            const memtable::PieceRef& piece) override;
 

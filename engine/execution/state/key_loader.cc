@@ -81,7 +81,8 @@ KeyLoader::KeyLoader(Execution& execution, BatchState& batch, const ScriptLock& 
     : execution_(execution),
       keyspace_(execution.core().keyspace()),
       batch_(batch),
-      script_(script) {}
+      script_(script),
+      inline_reader_(keyspace_, batch.cycles()) {}
 
 // The keys that a command's `other_keys` function names are not among `keys`, so they may be cold.
 bool KeyLoader::AllHot(const CommandEntry& entry, std::span<const KeyHandle> keys) {
@@ -160,15 +161,61 @@ LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_l
 }
 
 Fetched KeyLoader::Fetch(Session& session, LockedShards& locks, ReplySink& reply, bool optional) {
+  // A transaction may rely on its pins, and so do keys that have to be sent back.
+  if (script_.MustPark(session) && !session.transaction.open && !wanted_.empty() &&
+      KeysToSendBack() == LoadSet::SendBack::kNone) {
+    if (const std::optional<Fetched> fetched = FetchCachedPages(session, locks)) return *fetched;
+  }
+  return FetchByLoads(session, locks, reply, optional);
+}
+
+// A command that picks random items must pick the same ones after their pages have been read. Other
+// clients may use the thread's generator meanwhile, so the command gets a seed of its own.
+SeededRandom KeyLoader::RandomOfParkingCommand(Session& session) {
+  if (!session.seed_of_picks) session.seed_of_picks = batch_.random().Next();
+  return SeededRandom(*session.seed_of_picks);
+}
+
+// This is the short way for a command whose keys are in memory and lack at most a few pages. It
+// returns nothing, and keeps the locks, if the command needs loads.
+std::optional<Fetched> KeyLoader::FetchCachedPages(Session& session, LockedShards& locks) {
+  const auto is_in_memory = [](const WantedKey& wanted) {
+    const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
+    const memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+    return entry != nullptr && entry->reference() == nullptr;
+  };
+  const bool may_read = inline_reader_.MayReadPages();
+  if (!may_read && inline_reader_.pages().empty()) return std::nullopt;
+  if (!std::ranges::all_of(wanted_, is_in_memory)) return std::nullopt;
+  const SeededRandom first_random = RandomOfParkingCommand(session);
+  SeededRandom random = first_random;
+  for (const WantedKey& wanted : wanted_) {
+    const Planner planner{*this, wanted, &random};
+    const std::vector<memtable::MissingPart> missing =
+        LoadSet::MissingPages(keyspace_, wanted.key, std::cref(planner), inline_reader_.pages());
+    if (!missing.empty() && !(may_read && inline_reader_.WantPages(missing, CollectionLimit()))) {
+      inline_reader_.GiveUp();
+      return std::nullopt;
+    }
+  }
+  if (inline_reader_.WantsPages()) {
+    locks.Release();
+    inline_reader_.ReadPages();
+    return Fetched::kLookAgain;
+  }
+  batch_.random() = first_random;
+  session.seed_of_picks.reset();
+  return Fetched::kReady;
+}
+
+Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink& reply,
+                                bool optional) {
   if (wanted_.empty()) return Fetched::kReady;
   const bool parks = script_.MustPark(session);
   auto set = std::make_shared<LoadSet>(parks ? session.load_listener : nullptr);
   if (optional) set->MakeOptional();
   if (!session.is_applier) set->LimitPages(CollectionLimit());
-  // A command that picks random items must pick the same ones after it was parked for their pages.
-  // Other clients use the thread's generator meanwhile, so the command gets a seed of its own.
-  if (parks && !session.seed_of_picks) session.seed_of_picks = batch_.random().Next();
-  const SeededRandom random = parks ? SeededRandom(*session.seed_of_picks) : batch_.random();
+  const SeededRandom random = parks ? RandomOfParkingCommand(session) : batch_.random();
   const LoadSet::Presence presence = Ask(*set, random, session.transaction.open);
   if (presence != LoadSet::Presence::kCold) {
     batch_.random() = random;
@@ -210,7 +257,8 @@ Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
                        .plan = context.entry.spec->plan,
                        .args = context.args});
   }
-  const Fetched fetched = Fetch(context.session, context.locks, context.reply);
+  const Fetched fetched =
+      FetchByLoads(context.session, context.locks, context.reply, /*optional=*/false);
   context.locks.Release();
   return fetched == Fetched::kReady ? Fetched::kLookAgain : fetched;
 }

@@ -1,8 +1,8 @@
 // Reads the cold keys that a command needs, and pins them in memory until it has run.
 //
 // The caller locks the keys, lists what it wants of them, and calls Fetch. If the session's thread
-// must not block, a thread pool reads the keys while the command is parked. Otherwise the calling
-// thread reads them. One thread uses this class.
+// must not block, it reads only what the page cache has, and a thread pool reads the rest while the
+// command is parked. Otherwise the calling thread reads all keys. One thread uses this class.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +16,7 @@
 #include "engine/commands/context.h"
 #include "engine/execution/prepared_command.h"
 #include "engine/execution/state/batch_state.h"
+#include "engine/execution/state/inline_reader.h"
 #include "engine/execution/state/script_lock.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/load.h"
@@ -96,7 +97,9 @@ class KeyLoader {
   void Unpin() {
     if (HoldsPins()) [[unlikely]]
       ReleasePins();
+    inline_reader_.EndCommand();
   }
+  InlineReader& inline_reader() { return inline_reader_; }
 
   // Adds the keys of a later command of the pipeline to the session's reads.
   void LookAhead(commands::Session& session, const PreparedCommand& command);
@@ -105,6 +108,11 @@ class KeyLoader {
   void Release(commands::Session& session);
 
  private:
+  std::optional<Fetched> FetchCachedPages(commands::Session& session,
+                                          keyspace::LockedShards& locks);
+  Fetched FetchByLoads(commands::Session& session, keyspace::LockedShards& locks, ReplySink& reply,
+                       bool optional);
+  SeededRandom RandomOfParkingCommand(commands::Session& session);
   // Returns the worst presence of all wanted keys.
   keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, bool keeps_locks);
   struct Planner;
@@ -119,6 +127,7 @@ class KeyLoader {
   keyspace::Keyspace& keyspace_;
   BatchState& batch_;
   const ScriptLock& script_;
+  InlineReader inline_reader_;
   std::vector<WantedKey> wanted_;
   std::vector<std::vector<std::string_view>> kept_args_;
   std::vector<commands::OtherKey> other_keys_;

@@ -39,6 +39,15 @@ class FakeColdRows final : public ColdRows {
     const std::lock_guard lock(mutex_);
     cached_.insert(std::move(name));
   }
+  void SetOpeningTable(bool opening) {
+    const std::lock_guard lock(mutex_);
+    opening_table_ = opening;
+  }
+  // The number of keys in each call of ReadCached.
+  std::vector<size_t> cached_batches() const {
+    const std::lock_guard lock(mutex_);
+    return cached_batches_;
+  }
   void Congest(bool congested) {
     const std::lock_guard lock(mutex_);
     congested_ = congested;
@@ -166,14 +175,29 @@ class FakeColdRows final : public ColdRows {
     }
     return values;
   }
-  Result<std::optional<snapshot::ColdValue>> ReadCached(const snapshot::ColdKey& key) override {
+  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) override {
     const std::lock_guard lock(mutex_);
-    if (!cached_.contains(std::string(key.name))) return ColdRows::ReadCached(key);
-    const auto row = rows_.find(KeyOf(key));
-    if (row == rows_.end()) return std::nullopt;
-    return snapshot::ColdValue{
-        .header = {.size = row->second.size(), .payload_bytes = row->second.size()},
-        .payload = row->second};
+    cached_batches_.push_back(keys.size());
+    CachedRows found = ColdRows::ReadCached(keys);
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const std::string name(keys[i].name);
+      if (!cached_.contains(name)) continue;
+      const auto row = rows_.find(KeyOf(keys[i]));
+      if (const auto broken = broken_.find(name); broken != broken_.end()) {
+        found[i] = MakeError(broken->second, "broken in the page cache: " + name);
+      } else if (row == rows_.end()) {
+        found[i] = std::nullopt;
+      } else {
+        found[i] = snapshot::ColdValue{
+            .header = {.size = row->second.size(), .payload_bytes = row->second.size()},
+            .payload = row->second};
+      }
+    }
+    return found;
+  }
+  bool IsOpeningTable() const override {
+    const std::lock_guard lock(mutex_);
+    return opening_table_;
   }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {
@@ -232,6 +256,8 @@ class FakeColdRows final : public ColdRows {
   int at_[kDoors] = {};
   std::map<std::string, ErrorCode> broken_;
   std::set<std::string> cached_;
+  std::vector<size_t> cached_batches_;
+  bool opening_table_ = false;
   std::map<Key, std::string> rows_;
   std::map<Key, uint64_t> ids_;    // of long values
   std::map<Key, uint64_t> named_;  // by rows that landed without a value

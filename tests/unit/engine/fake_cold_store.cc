@@ -148,6 +148,33 @@ void FakeColdStore::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
   }
 }
 
+bool FakeColdStore::ReadCachedLoads(std::span<std::shared_ptr<Load>> loads) {
+  EXPECT_LE(loads.size(), kMostCachedLoads);
+  for (std::shared_ptr<Load>& load : loads) {
+    if (load->pieces != nullptr) {
+      if (load->pieces->extent == memtable::ReadExtent::kPiece && ReadCachedPieces(*load->pieces))
+        KeyInstaller(*keyspace_).Loaded(std::exchange(load, nullptr), std::nullopt, rule);
+      continue;
+    }
+    {
+      const std::lock_guard lock(mutex_);
+      if (load->reference || !cached_.contains(load->name)) continue;
+      CheckRead(load);
+      const Row* row = Find(load->address());
+      seen_.emplace(load.get(), row != nullptr ? std::optional(*row) : std::nullopt);
+    }
+    if (after_cached_read) std::exchange(after_cached_read, nullptr)();
+    Report(std::exchange(load, nullptr), /*fails=*/false);
+  }
+  return true;
+}
+
+bool FakeColdStore::ReadCachedPieces(PieceLoad& load) {
+  if (!load.ReadCached()) return false;
+  if (after_cached_read) std::exchange(after_cached_read, nullptr)();
+  return true;
+}
+
 void FakeColdStore::CheckRead(const std::shared_ptr<Load>& load) {
   EXPECT_TRUE(load->overtaken || load->reference || load->pieces != nullptr ||
               LastQueued(load->shard, KeyOf(load->address())) == nullptr)

@@ -67,6 +67,12 @@ class FakeColdStore final : public ColdStore {
   bool Finish(size_t index, bool fails = false);
   // The reads under way have seen what there is now; they end later.
   void SeeNow();
+  // From now on the page cache has the row of this name.
+  void Cache(std::string name) {
+    const std::lock_guard lock(mutex_);
+    cached_.insert(std::move(name));
+  }
+  snapshot::FakePieces& pieces() { return *pieces_; }
   size_t probes() const { return probes_; }
   void FinishAll();
   void DropForgottenSpaces();
@@ -102,6 +108,8 @@ class FakeColdStore final : public ColdStore {
   std::atomic<size_t> lists{0};
   std::function<void()> on_list;  // before the tier is looked at
   std::function<void()> on_hints;
+  // It is called once, after the next read from the page cache and before its result is used.
+  std::function<void()> after_cached_read;
   eviction::AccessRule rule = eviction::AccessRule::At(1000, eviction::StateUse::kClock, {});
 
   // ---- ColdStore
@@ -118,6 +126,8 @@ class FakeColdStore final : public ColdStore {
   Status WaitUntilLanded() override;
   void StartReads(std::vector<std::shared_ptr<Load>> loads) override;
   void ReadInPlace(std::span<const std::shared_ptr<Load>> loads) override;
+  bool ReadCachedLoads(std::span<std::shared_ptr<Load>> loads) override;
+  bool ReadCachedPieces(PieceLoad& load) override;
   Result<memtable::KeyOrder> List(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
                                   size_t enough, const TakeName& take) override;
   Status ReadEach(std::span<const ColdAddress> keys, const TakeValue& take) override;
@@ -152,6 +162,7 @@ class FakeColdStore final : public ColdStore {
   std::vector<std::shared_ptr<Load>> reads_;
   std::map<const Load*, std::optional<Row>> seen_;
   std::set<SpaceId> forgotten_;
+  std::set<std::string> cached_;
   std::atomic<size_t> reads_started_{0};
   std::atomic<size_t> probes_{0};
   std::atomic<size_t> values_read_{0};

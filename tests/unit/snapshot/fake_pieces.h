@@ -5,6 +5,7 @@
 // sweep.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -77,6 +78,13 @@ class FakePieces final : public PieceStore {
     return {};
   }
 
+  // Whether the page cache has the pieces.
+  void SetCached(bool cached) { cached_ = cached; }
+  Status GetCached(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                   const TakeBytes& take) override {
+    return cached_ ? Get(value_id, pieces, take) : PieceStore::GetCached(value_id, pieces, take);
+  }
+
   void PutChunks(uint64_t value_id, std::string string) {
     const MutexLock lock(mutex_);
     strings_[value_id] = std::move(string);
@@ -108,6 +116,7 @@ class FakePieces final : public PieceStore {
     return found != pieces_.end() ? std::optional(found->second) : std::nullopt;
   }
 
+  std::atomic<bool> cached_{false};
   mutable Mutex mutex_;
   std::map<std::pair<uint64_t, uint64_t>, std::string> pieces_ HF_GUARDED_BY(mutex_);
   std::map<uint64_t, std::string> strings_ HF_GUARDED_BY(mutex_);

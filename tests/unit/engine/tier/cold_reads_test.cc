@@ -93,54 +93,141 @@ class ColdReadsTest : public testing::Test {
   std::unique_ptr<ColdReads> reads_;
 };
 
-// The pool has found that its reads do not wait for the disk.
 class CachedColdReadsTest : public ColdReadsTest {
  protected:
-  void SetUp() override {
+  using Names = std::vector<std::string>;
+
+  CachedColdReadsTest() {
     Make(1);
-    int tries = 0;
-    ASSERT_TRUE(engine_test::Eventually([&] {
-      const std::string name = fmt::format("absent:{}", tries++);
-      rows_.Cache(name);
-      reads_->StartReads({Of(name)});
-      return Await(name).by == std::this_thread::get_id();
-    }));
-    for (const char* name : {"cached", "also cached", "on disk"}) Put(name, "value");
-    rows_.Cache("cached");
-    rows_.Cache("also cached");
+    for (const char* name : {"a", "b", "c", "on disk"}) Put(name, fmt::format("{}!", name));
+    for (const char* name : {"a", "b", "c", "absent"}) rows_.Cache(name);
   }
+
+  // Returns the names that are left for the pool.
+  Names ReadCached(const Names& names) {
+    std::vector<std::shared_ptr<Load>> loads;
+    loads.reserve(names.size());
+    for (const std::string& name : names) loads.push_back(Of(name));
+    worthwhile_ = reads_->ReadCachedLoads(loads);
+    Names left;
+    for (const std::shared_ptr<Load>& load : loads) {
+      if (load != nullptr) left.push_back(load->name);
+    }
+    return left;
+  }
+  // A load of the root of a list that has landed.
+  keyspace::PieceLoad RootOfList() {
+    const memtable::CollectionImage image = snapshot::ListImage(rows_.pieces().Value(1), 3);
+    EXPECT_TRUE(rows_.pieces().Land(image));
+    memtable::PageTree landed = image.pages;
+    memtable::TreeResidency(landed).Rebase(image.pages, rows_.pieces().NextNumber());
+    return {.hold = landed.hold(), .pieces = {landed.hold()->base()}, .parts = {}};
+  }
+
+  bool worthwhile_ = false;
 };
 
-TEST_F(CachedColdReadsTest, ASingleCachedKeyIsReadByTheThreadThatAsks) {
-  const uint64_t before = reads_->Figures().inline_reads;
-  reads_->StartReads({Of("cached")});
-  EXPECT_EQ(reads_->Figures().inline_reads, before + 1);
-  EXPECT_EQ(Await("cached").text, "value");
-  EXPECT_EQ(Await("cached").by, std::this_thread::get_id());
+TEST_F(CachedColdReadsTest, CachedKeysAreReadTogetherByTheThreadThatAsks) {
+  EXPECT_EQ(ReadCached({"a", "absent", "b"}), Names{});
+  EXPECT_TRUE(worthwhile_);
+  ASSERT_EQ(reported(), 3U);
+  EXPECT_EQ(Await("a").text, "a!");
+  EXPECT_EQ(Await("b").text, "b!");
+  EXPECT_EQ(Await("absent").text, "(nil)");
+  EXPECT_EQ(Await("a").by, std::this_thread::get_id());
+  EXPECT_EQ(rows_.cached_batches(), std::vector<size_t>{3});
+  const ColdReadsFigures figures = reads_->Figures();
+  EXPECT_EQ(figures.reads, 3U);
+  EXPECT_EQ(figures.inline_reads, 3U);
+  EXPECT_EQ(figures.batches, 1U);
+  EXPECT_EQ(figures.absent, 1U);
+  EXPECT_EQ(figures.bytes, 4U);
 }
 
-TEST_F(CachedColdReadsTest, AKeyOnAStalledDiskDoesNotHoldUpTheThreadThatAsks) {
+TEST_F(CachedColdReadsTest, AKeyOnAStalledDiskIsLeftAndDoesNotHoldUpTheOthers) {
   rows_.Shut(FakeColdRows::kReadDoor);
+  EXPECT_EQ(ReadCached({"a", "on disk", "b"}), Names{"on disk"});
+  EXPECT_TRUE(worthwhile_);
   reads_->StartReads({Of("on disk")});
   rows_.AwaitSomebodyAt(FakeColdRows::kReadDoor);
-  reads_->StartReads({Of("absent")});  // This one uses up the backoff.
-  reads_->StartReads({Of("cached")});
+  EXPECT_EQ(ReadCached({"c"}), Names{});
+  EXPECT_EQ(reported(), 3U);
   rows_.Open(FakeColdRows::kReadDoor);
-  EXPECT_NE(Await("cached").by, std::this_thread::get_id()) << "a reader was busy";
-  EXPECT_EQ(Await("on disk").text, "value");
-  EXPECT_NE(Await("on disk").by, std::this_thread::get_id());
+  EXPECT_EQ(Await("on disk").text, "on disk!");
+  EXPECT_EQ(reads_->Figures().inline_reads, 3U);
 }
 
-TEST_F(CachedColdReadsTest, SeveralKeysGoToThePool) {
-  reads_->StartReads({Of("cached"), Of("also cached")});
-  EXPECT_NE(Await("cached").by, std::this_thread::get_id());
-  EXPECT_NE(Await("also cached").by, std::this_thread::get_id());
+TEST_F(CachedColdReadsTest, AnErrorIsLeftToThePoolAndCountedOnce) {
+  rows_.Break("b");
+  EXPECT_EQ(ReadCached({"a", "b", "c"}), Names{"b"});
+  reads_->StartReads({Of("b")});
+  EXPECT_EQ(Await("b").text, "error: broken: b");
+  EXPECT_EQ(reads_->Figures().errors, 1U);
+  EXPECT_EQ(reads_->Figures().reads, 3U);
 }
 
-TEST_F(CachedColdReadsTest, ACachedKeyIsRefusedAfterStop) {
+TEST_F(CachedColdReadsTest, AttemptsBecomeRareWhileTheyMiss) {
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_EQ(ReadCached({"on disk", "also on disk"}).size(), 2U);
+    ASSERT_FALSE(worthwhile_);
+  }
+  EXPECT_EQ(rows_.cached_batches().size(), 11U);
+  // Pieces have a backoff of their own.
+  rows_.pieces().SetCached(true);
+  keyspace::PieceLoad root = RootOfList();
+  EXPECT_TRUE(reads_->ReadCachedPieces(root));
+  int skipped = 0;
+  while (!ReadCached({"a"}).empty()) ASSERT_LE(++skipped, InlineReadBackoff::kMostSkipped);
+  EXPECT_EQ(ReadCached({"b"}), Names{});
+}
+
+TEST_F(CachedColdReadsTest, NothingIsTriedWhileATableIsOpenedOrAfterStop) {
+  rows_.pieces().SetCached(true);
+  keyspace::PieceLoad root = RootOfList();
+  rows_.SetOpeningTable(true);
+  EXPECT_EQ(ReadCached({"a"}), Names{"a"});
+  EXPECT_FALSE(reads_->ReadCachedPieces(root));
+  rows_.SetOpeningTable(false);
+  EXPECT_EQ(ReadCached({"a"}), Names{});
   reads_->Stop();
-  reads_->StartReads({Of("cached")});
-  EXPECT_EQ(Await("cached").text, "error: the store is closing");
+  EXPECT_EQ(ReadCached({"b"}), Names{"b"});
+  EXPECT_FALSE(reads_->ReadCachedPieces(root));
+  EXPECT_EQ(rows_.cached_batches().size(), 1U);
+}
+
+TEST_F(CachedColdReadsTest, PiecesAreReadAndCountedOnlyIfAllAreCachedAndIntact) {
+  keyspace::PieceLoad root = RootOfList();
+  const auto read_after_backoff = [this](keyspace::PieceLoad& load) {
+    for (int i = 0; i <= InlineReadBackoff::kMostSkipped; ++i) {
+      if (reads_->ReadCachedPieces(load)) return true;
+    }
+    return false;
+  };
+  EXPECT_FALSE(read_after_backoff(root));
+  rows_.pieces().SetCached(true);
+  keyspace::PieceLoad with_missing{
+      .hold = root.hold, .pieces = {root.pieces[0], root.pieces[0]}, .parts = {}};
+  with_missing.pieces[1].number += 100;
+  EXPECT_FALSE(read_after_backoff(with_missing));
+  EXPECT_EQ(rows_.pieces().pieces_read() + rows_.pieces().bytes_read(), 0U);
+  ASSERT_TRUE(read_after_backoff(root));
+  EXPECT_EQ(root.parts.at(0).node().all().size(), 3U);
+  EXPECT_EQ(rows_.pieces().pieces_read(), 1U);
+  EXPECT_EQ(reads_->Figures().inline_pieces, 1U);
+}
+
+// A miss makes the kernel fetch the block, so the disk gets all reads before the first wait.
+TEST_F(CachedColdReadsTest, ThePoolSubmitsAllReadsOfABatchBeforeItWaits) {
+  rows_.Shut(FakeColdRows::kReadDoor);
+  reads_->StartReads({Of("on disk"), Of("a"), Of("also on disk")});
+  rows_.AwaitSomebodyAt(FakeColdRows::kReadDoor);
+  EXPECT_EQ(rows_.cached_batches(), std::vector<size_t>{3});
+  EXPECT_EQ(reported(), 1U);
+  rows_.Open(FakeColdRows::kReadDoor);
+  EXPECT_EQ(Await("a").text, "a!");
+  EXPECT_EQ(Await("on disk").text, "on disk!");
+  EXPECT_EQ(Await("also on disk").text, "(nil)");
+  EXPECT_EQ(reads_->Figures().inline_reads, 0U);
 }
 
 TEST(InlineReadBackoffTest, WastedTriesBecomeRareAndQuickOnesBringThemBack) {

@@ -89,6 +89,20 @@ TEST_F(ColdConnection, APipelineIssuesItsReadsTogetherAndKeepsItsOrder) {
   EXPECT_TRUE(Eventually([&] { return Loads() == 0; }));
 }
 
+TEST_F(ColdConnection, APipelineWaitsOnlyForKeysThatAreNotInThePageCache) {
+  Peer peer(**thread_);
+  for (int i = 0; i < 6; ++i) tier().Cache(fmt::format("key:{}", i));
+  peer.SendLines({"GET key:0", "INCR key:1", "GET key:1", "GET key:2"});
+  FinishReadsAndExpect(peer, Value(0) + ":1002\r\n" + Value(2) + Value(2));
+  peer.SendLines({"GET key:3", "GET key:50", "GET key:4"});
+  EXPECT_TRUE(Eventually([&] { return tier().reading() > 0; }));
+  FinishReadsAndExpect(peer, Value(3) + Value(50) + Value(4));
+  peer.SendLines({"GET key:5"});
+  peer.Expect(Value(5));
+  EXPECT_EQ(tier().reads_started(), 7U);
+  EXPECT_TRUE(Eventually([&] { return Loads() == 0; }));
+}
+
 TEST_F(ColdConnection, WhoWaitedIsNotBlockedAnyMoreInItsOwnEyes) {
   Peer peer(**thread_);
   peer.SendLines({"MULTI", "GET key:1", "CLIENT INFO", "EXEC"});

@@ -42,7 +42,8 @@ class TableOpenings {
     explicit Call(TableOpenings& openings) : openings_(openings) { ++openings_.calls_; }
     ~Call() {
       openings_.next_call_by_ = Clock::now() + kLongestGap;
-      --openings_.calls_;
+      const int calls_before = openings_.calls_--;
+      HF_CHECK(calls_before > 0);
     }
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
@@ -66,7 +67,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
   TableFile(int fd, std::string path, std::shared_ptr<TableOpenings> openings)
       : fd_(fd), path_(std::move(path)), openings_(std::move(openings)) {
-    HF_CHECK(fd_ >= 0);
+    HF_CHECK(fd_ >= 0 && openings_ != nullptr);
   }
   ~TableFile() override { ::close(fd_); }
   TableFile(const TableFile&) = delete;

@@ -130,6 +130,7 @@ std::optional<std::vector<TreePart>> PieceStore::ReadCached(const TreeHold& hold
   parts.reserve(pieces.size());
   uint64_t read_bytes = 0;
   const auto take = [&](const PieceRef& piece, std::string_view bytes) -> Status {
+    HF_CHECK(parts.size() < pieces.size() && pieces[parts.size()].number == piece.number);
     parts.push_back(HF_TRY(PartOf(bytes, piece, hold.kind())));
     read_bytes += bytes.size();
     return {};

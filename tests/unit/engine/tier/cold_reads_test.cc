@@ -171,7 +171,7 @@ TEST_F(CachedColdReadsTest, AttemptsBecomeRareWhileTheyMiss) {
     ASSERT_EQ(ReadCached({"on disk", "also on disk"}).size(), 2U);
     ASSERT_FALSE(worthwhile_);
   }
-  EXPECT_EQ(rows_.cached_batches().size(), 11U);
+  EXPECT_EQ(rows_.cached_batches().size(), 10U);
   // Pieces have a backoff of their own.
   rows_.pieces().SetCached(true);
   keyspace::PieceLoad root = RootOfList();

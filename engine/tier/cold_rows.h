@@ -90,6 +90,7 @@ class LiveTierRows final : public ColdRows {
   CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) override {
     return tier_.ReadCached(keys);
   }
+  bool IsOpeningTable() const override { return tier_.IsOpeningTable(); }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {
     return tier_.ReadLong(key, header);

@@ -287,6 +287,7 @@ void ColdTier::Add(commands::TierFields& fields) const {
   fields.emplace_back("cold_read_latency_p50_usec", kMicrosecondsGauge, reads.p50_us);
   fields.emplace_back("cold_read_latency_p99_usec", kMicrosecondsGauge, reads.p99_us);
   fields.emplace_back("cold_pages_read", kEventCounter, tier.pieces_read);
+  fields.emplace_back("cold_pages_read_inline", kEventCounter, reads.inline_pieces);
   fields.emplace_back("cold_pages_evicted_bytes", kBytesCounter,
                       core_.keyspace().paging().evicted_bytes());
   fields.emplace_back("cold_page_faults", kEventCounter, tier.faults);

@@ -55,6 +55,12 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void ReadInPlace(std::span<const std::shared_ptr<keyspace::Load>> loads) override {
     reads_->ReadInPlace(loads);
   }
+  bool ReadCachedLoads(std::span<std::shared_ptr<keyspace::Load>> loads) override {
+    return reads_->ReadCachedLoads(loads);
+  }
+  bool ReadCachedPieces(keyspace::PieceLoad& load) override {
+    return reads_->ReadCachedPieces(load);
+  }
   Result<memtable::KeyOrder> List(keyspace::SpaceId space, memtable::KeyOrder from,
                                   memtable::KeyOrder end, size_t enough,
                                   const TakeName& take) override;

@@ -36,6 +36,8 @@ class ConnectionInput {
   void SkipTo(size_t offset);
   // The bytes from the next request on.
   std::string_view Pending() const { return {buffer_.data() + offset_, size_ - offset_}; }
+  // The bytes from the request at this offset on.
+  std::string_view From(size_t offset) const { return {buffer_.data() + offset, size_ - offset}; }
   // This number changes when input arrives after all earlier requests have been handled.
   uint64_t pipeline() const { return pipeline_; }
 

@@ -77,10 +77,10 @@ void RequestRunner::Run(const Work& work, const PreparedCommand& command) {
   if (IsHttpRequest(command)) [[unlikely]]
     return RejectBrowser(connection);
   const bool authenticated = session.authenticated;
-  const Outcome outcome =
-      in_cluster_ ? ExecuteInCluster(work, command) : Execute(connection, command);
-  if (outcome == Outcome::kParked) [[unlikely]]
-    return Park(work, command);
+  while ((in_cluster_ ? ExecuteInCluster(work, command) : Execute(connection, command)) ==
+         Outcome::kParked) [[unlikely]] {
+    if (!ReadColdKeys(work)) return Park(work, command);
+  }
   if (connection.held.holds()) [[unlikely]]
     parked_.NoteCompleted(connection);
   connection.output().FinishReply();
@@ -127,13 +127,22 @@ Outcome RequestRunner::ExecuteInCluster(const Work& work, const PreparedCommand&
   return forwarder_.Route(connection, command, work.offset);
 }
 
-void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
+// Returns true if the page cache had the keys for which the request was parked.
+bool RequestRunner::ReadColdKeys(const Work& work) {
   Connection& connection = *work.connection;
   commands::Session& session = connection.session();
+  const bool has_begun = session.loads != nullptr || session.deferred != nullptr;
+  const ConnectionInput& input = connection.input();
+  if (connection.read_ahead.OnParked(executor_, session, input.From(work.offset), input.limits()))
+    return true;
+  connection.held.has_begun |= has_begun;
+  return false;
+}
+
+void RequestRunner::Park(const Work& work, const PreparedCommand& command) {
+  Connection& connection = *work.connection;
+  const commands::Session& session = connection.session();
   connection.input().PutBack(work.offset);
-  connection.held.has_begun |= session.loads != nullptr || session.deferred != nullptr;
-  connection.read_ahead.OnParked(executor_, session, connection.input().Pending(),
-                                 connection.input().limits());
   // The entry is null if an added command was removed while another thread was running it.
   HF_CHECK(command.entry != nullptr || session.deferred != nullptr);
   parked_.Park(connection, command.entry != nullptr ? *command.entry : session.deferred->entry());

@@ -57,6 +57,7 @@ class RequestRunner {
   void Run(const Work& work, const PreparedCommand& command);
   Outcome Execute(Connection& connection, const PreparedCommand& command);
   Outcome ExecuteInCluster(const Work& work, const PreparedCommand& command);
+  bool ReadColdKeys(const Work& work);
   void Park(const Work& work, const PreparedCommand& command);
   void RejectBrowser(Connection& connection);
 

@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/expiry_index.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -49,6 +50,10 @@ std::vector<Result<std::optional<ColdValue>>> LiveTier::ReadCached(std::span<con
 
 Result<std::optional<ColdValue>> LiveTier::ReadCached(const ColdKey& key) {
   return std::move(ReadCached({&key, 1})[0]);
+}
+
+bool LiveTier::IsOpeningTable() const {
+  return snapshot::IsOpeningTable(*database_->db->GetFileSystem());
 }
 
 Result<std::optional<ColdValue>> LiveTier::ReadLong(const ColdKey& key, const ColdHeader& header) {

@@ -152,6 +152,9 @@ class LiveTier {
   Result<std::optional<ColdValue>> ReadCached(const ColdKey& key);
   // The same for several keys, with one result for each.
   std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys);
+  // Whether another thread is opening a table, so that a read from the page cache might wait for
+  // it.
+  bool IsOpeningTable() const;
   // The value of a row that Read found with kRow to be long. Null: the key has no row any more. May
   // take as long as half a gigabyte takes.
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);

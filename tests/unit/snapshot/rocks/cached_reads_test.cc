@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -9,10 +10,12 @@
 #include <fstream>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
+#include "tests/sim/eventually.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -121,6 +124,36 @@ TEST_F(CachedReadsTest, NoTableIsOpened) {
   Open({.directory = folder_ / "second", .checkpoint = folder_ / "checkpoint", .open_tables = 20});
   EXPECT_GT(CountMisses(), kRowCount / 4);
   ExpectAllRowsWithWaiting();
+}
+
+// Opening a named pipe blocks until it has a writer, as opening a table does on a stalled disk.
+TEST_F(CachedReadsTest, ATableThatIsBeingOpenedIsNoticed) {
+  namespace fs = std::filesystem;
+  ASSERT_TRUE(tier_->Checkpoint(folder_ / "checkpoint"));
+  Open({.directory = folder_ / "second", .checkpoint = folder_ / "checkpoint", .open_tables = 20});
+  ASSERT_TRUE(sim::Eventually([&] { return !tier_->IsOpeningTable(); }));
+  std::vector<fs::path> tables;
+  for (const auto& file : fs::directory_iterator(folder_ / "second")) {
+    if (file.path().extension() == ".sst") tables.push_back(file.path());
+  }
+  const fs::path pipe = folder_ / "pipe";
+  ASSERT_EQ(::mkfifo(pipe.c_str(), S_IRUSR | S_IWUSR), 0);
+  for (const fs::path& table : tables) {
+    fs::remove(table);
+    fs::create_hard_link(pipe, table);
+  }
+  std::thread reader([&] {
+    for (size_t i = 0; i < kRowCount; ++i) {
+      const ColdKey key = Key(i);
+      if (!tier_->Read({&key, 1}, ReadDepth::kRow)) return;
+    }
+    ADD_FAILURE() << "no table had to be opened";
+  });
+  EXPECT_TRUE(sim::Eventually([&] { return tier_->IsOpeningTable(); }));
+  const int fd = ::open(pipe.c_str(), O_RDWR | O_CLOEXEC);
+  reader.join();
+  ::close(fd);
+  EXPECT_TRUE(sim::Eventually([&] { return !tier_->IsOpeningTable(); }));
 }
 
 TEST_F(CachedReadsTest, WhatNeedsASecondReadIsLeftToOthers) {

@@ -72,17 +72,26 @@ PARTS = {
 Samples = dict[str, list[dict[str, float]]]
 
 
+def is_build(name: str) -> bool:
+    return name == OURS or name.startswith(BASELINE)
+
+
 def cells(part: Part, samples: Samples) -> list[str]:
     """Returns the ratios of our builds, and then the median of each server."""
     cpu_ns = {name: statistics.median(one["cpu"] for one in own) * 1e3
               for name, own in samples.items()}
     rates = {name: statistics.median(one["rate"] for one in own) for name, own in samples.items()}
     merit = rates if part.by_rate else {name: 1 / max(ns, 1) for name, ns in cpu_ns.items()}
-    builds = [name for name in samples if name in (OURS, BASELINE)]
+    builds = [name for name in samples if is_build(name)]
     best = max(value for name, value in merit.items() if name not in builds)
     figures = [f"{rates[name]:,.0f} ({cpu_ns[name]:,.0f})" if part.by_rate
                else f"{cpu_ns[name]:,.0f}" for name in samples]
     return [f"{merit[name] / best:.2f}" for name in builds] + figures
+
+
+def is_selected(row: Row, arguments: argparse.Namespace) -> bool:
+    return ((not arguments.only or row.command in arguments.only)
+            and (not arguments.pipelines or row.pipeline in arguments.pipelines))
 
 
 def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
@@ -93,7 +102,7 @@ def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
                    for name, path in binaries.items()}
         filled = set()
         for row in part.rows:
-            if arguments.only and row.command not in arguments.only:
+            if not is_selected(row, arguments):
                 continue
             if row.filled_by and row.filled_by not in filled:
                 filled.add(row.filled_by)
@@ -109,7 +118,8 @@ def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
             lines.append([row.command.upper(), str(row.pipeline), *cells(part, samples)])
         for server in servers.values():
             server.kill()
-    ratios = ["Ratio"] + (["Ratio of the baseline"] if BASELINE in binaries else [])
+    ratios = ["Ratio" if name == OURS else f"Ratio of {name.lower()}"
+              for name in binaries if is_build(name)]
     table(f"{part.title}, medians of {arguments.rounds} rounds",
           ["Command", "Pipeline depth", *ratios, *binaries], lines)
     print(f"\nThe machine has {machine()}.")
@@ -121,22 +131,23 @@ def main() -> None:
     add_server_argument(parser)
     parser.add_argument("--peers", nargs="+", required=True, metavar="SERVER",
                         help="the servers to compare with")
-    parser.add_argument("--baseline", metavar="SERVER",
-                        help="another build of Holdfast to compare with")
+    parser.add_argument("--baseline", nargs="+", default=[], metavar="SERVER",
+                        help="other builds of Holdfast to compare with")
     parser.add_argument("--part", choices=list(PARTS), default="cpu", help="(default: cpu)")
     parser.add_argument("--only", nargs="+", choices=list(COMMANDS), help="runs only these rows")
+    parser.add_argument("--pipelines", nargs="+", type=int, metavar="DEPTH",
+                        help="runs only the rows with these pipeline depths")
     parser.add_argument("--rounds", type=int, default=5, help="turns of each server (default: 5)")
     parser.add_argument("--divide", type=int, default=1, metavar="N",
                         help="divides the numbers of requests by N, for a slow machine")
     arguments = parser.parse_args()
     if min(arguments.rounds, arguments.divide) < 1:
         parser.error("--rounds and --divide must be positive")
-    if arguments.only and not any(row.command in arguments.only
-                                  for row in PARTS[arguments.part].rows):
-        parser.error("this part has none of the commands of --only")
+    if not any(is_selected(row, arguments) for row in PARTS[arguments.part].rows):
+        parser.error("--only and --pipelines select no row of this part")
     binaries = {OURS: server_under_test(arguments)}
-    if arguments.baseline:
-        binaries[BASELINE] = os.path.abspath(arguments.baseline)
+    for number, path in enumerate(arguments.baseline, 1):
+        binaries[f"{BASELINE} {number}"] = os.path.abspath(path)
     for path in map(os.path.abspath, arguments.peers):
         name = product(path)
         binaries[path if name in binaries else name] = path

@@ -35,6 +35,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
                                 "compat"))
 
 from paced import paced  # noqa: E402
+from rounds import Ratio, paired_ratio, run_until_precise  # noqa: E402
 from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
                             dropping, is_redis, logged, memory_only, server_under_test)
 
@@ -42,6 +43,9 @@ KEYS = 1000000
 REQUESTS = {("off", 1): 300000, ("off", 16): 2000000, ("off", 100): 4000000,
             ("everysec", 1): 300000, ("everysec", 16): 2000000, ("everysec", 100): 3000000,
             ("always", 1): 60000, ("always", 16): 400000, ("always", 100): 1000000}
+# The requests of one turn of the headline table, by pipeline depth. The machine's speed drifts, so
+# many short turns compare the servers better than a few long ones.
+HEADLINE_TURN = {1: 30000, 16: 300000}
 
 
 def table(title, header, rows):
@@ -162,6 +166,7 @@ def defaults(arguments: argparse.Namespace) -> None:
     sides = {"log alone": (arguments.subject, flags_for(arguments.subject, "everysec", 1)),
              "defaults": (arguments.subject, usual)}
     if arguments.baseline:
+        sides["baseline, log alone"] = (arguments.baseline, sides["log alone"][1])
         sides["baseline, defaults"] = (arguments.baseline, usual)
     requests = 60 * KEYS // arguments.divide
     samples: dict[str, list[dict[str, float]]] = {side: [] for side in sides}
@@ -173,10 +178,11 @@ def defaults(arguments: argparse.Namespace) -> None:
                     found = re.search(rb"aof_rewrites:(\d+)", client.must("INFO", "persistence"))
                 samples[side].append({**sample, "snapshots": int(found[1]) if found else 0})
                 server.kill()
-    alone = median_of(samples["log alone"], "cpu")
+    alone = {side: median_of(samples[side.replace("defaults", "log alone")], "cpu")
+             for side in sides}
     table("%d SETs in pipelines of 100, %d rounds" % (requests, arguments.rounds),
           ["", "CPU by that of the log alone", "CPU us/SET", "SET/s", "Snapshots"],
-          [[side, ratio(median_of(own, "cpu"), alone), "%.2f" % median_of(own, "cpu"),
+          [[side, ratio(median_of(own, "cpu"), alone[side]), "%.2f" % median_of(own, "cpu"),
             "%.0f" % median_of(own, "rate"), "%.0f" % median_of(own, "snapshots")]
            for side, own in samples.items()])
 
@@ -396,20 +402,32 @@ def headline_samples(arguments, binaries):
                    for side, path in binaries.items()}
         for server in servers.values():
             benchmark(server, "set", 2 * KEYS // arguments.divide, 100)
-        for number in range(arguments.rounds):
-            for pipeline in (1, 16):
-                requests = REQUESTS["everysec", pipeline] // arguments.divide
-                for test in ("set", "get"):
-                    for side in in_turn(servers, number):
-                        samples.setdefault((side, test, pipeline), []).append(
-                            measure(servers[side], test, requests, pipeline))
+        for pipeline, requests in HEADLINE_TURN.items():
+            requests //= 10 if arguments.short else 1
+            for test in ("set", "get"):
+                row = run_until_precise(
+                    servers, lambda side: measure(servers[side], test, requests, pipeline),
+                    arguments.most_rounds)
+                samples.update({(side, test, pipeline): own for side, own in row.items()})
     return samples
 
 
-def headline_rows(arguments, binaries):
-    """The rows of the headline table, each as (title, function that formats, value by server)."""
-    samples = headline_samples(arguments, binaries)
+def headline_ratios(samples: dict[tuple[object, str, int], list[dict[str, float]]],
+                    others: dict[object, str]) -> None:
+    """Prints how this build, which is side 0, compares with the others, and how certain that is."""
+    def compared(side: object, test: str, pipeline: int, name: str) -> Ratio:
+        return paired_ratio(samples[0, test, pipeline], samples[side, test, pipeline], name)
 
+    table("This build's figure divided by the other's, with its 95% confidence interval",
+          ["", "-P", "Rounds", *others.values()],
+          [[title % test.upper(), pipeline, len(samples[0, test, pipeline]),
+            *(compared(side, test, pipeline, name) for side in others)]
+           for name, title in (("rate", "%s per second"), ("cpu", "CPU time per %s"))
+           for pipeline in HEADLINE_TURN for test in ("set", "get")])
+
+
+def headline_rows(arguments, binaries, samples):
+    """The rows of the headline table, each as (title, function that formats, value by server)."""
     def medians(test, pipeline, name):
         return {side: median_of(samples[side, test, pipeline], name) for side in binaries}
 
@@ -432,11 +450,14 @@ def headline(arguments):
     """The table of README.md: this build, the reference and the servers of --also, in one run."""
     shown = dict(enumerate([arguments.subject, arguments.reference, *arguments.also]))
     baseline = {"baseline": arguments.baseline} if arguments.baseline else {}
-    rows = headline_rows(arguments, {**shown, **baseline})
-    table("Headline figures, medians of %d rounds" % arguments.rounds,
+    samples = headline_samples(arguments, {**shown, **baseline})
+    rows = headline_rows(arguments, {**shown, **baseline}, samples)
+    table("Headline figures, medians",
           [""] + [product(path) for path in shown.values()],
           [[title] + [text(values[side]) for side in shown] for title, text, values in rows])
     print("\nThe machine has %s." % machine())
+    headline_ratios(samples, {**{side: product(path) for side, path in shown.items() if side != 0},
+                              **{side: side for side in baseline}})
     if baseline:
         table("This build beside %s" % arguments.baseline,
               ["", "this build", "baseline", "ratio"],
@@ -487,6 +508,9 @@ def main():
     parser.add_argument("--pipelines", nargs="*", type=int, default=[1, 16, 100])
     parser.add_argument("--tls", action="store_true", help="speed over TLS 1.3")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--most-rounds", type=int, default=40, metavar="N",
+                        help="headline: a rate is measured until a difference of 5%% would show, "
+                             "but for at most N rounds (default: 40)")
     parser.add_argument("--replay-sets", type=int, default=1000000)
     parser.add_argument("--short", action="store_true", help="a tenth of everything, one round")
     parser.add_argument("--divide", type=int, default=1, metavar="N",
@@ -494,7 +518,9 @@ def main():
     arguments = parser.parse_args()
     arguments.subject = server_under_test(arguments)
     if arguments.short:
-        arguments.divide, arguments.rounds = 10, 1
+        arguments.divide, arguments.rounds, arguments.most_rounds = 10, 1, 1
+    if arguments.most_rounds < 1:
+        parser.error("--most-rounds must be positive")
     for tool in ("redis-benchmark", "strace"):
         if not shutil.which(tool):
             sys.exit("%s is not installed: apt-get install redis-tools strace" % tool)

@@ -8,11 +8,13 @@ command, and memory; a Markdown table each, ratios first. More than 1 is better 
 """
 
 import argparse
+import contextlib
+import os
 import sys
 import time
 from collections.abc import Callable, Iterator
 
-from compare import Pair, alternate, flags_for, measure, median_of, ratio, table, version
+from compare import Pair, flags_for, in_turn, measure, median_of, ratio, table, version
 from server_process import REDIS_SERVER, ServerProcess, add_server_argument, server_under_test
 
 ANY = "__rand_int__"  # redis-benchmark puts another number in each place
@@ -55,30 +57,35 @@ ONE_BY_ONE = {"XADD"}  # others take many elements in a command
 def speed(arguments: argparse.Namespace) -> None:
     requests = REQUESTS // arguments.divide
     rows = []
-    with Pair(arguments, "off") as servers:
+    sides = ["reference"] + (["baseline"] if arguments.baseline else [])
+    with Pair(arguments, "off") as pair, contextlib.ExitStack() as stack:
+        servers = dict(pair)
+        if arguments.baseline:
+            servers["baseline"] = stack.enter_context(
+                ServerProcess(arguments.baseline, flags_for(arguments.baseline, "off", 1)))
+        blank = [""] * (1 + len(servers))
         for server in servers.values():
             with server.connect() as client:
                 client.must(*PREPARE)
         for name, many, large in COMMANDS:
             cells = [name]
             for words in (many, large):
-                cells += speed_cells(arguments, servers, words, requests) if words else ["", "", ""]
+                cells += speed_cells(arguments, servers, words, requests) if words else blank
             rows.append(cells)
     table("CPU per command, -P %d, log off, %d rounds: the reference's by ours"
           % (PIPELINE, arguments.rounds),
-          ["", "100,000 keys", "us ours", "reference", "one large key", "us ours", "reference"],
-          rows)
+          ["", "100,000 keys", "us ours", *sides, "one large key", "us ours", *sides], rows)
 
 
 def speed_cells(arguments: argparse.Namespace, servers: dict[str, ServerProcess], words: list[str],
                 requests: int) -> list[str]:
-    samples: dict[str, list[dict[str, float]]] = {"ours": [], "redis": []}
+    samples: dict[str, list[dict[str, float]]] = {side: [] for side in servers}
     for number in range(arguments.rounds):
-        for side in alternate(number):
+        for side in in_turn(servers, number):
             samples[side].append(
                 measure(servers[side], words, requests, PIPELINE, keys=100_000))
-    ours, redis = (median_of(samples[side], "cpu") for side in ("ours", "redis"))
-    return ["**%s**" % ratio(redis, ours), "%.2f" % ours, "%.2f" % redis]
+    cpu = {side: median_of(own, "cpu") for side, own in samples.items()}
+    return ["**%s**" % ratio(cpu["redis"], cpu["ours"]), *("%.2f" % us for us in cpu.values())]
 
 
 def fill(server: ServerProcess, command: str, element: Elements, keys: int, elements: int) -> None:
@@ -130,6 +137,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--reference", default=REDIS_SERVER)
+    parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
+                        help="speed: another build of Holdfast to compare with")
     parser.add_argument("--parts", nargs="*", choices=["speed", "memory"],
                         default=["speed", "memory"])
     parser.add_argument("--rounds", type=int, default=3)

@@ -1,5 +1,7 @@
 #include "memtable/run.h"
 
+#include <array>
+
 #include "holdfast/check.h"
 #include "memtable/sorted_items.h"
 #include "memtable/stream_record.h"
@@ -11,14 +13,16 @@ std::string EmptyRun(uint8_t shape) { return {static_cast<char>(shape), '\0', '\
 namespace {
 
 // Each item begins where the previous one ends, so a search is one long chain of loads. The names
-// of a collection often have the same length, and then the next address needs no load.
-template <size_t kElements>
-const char* FindByFirstElement(std::string_view run, const ElementCode& name) {
-  const size_t name_bytes = name.size();
+// of a collection often have the same length, and then the next address needs no load. `has_head`
+// says whether an item's name has the wanted head, and `has_body` whether the rest is equal too.
+template <size_t kElements, typename HasHead, typename HasBody>
+const char* ScanNames(std::string_view run, size_t name_bytes, const HasHead& has_head,
+                      const HasBody& has_body) {
   const char* const end = run.data() + run.size();
   for (const char* item = run.data() + kRunHeaderBytes; item != end;) {
-    if (name.HasHeadOf(item)) {
-      if (name.HasBodyOf(item)) return item;
+    if (has_head(item)) [[likely]] {
+      if (has_body(item)) [[unlikely]]
+        return item;
       item += name_bytes;
     } else {
       item += ElementBytes(item);
@@ -26,6 +30,31 @@ const char* FindByFirstElement(std::string_view run, const ElementCode& name) {
     if constexpr (kElements == 2) item += ElementBytes(item);
   }
   return nullptr;
+}
+
+template <size_t kElements>
+[[gnu::flatten]] const char* FindByFirstElement(std::string_view run, const ElementCode& name) {
+  constexpr size_t kMostShortCodeBytes = kMediumString - kShortString;
+  const size_t bytes = name.size();
+  if (bytes < sizeof(uint64_t) || bytes > kMostShortCodeBytes) {
+    return ScanNames<kElements>(
+        run, bytes, [&name](const char* item) { return name.HasHeadOf(item); },
+        [&name](const char* item) { return name.HasBodyOf(item); });
+  }
+  // The first byte of such a code gives its size, and its last word is rarely that of another name.
+  // The loop keeps both in registers.
+  std::array<char, kMostShortCodeBytes> code;
+  name.CopyTo(code.data());
+  const auto last_word = [bytes](const char* item) {
+    uint64_t word;
+    std::memcpy(&word, item + bytes - sizeof(word), sizeof(word));
+    return word;
+  };
+  return ScanNames<kElements>(
+      run, bytes, [head = code[0]](const char* item) { return *item == head; },
+      [&, word = last_word(code.data())](const char* item) {
+        return last_word(item) == word && name.HasBodyOf(item);
+      });
 }
 
 }  // namespace

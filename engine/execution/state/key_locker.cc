@@ -1,76 +1,11 @@
 #include "engine/execution/state/key_locker.h"
 
-#include <algorithm>
-#include <array>
-#include <optional>
-
 namespace holdfast {
 
 using commands::CommandEntry;
 using commands::Locking;
 using keyspace::KeyHandle;
 using keyspace::LockedShards;
-
-namespace {
-
-// All buckets are requested before the first one is read, and then all entries.
-template <typename KeyAt>
-void PrefetchEach(const keyspace::Keyspace& keyspace, size_t count, const KeyAt& key_at) {
-  HF_CHECK(count <= kMaxPrefetchedCommands);
-  std::array<const memtable::Bucket*, kMaxPrefetchedCommands> buckets{};
-  for (size_t i = 0; i < count; ++i) {
-    if (key_at(i).shard != nullptr) buckets[i] = keyspace.PrefetchBucket(key_at(i));
-  }
-  for (size_t i = 0; i < count; ++i) keyspace::Keyspace::PrefetchEntry(buckets[i], key_at(i));
-}
-
-bool SearchesCollection(const PreparedCommand& command) {
-  using memtable::ValueType;
-  if (command.entry == nullptr || !command.entry->one_key || command.args.size() < 3) return false;
-  const std::optional<ValueType> type = command.entry->value_type;
-  return type == ValueType::kHash || type == ValueType::kSet || type == ValueType::kSortedSet;
-}
-
-// A search of a small collection would wait for one cache line after the other. Only the entry says
-// where they are, and it can be read only under the lock. A shard that is in use is skipped.
-void PrefetchPack(const KeyHandle& key) {
-  constexpr size_t kMostBytes = 512;
-  constexpr size_t kLineBytes = 64;
-  keyspace::ShardLock& lock = key.shard->lock;
-  if (lock.HasWaiters() || !lock.TryLock()) return;
-  const memtable::Table* table = key.shard->table(key.database);
-  const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-  if (entry != nullptr && entry->type() != memtable::ValueType::kString) {
-    const std::string_view pack = entry->Packed().substr(0, kMostBytes);
-    for (size_t at = 0; at < pack.size(); at += kLineBytes) __builtin_prefetch(&pack[at]);
-  }
-  lock.Unlock();
-}
-
-}  // namespace
-
-void KeyLocker::Prefetch(std::span<const PreparedCommand> batch) {
-  batch = batch.first(std::min(batch.size(), kMaxPrefetchedCommands));
-  {
-    const memtable::Reclaimer::Guard guard(reader_);
-    PrefetchEach(keyspace_, batch.size(),
-                 [batch](size_t i) -> const KeyHandle& { return batch[i].key; });
-  }
-  for (const PreparedCommand& command : batch) {
-    if (SearchesCollection(command)) PrefetchPack(command.key);
-  }
-}
-
-void KeyLocker::PrefetchCollected() {
-  constexpr size_t kMostAhead = 1024;  // More keys would leave the cache before they are used.
-  const memtable::Reclaimer::Guard guard(reader_);
-  std::span<const KeyHandle> keys = keys_;
-  for (keys = keys.first(std::min(keys.size(), kMostAhead)); !keys.empty();) {
-    const auto some = keys.first(std::min(keys.size(), kMaxPrefetchedCommands));
-    PrefetchEach(keyspace_, some.size(), [some](size_t i) -> const KeyHandle& { return some[i]; });
-    keys = keys.subspan(some.size());
-  }
-}
 
 void KeyLocker::Collect(int database, const CommandEntry& entry,
                         std::span<const std::string_view> args, std::vector<KeyHandle>& keys) {
@@ -103,7 +38,7 @@ std::span<const KeyHandle> KeyLocker::LockMany(int database, const CommandEntry&
   } else if (locking != Locking::kGate) {
     CollectOtherKeys(database, entry, args);
   }
-  if (keys_.size() > 1) PrefetchCollected();
+  if (keys_.size() > 1) prefetcher_.PrefetchKeys(keys_);
   if (commands::LocksAll(locking)) {
     locks.LockGate();
   } else {

@@ -8,36 +8,37 @@
 #include <vector>
 
 #include "engine/execution/prepared_command.h"
+#include "engine/execution/state/batch_prefetcher.h"
 #include "engine/execution/state/key_loader.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/session/session.h"
 #include "holdfast/check.h"
-#include "memtable/reclaimer.h"
 
 namespace holdfast {
 
 class KeyLocker {
  public:
   KeyLocker(keyspace::Keyspace& keyspace, KeyLoader& loader)
-      : keyspace_(keyspace), loader_(loader), reader_(keyspace.reclaimer()) {}
+      : keyspace_(keyspace), loader_(loader), prefetcher_(keyspace) {}
 
-  // Prefetches the keys of the first kMaxPrefetchedCommands commands, and the small collections
-  // that they search. It waits for no lock.
-  void Prefetch(std::span<const PreparedCommand> batch);
+  // Prefetches the memory that the first kMaxPrefetchedCommands commands need. It waits for no
+  // lock.
+  void Prefetch(std::span<const PreparedCommand> batch) { prefetcher_.Begin(batch); }
 
   // Each of these returns the keys that it has locked. They are valid until the next such call.
   // `args` are the command's arguments, or a copy of them.
   std::span<const keyspace::KeyHandle> Lock(int database, const PreparedCommand& command,
                                             std::span<const std::string_view> args,
                                             keyspace::LockedShards& locks) {
+    prefetcher_.Advance();
     if (!command.entry->one_key) [[unlikely]]
       return LockMany(database, *command.entry, args, locks);
     HF_DCHECK(command.key.shard != nullptr && command.key.name() == args[1]);
     one_key_ = command.key;
     one_key_.database = database;
     one_key_.ref.name = args[1];
-    locks.LockOne(*one_key_.shard);
+    locks.LockOne(*command.key.shard);
     return {&one_key_, 1};
   }
   // Locks the keys of all queued commands, and the watched keys.
@@ -61,11 +62,10 @@ class KeyLocker {
                                                 keyspace::LockedShards& locks);
   void CollectOtherKeys(int database, const commands::CommandEntry& entry,
                         std::span<const std::string_view> args);
-  void PrefetchCollected();
 
   keyspace::Keyspace& keyspace_;
   KeyLoader& loader_;
-  memtable::Reclaimer::Reader reader_;
+  BatchPrefetcher prefetcher_;
   keyspace::KeyHandle one_key_;
   std::vector<keyspace::KeyHandle> keys_;
   std::vector<commands::KeyPosition> positions_;

@@ -47,7 +47,8 @@ void ElementCode::PutInteger(int64_t value) {
   head_bytes_ = static_cast<uint8_t>(1 + bytes);
 }
 
-ElementCode::ElementCode(std::string_view text) {
+// If ParseInteger is not inlined, reading its result from the stack stalls the processor.
+[[gnu::flatten]] ElementCode::ElementCode(std::string_view text) {
   if (const auto integer = ParseInteger(text)) {
     PutInteger(*integer);
     return;

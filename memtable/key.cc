@@ -38,13 +38,40 @@ struct SipState {
   }
 };
 
-// The last 0 to 7 bytes, little-endian, without reading past them.
-uint64_t LoadTail(const char* bytes, size_t count) {
-  uint64_t word = 0;
-  for (size_t i = 0; i < count; ++i) {
-    word |= static_cast<uint64_t>(static_cast<unsigned char>(bytes[i])) << (8 * i);
-  }
-  return word;
+// Returns the 0 to 7 bytes after the last whole word, little-endian. Overlapping loads replace a
+// loop, whose end the processor would mispredict for names of different lengths.
+uint64_t LoadTail(std::string_view name) {
+  const size_t count = name.size() % 8;
+  if (count == 0) return 0;
+  if (name.size() > 8) return LoadLittleEndian(name.data() + name.size() - 8) >> (64 - 8 * count);
+  const auto byte = [name](size_t i) {
+    return uint64_t{static_cast<unsigned char>(name[i])} << (8 * i);
+  };
+  const uint64_t ends = byte(0) | byte(count / 2) | byte(count - 1);
+  return count < 4 ? ends : ends | byte(1) | byte(2) | byte(count - 3) | byte(count - 2);
+}
+
+// Most names are short and have no hash tag. For them this is faster than a call of memchr.
+bool MayHaveHashTag(std::string_view name) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  constexpr size_t kLongName = 32;
+  if (name.size() > kLongName) return true;
+  // The top bit of some byte is set in the result exactly if the word contains a brace.
+  const auto braces = [](uint64_t word) {
+    word ^= kOnes * '{';
+    return (word - kOnes) & ~word;
+  };
+  uint64_t found = braces(LoadTail(name));
+  for (size_t at = 0; at + 8 <= name.size(); at += 8) found |= braces(LoadLittleEndian(&name[at]));
+  return (found & kOnes * 0x80) != 0;
+}
+
+std::string_view HashTagOrName(std::string_view name) {
+  const size_t open = name.find('{');
+  if (open == std::string_view::npos) return name;
+  const size_t close = name.find('}', open + 1);
+  if (close == std::string_view::npos || close == open + 1) return name;
+  return name.substr(open + 1, close - open - 1);
 }
 
 // Tables for eight input bytes at a time: entry [k][b] is the CRC of byte b followed by k zeros.
@@ -87,13 +114,11 @@ uint16_t Crc16(const char* bytes, size_t size) {
 
 }  // namespace
 
-uint64_t KeyedHash(const HashSeed& seed, std::string_view name) {
+[[gnu::flatten]] uint64_t KeyedHash(const HashSeed& seed, std::string_view name) {
   SipState state{seed.k0 ^ 0x736f6d6570736575ULL, seed.k1 ^ 0x646f72616e646f6dULL,
                  seed.k0 ^ 0x6c7967656e657261ULL, seed.k1 ^ 0x7465646279746573ULL};
-  const char* bytes = name.data();
-  size_t left = name.size();
-  for (; left >= 8; left -= 8, bytes += 8) state.Absorb(LoadLittleEndian(bytes));
-  state.Absorb((static_cast<uint64_t>(name.size()) << 56) | LoadTail(bytes, left));
+  for (size_t at = 0; at + 8 <= name.size(); at += 8) state.Absorb(LoadLittleEndian(&name[at]));
+  state.Absorb((static_cast<uint64_t>(name.size()) << 56) | LoadTail(name));
   state.v2 ^= 0xff;
   state.Round();
   state.Round();
@@ -101,13 +126,8 @@ uint64_t KeyedHash(const HashSeed& seed, std::string_view name) {
   return state.v0 ^ state.v1 ^ state.v2 ^ state.v3;
 }
 
-uint16_t SlotOf(std::string_view name) {
-  if (const size_t open = name.find('{'); open != std::string_view::npos) {
-    const size_t close = name.find('}', open + 1);
-    if (close != std::string_view::npos && close > open + 1) {
-      name = name.substr(open + 1, close - open - 1);
-    }
-  }
+[[gnu::flatten]] uint16_t SlotOf(std::string_view name) {
+  if (MayHaveHashTag(name)) name = HashTagOrName(name);
   return Crc16(name.data(), name.size()) & (kSlotCount - 1);
 }
 

@@ -67,7 +67,10 @@ Entry* Table::SetString(const KeyRef& key, Entry* existing, const StringSpec& sp
   if (spec.bytes.size() > kInlineValueLimit) {
     return SetBlock(key, existing, BlockRef::CopyOf(spec.bytes), spec.expiry_ms, spec.raw);
   }
-  if (spec.try_integer && !spec.raw) {
+  // Most values do not end in a digit, and this test is much cheaper than the call.
+  const bool ends_in_digit =
+      !spec.bytes.empty() && spec.bytes.back() >= '0' && spec.bytes.back() <= '9';
+  if (ends_in_digit && spec.try_integer && !spec.raw) {
     if (const auto integer = ParseInteger(spec.bytes)) {
       return Put(key, existing, NewValue::Integer(*integer), spec.expiry_ms);
     }

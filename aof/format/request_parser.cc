@@ -169,8 +169,8 @@ void AppendRequest(std::string& out, std::span<const std::string_view> args) {
 }
 
 // The common case of Parse.
-size_t AppendWholeRequest(std::string_view input, const RequestLimits& limits,
-                          std::vector<std::string_view>& args) {
+[[gnu::flatten]] size_t AppendWholeRequest(std::string_view input, const RequestLimits& limits,
+                                           std::vector<std::string_view>& args) {
   const char* at = input.data();
   const char* const end = at + input.size();
   if (at == end || *at != '*' || !limits.logged_in) return 0;
@@ -179,17 +179,14 @@ size_t AppendWholeRequest(std::string_view input, const RequestLimits& limits,
   if (at == nullptr || count == 0 || count > std::min(kMaxArgsAtOnce, limits.max_args)) return 0;
   const bool strict = limits.strict;
   if (strict && at[-1] != '\n') return 0;
-  const size_t first = args.size();
-  args.resize(first + count);
-  std::string_view* const last = args.data() + first + count;
-  for (std::string_view* arg = args.data() + first; arg != last; ++arg) {
+  for (; count > 0; --count) {
     if (at == end || *at != '$') return 0;
     uint64_t size = 0;
     at = ReadLength(at + 1, end, size);
     if (at == nullptr || size > limits.max_bulk_bytes) return 0;
     if (static_cast<uint64_t>(end - at) < size + 2) return 0;
     if (strict && at[-1] != '\n') return 0;
-    *arg = std::string_view(at, size);
+    args.emplace_back(at, size);
     at += size + 2;
     if (strict && (at[-2] != '\r' || at[-1] != '\n')) return 0;
   }

@@ -140,8 +140,9 @@ bool RejectIfTooLong(ThreadState& thread, Session& session, const PreparedComman
 }  // namespace
 
 // The checks here and in RejectIfUnavailable have the order that they have in Redis.
-inline bool Admission::RejectIfInvalid(Session& session, const PreparedCommand& command,
-                                       ReplySink& reply) {
+[[gnu::always_inline]] inline bool Admission::RejectIfInvalid(Session& session,
+                                                              const PreparedCommand& command,
+                                                              ReplySink& reply) {
   const auto reject = [&](std::string_view error) {
     Reject(thread_, session, command, reply, error);
     return true;
@@ -173,8 +174,10 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
                        log_claim_);
 }
 
-inline bool Admission::RejectIfUnavailable(Session& session, const PreparedCommand& command,
-                                           aof::AdmissionState log, ReplySink& reply) {
+[[gnu::always_inline]] inline bool Admission::RejectIfUnavailable(Session& session,
+                                                                  const PreparedCommand& command,
+                                                                  aof::AdmissionState log,
+                                                                  ReplySink& reply) {
   const auto reject = [&](std::string_view error) {
     Reject(thread_, session, command, reply, error);
     return true;

@@ -22,8 +22,8 @@ class Committer {
 
   // Returns the log position that the reply depends on. Notifications also depend on `seen`, the
   // position of what the client has read before.
-  aof::LogPosition Commit(keyspace::KeyAccess& access, keyspace::LockedShards& locks,
-                          uint64_t seen = 0) {
+  [[gnu::always_inline]] aof::LogPosition Commit(keyspace::KeyAccess& access,
+                                                 keyspace::LockedShards& locks, uint64_t seen = 0) {
     HF_DCHECK(!thread_.script.running());
     if (thread_.notifier.HasReadyKeys()) [[unlikely]]
       blocked_.ServeReadyKeys(access, locks);

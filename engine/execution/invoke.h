@@ -1,5 +1,8 @@
 // Runs the handler of a command. Ordinary commands, transactions, scripts, blocked clients and the
 // replay all build the handler's context here.
+//
+// Every command calls these functions. They are always inlined, because the compiler stops inlining
+// in a unit of this size, and then builds and copies their results in memory.
 #pragma once
 
 #include <span>
@@ -16,7 +19,7 @@
 namespace holdfast {
 
 // How the store's own work, such as expiry and eviction, accesses keys. The keys are locked.
-inline keyspace::AccessOptions OwnAccess(ThreadState& thread) {
+[[gnu::always_inline]] inline keyspace::AccessOptions OwnAccess(ThreadState& thread) {
   const bool has_primary = thread.core.write_verdict().HasPrimary();
   return {.now_ms = thread.batch.now_ms(),
           .log = thread.log.ChangeLog(),
@@ -30,7 +33,8 @@ inline keyspace::AccessOptions OwnAccess(ThreadState& thread) {
 }
 
 // How the commands of a session access keys. The keys are locked.
-inline keyspace::AccessOptions AccessFor(ThreadState& thread, const commands::Session& session) {
+[[gnu::always_inline]] inline keyspace::AccessOptions AccessFor(ThreadState& thread,
+                                                                const commands::Session& session) {
   keyspace::AccessOptions options = OwnAccess(thread);
   options.fetched = session.loads != nullptr || thread.loader.HoldsPins();
   options.touch = !session.shared.no_touch.load(std::memory_order_relaxed);
@@ -61,7 +65,7 @@ inline commands::CommandContext MakeContext(ThreadState& thread, commands::Sessi
 }
 
 // Runs the handler, and records its changes for the log and for other clients.
-inline void Invoke(ThreadState& thread, commands::CommandContext& context) {
+[[gnu::always_inline]] inline void Invoke(ThreadState& thread, commands::CommandContext& context) {
   const int database = context.session.database;
   const uint64_t changes = context.access.changes();
   const bool replaces_all = context.entry.spec->locking == commands::Locking::kGate;

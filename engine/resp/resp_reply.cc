@@ -11,6 +11,27 @@ namespace holdfast::server {
 namespace {
 
 constexpr std::string_view kEnd = "\r\n";
+constexpr size_t kMostNumberLineBytes = 23;  // A type, a sign, 19 digits and the line's end.
+
+// Appends at most `most_bytes`. `fill` is given their address, and returns the end of what it has
+// written. This is faster than an append for each part of a reply.
+template <typename Fill>
+[[gnu::flatten]] void AppendInPlace(std::string& out, size_t most_bytes, const Fill& fill) {
+  const size_t before = out.size();
+  out.resize_and_overwrite(before + most_bytes, [&](char* begin, size_t) {
+    return static_cast<size_t>(fill(begin + before) - begin);
+  });
+}
+
+char* PutLine(char* out, std::string_view text) {
+  out += text.copy(out, text.size());
+  return out + kEnd.copy(out, kEnd.size());
+}
+
+char* PutNumberLine(char* out, char kind, int64_t value) {
+  *out = kind;
+  return PutLine(std::to_chars(out + 1, out + kMostNumberLineBytes - kEnd.size(), value).ptr, {});
+}
 
 }  // namespace
 
@@ -39,20 +60,21 @@ void RespReply::TakeOver(Recording& recording) {
   TakeErrorsOf(recording.reply_);
 }
 
-void RespReply::Number(char kind, int64_t value) {
+inline void RespReply::CloseLongText() {
   if (queue_.CloseLongText() && breather_) breather_->Breathe();
-  char text[24];
-  text[0] = kind;
-  char* end = std::to_chars(text + 1, text + sizeof(text) - 2, value).ptr;
-  *end++ = '\r';
-  *end++ = '\n';
-  out_.append(text, static_cast<size_t>(end - text));
+}
+
+void RespReply::Number(char kind, int64_t value) {
+  CloseLongText();
+  AppendInPlace(out_, kMostNumberLineBytes,
+                [=](char* out) { return PutNumberLine(out, kind, value); });
 }
 
 void RespReply::SimpleString(std::string_view text) {
-  out_ += '+';
-  out_ += text;
-  out_ += kEnd;
+  AppendInPlace(out_, 1 + text.size() + kEnd.size(), [text](char* out) {
+    *out = '+';
+    return PutLine(out + 1, text);
+  });
 }
 
 // A reply's bytes may come from a client: a line break in an error would let it forge replies.
@@ -70,9 +92,10 @@ void RespReply::WriteError(std::string_view text) {
 }
 
 void RespReply::BulkString(std::string_view bytes) {
-  Header('$', bytes.size());
-  out_ += bytes;
-  out_ += kEnd;
+  CloseLongText();
+  AppendInPlace(out_, kMostNumberLineBytes + bytes.size() + kEnd.size(), [bytes](char* out) {
+    return PutLine(PutNumberLine(out, '$', static_cast<int64_t>(bytes.size())), bytes);
+  });
 }
 
 void RespReply::BulkBlock(BlockRef block, std::string_view bytes) {

@@ -51,6 +51,7 @@ class RespReply final : public ReplySink {
       : queue_(queue), out_(queue.text()), protocol_(protocol) {}
   void TakeOver(Recording& recording);
   bool Resp3() const { return protocol_ == 3; }
+  void CloseLongText();
   void Number(char kind, int64_t value);
   void Header(char kind, size_t length) { Number(kind, static_cast<int64_t>(length)); }
 

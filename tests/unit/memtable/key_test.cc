@@ -38,6 +38,15 @@ TEST(SlotOf, UsesTheFirstNonEmptyHashTag) {
   EXPECT_EQ(SlotOf("}{"), SlowCrc16("}{") % kSlotCount);
 }
 
+TEST(SlotOf, FindsAHashTagAtEveryPlace) {
+  for (size_t length = 3; length < 50; ++length) {
+    for (size_t at = 0; at + 3 <= length; ++at) {
+      const std::string name = std::string(length, 'z').replace(at, 3, "{a}");
+      EXPECT_EQ(SlotOf(name), SlowCrc16("a") % kSlotCount) << name;
+    }
+  }
+}
+
 // What redis-server 7.0 answers to CLUSTER KEYSLOT.
 TEST(SlotOf, MatchesRedis) {
   const struct {

@@ -14,11 +14,14 @@ option(HOLDFAST_FUZZ "build libFuzzer targets (needs clang)" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "value of -fsanitize=, empty for none")
 option(HOLDFAST_COVERAGE "instrument for gcov" OFF)
 
-# A subproject keeps the compiler launcher of its parent.
+include(cmake/profile.cmake)
+
+# A subproject keeps the compiler launcher of its parent. A profile-guided build does not use ccache,
+# because each training gives other objects, which would only crowd out useful ones.
 if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE_PROGRAM ccache)
 endif()
-if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM)
+if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM AND NOT HOLDFAST_PROFILE)
   # Paths below the root count as relative, and the build folder is not hashed. Another clone, and
   # another preset with the same options, therefore find what this build has compiled.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}

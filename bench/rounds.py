@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 Side = TypeVar("Side")
 Sample = dict[str, float]
 
-LEAST_ROUNDS = 10
+LEAST_ROUNDS = 15  # With fewer, a spread that is small by chance would often end the run.
 WANTED_MARGIN = 0.04
 
 
@@ -22,7 +22,7 @@ class Ratio(NamedTuple):
     margin: float  # This is half of the 95% confidence interval, as a fraction of the value.
 
     def __str__(self) -> str:
-        return f"{self.value:.2f} ± {self.margin:.1%}"
+        return f"{self.value:.2f}" + (f" ± {self.margin:.1%}" if self.margin < math.inf else "")
 
 
 def paired_ratio(first: list[Sample], second: list[Sample], name: str) -> Ratio:

@@ -61,8 +61,9 @@ def speed(arguments: argparse.Namespace) -> None:
     with Pair(arguments, "off") as pair, contextlib.ExitStack() as stack:
         servers = dict(pair)
         if arguments.baseline:
+            path = os.path.abspath(arguments.baseline)
             servers["baseline"] = stack.enter_context(
-                ServerProcess(arguments.baseline, flags_for(arguments.baseline, "off", 1)))
+                ServerProcess(path, flags_for(path, "off", 1)))
         blank = [""] * (1 + len(servers))
         for server in servers.values():
             with server.connect() as client:
@@ -137,7 +138,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n", 1)[0])
     add_server_argument(parser)
     parser.add_argument("--reference", default=REDIS_SERVER)
-    parser.add_argument("--baseline", type=os.path.abspath, metavar="SERVER",
+    parser.add_argument("--baseline", metavar="SERVER",
                         help="speed: another build of Holdfast to compare with")
     parser.add_argument("--parts", nargs="*", choices=["speed", "memory"],
                         default=["speed", "memory"])

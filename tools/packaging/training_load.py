@@ -44,7 +44,8 @@ class TrainingLoad:
             names = [self.name(i) for i in range(number, number + 50)]
             yield ("HSET", "catalog", *(word for name in names for word in (name, self.short())))
             yield ("SADD", "visitors", *names)
-            yield ("ZADD", "ranking", *(word for name in names for word in (self.score(), name)))
+            yield ("ZADD", "ranking",
+                   *(word for name in names for word in (str(self.score()), name)))
             yield ("RPUSH", "backlog", *names)
         yield ("XGROUP", "CREATE", "events", "workers", "0", "MKSTREAM")
 
@@ -151,12 +152,13 @@ class TrainingLoad:
     def large_collections(self) -> list[Command]:
         name = self.name(self.random.randrange(LARGE_ITEMS * 3 // 2))
         other = self.name(self.random.randrange(LARGE_ITEMS * 3 // 2))
-        return self.random.choice((
+        options: list[list[Command]] = [
             [("HGET", "catalog", name), ("HSET", "catalog", other, self.short())],
             [("HGET", "catalog", name), ("HDEL", "catalog", other)],
             [("SISMEMBER", "visitors", name), ("SADD", "visitors", other)],
             [("ZSCORE", "ranking", name), ("ZADD", "ranking", self.score(), other)],
-            [("ZRANGE", "ranking", self.score(), "+inf", "BYSCORE", "LIMIT", 0, 10)]))
+            [("ZRANGE", "ranking", self.score(), "+inf", "BYSCORE", "LIMIT", 0, 10)]]
+        return self.random.choice(options)
 
     def transaction(self) -> list[Command]:
         return [("MULTI",), *self.hashes(), *self.counters(), *self.sorted_sets(), ("EXEC",)]

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "memtable/child_search.h"
 #include "memtable/run.h"
 #include "memtable/stored_value.h"
 
@@ -76,19 +77,7 @@ PageTree::Place PageTree::PathInMemory(uint64_t rank) const {
 
 // ---- finding
 
-// The last child that begins at the key or below it, else the first. Hashes are spread evenly: one
-// step from where it should be is nearly always enough.
-size_t PageTree::IndexOfKey(const Node& node, uint64_t key) {
-  const Child* children = node.children();
-  const size_t last = node.count - size_t{1};
-  if (last == 0 || key < children[0].key) return 0;
-  if (key >= children[last].key) return last;
-  const uint64_t width = (children[last].key - children[0].key) / last + 1;
-  size_t index = (key - children[0].key) / width;
-  while (children[index].key > key) --index;
-  while (children[index + 1].key <= key) ++index;
-  return index;
-}
+size_t PageTree::IndexOfKey(const Node& node, uint64_t key) { return ChildForKey(node, key); }
 
 template <bool kForward>
 bool PageTree::Move(Place& place, bool only_in_memory) const {

@@ -90,8 +90,9 @@ void Executor::Prefetch(std::span<const PreparedCommand> batch) {
 }
 
 // The one choice between a transaction, a script and an ordinary command. It has been admitted.
-inline Outcome Executor::Dispatch(Session& session, const PreparedCommand& command,
-                                  ReplySink& reply) {
+[[gnu::always_inline]] inline Outcome Executor::Dispatch(Session& session,
+                                                         const PreparedCommand& command,
+                                                         ReplySink& reply) {
   const CommandEntry& entry = *command.entry;
   HF_DCHECK(entry.Runs() && entry.ArityFits(command.args.size()));
   if (NeedsScriptLock(entry)) [[unlikely]]
@@ -105,7 +106,9 @@ inline Outcome Executor::Dispatch(Session& session, const PreparedCommand& comma
   return commands_.Run(session, command, args, reply);
 }
 
-inline Outcome Executor::Call(Session& session, const PreparedCommand& command, ReplySink& reply) {
+[[gnu::always_inline]] inline Outcome Executor::Call(Session& session,
+                                                     const PreparedCommand& command,
+                                                     ReplySink& reply) {
   CallRecord record{.started_ticks = thread_.stats.last_ticks()};
   const uint64_t errors = reply.errors();
   bool was_blocked = false;

@@ -3,7 +3,7 @@
 //
 // Owner: LogWriter. Three roles, each one thread at a time:
 //   flush role  the holder of flush_lock(): Flush
-//   sync role   the sync thread: Sync, Recover, Close
+//   sync role   the holder of the SyncRole: Sync, Recover, Close
 //   fill role   the fill thread: Fill
 // PrepareRotation and Rotate may come from any thread. Everything else is atomic reads.
 //

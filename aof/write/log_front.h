@@ -162,6 +162,12 @@ class LogFront {
   std::atomic<uint32_t> admission_{0};  // Each bit is a reason to look closer before a write.
 
  private:
+  // These are the steps of an InlineSync. SyncInline returns true if the caller has synced.
+  friend class InlineSync;
+  virtual bool AnnounceInlineSync() { return false; }
+  virtual bool SyncInline(LogPosition /*position*/) { return false; }
+  virtual void EndInlineSync() {}
+
   LogPosition Checked(LogPosition position) {
     if (position >= ring_.full_at()) [[unlikely]]
       CloseAdmission();

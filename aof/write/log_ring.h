@@ -4,7 +4,7 @@
 // Owner: LogWriter. Append may run on any number of threads at once, each with a LogSlot of its
 // own; it never waits and never fails: whoever appends was admitted before it took its locks
 // (LogWriter::Admits). StableEnd, Gather: one thread at a time, the holder of the flush lock.
-// Release: the sync thread.
+// Release: the holder of the sync role.
 //
 // How a reader knows what is complete without a word per record: a thread stores the tail it saw in
 // its slot before it takes its place (fetch_add), and clears the slot after the copy. Whatever lies

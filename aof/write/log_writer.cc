@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "aof/write/inline_sync.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -72,6 +73,7 @@ Status LogWriter::Close() {
   closed_ = true;
   Stop();
   admission_.fetch_or(kClosed, std::memory_order_relaxed);
+  const SyncRole::Guard guard(sync_role_);
   Status status = CloseFiles();
   for (int i = 1; i < kCloseAttempts && !status; ++i) status = CloseFiles();
   UpdateCovered();
@@ -209,11 +211,12 @@ void LogWriter::FlushTurn() {
     RequestFlush();
     return;
   }
+  if (policy() == SyncPolicy::kAlways && sync_role_.DeferFlush()) return;
   FlushLoop(true);
 }
 
 // Returns when everything complete is written, or another thread will see to it.
-void LogWriter::FlushLoop(bool may_hand_over) {
+void LogWriter::FlushLoop(bool may_hand_over, bool syncs_next) {
   FlushLock& lock = files_.flush_lock();
   if (!lock.TryLock()) {
     lock.SetWanted();
@@ -221,7 +224,7 @@ void LogWriter::FlushLoop(bool may_hand_over) {
   }
   for (;;) {
     lock.ClearWanted();
-    const bool moved = Flush();
+    const bool moved = Flush(syncs_next);
     lock.Unlock();
     if (moved) UpdateCovered();
     if (!lock.Wanted()) return;
@@ -234,7 +237,7 @@ void LogWriter::FlushLoop(bool may_hand_over) {
 }
 
 // Under the flush lock. True if written() moved.
-bool LogWriter::Flush() {
+bool LogWriter::Flush(bool syncs_next) {
   const auto moved = files_.Flush();
   if (!moved) {
     UpdateAdmission();
@@ -243,7 +246,7 @@ bool LogWriter::Flush() {
   }
   if (files_.RotationPending()) sync_wakeup_.Notify();
   if (!*moved) return false;
-  if (policy() == SyncPolicy::kAlways || RingNeedsSync()) sync_wakeup_.Notify();
+  if (!syncs_next && (policy() == SyncPolicy::kAlways || RingNeedsSync())) sync_wakeup_.Notify();
   if (files_.WantsFill()) fill_wakeup_.Notify();
   return true;
 }
@@ -269,12 +272,42 @@ void LogWriter::SetPolicy(SyncPolicy policy) {
 }
 
 Status LogWriter::WaitFor(LogPosition position) {
+  if (options_.background && covered() < position) {
+    InlineSync::Announce(*this).Run(position);
+    if (covered() >= position) return {};
+  }
   FlushLoop(false);
   if (covered() >= position) return {};
   if (!options_.background) SyncTurn();
   if (options_.background ? watermark_.Wait(position) : covered() >= position) return {};
   if (GivenUp()) return MakeError(ErrorCode::kUnavailable, UnsavedReason());
   return MakeError(ErrorCode::kUnavailable, "the log was closed before this write was saved");
+}
+
+// ---- inline syncs
+
+// Rotations, repairs and large writes are left to the background threads. Nobody queues up behind a
+// sync that is already known to be slow.
+bool LogWriter::AnnounceInlineSync() {
+  if (policy() != SyncPolicy::kAlways || synced() == ring_.tail()) return false;
+  if (files_.failing() || files_.RotationPending() || PendingBytes() > kHandOverBytes) return false;
+  const int64_t oldest = files_.OldestUnsyncedNs();
+  if (oldest != 0 && Now() - oldest > SyncRole::kLongestWaitNs) return false;
+  return sync_role_.Announce();
+}
+
+bool LogWriter::SyncInline(LogPosition position) {
+  const SyncRole::Outcome outcome = sync_role_.AcquireInline(watermark_, position);
+  if (outcome == SyncRole::Outcome::kMustFlush) FlushTurn();
+  if (outcome != SyncRole::Outcome::kAcquired) return false;
+  // Close writes the rest itself, or has given up.
+  if (!stopping_.load(std::memory_order_acquire)) {
+    FlushLoop(true, true);
+    if (!files_.failing() && files_.written() != files_.synced()) SyncAndNotify();
+    UpdateAdmission();
+  }
+  sync_role_.ReleaseInline();
+  return true;
 }
 
 // ---- rotation
@@ -390,20 +423,30 @@ bool LogWriter::SyncDue() {
 }
 
 void LogWriter::SyncTurn() {
+  const SyncRole::Guard guard(sync_role_);
+  SyncOrRepair();
+}
+
+void LogWriter::SyncOrRepair() {
   if (files_.failing()) {
     TryRecover();
   } else if (SyncDue()) {
     if (files_.RotationPending()) FlushLoop(false);  // up to the cut, and over to the new file
-    SyncGroup();
-    NotifyProgress();  // a rotation may have ended, also one that began since
-    watermark_.NotifyAdmission();
+    SyncAndNotify();
   }
   if (files_.resting() && !files_.AtRest() && !files_.failing()) SettleToRest();
   UpdateAdmission();
 }
 
+void LogWriter::SyncAndNotify() {
+  SyncGroup();
+  NotifyProgress();  // a rotation may have ended, also one that began since
+  watermark_.NotifyAdmission();
+}
+
 void LogWriter::AwaitGroup() {
   if (policy() != SyncPolicy::kAlways || files_.failing()) return;
+  if (files_.written() == files_.synced()) return;  // An inline sync has done the work.
   GroupWait wait(last_group_);
   const int64_t start = Now();
   while (!files_.RotationPending() &&
@@ -421,6 +464,11 @@ void LogWriter::SyncGroup() {
                  .frames = frames - synced_frames_,
                  .sync_ns = Now() - last_sync_ns_};
   synced_frames_ = frames;
+  if (!status) {
+    sync_role_.NoteFailure();
+  } else if (last_group_.bytes > 0) {
+    sync_role_.NoteSync(last_group_.sync_ns);
+  }
   UpdateCovered();
   if (!status) sync_wakeup_.Notify();  // repaired in the next turn
 }
@@ -466,10 +514,13 @@ void LogWriter::RunWriter() {
 
 void LogWriter::RunSync() {
   NameThisThread("log-sync");
+  std::chrono::nanoseconds timeout(kSyncIntervalNs);
   while (!stopping_.load(std::memory_order_acquire)) {
-    sync_wakeup_.Wait(SyncTimeout());
+    sync_wakeup_.Wait(timeout);
+    const SyncRole::Guard guard(sync_role_);
     AwaitGroup();
-    SyncTurn();
+    SyncOrRepair();
+    timeout = SyncTimeout();
   }
 }
 

@@ -20,6 +20,7 @@
 #include "aof/write/log_files.h"
 #include "aof/write/log_front.h"
 #include "aof/write/log_ring.h"
+#include "aof/write/sync_role.h"
 #include "aof/write/wakeup.h"
 #include "aof/write/watermark.h"
 #include "holdfast/result.h"
@@ -62,7 +63,7 @@ class LogWriter final : public LogFront {
   // ---- flushing
   // By an I/O thread at the end of a turn: writes what is complete, its own appends included,
   // unless another thread is at it or there is much of it: then that one, or the writer thread
-  // does.
+  // does. If a thread has announced an InlineSync, the records are left to that thread.
   void FlushTurn() override;
   // By threads without a turn: the writer thread will flush.
   void RequestFlush() { writer_wakeup_.Notify(); }
@@ -118,8 +119,12 @@ class LogWriter final : public LogFront {
   void Stop();
   Status CloseFiles();
   void CloseAdmission() override;
-  void FlushLoop(bool may_hand_over);
-  bool Flush();
+  bool AnnounceInlineSync() override;
+  bool SyncInline(LogPosition position) override;
+  void EndInlineSync() override { sync_role_.WakeAnnounced(); }
+  // With `syncs_next`, the caller syncs what it writes, so the sync thread is not woken.
+  void FlushLoop(bool may_hand_over, bool syncs_next = false);
+  bool Flush(bool syncs_next);
   uint64_t PendingBytes() const;
   void UpdateCovered();
   void NotifyProgress();
@@ -132,6 +137,8 @@ class LogWriter final : public LogFront {
   bool SyncDue();
   void AwaitGroup();
   void SyncGroup();
+  void SyncAndNotify();
+  void SyncOrRepair();
   void SettleToRest();
   void TryRecover();
   std::chrono::nanoseconds SyncTimeout() const;
@@ -147,7 +154,7 @@ class LogWriter final : public LogFront {
   std::atomic<uint64_t> base_bytes_;
   std::atomic<uint64_t> delayed_syncs_{0};
 
-  // Of the sync thread.
+  SyncRole sync_role_;  // Its holder alone uses the next five members.
   int64_t last_sync_ns_ = 0;
   SyncedGroup last_group_;
   uint64_t synced_frames_ = 0;

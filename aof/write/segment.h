@@ -1,9 +1,9 @@
 // One log file that is being written: its header, its frames, the zeros ahead of them.
 //
 // Owner: LogFiles (shared with a sync or fill under way). WriteFrame: the holder of the flush lock.
-// FillAhead: the fill thread. Sync, Seal, Close: the sync thread. Each may run beside the others.
-// After an error of WriteFrame or Sync the end of the file is unknown: only Seal makes it known
-// again.
+// FillAhead: the fill thread. Sync, Seal, Close: the holder of the sync role. Each may run beside
+// the others. After an error of WriteFrame or Sync the end of the file is unknown: only Seal makes
+// it known again.
 #pragma once
 
 #include <atomic>

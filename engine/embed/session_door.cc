@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "aof/write/inline_sync.h"
 #include "aof/write/log_front.h"
 #include "engine/commands/transaction/handlers.h"
 #include "engine/core/retry_waiter.h"
@@ -135,19 +136,25 @@ void SessionDoor::DetachStreams() {
 }
 
 SessionDoor::End SessionDoor::Try(Session& session, size_t& last,
-                                  std::span<const std::string_view> args, ReplySink& reply) {
+                                  std::span<const std::string_view> args, ReplySink& reply,
+                                  aof::InlineSync* sync) {
   const ExecutorPool::Loan executor = executors_.Borrow(last);
   if (!executor) return End::kClosed;
   PreparedCommand command{.args = args, .entry = nullptr, .key = {}};
   executor->BeginTurn();
   executor->Prepare(session, command);
   const Outcome outcome = ExecuteWhole(*executor.operator->(), session, command, reply);
+  aof::LogFront* log = store_.core().log().active();
+  if (sync != nullptr && log != nullptr && outcome != Outcome::kParked &&
+      log->covered() < session.log_position)
+    *sync = aof::InlineSync::Announce(*log);
   executor->EndTurn();
   if (outcome == Outcome::kParked) [[unlikely]] {
     waiters_.fetch_add(1, std::memory_order_relaxed);  // Close sees it when it takes this Executor.
     return End::kHeldUp;
   }
-  if (store_.core().log().Covered() >= session.log_position) [[likely]]
+  const bool syncs = sync != nullptr && sync->announced();  // The log must stay until it has run.
+  if (!syncs && store_.core().log().Covered() >= session.log_position) [[likely]]
     return End::kDone;
   waiters_.fetch_add(1, std::memory_order_relaxed);  // seen by who gets this Executor next
   return End::kAwaitsLog;
@@ -158,11 +165,13 @@ Reply SessionDoor::Execute(Session& session, size_t& last, std::span<const std::
     return MakeErrorReply(kForkedError);
   if (args.empty()) return MakeErrorReply(kEmptyCommandError);
   ValueSink sink(session.protocol);
-  End end = Try(session, last, args, sink);
+  aof::InlineSync sync;
+  End end = Try(session, last, args, sink, &sync);
   if (end == End::kHeldUp) [[unlikely]]
     end = Retry(session, last, args, sink);
   if (end == End::kClosed) return MakeErrorReply(kClosedError);
   if (end == End::kAwaitsLog) {
+    aof::InlineSync(std::move(sync)).Run(session.log_position);
     const std::optional<LogFailure> failure = AwaitLog(session.log_position);
     waiters_.fetch_sub(1, std::memory_order_release);
     if (failure && failure->Affects(session.log_position, session.written_position))

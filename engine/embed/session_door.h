@@ -26,6 +26,10 @@
 
 namespace holdfast {
 
+namespace aof {
+class InlineSync;
+}
+
 class RetryWaiter;
 class Store;
 
@@ -163,8 +167,9 @@ class SessionDoor {
     kHeldUp,     // nothing happened: to be tried again
     kClosed,
   };
+  // A caller that waits for the log next passes `sync`, and runs it before that wait.
   End Try(commands::Session& session, size_t& last, std::span<const std::string_view> args,
-          ReplySink& reply);
+          ReplySink& reply, aof::InlineSync* sync = nullptr);
   // An exception would leave the caller counted as a waiter, and Close would wait for ever.
   End Retry(commands::Session& session, size_t& last, std::span<const std::string_view> args,
             ReplySink& reply) noexcept;

@@ -138,6 +138,7 @@ class Connection final : public commands::ClientConnection,
   bool reads_on = false;   // its channel has input for the next turn
   bool has_read = false;   // in this turn
   int64_t output_over_soft_since_ms = 0;  // of the monotonic clock; 0: it is not
+  uint64_t answered_write = 0;            // The session's written_position when it last got output.
   PipelineReadAhead read_ahead;
 
  private:

@@ -27,15 +27,16 @@ void ConnectionOutput::EndPartialReply() {
   if (std::exchange(in_partial_reply_, false)) queue_.Append(std::exchange(postponed_, {}));
 }
 
-void ConnectionOutput::Seal(uint64_t position) {
-  if (queue_.end() == sealed_ || failed_) return;
+bool ConnectionOutput::Seal(uint64_t position) {
+  if (queue_.end() == sealed_ || failed_) return false;
   sealed_ = queue_.end();
   if (position == 0 && waits_.empty()) {
     released_ = sealed_;
-    return;
+    return true;
   }
   HF_DCHECK(waits_.empty() || waits_.back().position <= position);
   waits_.push_back({sealed_, position});
+  return true;
 }
 
 void ConnectionOutput::Release(uint64_t covered) {

@@ -48,7 +48,8 @@ class ConnectionOutput {
   size_t PostponedBytes() const { return postponed_.size(); }
 
   // The output that has been written so far may be sent once the log covers `position`.
-  void Seal(uint64_t position);
+  // Returns false if there is no new output.
+  bool Seal(uint64_t position);
   void Release(uint64_t covered);
   bool WaitsForLog() const { return !waits_.empty(); }
   // Returns the oldest log position that output waits for, or UINT64_MAX if there is none.

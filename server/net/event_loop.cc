@@ -63,6 +63,9 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
                   .failure_log = forwarding_failure_log_,
                   .request_turn = [this] { RequestTurn(); }}),
       runner_(store, executor_, connections_, parked_, forwarder_),
+      // A listener of an embedded store must stop within its timeout, even if a sync hangs.
+      syncer_(store.core().log(), store.clock(), context, host == nullptr,
+              [this] { AnswerLogWaiters(); }),
       cron_timer_(context),
       retry_timer_(context),
       drain_timer_(context) {
@@ -185,17 +188,43 @@ void EventLoop::RunTurns() {
   mail::Mailbox& mailbox = *inbox_.mailbox();
   mailbox.Attend();
   for (int i = 0; i < kTurnsPerWakeup; ++i) {
-    if (!Turn()) break;
+    if (!Turn() || syncer_.announced()) break;
   }
   if (!mailbox.Rest() || HasWork()) mailbox.Wake();
   ArmRetryTimer();
 }
 
+void EventLoop::SyncIfAnnounced() {
+  if (!syncer_.announced()) return;
+  const aof::InlineSync sync = syncer_.Sync(log_waiters_.NewestPosition());
+  AnswerLogWaiters();
+}
+
+// The replies that the log does not cover yet go on waiting, this time for a letter.
+void EventLoop::AnswerLogWaiters() {
+  log_waiters_.ReleaseAll();
+  AnswerTouched();
+  ChargeBudget();
+  if (HasWork()) inbox_.mailbox()->Wake();
+  ArmRetryTimer();
+}
+
+int EventLoop::TakeEvents(epoll_event* events) {
+  int ready = poller_.TakeEvents(events, kEventsPerTurn);
+  if (ready > 0 || HasWork() || !busy_poll_.Begin()) return ready;
+  const auto deadline = std::chrono::steady_clock::now() + BusyPoll::kDuration;
+  while (ready <= 0 && !HasWork() && std::chrono::steady_clock::now() < deadline)
+    ready = poller_.TakeEvents(events, kEventsPerTurn);
+  busy_poll_.NoteResult(ready > 0);
+  return ready;
+}
+
 // Returns false if there was nothing to do.
 bool EventLoop::Turn() {
   std::array<epoll_event, kEventsPerTurn> events;
-  const int ready = poller_.TakeEvents(events.data(), kEventsPerTurn);
+  const int ready = TakeEvents(events.data());
   if (ready <= 0 && !HasWork()) return false;
+  answered_in_turn_ = 0;
   executor_.BeginTurn();
   runner_.BeginTurn();
   handshakes_.BeginTurn();
@@ -213,12 +242,14 @@ bool EventLoop::Turn() {
   if (parked_.AnyResumed()) [[unlikely]]
     runner_.GatherResumed();
   runner_.RunBatch();
+  syncer_.Announce();
   executor_.EndTurn();
   if (inbox_.HasLetters()) ReadLetters();
   AnswerTouched();
   connections_.EvictIfOverLimit();
   AnswerTouched();
   ChargeBudget();
+  busy_poll_.NoteTurn(runner_.requests_in_turn(), answered_in_turn_);
   return true;
 }
 
@@ -308,12 +339,13 @@ void EventLoop::AnswerTouched() {
 
 // Sends the output that the log covers. This destroys the connection if it has ended.
 void EventLoop::SendReplies(Connection& connection) {
-  connection.output().Seal(connection.session().log_position);
+  const bool has_new_output = connection.output().Seal(connection.session().log_position);
   if (connection.parked && connection.HasInput()) parked_.CheckForTlsClose(connection);
   if (connection.broken) return Close(connection);
   if (!connection.Send(log_waiters_.CoveredFor(connection)) &&
       !parked_.ContinueWithoutReplies(connection))
     return Close(connection);
+  if (has_new_output) NoteNewOutput(connection);
   if (connection.closing && connection.OutputEmpty()) return Close(connection);
   if (connections_.OverOutputLimit(connection)) return Close(connection);
   if (LeaderLink* link = connection.forwarding().leader_link.get()) link->RegulateReplies();
@@ -321,7 +353,16 @@ void EventLoop::SendReplies(Connection& connection) {
   if (connection.HasInput() && connection.poll().interest().requests &&
       !std::exchange(connection.reads_on, true))
     unread_.push_back(&connection);
-  if (connection.output().WaitsForLog() && !connection.waiting) log_waiters_.Add(connection);
+  if (connection.output().WaitsForLog() && !connection.waiting)
+    log_waiters_.Add(connection, !syncer_.announced());
+}
+
+void EventLoop::NoteNewOutput(Connection& connection) {
+  const uint64_t written = connection.session().written_position;
+  const bool has_written = std::exchange(connection.answered_write, written) != written;
+  if (connection.output().WaitsForLog()) return;
+  ++answered_in_turn_;
+  if (!has_written) syncer_.NoteReader();
 }
 
 // Buffers are charged only after sending. No key should be evicted for replies that the kernel

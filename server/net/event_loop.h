@@ -5,8 +5,9 @@
 // 3. It hands the log its records, and processes the letters that have arrived meanwhile.
 // 4. It sends the replies that the log covers, and closes the connections that have ended.
 //
-// Timers and new sockets are handled between turns, as ordinary Asio handlers. The IoThread creates
-// and destroys the loop on its own thread, and no other thread uses it.
+// Timers and new sockets are handled between turns, as ordinary Asio handlers. Inline syncs of the
+// log run between handlers. The IoThread creates and destroys the loop on its own thread. The only
+// other thread that uses it is the StandbyThread, while the I/O thread is blocked in a slow sync.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -22,6 +23,7 @@
 #include "engine/execution/executor.h"
 #include "engine/mail/mailbox.h"
 #include "engine/store.h"
+#include "server/net/busy_poll.h"
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
 #include "server/net/connection_counts.h"
@@ -30,6 +32,7 @@
 #include "server/net/forward/forwarder.h"
 #include "server/net/host_program.h"
 #include "server/net/inbox.h"
+#include "server/net/inline_syncer.h"
 #include "server/net/lingering_sockets.h"
 #include "server/net/log_waiters.h"
 #include "server/net/parked_connections.h"
@@ -49,6 +52,8 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
+  // The I/O thread must call this after each handler of the context.
+  void SyncIfAnnounced();
   void Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel);
   // Runs no further requests, and stops the context once all replies have been sent, or at
   // `deadline`. The replies of commands that other threads or the leader are running are waited for
@@ -72,12 +77,15 @@ class EventLoop {
   void RequestTurn();
   void RunTurns();
   bool Turn();
+  int TakeEvents(epoll_event* events);
   void OnSocket(Connection& connection, uint32_t events);
   void ReadBufferedInput();
   void ReadLetters();
   void OnLetter(const mail::Letter& letter);
   void AnswerTouched();
+  void AnswerLogWaiters();
   void SendReplies(Connection& connection);
+  void NoteNewOutput(Connection& connection);
   void ChargeBudget();
   void Close(Connection& connection);
 
@@ -96,6 +104,9 @@ class EventLoop {
   ParkedConnections parked_;
   Forwarder forwarder_;
   RequestRunner runner_;
+  InlineSyncer syncer_;
+  BusyPoll busy_poll_;
+  size_t answered_in_turn_ = 0;  // It counts the connections whose output did not wait for the log.
   bool turn_requested_ = false;
   // The TLS channels of these connections hold input for which their sockets will not be ready.
   std::vector<Connection*> unread_;

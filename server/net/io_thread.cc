@@ -48,7 +48,7 @@ void IoThread::Run() {
   NameThisThread("io");
   loop_ = std::make_unique<EventLoop>(store_, client_memory_, context_, poller_, mailbox_, counts_,
                                       host_, peer_tls_, *twin_outcomes_);
-  context_.run();
+  while (context_.run_one() != 0) loop_->SyncIfAnnounced();
   shutdown_sockets_ = loop_->CloseAll();
   loop_.reset();
 }

@@ -1,5 +1,6 @@
 #include "server/net/log_waiters.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/mail/mailbox.h"
@@ -12,13 +13,21 @@ LogWaiters::~LogWaiters() {
   if (listening_) log_.RemoveListener(*this);
 }
 
-void LogWaiters::Add(Connection& connection) {
+void LogWaiters::Add(Connection& connection, bool wants_letter) {
   HF_DCHECK(!connection.waiting && connection.output().WaitsForLog());
   connection.waiting = true;
   waiting_.push_back(&connection);
+  if (!wants_letter) return;
   // This cannot be done earlier, because there is no log while the store is loading.
   if (!std::exchange(listening_, true)) log_.AddListener(*this);
   if (!log_.Park(*this, connection.output().OldestWait())) OnLogProgress();
+}
+
+uint64_t LogWaiters::NewestPosition() const {
+  uint64_t position = 0;
+  for (Connection* connection : waiting_)
+    position = std::max(position, connection->session().log_position);
+  return position;
 }
 
 void LogWaiters::ReleaseAll() {

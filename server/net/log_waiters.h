@@ -34,7 +34,10 @@ class LogWaiters final : private aof::WatermarkListener {
     return UINT64_MAX;
   }
   // Asks for a kLogProgress letter when the log covers the connection's oldest unsent reply.
-  void Add(Connection& connection);
+  // Without `wants_letter`, the caller must call ReleaseAll itself.
+  void Add(Connection& connection, bool wants_letter);
+  // Returns the position that covers all waiting replies, or 0 if there are none.
+  uint64_t NewestPosition() const;
   // Handles that letter: all waiting connections are touched, and try to send again.
   void ReleaseAll();
   // The connection is about to be closed.

@@ -45,6 +45,7 @@ void RequestRunner::RunBatch() {
     Run(batch_[i], commands_[i]);
     FreeLongRequest(batch_[i].request);
   }
+  requests_in_turn_ += batch_size_;
   batch_size_ = 0;
 }
 

@@ -35,7 +35,9 @@ class RequestRunner {
     constexpr uint64_t kLargeBytes = 1 << 20;
     const uint64_t limit = store_.config().OutputLimit(config::ClientClass::kNormal).hard_bytes;
     large_output_bytes_ = limit == 0 ? kLargeBytes : std::min(limit, kLargeBytes);
+    requests_in_turn_ = 0;
   }
+  size_t requests_in_turn() const { return requests_in_turn_; }
   // Adds the connection's complete requests to the batch, and runs the batch whenever it is full.
   // The batch points into the connection's input, which must not move until RunBatch has returned.
   void Gather(Connection& connection);
@@ -67,6 +69,7 @@ class RequestRunner {
   Forwarder& forwarder_;
   const bool in_cluster_;
   size_t batch_size_ = 0;
+  size_t requests_in_turn_ = 0;
   // Output above this size is checked against the limits after each command.
   uint64_t large_output_bytes_ = 0;
   std::array<Work, kBatch> batch_;

@@ -52,6 +52,10 @@ class Peer {
     return received;
   }
   void Expect(const std::string& replies) { EXPECT_EQ(Receive(replies.size()), replies); }
+  bool HasInput() const {
+    char byte = 0;
+    return ::recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+  }
 
  private:
   int fd_;

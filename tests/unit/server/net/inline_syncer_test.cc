@@ -78,7 +78,7 @@ TEST_F(InlineSyncerTest, OtherClientsAreServedWhileAnInlineSyncHangs) {
     Peer reader(**thread_);
     Peer other_writer(**thread_);
     other_writer.SendLines({"SET foo 2"});
-    ASSERT_TRUE(sim::Eventually([&] { return log().written() > held; }));
+    ASSERT_TRUE(sim::Eventually([&] { return log().tail() > held; }));
     reader.SendLines({"PING", "GET bar"});  // The key is in another shard than `foo`.
     reader.Expect("+PONG\r\n$-1\r\n");
     EXPECT_FALSE(writer_->HasInput());

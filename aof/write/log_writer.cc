@@ -290,7 +290,8 @@ Status LogWriter::WaitFor(LogPosition position) {
 // sync that is already known to be slow.
 bool LogWriter::AnnounceInlineSync() {
   if (policy() != SyncPolicy::kAlways || synced() == ring_.tail()) return false;
-  if (files_.failing() || files_.RotationPending() || PendingBytes() > kHandOverBytes) return false;
+  if (files_.failing() || files_.RotationPending()) return false;
+  if (ring_.RetainedBytes() > kHandOverBytes) return false;
   const int64_t oldest = files_.OldestUnsyncedNs();
   if (oldest != 0 && Now() - oldest > SyncRole::kLongestWaitNs) return false;
   return sync_role_.Announce();

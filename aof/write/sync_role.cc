@@ -44,7 +44,7 @@ void SyncRole::NoteFailure() {
 
 bool SyncRole::Announce() {
   const MutexLock lock(mutex_);
-  if (average_ns_ >= kQuickNs) return false;
+  if (average_ns_ >= kQuickNs || announced_ == kMostAnnounced) return false;
   ++announced_;
   return true;
 }

@@ -18,6 +18,8 @@ class SyncRole {
   static constexpr int64_t kQuickNs = 1'000'000;
   // A thread that wants to sync inline waits for the role no longer than this.
   static constexpr int64_t kLongestWaitNs = 5'000'000;
+  // More threads than this are served better by the sync thread, which gathers larger groups.
+  static constexpr int kMostAnnounced = 4;
 
   enum class Outcome {
     kAcquired,   // The caller must flush and sync, and then call ReleaseInline.
@@ -42,7 +44,8 @@ class SyncRole {
   void NoteSync(int64_t duration_ns);
   void NoteFailure();
 
-  // Returns false unless syncs are quick. Otherwise the caller must call AcquireInline soon.
+  // Returns true if syncs are quick and few threads wait. The caller must then call AcquireInline
+  // soon.
   [[nodiscard]] bool Announce();
   // Returns true if a thread has announced a sync. That thread then takes care of all records that
   // were appended before this call.

@@ -123,6 +123,17 @@ TEST_F(InlineSyncTest, TheLastThreadThatWithdrawsWritesTheDeferredRecords) {
   EXPECT_LT(log().synced(), position);
 }
 
+TEST_F(InlineSyncTest, OnlyAFewThreadsWaitForTheRole) {
+  Open();
+  Append();
+  std::vector<InlineSync> syncs(SyncRole::kMostAnnounced);
+  for (InlineSync& sync : syncs) sync = InlineSync::Announce(log());
+  EXPECT_TRUE(syncs.back().announced());
+  EXPECT_FALSE(MaySyncInline());
+  syncs.pop_back();
+  EXPECT_TRUE(MaySyncInline());
+}
+
 TEST_F(InlineSyncTest, OtherPoliciesLargeWritesAndRotationsAreLeftToTheSyncThread) {
   Open();
   EXPECT_FALSE(MaySyncInline());  // There is nothing to sync.

@@ -8,8 +8,9 @@
 The load is redis-benchmark's: 50 clients, 1 million random keys or elements, and values of 32
 bytes. As in redis-benchmark's own tests, the commands for collections use one key each. The rows
 whose names end in "-small" use 100,000 hashes instead. Before a row, 1 million commands create its
-data. Every server has one I/O thread. The servers take turns in each round, and each row compares
-Holdfast with the peer that is best in that row. A ratio above 1 means that Holdfast is better.
+data. Every server has one I/O thread, unless --io-threads gives Holdfast more. The servers take
+turns in each round, and each row compares Holdfast with the peer that is best in that row. A ratio
+above 1 means that Holdfast is better.
 """
 
 import argparse
@@ -98,8 +99,10 @@ def run(arguments: argparse.Namespace, binaries: dict[str, str]) -> None:
     part = PARTS[arguments.part]
     lines = []
     with contextlib.ExitStack() as stack:
-        servers = {name: stack.enter_context(ServerProcess(path, flags_for(path, part.policy, 1)))
-                   for name, path in binaries.items()}
+        servers = {}
+        for name, path in binaries.items():
+            flags = flags_for(path, part.policy, arguments.io_threads if is_build(name) else 1)
+            servers[name] = stack.enter_context(ServerProcess(path, flags))
         filled = set()
         for row in part.rows:
             if not is_selected(row, arguments):
@@ -137,6 +140,8 @@ def main() -> None:
     parser.add_argument("--only", nargs="+", choices=list(COMMANDS), help="runs only these rows")
     parser.add_argument("--pipelines", nargs="+", type=int, metavar="DEPTH",
                         help="runs only the rows with these pipeline depths")
+    parser.add_argument("--io-threads", type=int, default=1, metavar="N",
+                        help="the I/O threads of Holdfast's builds (default: 1)")
     parser.add_argument("--rounds", type=int, default=5, help="turns of each server (default: 5)")
     parser.add_argument("--divide", type=int, default=1, metavar="N",
                         help="divides the numbers of requests by N, for a slow machine")

@@ -185,13 +185,14 @@ LAYERS = (
     Layer("engine/embed", (PUBLIC, "aof", "engine/*")),
     # Controls the process: signals, limits, the pid file and the server's log.
     Layer("server/process", (PUBLIC, "engine/*")),
-    # Of the log the server sees requests, and the watermark that replies wait for.
+    # Of the log the server sees requests, the watermark that replies wait for, and inline syncs.
     Layer(
         "server/net",
         (
             PUBLIC,
             "engine/*",
             "aof/format/request_parser",
+            "aof/write/inline_sync",
             "aof/write/watermark",
             "server/tls",
         ),

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "memtable/cut_wants.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"
 #include "memtable/sorted_cut.h"
@@ -39,9 +40,9 @@ void WantNeighboursOfEmptied(PageWants& wants, const PageTree& pages, const Hash
 // Returns where the field stands, or would stand, with this time. Null means that it is missing.
 std::optional<SortedSpot> WantTime(PageWants& wants, const PageTree& expiries,
                                    std::string_view field, UnixMs expiry_ms) {
-  SortedSpot spot;
-  const bool found = wants.Probe([&] { spot = FindExpiry(expiries, field, expiry_ms); });
-  return found ? std::optional(spot) : std::nullopt;
+  const SortedCut cut{.score = static_cast<double>(expiry_ms), .member = field, .behind = true};
+  if (!WantPageOfCut(wants, WhichTree::kSecond, expiries, cut)) return std::nullopt;
+  return FindExpiry(expiries, field, expiry_ms);
 }
 
 // A page that loses its first item may also lose a part of its range, so a time that is inserted
@@ -91,11 +92,20 @@ void WantNameChange(PageWants& wants, const CollectionView& items, const HashSee
     WantNeighboursOfEmptied(wants, items.object()->pages, seed, change);
 }
 
+// FieldsDue reads no page if the first time, which it compares as a double, is not due.
+bool WantDueCount(PageWants& wants, const CollectionView& hash, UnixMs due_ms) {
+  if (!hash.HasColdParts() || !hash.Has(kFieldsExpire) || due_ms == kNoExpiry) return true;
+  const PageTree& expiries = hash.object()->second;
+  const auto due = static_cast<double>(due_ms);
+  return !expiries.HasColdParts() || static_cast<double>(FirstExpiry(hash)) > due ||
+         WantPageOfCut(wants, WhichTree::kSecond, expiries, {.score = due, .behind = true});
+}
+
 bool WantDueFields(PageWants& wants, const CollectionView& hash, const HashSeed& seed,
                    UnixMs due_ms, size_t most) {
   if (!hash.HasColdParts()) return true;
-  uint64_t due = 0;
-  if (!wants.Probe([&] { due = FieldsDue(hash, due_ms); })) return false;
+  if (!WantDueCount(wants, hash, due_ms)) return false;
+  const uint64_t due = FieldsDue(hash, due_ms);
   if (due == 0) return true;
   // DueFields stops at the item behind the last one that it takes.
   if (!wants.Ranks(WhichTree::kSecond, 0, std::min<uint64_t>(due, most) + 1)) return false;

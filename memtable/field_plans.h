@@ -29,6 +29,8 @@ struct NameChange {
 void WantNameChange(PageWants& wants, const CollectionView& items, const HashSeed& seed,
                     const NameChange& change);
 
+// Wants what FieldsDue reads. Returns true if it is in memory.
+bool WantDueCount(PageWants& wants, const CollectionView& hash, UnixMs due_ms);
 // Wants all that FieldsDue, DueFields and then EraseName of those fields touch. Returns true if it
 // is in memory.
 bool WantDueFields(PageWants& wants, const CollectionView& hash, const HashSeed& seed,

@@ -3,9 +3,9 @@
 #include <bit>
 #include <cstddef>
 #include <cstring>
-#include <limits>
 
-#include "memtable/paged_items.h"
+#include "memtable/cut_order.h"
+#include "memtable/fence_search.h"
 #include "memtable/run.h"
 
 namespace holdfast::memtable {
@@ -13,38 +13,15 @@ namespace {
 
 constexpr ItemKind kSortedSetKind = KindOf(ValueType::kSortedSet);
 
-// Tells on which side of a cut an item stands.
-class CutOrder {
- public:
-  explicit CutOrder(const SortedCut& cut)
-      : cut_(cut), key_(cut.score ? KeyOfScore(*cut.score == 0 ? 0 : *cut.score) : 0) {}
-
-  bool Before(const char* item) const {
-    if (cut_.score) {
-      const double score = ReadScore(item);
-      if (score != *cut_.score) return score < *cut_.score;
-    }
-    if (!cut_.member) return cut_.behind;
-    const ElementText text(ReadElement(NameOfItem(item, kSortedSetKind)));
-    const int order = text.view().compare(*cut_.member);
-    return order < 0 || (order == 0 && cut_.behind);
-  }
-  PageTree::Place PageIn(const PageTree& pages) const {
-    const auto belongs = [this](const PageTree::Child& child, uint8_t level) {
-      if (cut_.score && child.key != key_) return child.key < key_;
-      return Before(PageTree::FirstPage(child, level).data() + kRunHeaderBytes);
-    };
-    return cut_.score ? pages.Find(key_, belongs) : pages.Find(belongs);
-  }
-  // Every item with a lower score stands before the cut.
-  double least_score() const {
-    return cut_.score.value_or(-std::numeric_limits<double>::infinity());
-  }
-
- private:
-  const SortedCut& cut_;
-  const uint64_t key_;
-};
+PageTree::Place PageOfCut(const PageTree& pages, const CutOrder& order) {
+  if (pages.HasColdParts()) return FenceSearch(pages, order).Find();
+  const std::optional<uint64_t> key = order.key();
+  const auto belongs = [&](const PageTree::Child& child, uint8_t level) {
+    if (key && child.key != *key) return child.key < *key;
+    return order.Before(PageTree::FirstPage(child, level).data() + kRunHeaderBytes);
+  };
+  return key ? pages.Find(*key, belongs) : pages.Find(belongs);
+}
 
 // Returns the length of the score's code if the score is below `bound`, and 0 otherwise. At least
 // kLongestScoreBytes can be read, so one load serves for integers of every length.
@@ -93,7 +70,7 @@ SortedSpot FindCut(std::string_view pack, const SortedCut& cut) {
 
 SortedSpot FindCut(const PageTree& pages, const SortedCut& cut) {
   const CutOrder order(cut);
-  SortedSpot spot{.place = order.PageIn(pages), .run = {}};
+  SortedSpot spot{.place = PageOfCut(pages, order), .run = {}};
   if (spot.place) spot.run = pages.page(spot.place);
   FindIn(spot, order);
   return spot;

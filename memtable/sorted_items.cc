@@ -175,13 +175,6 @@ ScoredName At(const CollectionView& set, uint64_t rank) {
   return found;
 }
 
-// The first page may be cold, because its fence has the score too.
-double LowestScore(const CollectionView& set) {
-  const std::string_view run =
-      set.object() != nullptr ? set.object()->pages.FirstPage() : set.pack();
-  return ReadScore(run.data() + kRunHeaderBytes);
-}
-
 // Where scores differ texts are in no order. Of a small set it is what stands before the first that
 // is not, as in Redis, whose skiplists find anything in a large one; here the members alone decide,
 // whatever pages they lie in: replay must find the same.
@@ -217,7 +210,7 @@ bool IsOutermost(const SortedCut& cut) {
 uint64_t ItemsBefore(const CollectionView& set, const SortedCut& cut) {
   if (IsOutermost(cut)) return cut.behind ? set.size() : 0;
   const bool by_text = !cut.score && set.size() != 0;
-  if (by_text && LowestScore(set) != At(set, set.size() - 1).score)
+  if (by_text && At(set, 0).score != At(set, set.size() - 1).score)
     return ItemsBeforeText(set, cut);
   const Spot spot = FindCut(set, cut);
   return spot.place ? set.object()->pages.ItemsBefore(spot.place) + spot.before : spot.before;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "holdfast/check.h"
+#include "memtable/record_order.h"
 #include "memtable/stream_block.h"
 
 namespace holdfast::memtable {
@@ -15,6 +16,8 @@ StreamPart Descend(const PageTree& pages, const Choose& choose) {
   StreamPart part{.child = &pages.root(), .height = pages.height()};
   while (part.height > 0 && !part.cold()) {
     const auto& node = *static_cast<const TreeNode*>(part.child->below);
+    // Two children fill a cache line, and a search would wait for one line after the other.
+    for (size_t i = 1; i < node.capacity; i += 2) __builtin_prefetch(node.children() + i);
     const size_t index = choose(node, part.first);
     HF_DCHECK(index < node.count);
     for (const TreeChild& before : node.all().first(index)) part.first += before.items;
@@ -66,6 +69,10 @@ StreamPart PartAtRank(const PageTree& pages, uint64_t rank) {
 }
 
 StreamPart PartAtKey(const PageTree& pages, const RecordKey& key, bool behind) {
+  if (RecordOrder::MayExceedFences(key)) [[unlikely]] {
+    const RankedPart next = FenceSearch(pages, RecordOrder(key, behind)).Next();
+    return {.child = next.child, .height = next.height, .first = next.first};
+  }
   const BeginsBeforeCut begins_before(key, behind);
   return Descend(pages, [&](const TreeNode& node, uint64_t) {
     const auto others = node.all().subspan(1);

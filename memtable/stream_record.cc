@@ -5,6 +5,7 @@
 #include <string>
 
 #include "holdfast/check.h"
+#include "memtable/record_order.h"
 #include "memtable/stream_block.h"
 #include "memtable/stream_parts.h"
 
@@ -244,7 +245,11 @@ bool BeginsBeforeCut::BreakTie(const PageTree::Child& child, uint8_t level) cons
 RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind) {
   RecordCut cut{.place = {}, .run = stream.pack()};
   if (const Collection* large = stream.object()) {
-    cut.place = large->pages.Find(BeginsBeforeCut(key, behind));
+    if (RecordOrder::MayExceedFences(key) && large->pages.HasColdParts()) [[unlikely]] {
+      cut.place = FenceSearch(large->pages, RecordOrder(key, behind)).Find();
+    } else {
+      cut.place = large->pages.Find(BeginsBeforeCut(key, behind));
+    }
     if (cut.place) cut.run = large->pages.page(cut.place);
   }
   FindRecordCut(cut, key, behind);
@@ -439,8 +444,18 @@ bool CheckRecords(std::string_view run) {
 }
 
 std::string_view FenceOfRecord(std::string_view record) {
-  if (TagOf(record) != RecordTag::kEntries) return record;
-  return record.substr(0, PrefixBytes(RecordTag::kEntries));
+  switch (TagOf(record)) {
+    case RecordTag::kGroup:
+      return record.substr(0, kGroupBytes + kMostFenceNameBytes);
+    case RecordTag::kConsumerName:
+      return record.substr(0, kConsumerNameBytes + kMostFenceNameBytes);
+    case RecordTag::kConsumer:
+      return record.substr(0, kConsumerBytes);
+    case RecordTag::kEntries:
+      return record.substr(0, PrefixBytes(RecordTag::kEntries));
+    default:
+      return record;
+  }
 }
 
 bool CheckFenceOfRecord(std::string_view fence) {

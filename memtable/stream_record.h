@@ -79,6 +79,7 @@ class RecordKey {
   int Compare(std::string_view record) const;
   // Grows with the order: what pages are found by.
   uint64_t number() const;
+  std::string_view name() const { return name_; }  // It is empty unless the key has one.
 
  private:
   explicit RecordKey(RecordTag tag) : prefix_{static_cast<char>(tag)} {}
@@ -128,7 +129,8 @@ RecordCut CutAtRank(const CollectionView& stream, uint64_t rank);
 // Returns how many records stand before the cut.
 uint64_t RankOf(const CollectionView& stream, const RecordCut& cut);
 
-// The test with which CutAt chooses among the children of a node. It reads no cold page.
+// The test with which CutAt chooses among the children of a node. It reads no cold page, and is not
+// exact for cold children if the key has a long name (record_order.h).
 class BeginsBeforeCut {
  public:
   BeginsBeforeCut(const RecordKey& key, bool behind)
@@ -185,7 +187,7 @@ class RecordWalk {
 
 // What a run holds is records, in their order, and each is whole.
 bool CheckRecords(std::string_view run);
-// The part of a record that stands for it in a fence (tree_node.h): all of it, except for a block.
+// The leading part of a record that stands for it in a fence (docs/formats.md, "Nodes").
 std::string_view FenceOfRecord(std::string_view record);
 bool CheckFenceOfRecord(std::string_view fence);
 // How many entries a run has.

@@ -15,7 +15,7 @@ namespace {
 // With so many children a node fills what the allocator hands out.
 constexpr size_t kCapacities[] = {3, 7, 15, kMostTreeChildren};
 
-// A cold child of an ordered tree points to a stub: a block with the tally and the fence, which
+// A cold child that has a fence points to a stub: a block with the tally and the fence, which
 // carries the number. Any other cold child has the number itself in the place of the pointer.
 constexpr uintptr_t kStubTag = 1;
 constexpr uintptr_t kNumberTag = 3;
@@ -130,13 +130,14 @@ std::string_view FirstRunBelow(const TreeChild& child, uint8_t height) {
   if (!first->cold()) [[likely]]
     return static_cast<const CountedBlock*>(first->below)->view();
   const CountedBlock* stub = StubOf(*first);
-  HF_CHECK(stub != nullptr);
-  return stub->view().substr(kTallyBytes);
+  return stub != nullptr ? stub->view().substr(kTallyBytes) : std::string_view();
 }
 
 std::string FenceOf(const TreeChild& child, uint8_t height, TreeKind kind) {
   HF_CHECK(kind.ordered());
-  const char* item = FirstRunBelow(child, height).data() + kRunHeaderBytes;
+  const std::string_view run = FirstRunBelow(child, height);
+  if (run.empty()) return {};
+  const char* item = run.data() + kRunHeaderBytes;
   std::string fence = EmptyRun(kTreeOrder);
   PutItemsOfRun(fence.data(), 1);
   if (kind.type != ValueType::kStream)

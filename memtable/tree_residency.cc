@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "holdfast/check.h"
+#include "memtable/paged_items.h"
+#include "memtable/short_fence.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -47,6 +49,32 @@ Status WalkPages(const TreeHold* hold, const TreeChild& child, uint8_t height,
   for (const TreeChild& below : node.all())
     HF_TRY_STATUS(WalkPages(hold, below.cold() ? (part++)->child() : below, node.level, take));
   return {};
+}
+
+// The node belongs to this tree alone.
+void EvictChild(TreeNode& node, size_t index, TreeKind kind, TreeTotals& totals,
+                ShedResult& result) {
+  TreeChild& child = node.children()[index];
+  HF_CHECK(PieceMark::Of(child, node.level).landed());
+  const TreeChild cold = ColdChild(RefOf(child, node.level, kind), ShortFenceOf(node, index, kind));
+  const uint64_t before = totals.bytes;
+  totals -= TotalsOf(child, node.level);
+  totals += TotalsOf(cold, node.level);
+  ReleaseChild(std::exchange(child, cold), node.level);
+  result.freed_bytes += before - std::min(before, totals.bytes);
+}
+
+// A node leads to many pages and is smaller than one, so it stays longer. While pages take a good
+// part of the tree's memory, the hand looks at a node only on about one lap in eight. Nodes that
+// are no longer used therefore still leave. The size of the tree changes from lap to lap, and picks
+// the laps without any state in the node.
+bool HandPassesOver(const TreeNode& node, const TreeTotals& totals) {
+  constexpr uint64_t kUsualPageBytes = kMostPageBytes * 3 / 4;
+  constexpr uint64_t kPartOfTree = 3;
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  constexpr int kAllButThreeBits = 61;
+  if (totals.pages * kUsualPageBytes < totals.bytes / kPartOfTree) return false;
+  return (PieceMark(node).number() + totals.bytes) * kGoldenRatio >> kAllButThreeBits != 0;
 }
 
 }  // namespace
@@ -170,18 +198,6 @@ Status TreeResidency::ReadKey(uint64_t key) {
 
 // ---- evicting parts
 
-void TreeResidency::Evict(TreeChild& child, uint8_t height, ShedResult& result) {
-  HF_CHECK(PieceMark::Of(child, height).landed());
-  const TreeKind kind = tree_.hold_->kind();
-  const TreeChild cold =
-      ColdChild(RefOf(child, height, kind), kind.ordered() ? FenceOf(child, height, kind) : "");
-  const uint64_t before = tree_.totals_.bytes;
-  tree_.totals_ -= TotalsOf(child, height);
-  tree_.totals_ += TotalsOf(cold, height);
-  ReleaseChild(std::exchange(child, cold), height);
-  result.freed_bytes += before - std::min(before, tree_.totals_.bytes);
-}
-
 void TreeResidency::ShedPages(Place& place, ShedResult& result) {
   for (size_t i = 0; i < place.last().node->count; ++i) {
     const TreeChild& child = place.last().node->children()[i];
@@ -193,7 +209,7 @@ void TreeResidency::ShedPages(Place& place, ShedResult& result) {
       result.spared_bytes += static_cast<const CountedBlock*>(child.below)->capacity;
     } else {
       UnsharePath(place);
-      Evict(place.last().node->children()[i], 0, result);
+      EvictChild(*place.last().node, i, tree_.hold_->kind(), tree_.totals_, result);
     }
   }
 }
@@ -203,14 +219,14 @@ void TreeResidency::ShedNode(Place& place, ShedResult& result) {
   const TreeNode& node = *place.last().node;
   if (place.levels_ == 1 || !std::ranges::all_of(node.all(), &TreeChild::cold)) return;
   PieceMark mark(node);
-  if (!mark.landed()) return;
+  if (!mark.landed() || HandPassesOver(node, tree_.totals_)) return;
   if (mark.used()) {
     mark.ForgetUse();
     result.spared_bytes += AllocatedBytesOf(node);
   } else {
     --place.levels_;
     UnsharePath(place);
-    Evict(PageTree::At(place, place.levels_ - 1), place.last().node->level, result);
+    EvictChild(*place.last().node, place.last().index, tree_.hold_->kind(), tree_.totals_, result);
   }
 }
 

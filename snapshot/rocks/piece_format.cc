@@ -2,9 +2,12 @@
 
 #include <fmt/core.h>
 
+#include <utility>
+
 #include "holdfast/check.h"
 #include "memtable/paged_string.h"
 #include "memtable/run.h"
+#include "memtable/short_fence.h"
 #include "memtable/stream_record.h"
 #include "snapshot/rocks/byte_coding.h"
 
@@ -17,6 +20,9 @@ using memtable::ValueType;
 
 // No sum over the children of a node can overflow.
 constexpr uint64_t kMostCount = uint64_t{1} << 56;
+// A fence that shares the start of its name begins with this byte, and any other with shape flag 1.
+constexpr char kSharingFence = 0;
+constexpr size_t kLeastSharedBytes = 16;
 
 std::unexpected<Error> WrongPiece(const PieceRef& piece) {
   return MakeError(
@@ -82,7 +88,38 @@ bool CheckFence(std::string_view fence, TreeKind kind) {
          memtable::CheckFenceOfRecord(memtable::RecordOf(item.data()));
 }
 
-bool ParseChild(ByteParser& parser, TreeKind kind, StoredChild& child) {
+bool ParseFence(std::string_view bytes, std::string_view previous, TreeKind kind,
+                StoredChild& child) {
+  if (bytes.empty()) return kind.type == ValueType::kSortedSet;
+  if (bytes.front() != kSharingFence) {
+    child.fence = bytes;
+    return CheckFence(bytes, kind);
+  }
+  ByteParser parser(bytes.substr(1));
+  uint64_t shared = 0;
+  if (kind.type == ValueType::kStream || previous.empty() || !parser.Varint(shared) ||
+      shared == 0 || !CheckFence(parser.rest(), kind) ||
+      memtable::ShapeOfRun(parser.rest()) != memtable::kTreeOrder)
+    return false;
+  const memtable::ElementText start(memtable::NameInFence(previous));
+  if (shared > start.view().size()) return false;
+  std::string name(start.view().substr(0, shared));
+  name += memtable::ElementText(memtable::NameInFence(parser.rest())).view();
+  child.fence = memtable::FenceWithName(parser.rest(), name);
+  child.shared_bytes = shared;
+  return true;
+}
+
+std::string SharingFence(const StoredChild& child) {
+  const memtable::ElementText name(memtable::NameInFence(child.fence));
+  HF_CHECK(child.shared_bytes <= name.view().size());
+  std::string bytes(1, kSharingFence);
+  AppendVarint(bytes, child.shared_bytes);
+  return bytes + memtable::FenceWithName(child.fence, name.view().substr(child.shared_bytes));
+}
+
+bool ParseChild(ByteParser& parser, std::string_view previous_fence, TreeKind kind,
+                StoredChild& child) {
   PieceRef& piece = child.piece;
   if (!ParseCounts(parser, piece)) return false;
   if (HasKeys(kind) && !parser.Fixed(piece.key)) return false;
@@ -90,8 +127,9 @@ bool ParseChild(ByteParser& parser, TreeKind kind, StoredChild& child) {
     return false;
   if (!kind.ordered()) return true;
   uint64_t length = 0;
-  return parser.Varint(length) && parser.Bytes(child.fence, length) &&
-         CheckFence(child.fence, kind);
+  std::string_view fence;
+  return parser.Varint(length) && parser.Bytes(fence, length) &&
+         ParseFence(fence, previous_fence, kind, child);
 }
 
 }  // namespace
@@ -122,14 +160,34 @@ Result<TreeRoots> DecodeRoots(std::string_view bytes) {
   return MakeError(ErrorCode::kCorruption, "a cold row with invalid roots");
 }
 
+// Names with a long common prefix have long fences, but the node stores that prefix only once.
+std::vector<StoredChild> ChildrenToStore(const memtable::TreeNode& node, TreeKind kind) {
+  std::vector<StoredChild> children(node.count);
+  for (size_t i = 0; i < children.size(); ++i) {
+    StoredChild& child = children[i];
+    child.piece = memtable::RefOf(node.children()[i], node.level, kind);
+    if (!kind.ordered()) continue;
+    child.fence = memtable::ShortFenceOf(node, i, kind);
+    if (kind.type == ValueType::kStream || i == 0 || child.fence.empty() ||
+        children[i - 1].fence.empty())
+      continue;
+    const size_t shared = memtable::SharedBytesOfFences(children[i - 1].fence, child.fence);
+    if (shared >= kLeastSharedBytes) child.shared_bytes = shared;
+  }
+  return children;
+}
+
 void AppendChild(std::string& node, const StoredChild& child, TreeKind kind) {
-  HF_CHECK(child.fence.empty() != kind.ordered());
+  HF_CHECK(child.fence.empty() ? !kind.ordered() || kind.type == ValueType::kSortedSet
+                               : kind.ordered());
   AppendCounts(node, child.piece);
   if (HasKeys(kind)) AppendFixed(node, child.piece.key);
   if (kind.type == ValueType::kStream) AppendVarint(node, child.piece.tally);
   if (!kind.ordered()) return;
-  AppendVarint(node, child.fence.size());
-  node += child.fence;
+  const std::string sharing = child.shared_bytes > 0 ? SharingFence(child) : std::string();
+  const std::string& fence = child.shared_bytes > 0 ? sharing : child.fence;
+  AppendVarint(node, fence.size());
+  node += fence;
 }
 
 Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const PieceRef& piece,
@@ -140,14 +198,15 @@ Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const PieceR
   PieceRef sum{.bytes = bytes.size()};
   for (ByteParser parser(bytes); !parser.rest().empty();) {
     StoredChild child{.piece = {.height = static_cast<uint8_t>(piece.height - 1)}, .fence = {}};
-    if (children.size() == memtable::kMostTreeChildren || !ParseChild(parser, kind, child) ||
-        child.piece.key < sum.key)
+    const std::string_view previous = children.empty() ? std::string_view() : children.back().fence;
+    if (children.size() == memtable::kMostTreeChildren ||
+        !ParseChild(parser, previous, kind, child) || child.piece.key < sum.key)
       return WrongPiece(piece);
     sum.key = child.piece.key;
     sum.items += child.piece.items;
     sum.bytes += child.piece.bytes;
     sum.tally += child.piece.tally;
-    children.push_back(child);
+    children.push_back(std::move(child));
   }
   if (sum.items != piece.items || sum.bytes != piece.bytes || sum.tally != piece.tally)
     return WrongPiece(piece);

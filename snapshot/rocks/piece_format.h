@@ -22,9 +22,12 @@ Result<TreeRoots> DecodeRoots(std::string_view bytes);
 
 struct StoredChild {
   memtable::PieceRef piece;
-  std::string_view fence;  // It refers to the bytes of the node.
+  std::string fence;
+  size_t shared_bytes = 0;  // So much of the fence's name is stored only in the previous fence.
 };
 
+// The children of the node are cold, or have their numbers.
+std::vector<StoredChild> ChildrenToStore(const memtable::TreeNode& node, memtable::TreeKind kind);
 void AppendChild(std::string& node, const StoredChild& child, memtable::TreeKind kind);
 // These two also check the piece against what its parent says about it.
 Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const memtable::PieceRef& piece,

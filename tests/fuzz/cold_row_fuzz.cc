@@ -94,7 +94,7 @@ void CheckNode(std::string_view input, TreeKind kind) {
   std::string again;
   for (const holdfast::snapshot::StoredChild& child : *children) {
     holdfast::snapshot::AppendChild(again, child, kind);
-    if (kind.ordered()) WalkItems(child.fence, kind);
+    if (!child.fence.empty()) WalkItems(child.fence, kind);
   }
   HF_CHECK(again == parser.rest());
 }

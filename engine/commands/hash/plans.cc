@@ -91,8 +91,8 @@ void PlanHTtl(PlanContext& ctx) {
 
 void PlanHRandField(PlanContext& ctx) {
   const auto count = PlannedCount(ctx);
-  uint64_t due = 0;
-  if (!count || !ctx.wants.Probe([&] { due = memtable::FieldsDue(ctx.view, ctx.due_ms); })) return;
+  if (!count || !memtable::WantDueCount(ctx.wants, ctx.view, ctx.due_ms)) return;
+  const uint64_t due = memtable::FieldsDue(ctx.view, ctx.due_ms);
   if (due == 0) return WantPicks(ctx, *count);
   if (due == ctx.view.size()) return;  // The key counts as absent.
   if (ctx.args.size() == 2 && (ctx.random == nullptr || !WantTries(ctx, due))) return;

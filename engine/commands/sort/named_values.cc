@@ -66,8 +66,7 @@ bool NamedValues::HasPagesOfHash(const KeyHandle& key, const KeyPattern& pattern
   keyspace::Keyspace& keyspace = ctx_.access.keyspace();
   return keyspace::LoadSet::HasPages(
       keyspace, key, [&](memtable::PageWants& wants, const Entry& hash) {
-        wants.Probe(
-            [&] { memtable::FieldsDue(memtable::CollectionView(&hash), ctx_.access.due_ms()); });
+        memtable::WantDueCount(wants, memtable::CollectionView(&hash), ctx_.access.due_ms());
         if (pattern.field()) memtable::WantNames(wants, keyspace.seed(), {&*pattern.field(), 1});
       });
 }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "memtable/cut_wants.h"
 #include "memtable/run.h"
 
 namespace holdfast::commands::sorted_set {
@@ -30,8 +31,14 @@ uint64_t HashOf(const PlanContext& plan, const ScoredName& member) {
 
 // Wants the page of the first tree in which the cut lies.
 bool WantPageAt(PlanContext& plan, const SortedCut& cut) {
-  const PageTree& pages = ByScore(plan);
-  return !pages.HasColdParts() || plan.wants.Probe([&] { memtable::FindCut(pages, cut); });
+  return memtable::WantPageOfCut(plan.wants, WhichTree::kFirst, ByScore(plan), cut);
+}
+
+double ScoreAtRank(const PlanContext& plan, uint64_t rank) {
+  double score = 0;
+  memtable::ForEachIn(plan.view, {.first = rank, .end = rank + 1}, false,
+                      [&score](const ScoredName& member) { score = member.score; });
+  return score;
 }
 
 // PutScore and EraseMember search for this cut.
@@ -41,13 +48,16 @@ SortedCut CutBehind(std::string_view member, double score) {
 
 // When a page loses its first member, a part of its range can pass to the page before it. When the
 // first page of all becomes empty, its range passes to the next one. A later member of the same
-// command may be inserted there. The page of the moved member is in memory.
+// command may be inserted there. When any page becomes empty, the search for such a member may have
+// to look into the next page, whose fence need not tell it from that member. The page of the moved
+// member is in memory.
 void WantHeirsOfMoved(PlanContext& plan, const SortedCut& moved, size_t members) {
   const memtable::SortedSpot spot = memtable::FindCut(ByScore(plan), moved);
   if (spot.before != 1) return;
   const uint64_t first = ByScore(plan).ItemsBefore(spot.place);
   const uint64_t end = first + memtable::ItemsOfRun(spot.run);
-  WantRange(plan, {.first = first == 0 ? 0 : first - 1, .end = end <= members ? end + 1 : end});
+  const bool may_empty = end - first <= members;
+  WantRange(plan, {.first = first == 0 ? 0 : first - 1, .end = may_empty ? end + 1 : end});
 }
 
 void WantAddition(PlanContext& plan, const AddOptions& options, std::string_view member,
@@ -133,13 +143,17 @@ bool WantName(PlanContext& plan, std::string_view member) {
 }
 
 std::optional<uint64_t> WantCut(PlanContext& plan, const SortedCut& cut) {
-  const uint64_t size = plan.view.size();
-  // For a text, ItemsBefore first looks at the last member to see whether all scores are equal.
-  // They usually are, so the page of the text is asked for in the same round.
-  if (!cut.score && !IsOutermost(cut) && !WantRange(plan, {.first = size - 1, .end = size})) {
-    WantPageAt(plan, cut);
-    return std::nullopt;
+  if (IsOutermost(cut)) return memtable::ItemsBefore(plan.view, cut);
+  if (cut.score) {
+    if (!WantPageAt(plan, cut)) return std::nullopt;
+    return memtable::ItemsBefore(plan.view, cut);
   }
+  // For a text, ItemsBefore first looks at both ends to see whether all scores are equal.
+  const uint64_t size = plan.view.size();
+  const bool has_first = WantRange(plan, {.first = 0, .end = 1});
+  if (!WantRange(plan, {.first = size - 1, .end = size}) || !has_first) return std::nullopt;
+  if (ScoreAtRank(plan, 0) == ScoreAtRank(plan, size - 1) && !WantPageAt(plan, cut))
+    return std::nullopt;
   uint64_t before = 0;
   if (!plan.wants.Probe([&] { before = memtable::ItemsBefore(plan.view, cut); }))
     return std::nullopt;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "memtable/page_walk.h"
+#include "memtable/stream_block.h"
 
 namespace holdfast::commands {
 
@@ -12,6 +13,35 @@ using memtable::RecordKey;
 using memtable::StreamConsumer;
 using memtable::StreamGroup;
 using memtable::StreamPart;
+
+namespace {
+
+// Wants what FindConsumer reads.
+bool WantConsumerByName(StreamWants& wants, uint32_t group, std::string_view name) {
+  const RecordKey key = RecordKey::ConsumerName(group, name);
+  if (!wants.Record(key)) return false;
+  const auto place = memtable::FindRecord(wants.view(), key);
+  if (!place) return true;
+  const uint32_t number = memtable::NumberAt(memtable::RecordAt(wants.view(), *place),
+                                             memtable::kConsumerNameBytes - sizeof(uint32_t));
+  return wants.Record(RecordKey::Consumer(group, number));
+}
+
+// Wants the page behind the one in which a walk through the range stops, if the walk has to look
+// into it to learn that the range has ended. The page of the stop is in memory.
+bool WantBlockBehind(StreamWants& wants, const EntryRange& range) {
+  const memtable::RecordCut cut =
+      memtable::CutAt(wants.view(), RecordKey::Entries(range.stop()), true);
+  if (range.backwards || cut.last == nullptr) return true;
+  const std::string_view block = memtable::RecordOf(cut.last);
+  if (memtable::TagOf(block) == memtable::RecordTag::kEntries &&
+      memtable::BlockHeader::Of(block).last > range.stop())
+    return true;
+  const uint64_t behind = memtable::RankOf(wants.view(), cut);
+  return wants.Ranks(behind, behind + 1);
+}
+
+}  // namespace
 
 // ---- records
 
@@ -40,12 +70,15 @@ bool StreamWants::PageBefore(const RecordKey& key) {
 
 // ---- entries
 
+// A miss in a probe costs an exception, so the pages that are sure to be read are named before it.
 bool StreamWants::FirstEntry() {
-  return Probe([this] { memtable::FirstEntryId(view_); });
+  if (!Cut(RecordKey::Entries({}), false)) return false;
+  const uint64_t first = memtable::RecordsBefore(view_, RecordKey::Entries({}));
+  return Ranks(first, first + 1) && Probe([this] { memtable::FirstEntryId(view_); });
 }
 
 bool StreamWants::LastEntry() {
-  return Probe([this] { memtable::LastEntryId(view_); });
+  return LastPage() && Probe([this] { memtable::LastEntryId(view_); });
 }
 
 bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead, uint64_t most_bytes) {
@@ -65,6 +98,7 @@ bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead, uint64_t mos
   } while (!span.exact);
   if (range.count != 0 && span.entries >= range.count) return true;
   // The walk ends only at the first entry beyond the range, which may be in another page.
+  if (!Record(RecordKey::Entries(range.stop())) || !WantBlockBehind(*this, range)) return false;
   return Probe([&] {
     memtable::EntryWalk walk(view_, range.stop(), range.stop(), range.backwards);
     for (memtable::StreamEntry entry; walk.Next(entry);) continue;
@@ -74,9 +108,7 @@ bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead, uint64_t mos
 // ---- groups and consumers
 
 std::optional<StreamGroup> StreamWants::Group(std::string_view name) {
-  std::optional<StreamGroup> group;
-  Probe([&] { group = memtable::FindGroup(view_, name); });
-  return group;
+  return Record(RecordKey::Group(name)) ? memtable::FindGroup(view_, name) : std::nullopt;
 }
 
 bool StreamWants::AllGroups() {
@@ -84,16 +116,15 @@ bool StreamWants::AllGroups() {
 }
 
 std::optional<StreamConsumer> StreamWants::Consumer(uint32_t group, std::string_view name) {
-  std::optional<StreamConsumer> consumer;
-  Probe([&] { consumer = memtable::FindConsumer(view_, group, name); });
-  return consumer;
+  if (!WantConsumerByName(*this, group, name)) return std::nullopt;
+  return memtable::FindConsumer(view_, group, name);
 }
 
 std::optional<StreamConsumer> StreamWants::ConsumerOrRoom(uint32_t group, std::string_view name) {
-  std::optional<StreamConsumer> consumer;
+  if (!WantConsumerByName(*this, group, name)) return std::nullopt;
+  std::optional<StreamConsumer> consumer = memtable::FindConsumer(view_, group, name);
+  if (consumer) return consumer;
   Probe([&] {
-    consumer = memtable::FindConsumer(view_, group, name);
-    if (consumer) return;
     const uint32_t number = memtable::NextConsumerNumber(view_, group);
     memtable::CutAt(view_, RecordKey::Consumer(group, number), true);
     consumer = StreamConsumer{.group = group, .number = number, .name = name};

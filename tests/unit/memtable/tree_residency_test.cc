@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <functional>
@@ -182,6 +183,37 @@ TYPED_TEST(TreeResidencyTest, OnlyPartsThatHaveLandedAreEvicted) {
   EXPECT_TRUE(collection.pages.IsStored() && collection.second.IsStored());
   this->ExpectItems(collection, this->subject_.Expected());
   EXPECT_EQ(this->pieces_->faults(), 0U);
+}
+
+// Counts the lowest nodes that are in memory although none of their pages is, and that lie within
+// the last `items` items below the child.
+uint64_t NodesWithoutPages(const TreeChild& child, uint64_t items) {
+  if (child.cold()) return 0;
+  const auto& node = *static_cast<const TreeNode*>(child.below);
+  if (node.level == 0)
+    return child.items <= items && std::ranges::all_of(node.all(), &TreeChild::cold) ? 1 : 0;
+  uint64_t nodes = 0;
+  for (size_t i = node.count; i-- > 0; items -= std::min(items, node.children()[i].items))
+    nodes += NodesWithoutPages(node.children()[i], items);
+  return nodes;
+}
+
+TYPED_TEST(TreeResidencyTest, UnusedNodesStayLongerThanTheirPagesButLeaveInTheEnd) {
+  this->FinishWrite(this->BeginWrite());
+  const PageTree& pages = this->collection_->pages;
+  // The used part varies, as it does under any load that makes the hand move.
+  const auto lap_with_a_used_part = [&] {
+    const uint64_t end = pages.items() / 8 + this->random_.Below(pages.items() / 4);
+    this->Satisfy([&](PageWants& wants) { return wants.Ranks(WhichTree::kFirst, 0, end); });
+    for (auto place = pages.First(); place && pages.ItemsBefore(place) < end;
+         pages.NextInMemory(place))
+      pages.page(place);
+    ShedLap(*this->collection_);
+  };
+  lap_with_a_used_part();
+  EXPECT_GE(NodesWithoutPages(pages.root(), pages.items() / 2), 5);
+  for (int lap = 0; lap < 250; ++lap) lap_with_a_used_part();
+  EXPECT_LE(NodesWithoutPages(pages.root(), pages.items() / 2), 1);
 }
 
 TYPED_TEST(TreeResidencyTest, AProbeGivesWhatAFaultGivesAndWhatMemoryGives) {

@@ -178,6 +178,42 @@ TEST(PieceFormatTest, AFenceThatIsNotOneWholeItemIsRefused) {
   }
 }
 
+TEST(PieceFormatTest, OnlyASortedSetHasChildrenWithoutFences) {
+  const NodeSample set{{ValueType::kSortedSet}, {{.number = 1, .items = 2, .bytes = 9}}, "", ""};
+  EXPECT_EQ(set.Encode(), BytesOfHex("01 02 09 0000000000000000 00"));
+  EXPECT_TRUE(set.Decode(set.Encode()).value().front().fence.empty());
+  NodeSample hash = set;
+  hash.kind = {ValueType::kHash, true};
+  EXPECT_TRUE(IsCorrupt(hash.Decode(set.Encode())));
+  hash.kind = {ValueType::kStream};
+  EXPECT_TRUE(IsCorrupt(hash.Decode(BytesOfHex("01 02 09 0000000000000000 00 00"))));
+}
+
+TEST(PieceFormatTest, AFenceSharesTheStartOfItsNameWithThePreviousOne) {
+  const PieceRef piece{.number = 1, .items = 2, .bytes = 9};
+  const std::string counts = " 01 02 09 0000000000000000 ";
+  const std::string first = counts + "08 01 0100 07 43616263";  // The name is "abc".
+  for (const TreeKind kind : {TreeKind{ValueType::kSortedSet}, TreeKind{ValueType::kHash, true}}) {
+    const NodeSample sample{kind, {piece, piece}, "", ""};
+    // The rest of the name "ab5" is stored as an integer.
+    const std::string bytes = BytesOfHex(first + counts + "07 00 02 01 0100 07 05");
+    const std::vector<StoredChild> children = sample.Decode(bytes).value();
+    EXPECT_EQ(children.back().fence, BytesOfHex("01 0100 07 43616235"));
+    std::string again;
+    for (const StoredChild& child : children) AppendChild(again, child, kind);
+    EXPECT_EQ(again, bytes);
+    for (const std::string& wrong : {
+             first + counts + "07 00 04 01 0100 07 05",  // The previous name is shorter.
+             first + counts + "07 00 00 01 0100 07 05",
+             first + counts + "06 00 02 01 0100 07",
+             first + counts + "01 00",
+             counts + "07 00 02 01 0100 07 05" + first,
+             counts + "00" + counts + "07 00 02 01 0100 07 05",
+         })
+      EXPECT_TRUE(IsCorrupt(sample.Decode(BytesOfHex(wrong)))) << wrong;
+  }
+}
+
 TEST(PieceFormatTest, APageIsCheckedAgainstItsParent) {
   const std::pair<TreeKind, std::string> pages[] = {
       {{ValueType::kList}, BytesOfHex("01 0200 4161 07")},

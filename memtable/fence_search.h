@@ -53,7 +53,6 @@ class FenceSearch {
   const RankedPart& Next() const {
     // A fence that separates its page from the previous one is the last that the cut matches. Many
     // matches show that the fences are too short, and then each read halves their number.
-    constexpr size_t kFew = 4;
     if (unknown_.empty()) return last_before_;
     return unknown_.size() <= kFew ? unknown_.back() : unknown_[unknown_.size() / 2];
   }
@@ -63,16 +62,21 @@ class FenceSearch {
     const TreeChild& before = *last_before_.child;
     if (!before.cold() && (unknown_.empty() || order_.EndsIn(FirstRunBelow(before, 0))))
       return PageAt(last_before_.first);
-    if (unknown_.empty()) {
-      const PageTree::Place guess = pages_.Find([this](const TreeChild& child, uint8_t level) {
-        return OfChild(child, level) != Begins::kBehindCut;
-      });
-      if (BeginsBefore(guess)) return guess;
+    if (unknown_.size() > kFew) return FindByRank();
+    // This guess is never too far to the left, and is seldom more than one page too far to the
+    // right.
+    PageTree::Place place = pages_.Find([this](const TreeChild& child, uint8_t level) {
+      return OfChild(child, level) != Begins::kBehindCut;
+    });
+    for (size_t step = 0; step < kFew; ++step, pages_.Previous(place)) {
+      if (BeginsBefore(place)) return place;
     }
     return FindByRank();
   }
 
  private:
+  static constexpr size_t kFew = 4;
+
   // What a fault reads is not put into the tree, so the fences cannot be asked again. The search
   // begins with the part that a plan would ask for, which a probe then reports as its miss.
   PageTree::Place FindByRank() const {

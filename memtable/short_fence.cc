@@ -69,7 +69,8 @@ std::string ShortFenceOf(const TreeNode& node, size_t index, TreeKind kind) {
     return ShortFenceOf(*static_cast<const TreeNode*>(child->below), 0, kind);
   const bool ties_previous = index > 0 && child[-1].key == child->key;
   const bool ties_next = index + 1 < node.count && child[1].key == child->key;
-  const bool ties = ties_previous || ties_next;
+  // The neighbours of an only page are in other nodes, and may have its key too.
+  const bool ties = ties_previous || ties_next || node.count == 1;
   // The times in the fences of a hash tell whether any of its fields is due (field_expiry.cc).
   const bool needs_score = kind.type == ValueType::kHash;
   if (!ties && node.level == 0 && !needs_score) return {};
@@ -83,7 +84,10 @@ std::string ShortFenceOf(const TreeNode& node, size_t index, TreeKind kind) {
   if (ties_next) prefix.SeparateFromChild(child[1], node.level, /*is_previous=*/false);
   // The previous page may be cold. Its last name is about as similar as this page's second one.
   if (ItemsOfRun(run) > 1) prefix.Separate(NextItem(item, kFencedKind), /*is_fence=*/false);
-  const size_t bytes = (ties ? prefix.bytes() : 0) + (child->cold() ? kSpareFenceBytes : 0);
+  // The fence of a first child also stands for the nodes above it, and nothing is known here about
+  // the page before it.
+  const bool gets_spare = child->cold() || index == 0;
+  const size_t bytes = (ties ? prefix.bytes() : 0) + (gets_spare ? kSpareFenceBytes : 0);
   return FenceWithName(run, prefix.name().substr(0, bytes));
 }
 

@@ -61,8 +61,9 @@ struct Paging::Listing {
   // Where the hand is, and what it has met since it was at the beginning of the first tree.
   bool in_second = false;
   uint64_t hand = 0;
-  uint64_t turns = 0;  // They are counted from the last landing.
+  uint64_t bytes_until_count = 0;  // The hand passes so much before changed pages are counted.
   uint64_t idle_turns = 0;
+  uint64_t lap_bytes = 0;
   bool lap_had_effect = false;
   bool last_lap_had_effect = true;
 };
@@ -153,7 +154,7 @@ void Paging::Landed(Collection& object, const memtable::CollectionImage& image) 
   if (object.listing == nullptr || object.listing != image.listing.lock()) return;
   ListingOf(object).writing = false;
   ListingOf(object).refused = false;
-  ListingOf(object).turns = 0;
+  ListingOf(object).bytes_until_count = 0;
   ListingOf(object).last_lap_had_effect = true;  // The next turns may find the landed pages.
   TreeResidency(object.pages).Rebase(image.pages, image.next_number);
   TreeResidency(object.second).Rebase(image.second, image.next_number);
@@ -284,8 +285,23 @@ PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
     lap_ended = MoveHand(object, result);
   }
   evicted_bytes_.fetch_add(result.freed_bytes, std::memory_order_relaxed);
-  listing.lap_had_effect |= result.freed_bytes + result.spared_bytes > 0;
-  if (lap_ended) listing.last_lap_had_effect = std::exchange(listing.lap_had_effect, false);
+  // While a write is about to free much, it is a waste to go round for a few pages. Those laps
+  // would also take the nodes, which the next commands need.
+  constexpr uint64_t kPartWorthALap = 16;
+  listing.lap_bytes += result.freed_bytes + result.spared_bytes;
+  listing.lap_had_effect |=
+      listing.lap_bytes > (listing.writing ? object.TreeBytes() / kPartWorthALap : 0);
+  if (lap_ended) {
+    listing.last_lap_had_effect = std::exchange(listing.lap_had_effect, false);
+    listing.lap_bytes = 0;
+  }
+  // Pages come in as fast as they leave, so that is about how fast changed pages can pile up. Those
+  // that stay in memory can be changed too, so every turn counts for something.
+  constexpr uint64_t kPartOfSpared = 4;
+  constexpr uint64_t kLeastPassedBytes = uint64_t{4} << 10;
+  const uint64_t passed =
+      std::max(result.freed_bytes + result.spared_bytes / kPartOfSpared, kLeastPassedBytes);
+  listing.bytes_until_count -= std::min(passed, listing.bytes_until_count);
   const bool stuck = listing.IsStuck();
   const uint64_t leaving_bytes = WriteChangedPages(key, entry, stuck);
   return {.freed_bytes = result.freed_bytes + leaving_bytes,
@@ -306,11 +322,11 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
       keyspace_.write_back().HoldsNewWrites() && entry.Has(memtable::kEpoch) == key.shard->epoch;
   if (listing.refused) return 0;
   const uint64_t much = std::min(object.TreeBytes() / 2, kMostCountedBytes);
-  // Counting visits every changed page, so it waits until the hand has come a good way.
-  constexpr uint64_t kTurnsPerCount = 8;
-  if (!stuck && listing.turns++ % kTurnsPerCount != 0) return 0;
+  // Counting visits every changed page and all its siblings, so it waits until there may be enough.
+  if (!stuck && listing.bytes_until_count > 0) return 0;
   const uint64_t unstored = UnstoredBytesOf(object, much);
   const uint64_t enough = std::min(much / 2, keyspace_.budget().limit() / kPartOfLimit);
+  listing.bytes_until_count = std::max(enough - std::min(enough, unstored), enough / 8);
   // A copy whose pages have landed with the original still has a floor, which holds garbage.
   if (!stuck && (unstored == 0 ? IsSettled(object) : unstored < enough)) return 0;
   const uint64_t leaving_bytes =

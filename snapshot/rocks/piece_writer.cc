@@ -49,12 +49,10 @@ std::string_view PieceWriter::Encode(memtable::TreeNode& node, memtable::TreeKin
   std::string& bytes = nodes_.emplace_back();
   uint64_t bytes_below = 0;
   uint64_t tally = 0;
-  for (const TreeChild& child : node.all()) {
-    const memtable::PieceRef piece = memtable::RefOf(child, node.level, kind);
-    const std::string fence = kind.ordered() ? memtable::FenceOf(child, node.level, kind) : "";
-    AppendChild(bytes, {.piece = piece, .fence = fence}, kind);
-    bytes_below += piece.bytes;
-    tally += piece.tally;
+  for (const StoredChild& child : ChildrenToStore(node, kind)) {
+    AppendChild(bytes, child, kind);
+    bytes_below += child.piece.bytes;
+    tally += child.piece.tally;
   }
   node.stored_bytes = bytes_below + bytes.size();
   node.tally = tally;

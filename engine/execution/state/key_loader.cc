@@ -14,6 +14,7 @@
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
+#include "memtable/field_plans.h"
 
 namespace holdfast {
 
@@ -45,7 +46,7 @@ struct KeyLoader::Planner {
     const UnixMs now_ms = loader.batch_.now_ms();
     const UnixMs due_ms = loader.batch_.loading() ? memtable::kNoExpiry : now_ms;
     // Every access to a hash checks whether all its fields have expired.
-    if (view.Has(memtable::kFieldsExpire)) wants.Probe([&] { memtable::FieldsDue(view, due_ms); });
+    if (view.Has(memtable::kFieldsExpire)) memtable::WantDueCount(wants, view, due_ms);
     if (wanted.type && *wanted.type != entry.type()) return;
     if (wanted.plan == nullptr) {
       if (wanted.need == Need::kValue) wants.All();

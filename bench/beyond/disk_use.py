@@ -14,7 +14,7 @@ class DiskUse(NamedTuple):
     log: int = 0
 
     def highest(self, other: "DiskUse") -> "DiskUse":
-        return DiskUse(*map(max, self, other))
+        return DiskUse._make(max(pair) for pair in zip(self, other))
 
 
 def paths_of(folder: str, pid: int) -> Iterator[tuple[str, str]]:

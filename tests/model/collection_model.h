@@ -173,6 +173,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   void TakeCut();
   void Image(const keyspace::CutImage& image) override;
   void Freeze();
+  void WhileFrozen();
   void CorrectCounts();
   void CheckCut();
   void Publish();

@@ -269,7 +269,7 @@ void CollectionModel::SnapshotStep() {
     if (!tier_->Idle()) return tier_->Land(true);
     Freeze();
   }
-  if (frozen_ && Below(6) != 0) return;  // The sealed generations are being flushed.
+  if (frozen_ && Below(4) != 0) return WhileFrozen();
   tier_->ReportAllProbes();
   CorrectCounts();
   CheckCut();
@@ -312,6 +312,15 @@ void CollectionModel::Freeze() {
   for (size_t left = Below(4); left > 0; --left) rows_.SweepStep(random_);
   frozen_ = rows_.Freeze();
   if (frozen_) keyspace_->write_back().ReleaseNewWrites();
+}
+
+// The sealed generations are being flushed. Newer rows and the sweep seldom meet by chance in so
+// short a time.
+void CollectionModel::WhileFrozen() {
+  if (Below(2) == 0) return;
+  Spill(SomeKey(), evicts_);
+  tier_->LandAll();
+  for (int step = 0; step < 12 && violation_.empty(); ++step) rows_.SweepStep(random_);
 }
 
 void CollectionModel::CorrectCounts() {

@@ -266,7 +266,6 @@ void MemoryRows::FreeUnnamedValues() {
 
 void MemoryRows::SweepStep(SeededRandom& random) {
   if (random.Below(8) == 0) Clean(random);
-  if (fault_ == Fault::kSweepIgnoresSpillLog && random.Below(20) == 0) flushed_rows_ = rows_;
   if (frozen_) FreeUnnamedValues();
   if (!garbage_.empty() && random.Below(2) == 0)
     return DeleteGarbage(random.Below(2) == 0 ? garbage_.size() : 1 + garbage_.size() / 2);

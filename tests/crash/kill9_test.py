@@ -7,10 +7,12 @@ shown is undone. Kills also hit BGREWRITEAOF, a shutdown, and a recovery that is
 them a store that drops what it evicts, whose log is rewritten where others make snapshots.
 
   kill9_test.py --kills 200                 the campaign
+  kill9_test.py --spill-log --kills 300 --idle-share 0.02    the campaign for the cold tier
   kill9_test.py --self-test                 redis-server, then with acknowledged bytes cut off
 """
 
 import argparse
+import collections
 import glob
 import os
 import random
@@ -31,7 +33,11 @@ from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: 
 
 
 # So little memory that most keys are cold: rewrites are snapshots then, with spills under way.
-TIERED = ["--maxmemory", "2500kb"]
+TIERED = ["--maxmemory", "2800kb"]
+# Two more writers fill the spill log and a sorted set. Their buffers need some memory too.
+SPILLING = ["--maxmemory", "4mb"]
+# The spill log is flushed after an idle second, and the work on the piece tables follows.
+IDLE_SECONDS = (0.9, 3)
 
 
 class Load:
@@ -86,15 +92,36 @@ def cut_acknowledged_bytes(folder, count=30):
     os.truncate(newest, max(0, length - count))
 
 
+def generations_in(folder):
+    return len(glob.glob(os.path.join(folder, "live-tier", "spill-*")))
+
+
+def logs_in(folder):
+    return set(glob.glob(os.path.join(folder, "appendonlydir", "*.incr.aof")))
+
+
+def work_under_way(folder, logs_before):
+    """What the files of a killed server show of the work that it did in this round."""
+    generations, logs = generations_in(folder), logs_in(folder)
+    # A snapshot begins with a new log file, and it removes the older ones when it is complete.
+    signs = {"rows in the spill log": generations > 0, "a sealed generation": generations > 1,
+             "a snapshot or rewrite under way": len(logs) > 1 and not logs <= logs_before,
+             "a snapshot or rewrite completed": not logs_before <= logs}
+    return [work for work, seen in signs.items() if seen]
+
+
 class Campaign:
     """Kills and checks one server at one policy; `more` are flags."""
 
-    def __init__(self, binary, policy, seed, plant, more):
+    def __init__(self, binary, policy, seed, plant, more, idle_share=0):
         self.binary = binary
         self.rng = random.Random("%s/%d" % (policy, seed))
         self.policy = policy
         self.plant = plant
-        self.workloads = all_workloads(seed)
+        self.spilling = more == SPILLING
+        self.workloads = all_workloads(seed, self.spilling)
+        self.idle_share = idle_share
+        self.under_way = collections.Counter()
         self.reader = Reader(self.workloads)
         self.problems = []
         self.kinds = {}
@@ -104,14 +131,22 @@ class Campaign:
 
     def round(self):
         """Load, crash, restart, check. Returns False when a problem was found."""
+        logs = logs_in(self.server.folder)
         load = Load(self.server, self.workloads, self.reader)
-        kind = self.rng.choice(["kill", "kill", "rewrite", "rewrite", "shutdown", "recovery"])
+        kind = self.rng.choice(["kill", "kill", "rewrite", "rewrite", "shutdown", "recovery"]
+                               + (["flush", "saved"] * 2 if self.spilling else []))
+        if self.idle_share and self.rng.random() < self.idle_share:
+            kind = "idle"
+            load.await_steps()
+            self.problems += load.join()
+            time.sleep(self.rng.uniform(*IDLE_SECONDS))
         if self.plant:  # every byte of the log is acknowledged before the kill
             kind = "kill"
             load.await_steps()
             self.problems += load.join()
         self.kinds[kind] = self.kinds.get(kind, 0) + 1
         self._crash(kind)
+        self.under_way.update(work_under_way(self.server.folder, logs))
         self.problems += load.join()
         if self.plant:
             cut_acknowledged_bytes(self.server.folder)
@@ -131,12 +166,27 @@ class Campaign:
             with self.server.connect() as client:
                 client.command("BGREWRITEAOF")
             time.sleep(self.rng.choice([0, 0.001, 0.005, 0.02, 0.1]))
+        if kind == "saved":  # Only a snapshot that was completed is checked by the next start.
+            with self.server.connect(timeout_s=120) as client:
+                while "in progress" in client.command("SAVE"):
+                    time.sleep(0.01)
+        if kind == "flush":
+            self._await_flush()
         if kind == "shutdown":
             os.kill(self.server.process.pid, signal.SIGTERM)
             time.sleep(self.rng.choice([0, 0.001, 0.005, 0.02]))
         if not self.server.alive() and kind != "shutdown":
             self.problems.append("the server ended by itself: %s" % self.server.output())
         self.server.kill()
+
+    def _await_flush(self):
+        """Waits for a short time until a generation is sealed, because it is full or frozen."""
+        if self.rng.random() < 0.5:
+            with self.server.connect() as client:
+                client.command("BGSAVE")
+        deadline = time.monotonic() + 2
+        while time.monotonic() < deadline and generations_in(self.server.folder) < 2:
+            time.sleep(0.0005)
 
     def _crash_in_recovery(self):
         for _ in range(2):
@@ -167,9 +217,9 @@ class Campaign:
         self._check()
 
 
-def run_policy(binary, policy, kills, seed, plant=False, more=()):
+def run_policy(binary, policy, kills, seed, plant=False, more=(), idle_share=0):
     """Problems found at one policy."""
-    campaign = Campaign(binary, policy, seed, plant, more)
+    campaign = Campaign(binary, policy, seed, plant, more, idle_share)
     started, done = time.monotonic(), 0
     try:
         while done < kills:
@@ -186,6 +236,8 @@ def run_policy(binary, policy, kills, seed, plant=False, more=()):
           % (" ".join([policy, *more]), done, campaign.kinds, time.monotonic() - started,
              sum(w.acknowledged for w in campaign.workloads), campaign.reader.reads,
              len(campaign.problems)), flush=True)
+    if campaign.under_way:
+        print("  kills with %s" % dict(campaign.under_way), flush=True)
     for problem in campaign.problems[:10]:
         print("  PROBLEM (%s, seed %d, kill %d): %s" % (policy, seed, done, problem))
     if keep:
@@ -213,6 +265,11 @@ def main():
     parser.add_argument("--policies", nargs="+", choices=policies, default=policies)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--tiered", action="store_true", help="with so little memory that most keys are cold")
+    parser.add_argument("--spill-log", action="store_true",
+                        help="as --tiered, with writers that fill the spill log, and with kills "
+                        "that wait for its flush")
+    parser.add_argument("--idle-share", type=float, default=0,
+                        help="this share of the kills comes after 1 to 3 seconds without load")
     parser.add_argument("--plant", action="store_true", help="cut acknowledged bytes: must fail")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()
@@ -225,9 +282,11 @@ def main():
     for policy in arguments.policies:
         # Snapshots, and rewrites in a store without a tier: half of the kills each.
         halves = [TIERED] if arguments.tiered else [[], dropping(binary)]
+        if arguments.spill_log:
+            halves = [SPILLING]
         for more in halves:
             problems += run_policy(binary, policy, max(1, arguments.kills // len(halves)), seed,
-                                   arguments.plant, more)
+                                   arguments.plant, more, arguments.idle_share)
     return 1 if problems else 0
 
 

@@ -8,6 +8,7 @@ check also notes what it found as the new starting point.
 import random
 
 from resp import ReplyError, encode, parse
+from textures import TEXTURES, pool
 
 
 class Refused(Exception):
@@ -341,6 +342,58 @@ class LongValues(Workload):
                                                                      self.sent)
 
 
+class Rows(Workload):
+    """MSETs over more small keys than fit into a small memory, so that the spill log fills up.
+
+    Nothing reads a key before it is overwritten, and the texture of the values changes.
+    """
+    GROUPS, KEYS = 300, 50
+
+    def keys(self, step):
+        return [self.key(":%d:%d" % (step % self.GROUPS, at)) for at in range(self.KEYS)]
+
+    def values(self, step):
+        text, start = pool(TEXTURES[step // 500 % len(TEXTURES)]), step * 7919 % (1 << 20)
+        return [b"%d " % step + text[start + 300 * at:start + 310 * at] for at in range(self.KEYS)]
+
+    def step_commands(self, step):
+        return [["MSET", *(word for pair in zip(self.keys(step), self.values(step))
+                           for word in pair)]]
+
+    def found_steps(self, client):
+        groups = [client.must("MGET", *self.keys(group)) for group in range(self.GROUPS)]
+        newest = max(_number((values[0] or b"0").split()[0]) for values in groups)
+        for group, values in enumerate(groups):
+            step = newest - (newest - group) % self.GROUPS
+            if values != (self.values(step) if step > 0 else [None] * self.KEYS):
+                return "group %d is not of step %d (newest is %d)" % (group, step, newest)
+        # The count comes from the checkpoint and the probes, and the names come from the rows.
+        counted, listed = client.must("DBSIZE"), len(client.must("KEYS", "*"))
+        return newest if counted == listed else "DBSIZE is %d for %d keys" % (counted, listed)
+
+
+class Ties(Workload):
+    """A sorted set whose long members have a common prefix and only three scores."""
+    KEPT = 600
+
+    @staticmethod
+    def member(step):
+        return pool("words")[:(200, 200, 900, 2500)[step % 4]] + b":%d" % step
+
+    def step_commands(self, step):
+        return [("MULTI",), ("ZADD", self.key(), step % 3, self.member(step)),
+                ("ZREM", self.key(), self.member(step - self.KEPT)), ("EXEC",)]
+
+    def found_steps(self, client):
+        flat = client.must("ZRANGE", self.key(), 0, -1, "WITHSCORES")
+        newest = max((int(member.rsplit(b":", 1)[1]) for member in flat[::2]), default=0)
+        steps = range(max(1, newest - self.KEPT + 1), newest + 1)
+        if list(zip(map(int, flat[1::2]), flat[::2])) != sorted(
+                (step % 3, self.member(step)) for step in steps):
+            return "%d members are not the state after step %d" % (len(flat) // 2, newest)
+        return newest
+
+
 class Reader:
     """Reads growing numbers and remembers the largest it was shown, also of unconfirmed writes."""
 
@@ -375,7 +428,7 @@ class Reader:
         return problems
 
 
-def all_workloads(seed):
+def all_workloads(seed, spilling=False):
     kinds = [Counter, Counter, Sequence, Group, Group, ManyKeys, Appender, Deleter] + 4 * [LongValues]
-    kinds += [Fields, Queue, Board, Members]
+    kinds += [Fields, Queue, Board, Members] + ([Rows, Ties] if spilling else [])
     return [kind(number, seed) for number, kind in enumerate(kinds)]

@@ -5,6 +5,7 @@ Each case plants one fault in a healthy server, behind the model's back, and exp
 """
 
 import argparse
+import glob
 import itertools
 import os
 import random
@@ -28,6 +29,7 @@ from swarm.members import Members  # noqa: E402
 from swarm.model import DROPS_ALL, DROPS_EXPIRING, Model  # noqa: E402
 from swarm.population import Shape  # noqa: E402
 from swarm.server import Server  # noqa: E402
+from textures import MARKER  # noqa: E402
 
 PLAIN = {**FIXED, "eviction-action": "spill", "appendonly": "no", "save": "", "maxmemory": 0,
          "maxmemory-policy": "allkeys-lru", "max-disk": 0}
@@ -102,6 +104,21 @@ def case_stale_value(fixture):
     fixture.send(commands.set_string(fixture.string))
     fixture.server.must("SET", "string:0", old)
     expect_finding("contents", fixture.compare)
+
+
+def case_user_data_in_a_dictionary(fixture):
+    folder = fixture.server.process.folder
+    invariants.check_dictionaries_retire(fixture.server, folder)
+    checkpoint, = glob.glob(os.path.join(folder, "appendonlydir", "*.checkpoint"))
+    with open(os.path.join(checkpoint, "DICTIONARIES-2"), "ab") as file:
+        file.write(MARKER)
+    expect_finding("dictionary", lambda: invariants.check_no_marker(folder))
+
+
+def case_members_out_of_order(fixture):
+    zset = TYPES["zset"]
+    expect("the order counts", zset.decode([b"a", b"1", b"b", b"1"])
+           != zset.decode([b"b", b"1", b"a", b"1"]))
 
 
 def case_deleted_key_returns(fixture):

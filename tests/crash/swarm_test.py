@@ -59,7 +59,7 @@ from swarm.server import log_tail  # noqa: E402
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
-         "embedded": "some", "cluster": "some"}
+         "embedded": "some", "cluster": "some", "idle_seconds": 1.5}
 
 
 def parse_options():
@@ -88,6 +88,8 @@ def parse_options():
     parser.add_argument("--scale", type=float, help="multiplies the data and the work of a seed")
     parser.add_argument("--time-factor", type=float, help="multiplies the bound for replies")
     parser.add_argument("--memory-factor", type=float, help="multiplies the memory margin")
+    parser.add_argument("--idle-seconds", type=float,
+                        help="length of the pause that follows one round in fifty")
     parser.set_defaults(**KNOBS)
     options = parser.parse_args()
     if options.cluster == options.embedded == "all":
@@ -189,6 +191,7 @@ def main():
           % (counts["seeds"], counts["embedded"], counts["clustered"], time.monotonic() - started,
              sum(os.times()[:4]) / counts["seeds"], counts["checked"], counts["unchecked"],
              counts["refused"]))
+    print("in %d seeds, FLUSHALL retired a dictionary with user data" % counts["retired"])
     if counts["clustered"]:
         print("in the clusters, %d nodes were killed and %d snapshots were installed; %d seeds "
               "ended early after an unplanned election or snapshot"

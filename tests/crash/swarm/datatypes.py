@@ -5,7 +5,6 @@ decorator `command`. It must not look at the model, because it runs before earli
 """
 
 from swarm.model import NEVER, Operation
-from swarm.population import random_bytes
 
 OK = b"OK"
 FAMILIES = {}  # For each family of commands, a list of (type of key or None for any, function).
@@ -29,7 +28,7 @@ class Target:
         self.type = TYPES[shape.kind]
 
     def value(self):
-        return random_bytes(self.rng, self.shape.item_bytes)
+        return self.shape.value(self.rng)
 
     def index(self):
         return self.rng.randrange(self.shape.items + 1)
@@ -177,13 +176,14 @@ class SortedSet(DataType):
         return [self.add(target, chunk) for chunk in target.chunks()]
 
     def add(self, target, indexes):
-        items = {target.shape.member(index): b"%d" % target.rng.getrandbits(16)
+        items = {target.shape.member(index): b"%d" % target.shape.score(target.rng)
                  for index in indexes}
         words = [word for member, score in items.items() for word in (score, member)]
         return merge(target, (b"ZADD", target.name, *words), items)
 
     def decode(self, reply):
-        return pairs(reply)
+        order = list(zip(map(int, reply[1::2]), reply[::2]))
+        return pairs(reply) if order == sorted(order) else reply
 
 
 class Stream(DataType):

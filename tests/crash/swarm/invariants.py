@@ -1,5 +1,6 @@
 """What must hold in every configuration: replies come in time, and memory stays near the limit."""
 
+import glob
 import os
 import time
 
@@ -8,6 +9,7 @@ from swarm.connections import Connection
 from swarm.finding import Finding, short, wait_until
 from swarm.framing import is_refusal
 from swarm.population import MB
+from textures import MARKER, dictionaries_with
 
 # A write that has waited this long for memory is answered OOM (docs/eviction.md).
 MEMORY_WAIT_S = 10
@@ -116,3 +118,23 @@ def check_writes_resume(server):
             lambda: not is_refusal(server.command(*PROBE), {"OOM"}), server.bound_s):
         raise Finding("refusal", "an idle server answered OOM for %.0f s: %s"
                       % (server.bound_s, describe_memory(server.info("memory"))))
+
+
+def check_no_marker(directory):
+    """Older checkpoints may keep their dictionaries, as `snapshot-keep` keeps their data too."""
+    pattern = os.path.join(directory, "*", "*.checkpoint", "HOLDFAST")
+    # One search can miss both checkpoints while one of them replaces the other.
+    sealed = glob.glob(pattern) or glob.glob(pattern)
+    newest = max(sealed, key=lambda path: int(path.split(".")[-2]))
+    if left := dictionaries_with(MARKER, os.path.dirname(newest)):
+        raise Finding("dictionary", "after FLUSHALL and a snapshot, user data remains in %s" % left)
+
+
+def check_dictionaries_retire(server, directory):
+    """Empties the store. Returns whether a dictionary on disk had user data before."""
+    had_marker = bool(dictionaries_with(MARKER, directory))
+    server.must("FLUSHALL")
+    if not wait_until(lambda: server.command("SAVE") == "OK", server.long_bound_s):
+        server.must("SAVE")
+    check_no_marker(directory)
+    return had_marker

@@ -4,15 +4,16 @@ import collections
 import os
 import random
 import shutil
+import time
 
 from swarm import replicas  # noqa: F401 (It registers a disturbance.)
-from swarm import clients, directory, embedding
+from swarm import clients, directory, embedding, population
 from swarm.configuration import MB, Configuration
 from swarm.contents import check_contents
 from swarm.disturbances import DISTURBANCES
 from swarm.durability import Durability
 from swarm.finding import Finding
-from swarm.invariants import MemoryCeiling, memory_of
+from swarm.invariants import MemoryCeiling, check_dictionaries_retire, memory_of
 from swarm.model import Model
 from swarm.round import Killed, Round
 from swarm.server import Server
@@ -28,6 +29,7 @@ class Life:
 
     ROUNDS = 7
     RESTART_SHARE = 0.14
+    IDLE_SHARE = 0.02  # This share of the rounds is followed by a pause.
 
     def __init__(self, seed, options, folder):
         self.seed, self.options, self.folder = seed, options, folder
@@ -47,6 +49,9 @@ class Life:
         # A later configuration may have the smallest limit, so collections are sized for that one.
         self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
                                with_giant, options.scale)
+        # The bytes of the values have their own random source, so they do not shift the commands.
+        self.value_rng = random.Random("%d/values" % seed)
+        population.draw_members(self.value_rng, self.traffic.shapes)
         self.disturbances = subset(self.rng, DISTURBANCES, 0.5)
         self.embedded = embedding.is_embedded(seed, options.embedded)
         self.routes = embedding.draw_routes(seed)
@@ -68,7 +73,12 @@ class Life:
         for number in range(self.ROUNDS):
             # Each round has its own random source, so a reply cannot shift later choices.
             self.rng = self.traffic.rng = random.Random("%d/%d" % (self.seed, number))
+            if number == 0 or self.value_rng.random() < 0.4:
+                population.draw_textures(self.value_rng, self.traffic.shapes)
             self._round(number)
+            if self.value_rng.random() < self.IDLE_SHARE:
+                self.note("a pause, in which the idle work of the tier runs")
+                time.sleep(self.options.idle_seconds)
         self.rng = random.Random("%d/end" % self.seed)
         self._finish()
 
@@ -217,6 +227,9 @@ class Life:
     def _damage_and_repair(self):
         """The server and aof-check must agree on a damaged log, and the repair must work."""
         if self.rng.random() > 0.2 or not self.durability.logged:
+            if self.server.has_tier:
+                self.note("FLUSHALL and a snapshot")
+                self.counts["retired"] += check_dictionaries_retire(self.server, self.data_path)
             return self.server.crash()
         self._end_process(clean=self.rng.random() < 0.5)
         done = directory.damage(self.data_path, self.rng)

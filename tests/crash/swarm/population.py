@@ -5,7 +5,8 @@ is known without looking at the server, and a seed sends the same commands on ev
 """
 
 import math
-import random
+
+from textures import TEXTURES, pool
 
 MB = 1 << 20
 LARGEST_VALUE = MB
@@ -22,16 +23,15 @@ STRING_SIZES = ((1, 300), (1, LARGEST_VALUE), (1, LARGEST_VALUE), (60_000, 200_0
 GIANT_LEAST_VOLUME, GIANT_ITEMS = 24 * MB, (1500, 6000)
 
 ITEM_OVERHEAD = 48  # An item takes about this much memory besides its bytes.
-_POOL = random.Random(0).randbytes(2 * LARGEST_VALUE)  # Random bytes do not compress on disk.
 
 
 def log_uniform(rng, least, most):
     return int(math.exp(rng.uniform(math.log(least), math.log(max(least, most) + 1))))
 
 
-def random_bytes(rng, size):
+def random_bytes(rng, size, texture="random"):
     start = rng.getrandbits(20)
-    return _POOL[start:start + size]
+    return pool(texture)[start:start + size]
 
 
 class Shape:
@@ -42,10 +42,33 @@ class Shape:
         self.name = b"%s:%d" % (kind.encode(), number)
         self.twin = self.name + b":twin"
         self.bytes = items * (item_bytes + ITEM_OVERHEAD)
+        self.texture = self.member_texture = "random"
+        self.has_ties = False  # The members have a common prefix and few scores.
+
+    def value(self, rng):
+        return random_bytes(rng, self.item_bytes, self.texture)
 
     def member(self, index):
         """The member of a set or sorted set with this index."""
-        return b"%d:" % index + _POOL[index * 37 % MB:index * 37 % MB + self.item_bytes - 1]
+        start = 0 if self.has_ties else index * 37 % MB
+        text = pool(self.member_texture)[start:start + self.item_bytes - 1]
+        return text + b":%d" % index if self.has_ties else b"%d:" % index + text
+
+    def score(self, rng):
+        return rng.getrandbits(16) % (3 if self.has_ties else 1 << 16)
+
+
+def draw_members(rng, shapes):
+    """The members of a key stay the same for the whole seed."""
+    for shape in shapes:
+        shape.member_texture, shape.has_ties = rng.choice(TEXTURES), rng.random() < 0.4
+
+
+def draw_textures(rng, shapes):
+    """From now on, the new values of all keys have one texture, or a mix of two."""
+    textures = rng.choices(TEXTURES, k=rng.choice((1, 1, 2)))
+    for shape in shapes:
+        shape.texture = rng.choice(textures)
 
 
 def draw_population(rng, kinds, largest_collection, with_giant, scale):

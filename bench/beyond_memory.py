@@ -30,7 +30,9 @@ own memory, which counts as at least 1.5 times --memory. The fills that have no 
 The servers take turns. Those that wait are suspended, so that the compactions of one server do not
 take CPU from another, and are charged to its own next turn. After a workload's last round, each
 server runs alone until it is quiet. The figures "with background" include the CPU time of that work
-and the time during which the server was busy with it.
+and the time during which the server was busy with it. They do not include the pass that Holdfast
+begins after three idle seconds to shrink its tables. With --idle-seconds 5, the disk space at the
+end of each data set is measured after that pass.
 """
 
 import argparse

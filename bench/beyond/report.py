@@ -9,7 +9,7 @@ from typing import Any
 from compare import ratio, table
 
 from .disk_use import DiskUse
-from .server import BASELINE, HOLDFAST, KVROCKS, Background, Sample
+from .server import BASELINE, HOLDFAST, KVROCKS, QUIET_SECONDS, Background, Sample
 from .workloads import BATCH, CLIENTS, LONGEST_START_SECONDS, Workload
 
 MB = 2**20
@@ -69,7 +69,8 @@ class Report:
         if not self.arguments.json:
             return
         settings = {name: getattr(self.arguments, name) for name in
-                    ("values", "scale", "memory", "page_cache", "rounds", "seconds")}
+                    ("values", "scale", "memory", "page_cache", "rounds", "seconds",
+                     "idle_seconds")}
         with open(self.arguments.json, "a") as file:
             print(json.dumps({"kind": kind, "server": server, **settings, **figures}), file=file)
 
@@ -134,9 +135,9 @@ class Report:
               "fill's row covers the whole fill. The figures with background work and the bytes "
               "are totals over all rounds and the work that followed them. A target is met if both "
               "ratios reach it." % (self.arguments.rounds, self.arguments.seconds))
-        table("Disk space when idle", ["After", "Server", "Tier MB", "Without checkpoints MB",
-                                       "Log MB", "Tier by baseline's", "Without checkpoints"],
-              self.idle_rows)
+        table("Disk space after %g quiet seconds" % max(self.arguments.idle_seconds, QUIET_SECONDS),
+              ["After", "Server", "Tier MB", "Without checkpoints MB", "Log MB",
+               "Tier by baseline's", "Without checkpoints"], self.idle_rows)
         if self.start_rows:
             table("Holdfast's start after kill -9, after %g s of load" % self.arguments.kill_after,
                   ["Workload", "Seconds", "Target"], self.start_rows)

@@ -10,7 +10,7 @@ Between the pipelines the small store takes snapshots, is killed, and idles. Eac
 comparison of all data, then FLUSHALL and a snapshot, after which no dictionary may contain the
 marker of that era's values.
 
-  cold_commands_test.py --commands 1000000 --eras 4 --idle-seconds 3    the campaign
+  cold_commands_test.py --commands 1000000 --eras 4 --idle-seconds 5    the campaign
   cold_commands_test.py --self-test            one store gets a change that the other does not get
 """
 

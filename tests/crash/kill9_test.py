@@ -36,8 +36,8 @@ from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: 
 TIERED = ["--maxmemory", "2800kb"]
 # Two more writers fill the spill log and a sorted set. Their buffers need some memory too.
 SPILLING = ["--maxmemory", "4mb"]
-# The spill log is flushed after an idle second, and the work on the piece tables follows.
-IDLE_SECONDS = (0.9, 3)
+# The spill log is flushed after an idle second, and the piece tables are cleaned after three.
+IDLE_SECONDS = (0.9, 5)
 
 
 class Load:
@@ -269,7 +269,7 @@ def main():
                         help="as --tiered, with writers that fill the spill log, and with kills "
                         "that wait for its flush")
     parser.add_argument("--idle-share", type=float, default=0,
-                        help="this share of the kills comes after 1 to 3 seconds without load")
+                        help="this share of the kills comes after 1 to 5 seconds without load")
     parser.add_argument("--plant", action="store_true", help="cut acknowledged bytes: must fail")
     parser.add_argument("--self-test", action="store_true")
     arguments = parser.parse_args()

@@ -59,7 +59,7 @@ from swarm.server import log_tail  # noqa: E402
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
-         "embedded": "some", "cluster": "some", "idle_seconds": 1.5}
+         "embedded": "some", "cluster": "some", "idle_seconds": 4.5}
 
 
 def parse_options():

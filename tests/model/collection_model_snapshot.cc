@@ -269,7 +269,7 @@ void CollectionModel::SnapshotStep() {
     if (!tier_->Idle()) return tier_->Land(true);
     Freeze();
   }
-  if (frozen_ && Below(4) != 0) return WhileFrozen();
+  if (Below(4) != 0) return WhileFrozen();
   tier_->ReportAllProbes();
   CorrectCounts();
   CheckCut();
@@ -310,8 +310,9 @@ void CollectionModel::Image(const keyspace::CutImage& image) {
 void CollectionModel::Freeze() {
   // A sweep is often under way when the freeze comes.
   for (size_t left = Below(4); left > 0; --left) rows_.SweepStep(random_);
-  frozen_ = rows_.Freeze();
-  if (frozen_) keyspace_->write_back().ReleaseNewWrites();
+  rows_.Freeze();
+  frozen_ = true;
+  keyspace_->write_back().ReleaseNewWrites();
 }
 
 // The sealed generations are being flushed. Newer rows and the sweep seldom meet by chance in so

@@ -341,10 +341,7 @@ std::set<SpaceId> MemoryRows::Spaces(SpaceId end) {
   return spaces;
 }
 
-bool MemoryRows::Freeze() {
-  frozen_ = {.rows = rows_, .counter = stored_counter_};
-  return true;
-}
+void MemoryRows::Freeze() { frozen_ = {.rows = rows_, .counter = stored_counter_}; }
 
 Result<std::optional<ColdValue>> MemoryRows::ReadToSave(const ColdKey& key) {
   return ReadFrom(frozen_.value().rows, key, ReadDepth::kValue);
@@ -395,6 +392,28 @@ DiskRows::~DiskRows() {
   std::filesystem::remove_all(folder_);
 }
 
+void DiskRows::Freeze() {
+  tier_->Freeze();
+  frozen_ = true;
+}
+
+void DiskRows::Thaw() {
+  to_save_.reset();
+  if (std::exchange(frozen_, false)) tier_->Thaw();
+}
+
+Result<std::optional<ColdValue>> DiskRows::ReadToSave(const ColdKey& key) {
+  if (to_save_ == nullptr) {
+    const std::string path = folder_ / "to-save";
+    std::filesystem::remove_all(path);
+    HF_TRY_STATUS(tier_->Checkpoint(path));
+    to_save_ =
+        HF_TRY(snapshot::LiveTier::Open({.directory = folder_ / "opened", .checkpoint = path}));
+  }
+  return std::move(HF_TRY(to_save_->Read({&key, 1}, ReadDepth::kValue))[0]);
+}
+
+// While the spill log is frozen, the tier itself has to refuse what N8 forbids.
 void DiskRows::SweepStep(SeededRandom& random) {
   if (random.Below(4) == 0) SweepAll(random);
 }
@@ -403,12 +422,12 @@ void DiskRows::SweepAll(SeededRandom& /*random*/) {
   uint64_t next = 0;
   do {
     const auto swept = tier_->SweepValues(next, 100, [](uint64_t) { return false; });
-    HF_CHECK(swept);
-    next = *swept;
+    HF_CHECK(swept || frozen_);
+    next = swept.value_or(0);
   } while (next != 0);
   snapshot::PieceCollector collector(*tier_);
   const Status collected = collector.Collect(true);
-  HF_CHECK(collected);
+  HF_CHECK(collected || frozen_);
   events["piece swept"] += collector.pieces_deleted();
 }
 

@@ -44,13 +44,10 @@ class ModelRows : public ColdRows {
   virtual void Number(const memtable::CollectionImage& /*image*/, bool /*ahead*/) {}
   // The landing for which parts were numbered fails.
   virtual void FailToLand(SeededRandom& /*random*/) {}
-  // R21. Returns false if it cannot keep later rows out of the next checkpoint.
-  virtual bool Freeze() { return false; }
-  virtual void Thaw() {}
-  // Reads a row of the checkpoint that Save would make.
-  virtual Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) {
-    return ReadOne(key, snapshot::ReadDepth::kValue);
-  }
+  virtual void Freeze() = 0;  // R21
+  virtual void Thaw() = 0;
+  // Reads a row of the checkpoint that Save would make. The spill log is frozen.
+  virtual Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) = 0;
   virtual void SweepStep(SeededRandom& random) = 0;
   // Sweeps every value to the end, and reports any piece that is left although no row reaches it.
   virtual void SweepAll(SeededRandom& random) = 0;
@@ -86,7 +83,7 @@ class MemoryRows final : public ModelRows {
   }
   void Number(const memtable::CollectionImage& image, bool ahead) override;
   void FailToLand(SeededRandom& random) override;
-  bool Freeze() override;
+  void Freeze() override;
   void Thaw() override { frozen_.reset(); }
   Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) override;
   void SweepStep(SeededRandom& random) override;
@@ -181,6 +178,9 @@ class DiskRows final : public ModelRows {
   }
 
   std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
+  void Freeze() override;
+  void Thaw() override;
+  Result<std::optional<snapshot::ColdValue>> ReadToSave(const snapshot::ColdKey& key) override;
   void SweepStep(SeededRandom& random) override;
   // It cannot look for pieces that are left.
   void SweepAll(SeededRandom& random) override;
@@ -195,6 +195,8 @@ class DiskRows final : public ModelRows {
 
   const std::filesystem::path folder_;
   std::unique_ptr<snapshot::LiveTier> tier_;
+  std::unique_ptr<snapshot::LiveTier> to_save_;  // It is opened from a checkpoint of tier_.
+  bool frozen_ = false;
   int last_saved_ = 0;
 };
 

@@ -24,6 +24,7 @@
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/quiet_fork.h"
+#include "tests/sim/test_seed.h"
 #include "tests/sim/test_size.h"
 #include "tests/sim/waiting_thread.h"
 #include "tests/unit/snapshot/faulty_disk.h"
@@ -569,7 +570,7 @@ TEST_F(LiveTierDiskTest, AForkedChildMayGoOnWithTheDirectory) {
 
 TEST_F(LiveTierDiskTest, WhateverFailsWhatLandedIsThere) {
   for (uint64_t seed = 1; seed <= TestRounds(3U); ++seed) {
-    SeededRandom random(seed);
+    SeededRandom random(3 * (TestSeed() - 1) + seed);
     disk_->Fail([&](DiskCall, const std::string& path, uint64_t) {  // one at a time
       const uint64_t draw = random.Below(300);
       if (draw == 0) return FullDisk(path);

@@ -8,7 +8,9 @@
 #include <string_view>
 
 #include "holdfast/result.h"
+#include "snapshot/rocks/block_compressor.h"
 #include "snapshot/rocks/cold_row.h"
+#include "snapshot/rocks/record_compressor.h"
 
 namespace holdfast::snapshot {
 
@@ -18,6 +20,12 @@ class RowCodec {
   Result<ColdRow> Decode(std::string_view stored, std::string& scratch) const;
   // The same, but the payload of the result must not be used.
   Result<ColdRow> DecodeHeader(std::string_view stored, std::string& scratch) const;
+
+  RecordCompressor& pieces() { return pieces_; }
+
+ private:
+  BlockCompressor blocks_;
+  RecordCompressor pieces_{blocks_};
 };
 
 }  // namespace holdfast::snapshot

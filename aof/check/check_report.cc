@@ -209,6 +209,12 @@ std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
           fmt::format("{}: {}; no data is lost, but the next start will be slow to warm up", path,
                       Printable(checkpoint.damaged_hint)));
     }
+    if (!checkpoint.damaged_copy.empty()) {
+      lines.push_back(
+          fmt::format("{}: {}; no data is lost, because the other copy is sound, and the next "
+                      "snapshot has both again",
+                      path, Printable(checkpoint.damaged_copy)));
+    }
     if (!checkpoint.damaged_log.empty()) {
       lines.push_back(fmt::format("{}: in the log that follows this checkpoint: {}{}", path,
                                   Printable(checkpoint.damaged_log), not_needed));
@@ -257,6 +263,7 @@ std::string CheckReport::CheckpointJson() const {
     }
     if (checkpoint.hot_keys) item += fmt::format(R"(,"hot_keys":{})", *checkpoint.hot_keys);
     item += optional("damaged_hint", checkpoint.damaged_hint);
+    item += optional("damaged_copy", checkpoint.damaged_copy);
     item += optional("damage", checkpoint.damage);
     item += optional("damaged_log", checkpoint.damaged_log);
     items.push_back(fmt::format("{{{}}}", item));

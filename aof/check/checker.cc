@@ -75,7 +75,7 @@ class Checker {
     std::string text = read ? "" : read.error().message;
     if (read && !Sound(*reader_)) text = reader_->verdict().Text();
     for (const CheckedCheckpoint& checked : checkpoints_.checked())
-      text += checked.damage + checked.damaged_log + checked.damaged_hint;
+      text += checked.damage + checked.damaged_log + checked.damaged_hint + checked.damaged_copy;
     return text;
   }
 

@@ -176,6 +176,8 @@ Result<CheckedCheckpoint> CheckpointCheck::Describe(const std::string& path,
   } else {
     checked.damaged_hint = std::move(hot_keys).error().message;
   }
+  if (const Status copies = source.CheckCopies(); !copies)
+    checked.damaged_copy = copies.error().message;
   return checked;
 }
 

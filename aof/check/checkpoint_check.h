@@ -66,12 +66,15 @@ struct CheckedCheckpoint {
   uint64_t keys = 0;
   std::optional<uint64_t> hot_keys;  // null: it has no hot list
   std::string damaged_hint;          // what is wrong with that; empty: nothing
+  std::string damaged_copy;          // This says what is wrong with one copy of its dictionaries.
   // What is wrong with the checkpoint; empty: nothing. Else path and id are all that is known.
   std::string damage;
   std::string damaged_log;  // what is wrong with the log from it to the next sound one
   bool older = false;       // than the one that the data set begins at
 
-  bool sound() const { return damaged_hint.empty() && damage.empty() && damaged_log.empty(); }
+  bool sound() const {
+    return damaged_hint.empty() && damaged_copy.empty() && damage.empty() && damaged_log.empty();
+  }
 };
 
 // First GoBackTo, if a time is wanted, then Read until it succeeds or GoBack finds none, ReadOlder,

@@ -56,6 +56,8 @@ class CheckpointSource {
   // What belongs to it besides the data set, for a start to be fast: how many keys its hot list
   // has (null: there is none), or what is wrong with that, which takes nothing from the data set.
   virtual Result<std::optional<uint64_t>> HotKeys() const { return std::nullopt; }
+  // Says what is wrong with one copy of what the checkpoint holds twice. No data is lost by that.
+  virtual Status CheckCopies() const { return {}; }
 
   // An error ends the reading, which returns it.
   using Progress = std::function<Status(uint64_t done_bytes, uint64_t all_bytes)>;

@@ -254,7 +254,7 @@ std::string NodeChecker::Wrong(const Status& read) const {
   std::string text = read ? "" : read.error().message;
   for (const std::string& problem : problems_) text += problem;
   for (const CheckedCheckpoint& checked : checkpoints_.checked())
-    text += checked.damage + checked.damaged_hint;
+    text += checked.damage + checked.damaged_hint + checked.damaged_copy;
   return text;
 }
 

@@ -13,7 +13,9 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/rocks/copy_file.h"
+#include "snapshot/rocks/dictionary_file.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -159,12 +161,19 @@ class TargetDirectory final : public Backup {
       // A damaged one is no reason not to make a new one.
       if (auto read = ReadCheckpoint(files_, before_path)) before = *std::move(read);
     }
+    const DictionaryCopies dictionaries =
+        HF_TRY(CheckDictionaryCopies(files_, checkpoint, metadata));
     // The links come first, because they show how much is left to copy.
     std::vector<const CheckpointFileEntry*> to_copy;
     for (const CheckpointFileEntry& entry : metadata.files) {
       bytes_to_verify_ += entry.bytes;
       const std::string from = JoinPath(checkpoint, entry.name);
       const std::string to = JoinPath(path_, entry.name);
+      // Both are copied from a sound one. Links to one file would share its damage.
+      if (IsDictionaryFile(entry.name)) {
+        HF_TRY_STATUS(CopyFile(files_, JoinPath(checkpoint, dictionaries.sound_name), to));
+        continue;
+      }
       if (Link(from, to)) continue;
       const bool there = before && std::ranges::find(before->files, entry) != before->files.end();
       if (there && Link(JoinPath(before_path, entry.name), to)) continue;

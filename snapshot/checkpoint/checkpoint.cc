@@ -9,7 +9,9 @@
 #include "aof/format/crc32c.h"
 #include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
+#include "snapshot/rocks/dictionary_file.h"
 #include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {
@@ -55,7 +57,10 @@ Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std:
   return entries;
 }
 
-Status CheckFile(FileSystem& files, const std::string& path, const CheckpointFileEntry& entry) {
+}  // namespace
+
+Status CheckListedFile(FileSystem& files, const std::string& path,
+                       const CheckpointFileEntry& entry) {
   auto opened = files.Open(aof::JoinPath(path, entry.name), {});
   if (!opened && opened.error().code == ErrorCode::kNotFound)
     return Damaged(path, fmt::format("its file {} is missing", entry.name));
@@ -68,8 +73,6 @@ Status CheckFile(FileSystem& files, const std::string& path, const CheckpointFil
   if (HF_TRY(ChecksumOf(*file, entry)) == entry.crc) return {};
   return Damaged(path, fmt::format("the checksum of its file {} does not match", entry.name));
 }
-
-}  // namespace
 
 memtable::HashSeed SeedOf(const aof::HashKey& key) {
   memtable::HashSeed seed;
@@ -94,6 +97,7 @@ Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path) {
 }
 
 Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata) {
+  HF_TRY_STATUS(RemoveUnusedDictionaries(files, path, metadata));
   metadata.files = HF_TRY(SyncFiles(files, path));
   HF_CHECK(!metadata.files.empty());  // RocksDB's were linked
   const std::string bytes = FormatCheckpoint(metadata);
@@ -121,8 +125,10 @@ Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& 
   bytes.resize(HF_TRY(file->ReadAt(0, bytes)));
   CheckpointMetadata metadata = HF_TRY(ParseCheckpoint(bytes, path));
   for (const CheckpointFileEntry& entry : metadata.files) {
-    if (entry.name != kHotListFile) HF_TRY_STATUS(CheckFile(files, path, entry));
+    if (entry.name != kHotListFile && !IsDictionaryFile(entry.name))
+      HF_TRY_STATUS(CheckListedFile(files, path, entry));
   }
+  HF_TRY(CheckDictionaryCopies(files, path, metadata));
   return metadata;
 }
 
@@ -139,7 +145,7 @@ Result<uint64_t> VerifyHotList(FileSystem& files, const std::string& path,
                                const CheckpointMetadata& metadata) {
   const auto entry = std::ranges::find(metadata.files, kHotListFile, &CheckpointFileEntry::name);
   HF_CHECK(entry != metadata.files.end());
-  HF_TRY_STATUS(CheckFile(files, path, *entry));
+  HF_TRY_STATUS(CheckListedFile(files, path, *entry));
   return HF_TRY(HotListReader::Open(files, HotListPath(path)))->keys();
 }
 

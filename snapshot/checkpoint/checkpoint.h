@@ -13,6 +13,7 @@
 // nothing of worth: LinkCheckpoint begins by removing it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -35,7 +36,12 @@ namespace holdfast::snapshot {
 class LiveTier;
 
 // Stored on disk: never renumber. Version 2 has the same metadata as 1, but may have paged rows.
-inline constexpr uint32_t kCheckpointVersion = 2;
+// Version 3 lists the features that a reader must know, so a new format needs only a new name.
+inline constexpr uint32_t kCheckpointVersion = 3;
+inline constexpr uint32_t kFirstVersionWithFeatures = 3;
+// Stored on disk: never rename. Every checkpoint lists all of these.
+inline constexpr std::array<std::string_view, 3> kCheckpointFeatures = {
+    "packed-rows", "piece-tables", "short-fences"};
 using aof::kCheckpointFile;
 
 inline constexpr uint64_t kTableEndBytes = 4096;  // stored on disk: never change
@@ -86,6 +92,8 @@ memtable::HashSeed SeedOf(const aof::HashKey& key);
 std::string FormatCheckpoint(const CheckpointMetadata& metadata);
 // Trusts no byte. `path` is only for messages.
 Result<CheckpointMetadata> ParseCheckpoint(std::string_view bytes, const std::string& path);
+// Returns the format version of bytes that ParseCheckpoint has accepted.
+uint32_t VersionOfCheckpoint(std::string_view bytes);
 
 // Removes what an earlier attempt left in `path` and links everything that is in the tier there.
 Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path);
@@ -95,13 +103,16 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
 // nothing about them.
 Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path);
 // Writes the metadata, with the list of all files that lie there now, and makes all of it durable:
-// files, directory, parent.
+// files, directory, parent. Before that, it removes the dictionaries of flushed databases.
 Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata);
 
 // The metadata, checked against its checksum, and that every file of the list is there with its
 // size and checksum. Blocks of tables are not read, nor is the hot list: it is a hint, and what is
-// wrong with it takes nothing from the data set.
+// wrong with it takes nothing from the data set. One sound copy of the dictionaries is enough.
 Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path);
+// Checks that one file of the list is there with its size and checksum.
+Status CheckListedFile(FileSystem& files, const std::string& path,
+                       const CheckpointFileEntry& entry);
 
 bool HasHotList(const CheckpointMetadata& metadata);
 std::string HotListPath(const std::string& checkpoint);

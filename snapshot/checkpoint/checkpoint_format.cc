@@ -1,8 +1,11 @@
 // The bytes of a checkpoint's file HOLDFAST (docs/formats.md, "Checkpoint").
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
+#include <vector>
 
 #include "aof/format/crc32c.h"
 #include "holdfast/bytes.h"
@@ -55,7 +58,41 @@ std::string_view CheckRules(const CheckpointMetadata& metadata) {
   return {};
 }
 
-// Everything behind the version. False: the bytes end too early, or a number is malformed.
+bool IsFeatureName(std::string_view name) {
+  constexpr size_t kMostFeatureNameBytes = 64;
+  return !name.empty() && name.size() <= kMostFeatureNameBytes &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;
+}
+
+// Returns the listed features that this program does not know, or null if the list is invalid.
+std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& parser) {
+  constexpr uint64_t kMostFeatures = 256;
+  uint64_t left = 0;
+  if (!parser.Varint(left) || left > kMostFeatures) return std::nullopt;
+  std::vector<std::string_view> unknown;
+  for (std::string_view previous; left > 0; --left) {
+    uint64_t size = 0;
+    std::string_view name;
+    if (!parser.Varint(size) || !parser.Bytes(name, size) || !IsFeatureName(name) ||
+        name <= previous)
+      return std::nullopt;
+    if (!std::ranges::binary_search(kCheckpointFeatures, name)) unknown.push_back(name);
+    previous = name;
+  }
+  return unknown;
+}
+
+std::unexpected<Error> UnknownFeatures(const std::string& path,
+                                       const std::vector<std::string_view>& names) {
+  return MakeError(
+      ErrorCode::kUnsupported,
+      fmt::format("checkpoint {}: it needs the {} '{}', which this program does not know; use the "
+                  "version of Holdfast that wrote it or a newer one, or export the data with that "
+                  "version and import it here",
+                  path, names.size() == 1 ? "feature" : "features", fmt::join(names, "', '")));
+}
+
+// Everything behind the features. False: the bytes end too early, or a number is malformed.
 class MetadataParser {
  public:
   explicit MetadataParser(std::string_view bytes) : parser_(bytes) {}
@@ -121,6 +158,12 @@ std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   HF_CHECK(CheckRules(metadata).empty());
   std::string out(kMagic);
   AppendFixed(out, kCheckpointVersion, kVersionBytes);
+  static_assert(std::ranges::is_sorted(kCheckpointFeatures));
+  AppendVarint(out, kCheckpointFeatures.size());
+  for (const std::string_view feature : kCheckpointFeatures) {
+    AppendVarint(out, feature.size());
+    out += feature;
+  }
   AppendFixed(out, metadata.id);
   out.append(reinterpret_cast<const char*>(metadata.hash_key.data()), metadata.hash_key.size());
   AppendVarint(out, metadata.cut_frame);
@@ -170,11 +213,24 @@ Result<CheckpointMetadata> ParseCheckpoint(std::string_view bytes, const std::st
                                  path, version, kCheckpointVersion));
   }
   if (version == 0) return wrong("has an invalid version");
+  // The features come first, because one of them may change all that follows.
+  if (version >= kFirstVersionWithFeatures) {
+    const auto unknown = TakeUnknownFeatures(start);
+    if (!unknown) return wrong("has an invalid list of features");
+    if (!unknown->empty()) return UnknownFeatures(path, *unknown);
+  }
   CheckpointMetadata metadata;
   if (!MetadataParser(start.rest()).Parse(metadata)) return wrong("has a bad length or number");
   if (const std::string_view reason = CheckRules(metadata); !reason.empty())
     return wrong(fmt::format("has {}", reason));
   return metadata;
+}
+
+uint32_t VersionOfCheckpoint(std::string_view bytes) {
+  uint64_t version = 0;
+  HF_CHECK(bytes.starts_with(kMagic) &&
+           ByteParser(bytes.substr(kMagic.size())).Fixed(version, kVersionBytes));
+  return static_cast<uint32_t>(version);
 }
 
 }  // namespace holdfast::snapshot

@@ -15,6 +15,7 @@
 #include "memtable/rdb/filling_command.h"
 #include "memtable/rdb/stream_commands.h"
 #include "memtable/tree_residency.h"
+#include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/library_file.h"
 #include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -136,6 +137,10 @@ Result<std::unique_ptr<CheckpointReader>> CheckpointReader::Open(FileSystem& fil
 Result<std::optional<uint64_t>> CheckpointReader::HotKeys() const {
   if (!HasHotList(metadata_)) return std::nullopt;
   return HF_TRY(VerifyHotList(files_, path_, metadata_));
+}
+
+Status CheckpointReader::CheckCopies() const {
+  return HF_TRY(CheckDictionaryCopies(files_, path_, metadata_)).other;
 }
 
 uint64_t CheckpointReader::keys() const {
@@ -345,7 +350,7 @@ Status VerifyCheckpoint(FileSystem& files, const std::string& path,
   HF_TRY_STATUS(VerifyDataSet(files, path, progress));
   const auto reader = HF_TRY(CheckpointReader::Open(files, path));
   HF_TRY(reader->HotKeys());
-  return {};
+  return reader->CheckCopies();
 }
 
 aof::CheckpointOpener Checkpoints() {

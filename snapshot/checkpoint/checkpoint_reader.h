@@ -43,6 +43,7 @@ class CheckpointReader final : public aof::CheckpointSource {
   UnixMs cut_ms() const override { return metadata_.cut_ms; }
   uint64_t keys() const override;
   Result<std::optional<uint64_t>> HotKeys() const override;
+  Status CheckCopies() const override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
   const CheckpointMetadata& metadata() const { return metadata_; }
@@ -79,7 +80,7 @@ class CheckpointReader final : public aof::CheckpointSource {
 // All of the data set, for nobody to see: the first thing that is wrong.
 Status VerifyDataSet(FileSystem& files, const std::string& path,
                      const aof::CheckpointSource::Progress& progress);
-// The same, and the hot list.
+// The same, and the hot list and both copies of the dictionaries.
 Status VerifyCheckpoint(FileSystem& files, const std::string& path,
                         const aof::CheckpointSource::Progress& progress);
 

@@ -6,14 +6,17 @@
 // private to snapshot/.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/block_compressor.h"
+#include "snapshot/rocks/dictionary_trainer.h"
 
 namespace holdfast::snapshot {
 
@@ -25,7 +28,10 @@ class RecordCompressor {
   // Records of one group resemble each other, and share a dictionary.
   static constexpr size_t kGroups = 4;
 
-  explicit RecordCompressor(BlockCompressor& blocks) : blocks_(blocks) {}
+  RecordCompressor(BlockCompressor& blocks, DictionarySet& dictionaries)
+      : blocks_(blocks), dictionaries_(dictionaries) {}
+  // It comes before all other calls.
+  void SetUsesZstd(bool uses_zstd) { uses_zstd_ = uses_zstd; }
 
   // Appends the stored form of `record` to `out`, which grows by at most one byte more than the
   // record has. Returns the method that it used: kPlain if compression saves too little, and kLz4
@@ -38,9 +44,18 @@ class RecordCompressor {
                                       size_t most_bytes = BlockCompressor::kMostBytes) const;
   // Returns null if `stored` is no record.
   static std::optional<RecordMethod> MethodOf(std::string_view stored);
+  uint64_t MemoryBytes() const;
 
  private:
+  bool AppendZstd(std::string& out, std::string_view record, size_t most_bytes, size_t group);
+  bool AppendFromZstd(std::string& out, std::string_view packed, size_t record_bytes) const;
+  DictionaryTrainer& TrainerOf(size_t group) HF_REQUIRES(mutex_);
+
   BlockCompressor& blocks_;
+  DictionarySet& dictionaries_;
+  bool uses_zstd_ = true;
+  mutable Mutex mutex_;
+  std::array<std::optional<DictionaryTrainer>, kGroups> trainers_ HF_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::snapshot

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "aof/format/crc32c.h"
 #include "aof/read/log_recovery.h"
@@ -15,13 +16,20 @@
 
 namespace {
 
-// Version 1 has the same metadata, but is no longer written.
-std::string WithCurrentVersion(std::string bytes) {
-  constexpr size_t kVersionOffset = 8;
-  bytes.resize(bytes.size() - sizeof(uint32_t));
-  bytes[kVersionOffset] = holdfast::snapshot::kCheckpointVersion;
-  holdfast::snapshot::AppendFixed(bytes, holdfast::aof::Crc32c(0, bytes), sizeof(uint32_t));
-  return bytes;
+// All versions have the same bytes between the list of features, if there is one, and the checksum.
+std::string_view AfterFeatures(std::string_view bytes) {
+  constexpr size_t kFeaturesOffset = 12;
+  holdfast::snapshot::ByteParser parser(bytes.substr(kFeaturesOffset));
+  uint64_t features = 0;
+  if (holdfast::snapshot::VersionOfCheckpoint(bytes) >=
+      holdfast::snapshot::kFirstVersionWithFeatures)
+    HF_CHECK(parser.Varint(features));
+  for (; features > 0; --features) {
+    uint64_t size = 0;
+    std::string_view name;
+    HF_CHECK(parser.Varint(size) && parser.Bytes(name, size));
+  }
+  return parser.rest().substr(0, parser.rest().size() - sizeof(uint32_t));
 }
 
 }  // namespace
@@ -44,7 +52,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     HF_CHECK(!from_disk && from_disk.error().message == metadata.error().message);
     return 0;
   }
-  HF_CHECK(FormatCheckpoint(*metadata) == WithCurrentVersion(bytes));
+  HF_CHECK(AfterFeatures(FormatCheckpoint(*metadata)) == AfterFeatures(bytes));
   HF_CHECK(metadata->cut_frame + 1 != 0 && metadata->cut_ms >= 0);
   for (const CheckpointDatabase& database : metadata->databases)
     HF_CHECK(database.shards.size() == metadata->shards && database.space < metadata->next_space);

@@ -301,23 +301,48 @@ TEST(CheckpointFormatTest, EveryChangedByteIsFound) {
   EXPECT_FALSE(ParseCheckpoint(bytes + '\0', "d"));
 }
 
-TEST(CheckpointFormatTest, Version2IsWrittenAndVersion1IsStillRead) {
-  constexpr size_t kVersionOffset = 8;
+// Returns the bytes of `metadata` with another version and another list of features.
+std::string WithVersion(const CheckpointMetadata& metadata, uint32_t version,
+                        const std::vector<std::string_view>& features = {}) {
+  const std::string current = FormatCheckpoint(metadata);
+  std::string bytes = "HOLDFAST";
+  AppendFixed(bytes, version, sizeof(uint32_t));
+  if (version >= 3) AppendVarint(bytes, features.size());
+  for (const std::string_view feature : features) {
+    AppendVarint(bytes, feature.size());
+    bytes += feature;
+  }
+  const size_t rest = current.find(kCheckpointFeatures.back()) + kCheckpointFeatures.back().size();
+  bytes += current.substr(rest, current.size() - rest - sizeof(uint32_t));
+  AppendFixed(bytes, aof::Crc32c(0, bytes), sizeof(uint32_t));
+  return bytes;
+}
+
+TEST(CheckpointFormatTest, Version3IsWrittenAndOlderVersionsAreStillRead) {
   const CheckpointMetadata metadata = MetadataOf({{0, {{"a", {"1"}}}}});
-  const auto with_version = [&](char version) {
-    std::string bytes = FormatCheckpoint(metadata);
-    bytes.resize(bytes.size() - sizeof(uint32_t));
-    bytes[kVersionOffset] = version;
-    AppendFixed(bytes, aof::Crc32c(0, bytes), sizeof(uint32_t));
-    return bytes;
-  };
-  EXPECT_EQ(FormatCheckpoint(metadata), with_version(2));
-  EXPECT_EQ(ParseCheckpoint(with_version(1), "d").value(), metadata);
-  const auto invalid = ParseCheckpoint(with_version(0), "d");
-  const auto newer = ParseCheckpoint(with_version(3), "d");
+  EXPECT_EQ(FormatCheckpoint(metadata),
+            WithVersion(metadata, 3, {"packed-rows", "piece-tables", "short-fences"}));
+  for (const uint32_t version : {1, 2, 3}) {
+    EXPECT_EQ(ParseCheckpoint(WithVersion(metadata, version), "d").value(), metadata);
+    EXPECT_EQ(VersionOfCheckpoint(WithVersion(metadata, version)), version);
+  }
+  const auto invalid = ParseCheckpoint(WithVersion(metadata, 0), "d");
+  const auto newer = ParseCheckpoint(WithVersion(metadata, 4), "d");
   ASSERT_FALSE(invalid || newer);
   EXPECT_EQ(invalid.error().code, ErrorCode::kCorruption);
   EXPECT_EQ(newer.error().code, ErrorCode::kUnsupported);
+}
+
+TEST(CheckpointFormatTest, UnknownFeaturesAreRefusedByName) {
+  const CheckpointMetadata metadata = MetadataOf({});
+  const auto error_with = [&](const std::vector<std::string_view>& features) {
+    return ParseCheckpoint(WithVersion(metadata, 3, features), "d").error();
+  };
+  const Error unknown = error_with({"a-new-one", "packed-rows", "zebra"});
+  EXPECT_EQ(unknown.code, ErrorCode::kUnsupported);
+  EXPECT_TRUE(unknown.message.contains("features 'a-new-one', 'zebra', which")) << unknown.message;
+  EXPECT_EQ(error_with({"two\nlines"}).code, ErrorCode::kCorruption);
+  EXPECT_EQ(error_with({"short-fences", "packed-rows"}).code, ErrorCode::kCorruption);
 }
 
 TEST(CheckpointFormatTest, IsDurableOnceSealed) {

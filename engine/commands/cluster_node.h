@@ -39,6 +39,8 @@ struct MemberView {
   // It has a problem that makes it a worse leader. Only the leader knows it of other members.
   bool has_problem = false;
   bool may_lead = true;  // The leader hands over only to a member that is no worse than itself.
+  // It needs a snapshot that its version cannot read. Only the leader knows it.
+  bool needs_upgrade = false;
 };
 
 struct ClusterView {

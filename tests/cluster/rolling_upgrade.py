@@ -10,6 +10,7 @@ that no acknowledged write is lost or doubled, and that all servers end with the
 import os
 import signal
 import sys
+import time
 
 from nodes import PATIENCE_S, Cluster, wait_for
 from cases import ONLY, cases_in, expect, option, run_campaign, run_cases
@@ -77,6 +78,51 @@ def case_cluster_as_followers(upgrade):
 
 def case_cluster_as_leaders(upgrade):
     upgrade_cluster(upgrade, leader_first=True)
+
+
+def case_cluster_with_an_old_node_that_falls_behind(upgrade):
+    """The old node must be of version 0.3.0, which cannot read the snapshots of the new program."""
+    flags = ["--maxmemory", upgrade.maxmemory, "--cluster-log-retention", "1mb"]
+    with Cluster(upgrade.old, upgrade.folder, flags=flags, names=3) as cluster:
+        old = cluster.nodes[-1]
+        for node in cluster.others(old):
+            node.stop()
+            node.binary = upgrade.new
+            cluster.settle()
+        leader = cluster.nodes[0]
+        cluster.transfer(leader)
+
+        def asks_for_upgrade():
+            return b"upgrade this node" in leader.retry("CLUSTER", "STATUS")
+        leader.retry("SET", "followed", 1)
+        leader.save()
+        cluster.expect_equal_digests()
+        expect("a node that follows the log needs no upgrade", not asks_for_upgrade())
+        old.stop()
+        upgrade.addresses[:] = cluster.others(old)
+        with upgrade.load:
+            first_index = leader.info()["raft_last_index"]
+
+            def has_cut_log():
+                upgrade.fill(leader)
+                leader.save()
+                return leader.info()["raft_first_index"] > first_index
+            wait_for("the leader has cut its log", has_cut_log)
+            old.start()
+            began = time.monotonic()
+            wait_for("the status asks for an upgrade", asks_for_upgrade)
+            wait_for("the old node tries again", lambda: old.log().count("format version 3") > 1)
+            tries = old.log().count("format version 3")
+            expect("it pauses between its %d tries" % tries, tries <= time.monotonic() - began)
+            expect("the leader's log asks once", leader.log().count("until you upgrade it") == 1)
+            upgrade.advance()
+            old.stop()
+            old.binary = upgrade.new
+            cluster.settle()
+            upgrade.advance()
+        cluster.expect_equal_digests()
+        wait_for("the status no longer asks for an upgrade", lambda: not asks_for_upgrade())
+        upgrade.verify(cluster.nodes)
 
 
 def upgrade_replicas(upgrade, group):

@@ -90,6 +90,7 @@ std::string MemberStatusLine(const Topology& topology, const MemberView& member)
     line += fmt::format(", snapshot {}% ({} of {} bytes)", percent, done, total);
   }
   if (member.has_problem) line += ", has a problem";
+  if (member.needs_upgrade) line += ", cannot read the snapshot that it needs: upgrade this node";
   return line + '\n';
 }
 

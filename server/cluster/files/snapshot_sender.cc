@@ -9,7 +9,9 @@
 #include "aof/format/manifest.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
+#include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
+#include "snapshot/rocks/dictionary_file.h"
 
 namespace holdfast::cluster {
 
@@ -24,8 +26,14 @@ class SnapshotSender::OpenCheckpoint {
     auto newest = HF_TRY(ReadNewestCheckpoint(files, *parts.config, manifest));
     if (!newest || IndexOfCut(newest->metadata.cut_frame) != index) return nullptr;
     auto checkpoint = std::make_shared<OpenCheckpoint>(*std::move(newest));
-    for (const snapshot::CheckpointFileEntry& entry : checkpoint->listed_.metadata.files) {
-      auto file = files.Open(aof::JoinPath(checkpoint->listed_.path, entry.name), {});
+    const ListedCheckpoint& listed = checkpoint->listed_;
+    // The peer gets a sound copy of the dictionaries under both names. If there is none, the files
+    // are sent as they are, like any other damaged file.
+    const auto copies = snapshot::CheckDictionaryCopies(files, listed.path, listed.metadata);
+    for (const snapshot::CheckpointFileEntry& entry : listed.metadata.files) {
+      const bool is_copy = copies && snapshot::IsDictionaryFile(entry.name);
+      auto file =
+          files.Open(aof::JoinPath(listed.path, is_copy ? copies->sound_name : entry.name), {});
       if (!file && (needs_hot_list || entry.name != snapshot::kHotListFile))
         return std::unexpected(std::move(file).error());
       checkpoint->files_[entry.name] = {.file = file ? *std::move(file) : nullptr,
@@ -37,6 +45,10 @@ class SnapshotSender::OpenCheckpoint {
   explicit OpenCheckpoint(ListedCheckpoint listed) : listed_(std::move(listed)) {}
 
   uint64_t index() const { return IndexOfCut(listed_.metadata.cut_frame); }
+  bool ListsFeatures() const {
+    return snapshot::VersionOfCheckpoint(listed_.metadata_bytes) >=
+           snapshot::kFirstVersionWithFeatures;
+  }
 
   // Fills in the rest of a chunk that has its file and offset.
   Status Read(Chunk& chunk) {
@@ -139,6 +151,14 @@ std::optional<uint64_t> SnapshotSender::OldestIndex() const {
   for (const auto& [peer, reader] : readers_)
     oldest = std::min(oldest.value_or(UINT64_MAX), reader.checkpoint->index());
   return oldest;
+}
+
+std::vector<NodeId> SnapshotSender::PeersAskingForFeatures() const {
+  std::vector<NodeId> peers;
+  for (const auto& [peer, reader] : readers_) {
+    if (reader.checkpoint->ListsFeatures()) peers.push_back(peer);
+  }
+  return peers;
 }
 
 }  // namespace holdfast::cluster

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "engine/core/core.h"
 #include "holdfast/result.h"
@@ -32,6 +33,8 @@ class SnapshotSender {
   void CloseIdle();
   // The index of the oldest open checkpoint.
   std::optional<uint64_t> OldestIndex() const;
+  // The peers whose open checkpoint lists features.
+  std::vector<NodeId> PeersAskingForFeatures() const;
 
  private:
   class OpenCheckpoint;

@@ -1,10 +1,12 @@
 #include "server/cluster/files/snapshot_transfer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <deque>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "engine/support/mutex.h"
 #include "holdfast/start_thread.h"
@@ -63,6 +65,11 @@ class TransferThread final : public SnapshotTransfer {
     return oldest_sent_index_;
   }
 
+  bool AsksForFeatures(NodeId peer) const override {
+    const MutexLock lock(mutex_);
+    return std::ranges::find(asking_for_features_, peer) != asking_for_features_.end();
+  }
+
  private:
   using Task = std::function<void()>;
 
@@ -114,6 +121,7 @@ class TransferThread final : public SnapshotTransfer {
     const MutexLock lock(mutex_);
     progress_ = receiver_.Progress();
     oldest_sent_index_ = sender_.OldestIndex();
+    asking_for_features_ = sender_.PeersAskingForFeatures();
   }
 
   // Only the thread uses these three.
@@ -127,6 +135,7 @@ class TransferThread final : public SnapshotTransfer {
   bool is_stopping_ HF_GUARDED_BY(mutex_) = false;
   TransferProgress progress_ HF_GUARDED_BY(mutex_);
   std::optional<uint64_t> oldest_sent_index_ HF_GUARDED_BY(mutex_);
+  std::vector<NodeId> asking_for_features_ HF_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

@@ -235,7 +235,7 @@ void RaftThread::OnChunkRequest(NodeId from, ChunkRequest request) {
   if (std::ranges::find(peers_, from, &Member::id) == peers_.end()) return;
   CheckpointCheck& check = options_.monitor->checkpoint_check();
   if (check.damage().empty()) {
-    check.NoteRequest(from, request);
+    if (!NeedsUpgrade(from)) check.NoteRequest(from, request);
     return transfer_->OnRequest(from, std::move(request));
   }
   // A chunk without a checkpoint ends the transfer, so that the peer takes the next leader's offer.
@@ -244,6 +244,13 @@ void RaftThread::OnChunkRequest(NodeId from, ChunkRequest request) {
                           .offset = request.offset});
   mesh_->Send(from, Refusal{"the leader's snapshot is damaged; see the leader's status"});
   Wake();
+}
+
+// Such a follower reads the snapshot's metadata, logs why it refuses it, and asks again after some
+// seconds. It never asks for the other files.
+bool RaftThread::NeedsUpgrade(NodeId peer) const {
+  return replica_ != nullptr && replica_->LacksCheckpointFeatures(peer) &&
+         transfer_->AsksForFeatures(peer);
 }
 
 void RaftThread::FetchSnapshot(NodeId from, const LogPoint& snapshot) {
@@ -313,6 +320,8 @@ void RaftThread::Publish() {
   commands::ClusterView view;
   if (replica_ != nullptr) {
     replica_->Describe(view);
+    for (commands::MemberView& member : view.members)
+      member.needs_upgrade = NeedsUpgrade(member.id);
     UpdatePeers(replica_->consensus().members().members);
     if (view.problem.empty() && view.leader_id == 0) view.problem = mesh_->LastRefusal();
   } else {

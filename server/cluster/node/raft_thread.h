@@ -83,6 +83,7 @@ class RaftThread final : private ReplicaHost {
   void RunAndWait(const std::function<void()>& work);
   void OnMessage(NodeId from, Message message);
   void OnChunkRequest(NodeId from, ChunkRequest request);
+  bool NeedsUpgrade(NodeId peer) const;
   void OnSnapshot(const LogPoint& snapshot);
   void Turn();
   void RunPeriodicChecks();

@@ -59,6 +59,16 @@ void StatusBoard::ReportChanges(const ClusterView& before, const ClusterView& no
             ? fmt::format("This node is the leader in term {}", now.term)
             : fmt::format("Node {:016x} is the leader in term {}", now.leader_id, now.term));
   }
+  for (const MemberView& member : now.members) {
+    if (!member.needs_upgrade) continue;
+    const auto known = std::ranges::find(before.members, member.id, &MemberView::id);
+    if (known != before.members.end() && known->needs_upgrade) continue;
+    logger_->Write(
+        LogLevel::kWarning,
+        fmt::format("Node {:016x} at {}:{} needs a snapshot that its version of Holdfast "
+                    "cannot read. It cannot catch up until you upgrade it",
+                    member.id, member.address.host, member.address.peer_port));
+  }
   if (now.problem != before.problem && !now.problem.empty())
     logger_->Write(LogLevel::kWarning, "This node takes no part in the cluster: " + now.problem);
 }

@@ -28,17 +28,22 @@ struct Health {
 struct FollowerCondition {
   Impairment impairment = Impairment::kNone;
   bool forces_transfer = false;  // The follower's request for the leadership is a forced one.
+  // Version 0.3.0 lacks this flag, and refuses the checkpoints that list features.
+  bool lacks_checkpoint_features = false;
 };
 
 // The condition is sent in `snapshot_done_bytes` while no snapshot is being received. Older
 // versions send 0 then, and ignore what they receive, so the report is the same message for all.
 inline constexpr uint64_t kImpairmentBits = 0xff;
 inline constexpr uint64_t kForcesTransferBit = 0x100;
+inline constexpr uint64_t kReadsCheckpointFeaturesBit = 0x200;
 
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {
   if (report.snapshot_total_bytes != 0) return;
-  report.snapshot_done_bytes = static_cast<uint64_t>(condition.impairment) |
-                               (condition.forces_transfer ? kForcesTransferBit : 0);
+  report.snapshot_done_bytes =
+      static_cast<uint64_t>(condition.impairment) |
+      (condition.forces_transfer ? kForcesTransferBit : 0) |
+      (condition.lacks_checkpoint_features ? 0 : kReadsCheckpointFeaturesBit);
 }
 
 // Removes the condition from the report, and returns it.
@@ -48,7 +53,8 @@ inline FollowerCondition TakeCondition(FollowerReport& report) {
   report.snapshot_done_bytes = 0;
   constexpr auto kWorst = static_cast<uint64_t>(Impairment::kStalled);
   return {.impairment = static_cast<Impairment>(std::min(bits & kImpairmentBits, kWorst)),
-          .forces_transfer = (bits & kForcesTransferBit) != 0};
+          .forces_transfer = (bits & kForcesTransferBit) != 0,
+          .lacks_checkpoint_features = (bits & kReadsCheckpointFeaturesBit) == 0};
 }
 
 }  // namespace holdfast::cluster

@@ -320,6 +320,10 @@ int64_t Replica::NextTurnMs() const {
   return leadership_ ? std::min(next_ms, leadership_->NextTurnMs()) : next_ms;
 }
 
+bool Replica::LacksCheckpointFeatures(NodeId follower) const {
+  return leadership_ && leadership_->roster().Of(follower).condition.lacks_checkpoint_features;
+}
+
 void Replica::Describe(commands::ClusterView& view) const {
   const Members& members = consensus_->members().members;
   view.first_slot = members.first_slot;

@@ -110,6 +110,7 @@ class RowCompressionTest : public testing::Test {
       writes.push_back(
           {.key = KeyIn(space, name), .header = {.size = value.size()}, .payload = value});
     ASSERT_TRUE(tier_->Land(writes));
+    ASSERT_TRUE(tier_->Flush());
   }
   // The spaces of `values_` are the databases.
   void TakeCheckpoint() {

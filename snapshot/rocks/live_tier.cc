@@ -6,6 +6,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
+#include <chrono>
 #include <mutex>
 
 #include "holdfast/check.h"
@@ -138,6 +139,7 @@ Result<std::string> LiveTier::SweepHints(const std::string& from, size_t at_most
 // Whole files first: afterwards that would take the file of the tombstone along, and what older
 // files hold of the space would be back.
 Status LiveTier::DropSpace(SpaceId space) {
+  database_->codec->dictionaries().DropSpace(space, std::chrono::steady_clock::now());
   database_->spill->DropSpace(space);
   const std::string from = ColdKeyBound(space, 0);
   const std::string end = ColdKeyBound(space, memtable::kOrderEnd);
@@ -160,7 +162,10 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
   return ValueSweep(*database_).SweepValues(from, at_most, is_referenced);
 }
 
-void LiveTier::SetMemoryLimit(uint64_t bytes) { database_->spill->sizes().SetMemoryLimit(bytes); }
+void LiveTier::SetMemoryLimit(uint64_t bytes) {
+  database_->spill->sizes().SetMemoryLimit(bytes);
+  database_->codec->dictionaries().SetMemoryLimit(bytes);
+}
 
 void LiveTier::Freeze() {
   const std::lock_guard lock(database_->landing_mutex);
@@ -188,8 +193,9 @@ Status LiveTier::Checkpoint(const std::string& path) {
       FromRocks(rocksdb::Checkpoint::Create(database_->db.get(), &made), "creating a checkpoint"));
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   // No flush: it would begin by waiting until compactions have merged most new files.
-  return FromRocks(checkpoint->CreateCheckpoint(path, UINT64_MAX),
-                   fmt::format("creating a checkpoint in {}", path));
+  HF_TRY_STATUS(FromRocks(checkpoint->CreateCheckpoint(path, UINT64_MAX),
+                          fmt::format("creating a checkpoint in {}", path)));
+  return database_->codec->WriteDictionaries(*database_->env, path);
 }
 
 std::optional<Error> LiveTier::Damage() {
@@ -209,6 +215,7 @@ uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); 
 
 void LiveTier::CompactDead(bool needs_room) {
   constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
+  const bool repacks_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
   if (database_->compacts_piecewise.load()) return;
   uint64_t room = 0;
   if (Damage() || !database_->env->GetFreeSpace(database_->directory, &room).ok()) return;
@@ -218,7 +225,8 @@ void LiveTier::CompactDead(bool needs_room) {
     const uint64_t all = database_->DiskBytes(which);
     const uint64_t alive = all - std::min(all, dead);
     const bool enough = needs_room || dead > alive / 100 * kStalePercent;
-    if (dead >= kLeastDeadBytes && enough && alive < room) worth.push_back(which);
+    const bool saves = (dead >= kLeastDeadBytes && enough) || (which == kRows && repacks_rows);
+    if (saves && alive < room) worth.push_back(which);
   }
   if (!worth.empty()) database_->full_compaction->Begin(std::move(worth));
 }
@@ -276,6 +284,7 @@ LiveTierFigures LiveTier::Figures() const {
   for (size_t family = 0; family < kFamilies; ++family)
     figures.disk_bytes += database_->DiskBytes(static_cast<Family>(family));
   figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();
+  figures.memory_bytes += database_->codec->MemoryBytes();
   figures.pieces_read = database_->pieces->pieces_read();
   figures.piece_bytes_read = database_->pieces->bytes_read();
   figures.piece_bytes_landed = database_->piece_bytes_landed.load();

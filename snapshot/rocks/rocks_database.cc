@@ -166,6 +166,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const char* name : kFamilyNames) descriptors.emplace_back(name, options);
   descriptors[kRows].options = OptionsForRows(options);
+  if (row_compression != nullptr)
+    descriptors[kRows].options = row_compression->Configured(OptionsForRows(options));
   return descriptors;
 }
 
@@ -195,6 +197,11 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   database->env = WithOwnThreads(TierEnv(disk, database->notes), &database->cpu_ns);
   if (!options.checkpoint.empty())
     HF_TRY_STATUS(FillTierDirectory(*database->env, options.directory, options.checkpoint));
+  database->codec->Configure(options.zstd, options.memory_limit);
+  if (!options.checkpoint.empty())
+    HF_TRY_STATUS(database->codec->ReadDictionaries(*database->env, options.checkpoint));
+  database->row_compression =
+      std::make_shared<RowCompression>(*database->codec, !options.checkpoint.empty());
   database->statistics = rocksdb::CreateDBStatistics();
   database->statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
   database->limiter = std::make_shared<CompactionLimiter>();
@@ -204,7 +211,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   database->options.env = database->env.get();
   database->options.rate_limiter = database->limiter;
   database->options.sst_partitioner_factory = database->cuts;
-  database->options.listeners = {LowersCompactions(), database->errors};
+  database->options.listeners = {LowersCompactions(), database->errors, database->row_compression};
   // A file that lands is soon compacted: zstd would be most of its cost.
   database->landing = database->options;
   database->landing.bottommost_compression = rocksdb::kDisableCompressionOption;
@@ -215,6 +222,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
                              &handles, &opened);
   });
   HF_TRY_STATUS(database->Opened(status, opened, handles));
+  database->row_compression->Attach(*database->db, database->family(kRows));
   database->full_compaction = std::make_unique<FullCompaction>(*database->db, database->families);
   for (const Family family : {kChunks, kReferences}) {
     const auto newest = database->IterateAll(family, nullptr);
@@ -256,6 +264,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   database->options.create_if_missing = false;
   database->options.create_missing_column_families = false;
   database->options.max_open_files = kReadingOpenFiles;
+  HF_TRY_STATUS(database->codec->ReadDictionaries(*database->options.env, directory));
   database->read.fill_cache = false;
   database->read.readahead_size = kReadingAheadBytes;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;

@@ -25,6 +25,7 @@
 #include "snapshot/rocks/own_threads.h"
 #include "snapshot/rocks/rocks_pieces.h"
 #include "snapshot/rocks/row_codec.h"
+#include "snapshot/rocks/row_compression.h"
 #include "snapshot/rocks/table_cuts.h"
 #include "snapshot/rocks/timer_thread.h"
 
@@ -106,6 +107,7 @@ struct TierDatabase {
   std::string directory;
   rocksdb::ReadOptions read;
   std::shared_ptr<RowCodec> codec = std::make_shared<RowCodec>();
+  std::shared_ptr<RowCompression> row_compression;  // It is null in a database that is only read.
   std::shared_ptr<MemoryFiles> notes;
   std::atomic<int64_t> cpu_ns{0};  // The environment's threads add to it, so it outlives them.
   std::unique_ptr<rocksdb::Env> env;

@@ -1,14 +1,19 @@
 // Rows of the live tier: the input as a whole one, and, behind a byte that chooses the type, as the
 // run of a small collection, for which a right row is made. What is not refused can be walked,
 // dumped and written again. The input is also tried as the roots of a paged row and, behind a byte
-// that chooses the kind of tree, as a node and as a page.
+// that chooses the kind of tree, as a node and as a page. Finally it is tried as a packed row, a
+// compressed record and, with a checksum added, a file of dictionaries.
 // Files under test: snapshot/rocks/cold_row.cc snapshot/rocks/piece_format.cc memtable/run.cc
+// snapshot/rocks/row_form.cc snapshot/rocks/row_codec.cc snapshot/rocks/block_compressor.cc
+// snapshot/rocks/record_compressor.cc snapshot/rocks/dictionary_file.cc
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <string>
 #include <string_view>
 
+#include "aof/format/crc32c.h"
 #include "engine/tier/cold_reads.h"
 #include "holdfast/check.h"
 #include "memtable/collection.h"
@@ -18,6 +23,7 @@
 #include "snapshot/rocks/byte_coding.h"
 #include "snapshot/rocks/cold_row.h"
 #include "snapshot/rocks/piece_format.h"
+#include "snapshot/rocks/row_codec.h"
 
 namespace {
 
@@ -136,12 +142,31 @@ void CheckRow(std::string_view bytes) {
   if (known && row->header.value_id == 0) CheckCollection(*row);
 }
 
+void CheckCompressedForms(std::string_view bytes) {
+  holdfast::snapshot::RowCodec codec;
+  std::string scratch;
+  if (const auto row = codec.Decode(bytes, scratch)) {
+    std::string plain;
+    HF_CHECK(codec.DecodeHeader(bytes, plain).value().header == row->header);
+    holdfast::snapshot::AppendColdRow(plain, row->header, row->payload);
+    HF_CHECK(holdfast::snapshot::DecodeColdRow(plain).value().header == row->header);
+  }
+  constexpr size_t kMostRecordBytes = size_t{1} << 20;
+  const auto record = codec.pieces().Decompress(bytes, scratch, kMostRecordBytes);
+  HF_CHECK(!record || record->size() <= std::max(kMostRecordBytes, bytes.size()));
+  std::string file(bytes);
+  holdfast::snapshot::AppendFixed(file, holdfast::aof::Crc32c(0, file), sizeof(uint32_t));
+  if (const auto dictionaries = holdfast::snapshot::ParseDictionaries(file))
+    HF_CHECK(holdfast::snapshot::FormatDictionaries(*dictionaries) == file);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   CheckRow(input);
   CheckRoots(input);
+  CheckCompressedForms(input);
   if (size > 0) CheckPiece(data[0], input.substr(1));
   if (size <= holdfast::memtable::kRunHeaderBytes) return 0;
   const std::string_view run = input.substr(1);

@@ -136,7 +136,7 @@ Status TierReclaimer::Sweep(const DiskBudget& budget, const std::function<Status
     value_id = HF_TRY(AfterSnapshot([&] { return tier_.Sweep(value_id, kValuesPerStep); }, step));
     HF_TRY_STATUS(step());
   } while (value_id != 0);
-  HF_TRY_STATUS(tier_.SweepPieces());
+  HF_TRY_STATUS(AfterSnapshot([&] { return tier_.SweepPieces(); }, step));
   if (tier_.live_tier().Layout().hint_bytes < budget.limit / kHintsPartOfLimit) return {};
   std::string hint;
   do {

@@ -12,7 +12,7 @@ void SweepThread::Start() {
   HF_CHECK(!thread_.joinable());
   thread_ = NewThread([this] {
     NameThisThread("cold-sweep");
-    while (AwaitNextRound()) static_cast<void>(collector_.Collect(/*short_of_room=*/false));
+    for (auto pause = snapshot::PiecePace::kLongPause; Pause(pause);) pause = collector_.RunRound();
   });
 }
 
@@ -27,8 +27,8 @@ void SweepThread::Stop() {
 }
 
 // Returns false once the thread has to stop.
-bool SweepThread::AwaitNextRound() {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+bool SweepThread::Pause(std::chrono::milliseconds time) {
+  const auto deadline = std::chrono::steady_clock::now() + time;
   const MutexLock lock(mutex_);
   while (!stop_ && stopped_.WaitUntil(mutex_, deadline)) continue;
   return !stop_;

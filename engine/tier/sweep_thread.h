@@ -1,9 +1,10 @@
-// The thread that deletes the pieces of collections which are no longer needed. A sweep of a large
+// The thread that sweeps the pieces of collections and cleans their tables. A sweep of a large
 // collection takes seconds, so it does not run with the other housekeeping.
 //
 // The ColdTier owns it, and starts and stops it once. Errors are left for the next round.
 #pragma once
 
+#include <chrono>
 #include <thread>
 
 #include "engine/support/mutex.h"
@@ -22,7 +23,7 @@ class SweepThread {
   void Stop();
 
  private:
-  bool AwaitNextRound();
+  bool Pause(std::chrono::milliseconds time);
 
   snapshot::PieceCollector& collector_;
   Mutex mutex_;

@@ -7,6 +7,7 @@
 
 #include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
+#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/spill_log.h"
 
 namespace holdfast::snapshot {
@@ -48,14 +49,16 @@ Status Landing::EraseKeys(TierDatabase& database, Family family,
 
 Landing::Landing(TierDatabase& database)
     : database_(database),
-      pieces_(*database.pieces, [this](uint64_t id, uint64_t number, std::string_view bytes) {
-        Put(kChunks, NumberedPieceKey(id, number), bytes);
-      }) {}
+      pieces_(*database.pieces, [this](uint64_t id, uint64_t number,
+                                       std::string_view bytes) { PutPiece(id, number, bytes); }),
+      piece_table_(*database.piece_family) {}
 
 Landing::~Landing() {
   for (const Pending& pending : pending_) {
     if (!pending.path.empty()) static_cast<void>(database_.options.env->DeleteFile(pending.path));
   }
+  if (!piece_table_path_.empty())
+    static_cast<void>(database_.options.env->DeleteFile(piece_table_path_));
 }
 
 void Landing::Put(Family family, std::string_view key, std::string_view value) {
@@ -69,6 +72,13 @@ void Landing::Erase(Family family, std::string_view key) {
 void Landing::EraseRange(Family family, std::string from, std::string end) {
   HF_CHECK(from < end);
   pending_[family].ranges.emplace_back(std::move(from), std::move(end));
+}
+
+// A piece whose number would make two piece tables overlap goes to `chunks` instead.
+void Landing::PutPiece(uint64_t value_id, uint64_t number, std::string_view bytes) {
+  if (piece_table_.Add(value_id, number, bytes)) return;
+  Put(kChunks, NumberedPieceKey(value_id, number), bytes);
+  has_pieces_in_chunks_ = true;
 }
 
 bool Landing::PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes) {
@@ -87,15 +97,22 @@ std::string Landing::PutCollection(const memtable::CollectionImage& image, ColdH
 
 Status Landing::Write() {
   rows_.Sort();
-  if (pieces_.bytes() > 0) {  // N7
+  if (has_pieces_in_chunks_) {  // N7
     counter_ = BigEndianKey(database_.pieces->NextNumber());
     Put(kReferences, PieceCounterKey(), counter_);
   }
   for (size_t family = 0; family < kFamilies; ++family) {
-    if (pending_[family].Empty()) continue;
+    if (pending_[family].Empty() || (family == kReferences && HasOnlyKnownReferences())) continue;
     HF_TRY_STATUS(WriteFile(static_cast<Family>(family)));
   }
-  return {};
+  if (piece_table_.empty()) return {};
+  piece_table_path_ = database_.NewLandingPath();
+  return piece_table_.Write(piece_table_path_);
+}
+
+bool Landing::HasOnlyKnownReferences() const {
+  HF_CHECK(pending_[kReferences].ranges.empty());
+  return database_.known_references.HasAll(pending_[kReferences].batch);
 }
 
 Status Landing::WriteFile(Family family) {
@@ -124,6 +141,8 @@ std::vector<rocksdb::IngestExternalFileArg> Landing::Files() const {
     if (pending_[family].path.empty()) continue;
     files.push_back(FileToIngest(database_.families[family], pending_[family].path));
   }
+  if (!piece_table_path_.empty())
+    files.push_back(FileToIngest(database_.piece_family->handle(), piece_table_path_));
   return files;
 }
 
@@ -133,22 +152,37 @@ Status Landing::Ingest() {
   HF_TRY_STATUS(rows_.changes().empty()
                     ? ingest_files()
                     : database_.spill->Append(rows_, urgent_, ingest_files, answered_));
-  NoteLanded();
+  NoteRowsLanded();
   return {};
 }
 
 Status Landing::IngestFiles() {
+  // The sweep may have erased one of the references since Write left them out.
+  if (pending_[kReferences].path.empty() && !HasOnlyKnownReferences())
+    HF_TRY_STATUS(WriteFile(kReferences));
   const auto files = Files();
-  HF_CHECK(files.size() <= kFamilies);
-  return files.empty() ? Status() : database_.Ingest(files);
+  HF_CHECK(files.size() <= kFamilies + 1);
+  if (files.empty()) return {};
+  HF_TRY_STATUS(database_.Ingest(files));
+  NoteIngested();
+  return {};
 }
 
-void Landing::NoteLanded() {
+// The pieces have landed even if the rows then fail to, so a retry does not write them again.
+void Landing::NoteIngested() {
+  if (!pending_[kReferences].path.empty())
+    database_.known_references.NoteIngested(pending_[kReferences].batch);
+  if (piece_table_path_.empty() && !has_pieces_in_chunks_) return;
+  if (!piece_table_path_.empty()) piece_table_.NoteIngested();
   pieces_.MarkLanded();
   database_.piece_bytes_landed.fetch_add(pieces_.bytes());
+  for (const Written& written : written_)
+    database_.garbage->NotePieces(written.image->pages.hold()->value()->id(), written.piece_bytes);
+}
+
+void Landing::NoteRowsLanded() {
   for (const Written& written : written_) {
     const memtable::TreeHold& hold = *written.image->pages.hold();
-    database_.garbage->NotePieces(hold.value()->id(), written.piece_bytes);
     if (written.row_bytes == 0) continue;
     const memtable::TreeHold* second = written.image->second.hold().get();
     const uint64_t base_bytes = hold.base().bytes + (second != nullptr ? second->base().bytes : 0);

@@ -17,6 +17,7 @@
 
 #include "holdfast/result.h"
 #include "snapshot/rocks/key_batch.h"
+#include "snapshot/rocks/piece_landing.h"
 #include "snapshot/rocks/piece_writer.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/spill_probes.h"
@@ -67,10 +68,13 @@ class Landing {
     bool Empty() const { return batch.changes().empty() && ranges.empty(); }
   };
 
+  void PutPiece(uint64_t value_id, uint64_t number, std::string_view bytes);
+  bool HasOnlyKnownReferences() const;
   Status WriteFile(Family family);
   std::vector<rocksdb::IngestExternalFileArg> Files() const;
   Status IngestFiles();
-  void NoteLanded();
+  void NoteIngested();
+  void NoteRowsLanded();
 
   TierDatabase& database_;
   std::array<Pending, kFamilies> pending_;
@@ -78,6 +82,9 @@ class Landing {
   bool urgent_ = false;
   ProbeTally answered_;
   PieceWriter pieces_;
+  PieceLanding piece_table_;
+  std::string piece_table_path_;
+  bool has_pieces_in_chunks_ = false;
   std::vector<Written> written_;
   std::string counter_;
 };

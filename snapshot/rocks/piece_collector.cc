@@ -2,35 +2,140 @@
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/piece_cleaner.h"
+#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/rocks_pieces.h"
 #include "snapshot/rocks/value_sweep.h"
 
 namespace holdfast::snapshot {
+namespace {
+
+// It gives the pieces of the tables and those of `chunks` together.
+class JoinedCursor final : public PieceSweep::Cursor {
+ public:
+  JoinedCursor(std::unique_ptr<Cursor> tables, std::unique_ptr<Cursor> chunks)
+      : tables_(std::move(tables)), chunks_(std::move(chunks)) {}
+
+  Result<Piece> From(uint64_t number) override {
+    in_tables_ = HF_TRY(tables_->From(number));
+    if (!in_chunks_ || (in_chunks_->number != 0 && in_chunks_->number < number))
+      in_chunks_ = HF_TRY(chunks_->From(number));
+    const Piece chunk = *in_chunks_;
+    return chunk.number != 0 && (in_tables_.number == 0 || chunk.number < in_tables_.number)
+               ? chunk
+               : in_tables_;
+  }
+  // These two describe the piece that From has returned last.
+  bool InTables(uint64_t number) const { return in_tables_.number == number; }
+  std::optional<uint64_t> BytesInChunks(uint64_t number) const {
+    if (!in_chunks_ || in_chunks_->number != number) return std::nullopt;
+    return in_chunks_->bytes;
+  }
+
+ private:
+  const std::unique_ptr<Cursor> tables_;
+  const std::unique_ptr<Cursor> chunks_;
+  Piece in_tables_;
+  std::optional<Piece> in_chunks_;
+};
+
+bool WasRefused(const Result<SweepResult>& swept) {
+  return !swept && swept.error().code == ErrorCode::kBusy;
+}
+
+}  // namespace
+
+PieceCollector::PieceCollector(LiveTier& tier) : database_(*tier.database_) {}
+
+// The rate limit could otherwise keep a rewrite waiting for a long time.
+void PieceCollector::Cancel() {
+  if (cancelled_.exchange(true)) return;
+  database_.piece_family->Cancel();
+  database_.limiter->LetGo();
+}
 
 Status PieceCollector::Collect(bool short_of_room) {
   const MutexLock lock(mutex_);
-  GarbageLedger& ledger = *tier_.database_->garbage;
-  for (const auto& due : ledger.DueValues(GarbageLedger::Clock::now(), short_of_room)) {
-    if (cancelled_.load(std::memory_order_relaxed)) return {};
-    const Result<SweepResult> swept = Sweep(due.value_id);
-    ledger.NoteSwept(due, swept, GarbageLedger::Clock::now());
-  }
+  HF_TRY_STATUS(SweepDue(short_of_room, /*idle=*/false));
+  HF_TRY_STATUS(SweepOldValues(SIZE_MAX));
   return Flush();
 }
 
+// Errors are left for the next round.
+std::chrono::milliseconds PieceCollector::RunRound() {
+  using Effort = PieceCleaner::Effort;
+  constexpr size_t kOldValuesPerRound = 64;
+  constexpr int kJobsPerRound = 4;
+  PieceCleaner& cleaner = *database_.piece_cleaner;
+  pace_.Begin(database_.piece_bytes_landed.load());
+  const bool short_of_room = cleaner.TakeRoomRequest();
+  const bool idle = pace_.idle() && !database_.compacts_piecewise.load();
+  database_.piece_family->tables().EvictOffsets();
+  bool work_is_left = false;
+  {
+    const MutexLock lock(mutex_);
+    cleaner.NoteSweepBegun();
+    const bool swept = SweepDue(short_of_room, idle) && SweepOldValues(kOldValuesPerRound);
+    work_is_left = Flush() && swept && idle && next_old_value_ != 0;
+    cleaner.NoteSweepEnded();
+  }
+  // It would be wasteful to recompress tables whose garbage is not known yet.
+  Effort effort = idle && !work_is_left ? Effort::kIdle : Effort::kBusy;
+  if (short_of_room) effort = Effort::kRoom;
+  // The checkpoint still links what is rewritten, so `max-disk` needs time to take snapshots.
+  const bool paced = effort == Effort::kIdle && cleaner.HasDiskLimit();
+  const int most_jobs = effort == Effort::kIdle ? 1 : kJobsPerRound;
+  int jobs = 0;
+  while (jobs < most_jobs && !cancelled() &&
+         cleaner.Step(effort, PieceCleaner::Clock::now()).value_or(false))
+    ++jobs;
+  if (jobs == most_jobs && short_of_room) cleaner.RequestRoom();
+  return pace_.End(work_is_left || (jobs == most_jobs && !paced));
+}
+
+// A refusal by a snapshot is not the value's failure, so the value stays due.
+Status PieceCollector::SweepDue(bool short_of_room, bool idle) {
+  GarbageLedger& ledger = *database_.garbage;
+  for (const auto& due : ledger.DueValues(GarbageLedger::Clock::now(), short_of_room, idle)) {
+    if (cancelled()) return {};
+    const Result<SweepResult> swept = Sweep(due.value_id);
+    if (WasRefused(swept)) return std::unexpected(swept.error());
+    ledger.NoteSwept(due, swept, GarbageLedger::Clock::now());
+  }
+  return {};
+}
+
+// The marks are not stored, so any value from before the start may have garbage.
+Status PieceCollector::SweepOldValues(size_t at_most) {
+  GarbageLedger& ledger = *database_.garbage;
+  for (; at_most > 0 && next_old_value_ != 0 && !cancelled(); --at_most) {
+    const uint64_t value_id = database_.piece_family->tables().NextValue(next_old_value_);
+    if (value_id == 0 || value_id >= ledger.first_new_id()) {
+      next_old_value_ = 0;
+      break;
+    }
+    const Result<SweepResult> swept = Sweep(value_id);
+    if (WasRefused(swept)) return std::unexpected(swept.error());
+    if (!swept || swept->held_bytes > 0) ledger.NoteUnknownGarbage(value_id);
+    next_old_value_ = value_id + 1;
+  }
+  return {};
+}
+
 Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
-  TierDatabase& database = *tier_.database_;
-  const std::lock_guard no_landing(database.landing_mutex);
-  if (!database.MayDelete()) return SnapshotIsLinking();
-  SweepRoots roots{.next_number = database.pieces->NextNumber(), .holds = {}, .rows = {}};
+  const std::lock_guard no_landing(database_.landing_mutex);
+  if (!database_.MayDelete()) return SnapshotIsLinking();
+  SweepRoots roots{.next_number = database_.pieces->NextNumber(), .holds = {}, .rows = {}};
   roots.holds = value.Holds();
-  const ValueSweep::Namers namers = HF_TRY(ValueSweep(database).NamersOf(value.id()));
+  const ValueSweep::Namers namers = HF_TRY(ValueSweep(database_).NamersOf(value.id()));
   for (const ColdValue& row : namers.rows) {
     if (!row.header.paged && row.header.type == memtable::ValueType::kString) {
       roots.rows.push_back(
@@ -49,39 +154,59 @@ Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
 // A piece that cannot be read ends the sweep but is not taken for damage, because a reader may hold
 // the roots of a row that was replaced before it took the hold.
 Result<SweepResult> PieceCollector::Sweep(uint64_t value_id) {
-  constexpr size_t kMostDeletions = size_t{1} << 15;
-  TierDatabase& database = *tier_.database_;
-  const std::shared_ptr<memtable::StoredValue> value = database.pieces->Value(value_id);
+  const std::shared_ptr<memtable::StoredValue> value = database_.pieces->Value(value_id);
   SweepRoots roots = HF_TRY(RootsOf(*value));
-  // LiveTier::SweepValues removes such a value with one range deletion, and may already have.
+  // LiveTier::SweepValues removes such a value as a whole, and may already have.
   if (roots.rows.empty() && roots.holds.empty()) return SweepResult();
   uint64_t live_bytes = 0;
   for (const memtable::HeldPieces& row : roots.rows) live_bytes += row.base.bytes;
+  uint64_t bytes_in_chunks = 0;
+  const SweepResult result = HF_TRY(SweepFrom(value_id, std::move(roots), bytes_in_chunks));
+  if (bytes_in_chunks == 0) return result;
+  // The tables of `chunks` are compressed, and may still have pieces that earlier sweeps deleted.
   const uint64_t disk_bytes =
-      database.BytesBetween(kChunks, BigEndianKey(value_id), BigEndianKey(value_id + 1));
-  PieceSweep sweep(*database.pieces, value_id, std::move(roots),
-                   {.cancelled = [this] { return cancelled_.load(std::memory_order_relaxed); }});
+      database_.BytesBetween(kChunks, BigEndianKey(value_id), BigEndianKey(value_id + 1));
+  const double share = static_cast<double>(bytes_in_chunks) /
+                       static_cast<double>(bytes_in_chunks + result.held_bytes + live_bytes);
+  garbage_disk_bytes_ +=
+      std::min(bytes_in_chunks, static_cast<uint64_t>(share * static_cast<double>(disk_bytes)));
+  return result;
+}
+
+Result<SweepResult> PieceCollector::SweepFrom(uint64_t value_id, SweepRoots roots,
+                                              uint64_t& bytes_in_chunks) {
+  constexpr size_t kMostDeletions = size_t{1} << 15;
+  PieceTables& tables = database_.piece_family->tables();
+  JoinedCursor cursor(tables.CursorOf(value_id), database_.pieces->CursorInChunks(value_id));
+  std::vector<uint64_t> dead;
+  const auto mark = [&] {
+    tables.Mark(value_id, dead);
+    deleted_.fetch_add(dead.size(), std::memory_order_relaxed);
+    dead.clear();
+  };
   const auto take = [&](uint64_t number) HF_REQUIRES(mutex_) -> Status {
-    HF_CHECK(number != 0 && number < database.pieces->NextNumber());
+    HF_CHECK(number != 0 && number < database_.pieces->NextNumber());
+    if (cursor.InTables(number)) dead.push_back(number);
+    if (dead.size() >= kMostDeletions) mark();
+    const std::optional<uint64_t> bytes = cursor.BytesInChunks(number);
+    if (!bytes) return {};
+    bytes_in_chunks += *bytes;
     garbage_.push_back(NumberedPieceKey(value_id, number));
     return garbage_.size() < kMostDeletions ? Status() : Flush();
   };
-  const SweepResult result = HF_TRY(sweep.Run(*database.pieces->CursorOf(value_id), take));
-  if (result.garbage_bytes == 0) return result;
-  // The tables are compressed, and may still have pieces that earlier sweeps deleted.
-  const double share = static_cast<double>(result.garbage_bytes) /
-                       static_cast<double>(result.garbage_bytes + result.held_bytes + live_bytes);
-  garbage_disk_bytes_ += std::min(result.garbage_bytes,
-                                  static_cast<uint64_t>(share * static_cast<double>(disk_bytes)));
+  PieceSweep sweep(*database_.pieces, value_id, std::move(roots),
+                   {.cancelled = [this] { return cancelled(); }});
+  Result<SweepResult> result = sweep.Run(cursor, take);
+  mark();
   return result;
 }
 
 Status PieceCollector::Flush() {
-  if (!garbage_.empty()) HF_TRY_STATUS(Landing::EraseKeys(*tier_.database_, kChunks, garbage_));
+  if (!garbage_.empty()) HF_TRY_STATUS(Landing::EraseKeys(database_, kChunks, garbage_));
   deleted_.fetch_add(garbage_.size(), std::memory_order_relaxed);
   garbage_ = {};
   if (garbage_disk_bytes_ > 0)
-    tier_.database_->full_compaction->NoteDead(kChunks, std::exchange(garbage_disk_bytes_, 0));
+    database_.full_compaction->NoteDead(kChunks, std::exchange(garbage_disk_bytes_, 0));
   return {};
 }
 

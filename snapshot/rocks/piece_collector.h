@@ -1,11 +1,15 @@
-// Deletes the pieces of collections that the live tier no longer needs. It sweeps the values that
-// the tier's GarbageLedger names, and lands the deletions of several values together.
+// Finds the pieces of collections that the live tier no longer needs, and has them removed. It
+// sweeps the values that the tier's GarbageLedger names, and once each value from before the start.
+// Dead pieces in the piece tables are marked for the PieceCleaner, and those in `chunks` are
+// deleted.
 //
-// The tier outlives it. Any thread may call it without locks; calls run one at a time and may take
-// seconds. After an error the garbage stays, and a later call tries again.
+// The tier outlives all calls except a repeated Cancel. Any thread may call it without locks; calls
+// run one at a time and may take seconds. After an error the garbage stays, and a later call tries
+// again.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -13,30 +17,44 @@
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/piece_pace.h"
 #include "snapshot/rocks/piece_sweep.h"
 
 namespace holdfast::snapshot {
 
 class PieceCollector {
  public:
-  explicit PieceCollector(LiveTier& tier) : tier_(tier) {}
+  explicit PieceCollector(LiveTier& tier);
 
-  // If the disk is `short_of_room`, a value is swept however little garbage it has.
+  // Sweeps the values that are due. If the disk is `short_of_room`, a value is swept however little
+  // garbage it has. The error is kBusy while a snapshot forbids sweeps (N8).
   Status Collect(bool short_of_room);
-  // Ends the running call soon, and all later ones at once.
-  void Cancel() { cancelled_.store(true, std::memory_order_relaxed); }
+  // Runs one round of the background work, which is to sweep and then to clean. Returns the time
+  // that the caller lets pass before the next round. Only one thread calls it.
+  std::chrono::milliseconds RunRound();
+  // Ends the running call soon, and all later ones at once. It also cancels the cleaner.
+  void Cancel();
   uint64_t pieces_deleted() const { return deleted_.load(std::memory_order_relaxed); }
 
  private:
+  Status SweepDue(bool short_of_room, bool idle) HF_REQUIRES(mutex_);
+  Status SweepOldValues(size_t at_most) HF_REQUIRES(mutex_);
   Result<SweepRoots> RootsOf(const memtable::StoredValue& value);
   Result<SweepResult> Sweep(uint64_t value_id) HF_REQUIRES(mutex_);
+  Result<SweepResult> SweepFrom(uint64_t value_id, SweepRoots roots, uint64_t& bytes_in_chunks)
+      HF_REQUIRES(mutex_);
   Status Flush() HF_REQUIRES(mutex_);
+  bool cancelled() const { return cancelled_.load(std::memory_order_relaxed); }
 
-  LiveTier& tier_;
+  TierDatabase& database_;
   std::atomic<bool> cancelled_{false};
   std::atomic<uint64_t> deleted_{0};
+  PiecePace pace_;  // Only RunRound uses it.
   Mutex mutex_;
-  std::vector<std::string> garbage_ HF_GUARDED_BY(mutex_);  // The keys that are yet to be deleted.
+  // The values from before the start have been swept up to this id. It is 0 after the last one.
+  uint64_t next_old_value_ HF_GUARDED_BY(mutex_) = 1;
+  std::vector<std::string> garbage_
+      HF_GUARDED_BY(mutex_);  // These keys of `chunks` are to be deleted.
   uint64_t garbage_disk_bytes_ HF_GUARDED_BY(mutex_) = 0;
 };
 

@@ -147,12 +147,20 @@ bool GarbageLedger::IsWorthSweeping(const Account& account, int64_t garbage_byte
   return std::cmp_greater_equal(garbage_bytes, std::max(kLeastBytes, account.live_bytes / 2));
 }
 
-std::vector<GarbageLedger::Due> GarbageLedger::DueValues(Clock::time_point now,
-                                                         bool short_of_room) const {
+// Garbage that a tree holds does not count, or an idle store would sweep it again and again.
+bool GarbageLedger::IsWorthSweepingWhenIdle(const Account& account) {
+  constexpr uint64_t kLeastBytes = uint64_t{8} << 10;
+  return std::cmp_greater_equal(account.garbage_bytes - account.held_bytes,
+                                std::max(kLeastBytes, account.live_bytes / 8));
+}
+
+std::vector<GarbageLedger::Due> GarbageLedger::DueValues(Clock::time_point now, bool short_of_room,
+                                                         bool idle) const {
   std::vector<Due> due;
   const MutexLock lock(mutex_);
   for (const auto& [value_id, account] : accounts_) {
-    const bool worth = account.unknown > 0 || IsWorthSweeping(account, account.garbage_bytes);
+    const bool worth = account.unknown > 0 || IsWorthSweeping(account, account.garbage_bytes) ||
+                       (idle && IsWorthSweepingWhenIdle(account));
     if (short_of_room ? worth || account.garbage_bytes > 0 : worth && now >= account.not_before)
       due.push_back({value_id, account.garbage_bytes, account.unknown});
   }
@@ -168,7 +176,8 @@ void GarbageLedger::NoteSwept(const Due& due, const Result<SweepResult>& result,
   Account& account = found->second;
   if (result) {
     // What has become garbage during the sweep stays in the account.
-    account.garbage_bytes += static_cast<int64_t>(result->held_bytes) - due.garbage_bytes;
+    account.held_bytes = static_cast<int64_t>(result->held_bytes);
+    account.garbage_bytes += account.held_bytes - due.garbage_bytes;
     account.unknown -= std::min(account.unknown, due.unknown);
   }
   if (result && !IsWorthSweeping(account, static_cast<int64_t>(result->held_bytes))) {

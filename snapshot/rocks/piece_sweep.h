@@ -88,6 +88,7 @@ class GarbageLedger {
   // Values below this id were written by an earlier run, which may have left garbage.
   explicit GarbageLedger(uint64_t first_new_id) : first_new_id_(first_new_id) {}
 
+  uint64_t first_new_id() const { return first_new_id_; }
   void NotePieces(uint64_t value_id, uint64_t bytes);
   // A row has landed. `base_bytes` is the size of the stored trees from which it descends.
   void NoteRow(uint64_t value_id, uint64_t base_bytes, uint64_t bytes);
@@ -101,8 +102,8 @@ class GarbageLedger {
     uint64_t unknown = 0;
   };
   // Returns the values whose garbage is half as large as they are. If the disk is `short_of_room`,
-  // it returns all that have any.
-  std::vector<Due> DueValues(Clock::time_point now, bool short_of_room) const;
+  // it returns all that have any. In an `idle` store, an eighth of new garbage is enough.
+  std::vector<Due> DueValues(Clock::time_point now, bool short_of_room, bool idle) const;
   // A value that is still due after a sweep, because trees hold its garbage, waits ever longer.
   void NoteSwept(const Due& due, const Result<SweepResult>& result, Clock::time_point now);
   uint64_t MemoryBytes() const;
@@ -112,12 +113,14 @@ class GarbageLedger {
     uint64_t live_bytes = 0;     // The size of the row that landed last.
     uint64_t unnamed_bytes = 0;  // These pieces have landed since then.
     int64_t garbage_bytes = 0;
-    uint64_t unknown = 0;  // So many events may have left garbage of unknown size.
+    int64_t held_bytes = 0;  // The last sweep had to leave this part of the garbage.
+    uint64_t unknown = 0;    // So many events may have left garbage of unknown size.
     std::chrono::seconds pause{0};
     Clock::time_point not_before = {};
   };
   Account& AccountOf(uint64_t value_id) HF_REQUIRES(mutex_);
   static bool IsWorthSweeping(const Account& account, int64_t garbage_bytes);
+  static bool IsWorthSweepingWhenIdle(const Account& account);
 
   const uint64_t first_new_id_;
   mutable Mutex mutex_;

@@ -14,6 +14,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/piece_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/table_cuts.h"
 
@@ -154,7 +155,7 @@ Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status
     HF_TRY_STATUS(MergeStaged(family, piece_bytes, between));
     database_.full_compaction->NoteMerged(family, dead_bytes[family]);
   }
-  return {};
+  return database_.piece_cleaner->Run(PieceCleaner::Effort::kRoom, between);
 }
 
 // RocksDB ends a table only at a key, and long values are deleted by ranges. So `chunks` gets a

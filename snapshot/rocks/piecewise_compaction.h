@@ -7,6 +7,7 @@
 //      with those of the bottom level. Automatic compactions resume.
 //   3. Run merges the staging level into the bottom level, a few tables at a time. Between two
 //      pieces the caller can release the checkpoint that still links the old tables.
+//   4. Run has the PieceCleaner rewrite the piece tables, again a few at a time.
 //
 // One object at a time, used by one thread that holds no lock. Reads and landings continue. After
 // an error the tier has the same contents. The error is kUnavailable after LiveTier::Cancel.

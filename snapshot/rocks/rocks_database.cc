@@ -15,6 +15,8 @@
 #include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/chunk_tree.h"
 #include "snapshot/rocks/landing_files.h"
+#include "snapshot/rocks/piece_cleaner.h"
+#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/row_table.h"
 #include "snapshot/rocks/spill_log.h"
 #include "snapshot/rocks/tier_files.h"
@@ -43,6 +45,7 @@ constexpr uint64_t kLeastManifestBytes = uint64_t{64} << 10;
 constexpr int kValueIdBytes = 8;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 constexpr int kReadingOpenFiles = 128;
+constexpr uint64_t kReadingMemoryBytes = uint64_t{64} << 20;
 
 rocksdb::Options MakeOptions(const LiveTierOptions& options,
                              const std::shared_ptr<rocksdb::Statistics>& statistics) {
@@ -87,6 +90,13 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
         std::clamp(options.memory_limit / kManifestPart, kLeastManifestBytes, kManifestBytes);
   }
   return made;
+}
+
+// Checkpoints of earlier releases lack it. If the list cannot be read, the opening says why.
+bool LacksPieceFamily(const rocksdb::Options& options, const std::string& directory) {
+  std::vector<std::string> names;
+  return rocksdb::DB::ListColumnFamilies(options, directory, &names).ok() &&
+         std::ranges::find(names, PieceFamily::kName) == names.end();
 }
 
 }  // namespace
@@ -166,6 +176,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const char* name : kFamilyNames) descriptors.emplace_back(name, options);
   descriptors[kRows].options = OptionsForRows(options);
+  descriptors.push_back(piece_family->Descriptor());
   return descriptors;
 }
 
@@ -179,11 +190,11 @@ Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
     if (name.ends_with(".sst")) HF_TRY_STATUS(VerifyTable(fmt::format("{}/{}", directory, name)));
   }
   HF_TRY_STATUS(FromRocks(status, fmt::format("opening the cold tier in {}", directory)));
-  HF_CHECK(opened != nullptr && handles.size() == kFamilies);
+  HF_CHECK(opened != nullptr && handles.size() >= kFamilies);
   for (size_t i = 0; i < kFamilies; ++i) HF_CHECK(handles[i]->GetName() == kFamilyNames[i]);
   db.reset(opened);
-  std::copy(handles.begin(), handles.end(), families.begin());
-  return {};
+  std::copy_n(handles.begin(), kFamilies, families.begin());
+  return handles.size() == kFamilies ? Status() : piece_family->Attach(*db, handles.back());
 }
 
 Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& options) {
@@ -205,6 +216,9 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   database->options.rate_limiter = database->limiter;
   database->options.sst_partitioner_factory = database->cuts;
   database->options.listeners = {LowersCompactions(), database->errors};
+  database->piece_family =
+      std::make_unique<PieceFamily>(database->options, database->codec->pieces());
+  database->piece_family->tables().SetMemoryLimit(options.memory_limit);
   // A file that lands is soon compacted: zstd would be most of its cost.
   database->landing = database->options;
   database->landing.bottommost_compression = rocksdb::kDisableCompressionOption;
@@ -216,6 +230,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   });
   HF_TRY_STATUS(database->Opened(status, opened, handles));
   database->full_compaction = std::make_unique<FullCompaction>(*database->db, database->families);
+  database->next_value_id = database->piece_family->tables().HighestValueId() + 1;
   for (const Family family : {kChunks, kReferences}) {
     const auto newest = database->IterateAll(family, nullptr);
     newest->SeekToLast();
@@ -226,6 +241,8 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   }
   database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
   HF_TRY_STATUS(database->OpenPieces());
+  database->piece_cleaner =
+      std::make_unique<PieceCleaner>(*database, options.table_bytes, options.zstd);
   database->spill = std::make_unique<SpillLog>(*database, options);
   return database;
 }
@@ -238,11 +255,15 @@ Status TierDatabase::OpenPieces() {
     HF_TRY_STATUS(FromRocks(found, "reading the number of the next piece"));
     next_number = counter.size() == sizeof(uint64_t) ? FromBigEndian(counter) : 0;
   }
+  // N7: a number that neither of these covers belongs to no stored piece, so it can be used again.
+  if (next_number != 0)
+    next_number = std::max(next_number, piece_family->tables().last_number() + 1);
   if (next_number == 0 || next_number >= kFirstImpliedPiece)
     return MakeError(ErrorCode::kCorruption, "the number of the next piece is invalid");
   RocksPieces::OnDamage on_damage;
   if (errors != nullptr) on_damage = [noted = errors](const Error& error) { noted->Note(error); };
-  pieces = std::make_shared<RocksPieces>(*db, family(kChunks), next_number, std::move(on_damage));
+  pieces = std::make_shared<RocksPieces>(*db, *piece_family, family(kChunks), next_number,
+                                         std::move(on_damage));
   return {};
 }
 
@@ -258,11 +279,16 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   database->options.max_open_files = kReadingOpenFiles;
   database->read.fill_cache = false;
   database->read.readahead_size = kReadingAheadBytes;
+  database->piece_family =
+      std::make_unique<PieceFamily>(database->options, database->codec->pieces());
+  database->piece_family->tables().SetMemoryLimit(kReadingMemoryBytes);
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = database->Descriptors();
+  if (LacksPieceFamily(database->options, directory)) descriptors.pop_back();
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = database->timer.Open([&] {
-    return rocksdb::DB::OpenForReadOnly(database->options, directory, database->Descriptors(),
-                                        &handles, &opened);
+    return rocksdb::DB::OpenForReadOnly(database->options, directory, descriptors, &handles,
+                                        &opened);
   });
   HF_TRY_STATUS(database->Opened(status, opened, handles));
   HF_TRY_STATUS(database->OpenPieces());
@@ -282,6 +308,7 @@ TierDatabase::~TierDatabase() {
   rocksdb::CancelAllBackgroundWork(db.get(), true);
   if (env != nullptr) env->WaitForJoin();
   for (rocksdb::ColumnFamilyHandle* handle : families) db->DestroyColumnFamilyHandle(handle);
+  if (piece_family->handle() != nullptr) db->DestroyColumnFamilyHandle(piece_family->handle());
   static_cast<void>(db->Close());
 }
 

@@ -19,6 +19,7 @@
 #include "snapshot/rocks/background_errors.h"
 #include "snapshot/rocks/compaction_limiter.h"
 #include "snapshot/rocks/full_compaction.h"
+#include "snapshot/rocks/known_references.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/low_priority.h"
 #include "snapshot/rocks/memory_files.h"
@@ -30,7 +31,8 @@
 
 namespace holdfast::snapshot {
 
-// Stored on disk: never renumber, never rename (kFamilyNames).
+// Stored on disk: never renumber, never rename (kFamilyNames). These are the families that RocksDB
+// compacts. The family of pieces is managed by PieceFamily.
 enum Family : size_t { kRows, kChunks, kExpiries, kReferences, kFamilies };
 inline constexpr std::array<const char*, kFamilies> kFamilyNames = {"default", "chunks", "expiries",
                                                                     "references"};
@@ -52,6 +54,8 @@ inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data
 std::string BigEndianKey(uint64_t value, std::string_view rest = {});
 uint64_t FromBigEndian(std::string_view bytes);
 
+class PieceCleaner;
+class PieceFamily;
 class SpillLog;
 
 rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path);
@@ -119,6 +123,7 @@ struct TierDatabase {
   std::atomic<bool> compacts_piecewise{false};
   std::unique_ptr<LowPriorityThread> writer;  // of the files that land
   TimerThread timer;
+  std::unique_ptr<PieceFamily> piece_family;
   std::unique_ptr<rocksdb::DB> db;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families{};
   std::atomic<uint64_t> next_value_id{1};
@@ -127,7 +132,10 @@ struct TierDatabase {
   std::unique_ptr<FullCompaction> full_compaction;
   std::shared_ptr<RocksPieces> pieces;
   std::unique_ptr<GarbageLedger> garbage;
-  std::unique_ptr<SpillLog> spill;  // It is null in a database that is only read.
+  KnownReferences known_references;
+  // These two are null in a database that is only read.
+  std::unique_ptr<PieceCleaner> piece_cleaner;
+  std::unique_ptr<SpillLog> spill;
   std::atomic<uint64_t> piece_bytes_landed{0};
   // Held while files are taken in: readers see a landing family by family, so whoever concludes
   // from one family what another does not have must not look in between.

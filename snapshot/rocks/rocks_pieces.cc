@@ -3,9 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/piece_reader.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -60,31 +62,59 @@ std::string PieceCounterKey() { return BigEndianKey(0); }
 Status RocksPieces::Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                         const TakeBytes& take) {
   constexpr size_t kMostAtOnce = 32;
-  rocksdb::DB* db = db_.load();
-  if (db == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
+  if (db_.load() == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
+  PieceReader reader(family_, value_id, /*only_cached=*/false);
   while (!pieces.empty()) {
-    const auto some = pieces.first(std::min(pieces.size(), kMostAtOnce));
-    pieces = pieces.subspan(some.size());
-    std::vector<std::string> keys;
-    for (const memtable::PieceRef& piece : some)
-      keys.push_back(NumberedPieceKey(value_id, piece.number));
-    const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
-    std::vector<rocksdb::PinnableSlice> values(some.size());
-    std::vector<rocksdb::Status> statuses(some.size());
-    if (some.size() == 1) {
-      statuses[0] = db->Get({}, chunks_, slices[0], values.data());
+    size_t count = 1;
+    if (const std::optional<std::string_view> bytes = HF_TRY(reader.Read(pieces))) {
+      HF_TRY_STATUS(take(pieces.front(), *bytes));
     } else {
-      db->MultiGet({}, chunks_, some.size(), slices.data(), values.data(), statuses.data());
+      while (count < std::min(pieces.size(), kMostAtOnce) &&
+             family_.tables().Find(pieces[count].number) == nullptr)
+        ++count;
+      HF_TRY_STATUS(GetFromChunks(value_id, pieces.first(count), take));
     }
-    for (size_t i = 0; i < some.size(); ++i) {
-      if (statuses[i].IsNotFound()) {
-        return MakeError(ErrorCode::kCorruption,
-                         fmt::format("the piece {} of the cold collection {} is missing",
-                                     some[i].number, value_id));
-      }
-      HF_TRY_STATUS(FromRocks(statuses[i], "reading a large cold collection"));
-      HF_TRY_STATUS(take(some[i], ToView(values[i])));
+    pieces = pieces.subspan(count);
+  }
+  return {};
+}
+
+// After any error, Get gives the answer.
+Status RocksPieces::GetCached(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                              const TakeBytes& take) {
+  if (db_.load() == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
+  PieceReader reader(family_, value_id, /*only_cached=*/true);
+  for (; !pieces.empty(); pieces = pieces.subspan(1)) {
+    const std::optional<std::string_view> bytes = reader.Read(pieces).value_or(std::nullopt);
+    if (!bytes) return MakeError(ErrorCode::kUnavailable, "not cached");
+    HF_TRY_STATUS(take(pieces.front(), *bytes));
+  }
+  return {};
+}
+
+Status RocksPieces::GetFromChunks(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                                  const TakeBytes& take) {
+  rocksdb::DB* db = db_.load();
+  HF_CHECK(db != nullptr && !pieces.empty());
+  std::vector<std::string> keys;
+  for (const memtable::PieceRef& piece : pieces)
+    keys.push_back(NumberedPieceKey(value_id, piece.number));
+  const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
+  std::vector<rocksdb::PinnableSlice> values(pieces.size());
+  std::vector<rocksdb::Status> statuses(pieces.size());
+  if (pieces.size() == 1) {
+    statuses[0] = db->Get({}, chunks_, slices[0], values.data());
+  } else {
+    db->MultiGet({}, chunks_, pieces.size(), slices.data(), values.data(), statuses.data());
+  }
+  for (size_t i = 0; i < pieces.size(); ++i) {
+    if (statuses[i].IsNotFound()) {
+      return MakeError(ErrorCode::kCorruption,
+                       fmt::format("the piece {} of the cold collection {} is missing",
+                                   pieces[i].number, value_id));
     }
+    HF_TRY_STATUS(FromRocks(statuses[i], "reading a large cold collection"));
+    HF_TRY_STATUS(take(pieces[i], ToView(values[i])));
   }
   return {};
 }
@@ -104,7 +134,7 @@ Result<std::string> RocksPieces::GetChunk(uint64_t value_id, uint64_t index) {
   return chunk;
 }
 
-std::unique_ptr<PieceSweep::Cursor> RocksPieces::CursorOf(uint64_t value_id) const {
+std::unique_ptr<PieceSweep::Cursor> RocksPieces::CursorInChunks(uint64_t value_id) const {
   rocksdb::DB* db = db_.load();
   HF_CHECK(db != nullptr && IsHeld(value_id));
   return std::make_unique<RocksCursor>(*db, chunks_, value_id);

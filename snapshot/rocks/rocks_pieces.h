@@ -1,4 +1,5 @@
-// The pieces of collections in RocksDB's column family `chunks`. It is private to snapshot/.
+// The pieces of collections in RocksDB. They lie in the piece tables, except that the column family
+// `chunks` has those of earlier releases and a few of retried landings. It is private to snapshot/.
 //
 // The tier's Database owns the RocksDB objects, and calls Close before it destroys them. Any thread
 // may read. Errors are those of LiveTier.
@@ -23,27 +24,41 @@ namespace holdfast::snapshot {
 inline constexpr char kNumberedPiece = 2;
 
 std::string NumberedPieceKey(uint64_t value_id, uint64_t number);
-// N7: the next piece number is stored under this key in the column family `references`.
+// N7: a landing that puts pieces into `chunks` stores the next piece number under this key in the
+// column family `references`.
 std::string PieceCounterKey();
+
+class PieceFamily;
 
 class RocksPieces final : public PieceStore {
  public:
   using OnDamage = std::function<void(const Error&)>;
-  RocksPieces(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* chunks, uint64_t next_number,
-              OnDamage on_damage)
-      : PieceStore(next_number), db_(&db), chunks_(chunks), on_damage_(std::move(on_damage)) {}
+  RocksPieces(rocksdb::DB& db, PieceFamily& family, rocksdb::ColumnFamilyHandle* chunks,
+              uint64_t next_number, OnDamage on_damage)
+      : PieceStore(next_number),
+        db_(&db),
+        family_(family),
+        chunks_(chunks),
+        on_damage_(std::move(on_damage)) {}
 
   // Nobody is reading, and later reads fail.
   void Close() { db_.store(nullptr); }
   Status Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
              const TakeBytes& take) override;
+  // Pieces in `chunks` always count as not cached.
+  Status GetCached(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                   const TakeBytes& take) override;
   Result<std::string> GetChunk(uint64_t value_id, uint64_t index) override;
-  std::unique_ptr<PieceSweep::Cursor> CursorOf(uint64_t value_id) const;
+  // The cursor gives the value's pieces in `chunks`.
+  std::unique_ptr<PieceSweep::Cursor> CursorInChunks(uint64_t value_id) const;
 
  private:
   void NoteDamage(const Error& error) override;
+  Status GetFromChunks(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                       const TakeBytes& take);
 
   std::atomic<rocksdb::DB*> db_;
+  PieceFamily& family_;
   rocksdb::ColumnFamilyHandle* const chunks_;
   const OnDamage on_damage_;  // It may be null.
 };

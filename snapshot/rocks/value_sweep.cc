@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -81,26 +82,39 @@ Status ValueSweep::LookForLostRows(uint64_t value_id) {
   return landing.Ingest();
 }
 
+// What cannot be read stays, and does not keep the others.
+ValueSweep::Found ValueSweep::NextValue(rocksdb::Iterator& chunks, uint64_t from) {
+  const uint64_t in_tables = database_.piece_family->tables().NextValue(from);
+  const uint64_t end = in_tables != 0 ? in_tables + 1 : database_.next_value_id.load();
+  Result<uint64_t> sought = SeekValue(chunks, BigEndianKey(from));
+  if (!sought) database_.errors->Note(sought.error());
+  while (!sought && ++from < end) sought = SeekValue(chunks, BigEndianKey(from));
+  const uint64_t in_chunks = sought.value_or(0);
+  if (in_chunks == 0 || (in_tables != 0 && in_tables < in_chunks))
+    return {.value_id = in_tables, .has_pieces = true};
+  // The chunks of a string come before its pieces.
+  return {.value_id = in_chunks,
+          .in_chunks = true,
+          .has_pieces = in_tables == in_chunks ||
+                        SeekValue(chunks, NumberedPieceKey(in_chunks, 0)).value_or(0) == in_chunks};
+}
+
 // What may be nameless, or have names that it lost. Others land meanwhile, so it is asked again.
 uint64_t ValueSweep::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
-                                  std::vector<uint64_t>& suspects) {
+                                  std::vector<Found>& suspects) {
   rocksdb::ReadOptions options = database_.read;
   options.max_skippable_internal_keys = kMostSkippedChunks;
   const std::unique_ptr<rocksdb::Iterator> chunks(
       database_.db->NewIterator(options, database_.family(kChunks)));
-  // What cannot be read stays, and does not keep the others.
   const auto skip = [this](const Error& error) { database_.errors->Note(error); };
   uint64_t next = from;
   for (size_t looked = 0; looked < at_most; ++looked) {
-    const Result<uint64_t> found = SeekValue(*chunks, BigEndianKey(next));
-    if (!found) skip(found.error());
-    if (!found && ++next < database_.next_value_id.load()) continue;
-    const uint64_t value_id = found.value_or(0);
+    const Found found = NextValue(*chunks, next);
+    const uint64_t value_id = found.value_id;
     if (value_id == 0) return 0;
     HF_CHECK(value_id >= next && value_id < database_.next_value_id.load());
     next = value_id + 1;
-    // The chunks of a string come before its pieces.
-    if (SeekValue(*chunks, NumberedPieceKey(value_id, 0)).value_or(0) == value_id) {
+    if (found.has_pieces) {
       if (const Status looked_for = LookForLostRows(value_id); !looked_for)
         skip(looked_for.error());
     }
@@ -108,7 +122,7 @@ uint64_t ValueSweep::FindSuspects(uint64_t from, size_t at_most, const IsHeld& i
     std::vector<std::string> references;
     const Result<bool> named = Named(value_id, references);
     if (!named) skip(named.error());
-    if (named && (!*named || references.size() > 1)) suspects.push_back(value_id);
+    if (named && (!*named || references.size() > 1)) suspects.push_back(found);
   }
   return next;
 }
@@ -119,17 +133,18 @@ Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
   const IsHeld is_held = [&](uint64_t value_id) {
     return is_referenced(value_id) || database_.pieces->IsHeld(value_id);
   };
-  std::vector<uint64_t> suspects;
+  std::vector<Found> suspects;
   const uint64_t next = FindSuspects(from, at_most, is_held, suspects);
   HF_CHECK(next == 0 || next > from || at_most == 0);
-  HF_CHECK(std::ranges::is_sorted(suspects) && suspects.size() <= at_most);
+  HF_CHECK(std::ranges::is_sorted(suspects, {}, &Found::value_id) && suspects.size() <= at_most);
   if (suspects.empty()) return next;
   Landing landing(database_);
-  std::vector<ValueRange> freed;
+  std::vector<Found> freed;
   // Or the chunks of a value might be there, and its row and references not yet.
   const std::lock_guard lock(database_.landing_mutex);
   if (!database_.MayDelete()) return SnapshotIsLinking();
-  for (const uint64_t value_id : suspects) {
+  for (const Found& suspect : suspects) {
+    const uint64_t value_id = suspect.value_id;
     std::vector<std::string> references;
     // Asked first: who is about to name it may have read its row just now.
     if (is_held(value_id)) continue;
@@ -137,24 +152,38 @@ Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
     if (!named) continue;
     if (*named) {
       references.pop_back();  // the one that is right; the others are of former names
-    } else if (!freed.empty() && freed.back().end == value_id) {
-      ++freed.back().end;
     } else {
-      freed.push_back({value_id, value_id + 1});
+      freed.push_back(suspect);
     }
     for (const std::string& reference : references) landing.Erase(kReferences, reference);
   }
-  for (const ValueRange& range : freed) {
-    const std::string first = BigEndianKey(range.first);
-    const std::string end = BigEndianKey(range.end);
-    database_.values_freed.fetch_add(range.end - range.first);
-    database_.garbage->Forget(range.first, range.end);
-    database_.full_compaction->NoteDead(kChunks, database_.BytesBetween(kChunks, first, end));
-    landing.EraseRange(kChunks, first, end);
+  HF_TRY_STATUS(Free(freed, landing));
+  return next;
+}
+
+// The marks come first, so that a disk which is too full for the landing still gets their room.
+// Hints that remain after such a failure are harmless.
+Status ValueSweep::Free(std::span<const Found> values, Landing& landing) {
+  while (!values.empty()) {
+    const Found& first = values.front();
+    size_t count = 1;
+    while (count < values.size() && values[count].value_id == first.value_id + count &&
+           values[count].in_chunks == first.in_chunks)
+      ++count;
+    const uint64_t end_id = first.value_id + count;
+    database_.values_freed.fetch_add(count);
+    database_.garbage->Forget(first.value_id, end_id);
+    database_.piece_family->tables().MarkValues(first.value_id, end_id);
+    if (first.in_chunks) {
+      const std::string from = BigEndianKey(first.value_id);
+      const std::string end = BigEndianKey(end_id);
+      database_.full_compaction->NoteDead(kChunks, database_.BytesBetween(kChunks, from, end));
+      landing.EraseRange(kChunks, from, end);
+    }
+    values = values.subspan(count);
   }
   HF_TRY_STATUS(landing.Write());
-  HF_TRY_STATUS(landing.Ingest());
-  return next;
+  return landing.Ingest();
 }
 
 }  // namespace holdfast::snapshot

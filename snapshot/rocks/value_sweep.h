@@ -4,7 +4,10 @@
 // those of LiveTier. It is private to snapshot/.
 #pragma once
 
+#include <rocksdb/iterator.h>
+
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -13,6 +16,8 @@
 #include "snapshot/rocks/row_store.h"
 
 namespace holdfast::snapshot {
+
+class Landing;
 
 class ValueSweep {
  public:
@@ -29,15 +34,18 @@ class ValueSweep {
   Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
 
  private:
-  struct ValueRange {
-    uint64_t first;
-    uint64_t end;
+  struct Found {
+    uint64_t value_id = 0;  // It is 0 if there is no further value.
+    bool in_chunks = false;
+    bool has_pieces = false;
   };
 
+  Found NextValue(rocksdb::Iterator& chunks, uint64_t from);
+  Status Free(std::span<const Found> values, Landing& landing);
   Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
   Status LookForLostRows(uint64_t value_id);
   uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
-                        std::vector<uint64_t>& suspects);
+                        std::vector<Found>& suspects);
 
   TierDatabase& database_;
   const RowStore rows_;

@@ -5,14 +5,19 @@
 #include <gtest/gtest.h>
 #include <rocksdb/perf_context.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "memtable/list_items.h"
+#include "snapshot/rocks/piecewise_compaction.h"
+#include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/memtable/backed_trees.h"
+#include "tests/unit/snapshot/faulty_disk.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -45,7 +50,8 @@ class PieceCollectorTest : public testing::Test {
   void OpenTier(const std::string& checkpoint) {
     collector_.reset();
     tier_.reset();
-    auto opened = LiveTier::Open({.directory = folder_ + "/tier", .checkpoint = checkpoint});
+    auto opened =
+        LiveTier::Open({.directory = folder_ + "/tier", .checkpoint = checkpoint, .disk = disk_});
     ASSERT_TRUE(opened) << opened.error().message;
     tier_ = *std::move(opened);
     collector_ = std::make_unique<PieceCollector>(*tier_);
@@ -104,15 +110,80 @@ class PieceCollectorTest : public testing::Test {
     EXPECT_TRUE(collector_->Collect(short_of_room));
     return collector_->pieces_deleted() - before;
   }
+  void Restart(const std::string& name) {
+    ASSERT_TRUE(tier_->Checkpoint(folder_ + name));
+    OpenTier(folder_ + name);
+  }
+  // Runs the rounds of the background work without their pauses.
+  void RunUntilIdle() {
+    for (int round = 0; round < 30; ++round) collector_->RunRound();
+  }
+  // Makes the landing fail, so that the new parts of the list keep their numbers (N1).
+  void FailToLand(const Collection& list) {
+    disk_->Fail([](DiskCall call, const std::string& path, uint64_t) {
+      return call == DiskCall::kLink ? FullDisk(path) : rocksdb::IOStatus::OK();
+    });
+    EXPECT_FALSE(tier_->LandPieces(memtable::ImageOfTrees(list)));
+    disk_->Heal();
+  }
+  // Returns the column families of a checkpoint's tables.
+  std::vector<std::string> FamiliesOfTables() {
+    const std::string path = folder_ + "/listed";
+    std::filesystem::remove_all(path);
+    EXPECT_TRUE(tier_->Checkpoint(path));
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    TierDatabase::OpenForReading(path).value()->db->GetLiveFilesMetaData(&tables);
+    std::vector<std::string> families;
+    families.reserve(tables.size());
+    for (const auto& table : tables) families.push_back(table.column_family_name);
+    return families;
+  }
+  ptrdiff_t TablesOf(std::string_view family) {
+    return std::ranges::count(FamiliesOfTables(), family);
+  }
+  // Opens a tier as earlier releases wrote it, with the pieces of "a" in `chunks`.
+  void MoveListToChunks();
   static uint64_t NextNumber(const Collection& list) {
     return list.pages.hold()->source().NextNumber();
   }
 
   std::string folder_ = std::filesystem::temp_directory_path() / "holdfast-pieces-XXXXXX";
+  const std::shared_ptr<FaultyDisk> disk_ = std::make_shared<FaultyDisk>();
   std::unique_ptr<LiveTier> tier_;
   std::unique_ptr<PieceCollector> collector_;
   uint64_t list_pieces_ = 0;
 };
+
+void PieceCollectorTest::MoveListToChunks() {
+  ASSERT_TRUE(tier_->Checkpoint(folder_ + "/new"));
+  const auto source = TierDatabase::OpenForReading(folder_ + "/new").value();
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.create_missing_column_families = true;
+  std::vector<rocksdb::ColumnFamilyDescriptor> families;
+  for (const char* name : kFamilyNames) families.emplace_back(name, options);
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, folder_ + "/old", families, &handles, &opened).ok());
+  std::unique_ptr<rocksdb::DB> old(opened);
+  for (const Family family : {kRows, kReferences}) {
+    const auto entry = source->IterateAll(family, nullptr);
+    for (entry->SeekToFirst(); entry->Valid(); entry->Next())
+      EXPECT_TRUE(old->Put({}, handles[family], entry->key(), entry->value()).ok());
+  }
+  for (memtable::PieceRef piece{.number = 1}; piece.number <= list_pieces_; ++piece.number) {
+    EXPECT_TRUE(source->pieces->Get(1, {&piece, 1}, [&](const auto&, std::string_view bytes) {
+      return FromRocks(old->Put({}, handles[kChunks], NumberedPieceKey(1, piece.number), bytes),
+                       "");
+    }));
+  }
+  EXPECT_TRUE(
+      old->Put({}, handles[kReferences], PieceCounterKey(), BigEndianKey(list_pieces_ + 1)).ok());
+  EXPECT_TRUE(old->Flush({}, handles).ok());
+  for (rocksdb::ColumnFamilyHandle* handle : handles) old->DestroyColumnFamilyHandle(handle);
+  old.reset();
+  OpenTier(folder_ + "/old");
+}
 
 TEST_F(PieceCollectorTest, OverwrittenPiecesAreDeleted) {
   const memtable::PieceRef old_root = memtable::RootRefOf(Load("a")->pages);
@@ -121,6 +192,7 @@ TEST_F(PieceCollectorTest, OverwrittenPiecesAreDeleted) {
     EXPECT_EQ(Collect(/*short_of_room=*/false), replaced);
     ExpectElements(*Load("a"), 150, version);
   }
+  ASSERT_TRUE(tier_->Compact());
   const auto hold = Load("a")->pages.hold();
   EXPECT_FALSE(hold->source().Read(*hold, {&old_root, 1}, memtable::ReadExtent::kPiece));
 }
@@ -163,6 +235,7 @@ TEST_F(PieceCollectorTest, AValueWithoutARowStaysWhileATreeHoldsIt) {
 
 // The search runs every second, and a drained queue begins with millions of deleted pieces.
 TEST_F(PieceCollectorTest, TheSearchForUnreferencedValuesDoesNotWalkDeletedPieces) {
+  ASSERT_NO_FATAL_FAILURE(MoveListToChunks());
   ASSERT_EQ(LandChanged("a", kElements, 1), list_pieces_);
   ASSERT_EQ(Collect(/*short_of_room=*/false), list_pieces_);
   const uint64_t before = rocksdb::get_perf_context()->internal_delete_skipped_count;
@@ -187,7 +260,7 @@ TEST_F(PieceCollectorTest, PiecesThatLandAheadOfTheirRowStay) {
   ExpectElements(*Load("a"), 50, 2);
 }
 
-// The pieces with the highest numbers are deleted, so only the stored counter remembers them.
+// The pieces with the highest numbers are dead, but their table is still there.
 TEST_F(PieceCollectorTest, AReopenedCheckpointContinuesTheNumbers) {
   const uint64_t own_pieces = LandChanged("copy", 20, 1);
   EraseRow("copy");
@@ -204,6 +277,116 @@ TEST_F(PieceCollectorTest, GarbageOfAnEarlierRunIsDeletedAfterTheNextWrite) {
   const uint64_t later = LandChanged("a", 20, 2);
   EXPECT_EQ(Collect(/*short_of_room=*/false), earlier + later);
   ExpectElements(*Load("a"), 20, 2);
+}
+
+TEST_F(PieceCollectorTest, GarbageOfAnEarlierRunGoesWithoutAWrite) {
+  const uint64_t earlier = LandChanged("a", 150, 1);
+  ASSERT_EQ(Collect(/*short_of_room=*/false), earlier);
+  ASSERT_NO_FATAL_FAILURE(Restart("/checkpoint"));
+  RunUntilIdle();
+  EXPECT_EQ(collector_->pieces_deleted(), earlier);
+  const uint64_t compacted = tier_->Figures().compacted_bytes;
+  EXPECT_GT(compacted, 0U);
+  RunUntilIdle();
+  EXPECT_EQ(tier_->Figures().compacted_bytes, compacted);
+  ExpectElements(*Load("a"), 150, 1);
+}
+
+TEST_F(PieceCollectorTest, AValueThatWasFreedBeforeARestartIsFreedAgainAndKeepsItsId) {
+  EraseRow("a");
+  ASSERT_EQ(tier_->ValuesFreed(), 1U);
+  ASSERT_TRUE(tier_->Flush());
+  ASSERT_NO_FATAL_FAILURE(Restart("/checkpoint"));
+  ASSERT_EQ(TablesOf("pieces"), 1);
+  EXPECT_EQ(tier_->NewValueId(), 2U);
+  SweepValues();
+  collector_->RunRound();
+  EXPECT_EQ(TablesOf("pieces"), 0);
+  EXPECT_EQ(TablesOf("chunks"), 0);
+}
+
+TEST_F(PieceCollectorTest, AnIdleStoreSweepsSmallerGarbage) {
+  const uint64_t replaced = LandChanged("a", 40, 1);
+  EXPECT_EQ(Collect(/*short_of_room=*/false), 0U);
+  RunUntilIdle();
+  EXPECT_EQ(collector_->pieces_deleted(), replaced);
+}
+
+TEST_F(PieceCollectorTest, ASnapshotPostponesSweepsWithoutAPause) {
+  const uint64_t replaced = LandChanged("a", 150, 1);
+  tier_->Freeze();
+  EXPECT_EQ(collector_->Collect(/*short_of_room=*/false).error().code, ErrorCode::kBusy);
+  RunUntilIdle();
+  EXPECT_EQ(collector_->pieces_deleted(), 0U);
+  tier_->Thaw();
+  EXPECT_EQ(Collect(/*short_of_room=*/false), replaced);
+}
+
+TEST_F(PieceCollectorTest, LandingAKnownKeyAgainAddsOnlyAPieceTable) {
+  for (int version = 1; version <= 3; ++version) LandChanged("a", 1, version);
+  EXPECT_EQ(TablesOf("pieces"), 4);
+  EXPECT_EQ(TablesOf("references"), 1);
+}
+
+TEST_F(PieceCollectorTest, AReferenceThatWasErasedIsWrittenAgain) {
+  LandChanged("copy", 1, 1);
+  EraseRow("copy");
+  LandChanged("copy", 2, 2);
+  EraseRow("a");
+  EXPECT_EQ(tier_->ValuesFreed(), 0U);
+  Collect(/*short_of_room=*/true);
+  ASSERT_TRUE(tier_->Compact());
+  ExpectElements(*Load("copy"), 2, 2);
+}
+
+// The table that overtook the retry dies, so only the stored counter remembers the retried numbers.
+TEST_F(PieceCollectorTest, ARetriedLandingThatWasOvertakenKeepsItsNumbers) {
+  {
+    const auto list = Load("a");
+    Overwrite(*list, 20, 1);
+    FailToLand(*list);
+    LandChanged("copy", 5, 2);
+    EXPECT_EQ(Land("a", *list), 0U);
+  }
+  EXPECT_EQ(TablesOf("chunks"), 1);
+  const uint64_t next_number = NextNumber(*Load("a"));
+  EraseRow("copy");
+  Collect(/*short_of_room=*/true);
+  ASSERT_TRUE(tier_->Compact());
+  ASSERT_NO_FATAL_FAILURE(Restart("/checkpoint"));
+  EXPECT_EQ(NextNumber(*Load("a")), next_number);
+  ExpectElements(*Load("a"), 20, 1);
+  ASSERT_EQ(LandChanged("a", kElements, 3), list_pieces_);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), list_pieces_);
+}
+
+TEST_F(PieceCollectorTest, PiecesOfEarlierReleasesAreReadAndMoveAsTheyChange) {
+  ASSERT_NO_FATAL_FAILURE(MoveListToChunks());
+  const memtable::PieceRef first{.number = 1};
+  EXPECT_TRUE(
+      TierDatabase::OpenForReading(folder_ + "/old")
+          .value()
+          ->pieces->Get(1, {&first, 1}, [](const auto&, std::string_view) { return Status(); }));
+  const uint64_t replaced = LandChanged("a", 50, 1);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), replaced);
+  ExpectElements(*Load("a"), 50, 1);
+  ASSERT_EQ(LandChanged("a", kElements, 2), list_pieces_);
+  EXPECT_EQ(Collect(/*short_of_room=*/true), list_pieces_);
+  ASSERT_TRUE(tier_->Compact());
+  EXPECT_EQ(TablesOf("chunks"), 0);
+  ExpectElements(*Load("a"), kElements, 2);
+}
+
+TEST_F(PieceCollectorTest, ThePiecewiseCompactionLeavesNoPieceTableUnmerged) {
+  for (int version = 1; version <= 5; ++version) LandChanged("a", 150, version);
+  const LiveTierLayout before = tier_->Layout();
+  EXPECT_GT(before.unmerged_bytes, before.bytes * 3 / 4);
+  EXPECT_EQ(before.bytes, tier_->Figures().disk_bytes);
+  Collect(/*short_of_room=*/true);
+  ASSERT_TRUE(PiecewiseCompaction(*tier_).Run(1 << 20, [] { return Status(); }));
+  EXPECT_EQ(tier_->Layout().unmerged_bytes, 0U);
+  EXPECT_LT(tier_->Layout().bytes, before.bytes / 2);
+  ExpectElements(*Load("a"), 150, 5);
 }
 
 }  // namespace

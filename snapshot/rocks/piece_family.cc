@@ -210,10 +210,7 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
     paths.push_back(table->path());
     plain_bytes += table->marks().LiveShare() * static_cast<double>(table->plain_bytes());
   }
-  if (live.empty()) {
-    HF_TRY_STATUS(Drop(tables));
-    return nullptr;
-  }
+  if (live.empty()) return nullptr;
   std::ranges::sort(live);
   const bool recompressed = recompress || std::ranges::all_of(tables, &PieceTable::recompressed);
   Filter::Job job{.live = std::move(live),

@@ -49,8 +49,8 @@ class PieceFamily {
 
   // Removes neighbouring tables that have no live piece.
   Status Drop(std::span<const PieceTables::Table> tables);
-  // Replaces neighbouring tables with one that has their live pieces, and returns that table. The
-  // result is null if none was live. After an error the old tables are still in use.
+  // Replaces neighbouring tables with one that has their live pieces, and returns that table. If
+  // none is live, it does nothing and returns null. After an error the old tables are still in use.
   Result<PieceTables::Table> Rewrite(std::span<const PieceTables::Table> tables, bool recompress);
   // From now on a rewrite only copies, so that it ends soon.
   void Cancel() { cancelled_.store(true); }

@@ -174,6 +174,7 @@ void Landing::NoteIngested() {
     database_.known_references.NoteIngested(pending_[kReferences].batch);
   if (piece_table_path_.empty() && !has_pieces_in_chunks_) return;
   if (!piece_table_path_.empty()) piece_table_.NoteIngested();
+  HF_CHECK(pieces_.bytes() > 0 && !written_.empty());
   pieces_.MarkLanded();
   database_.piece_bytes_landed.fetch_add(pieces_.bytes());
   for (const Written& written : written_)

@@ -109,6 +109,7 @@ Result<bool> PieceCleaner::DropDead() {
   const std::vector<PieceTableFacts> facts = FactsOf(*all);
   size_t done = 0;
   while (const std::optional<CleaningJob> job = PlanDrop(std::span(facts).subspan(done))) {
+    HF_CHECK(job->count > 0 && done + job->first + job->count <= all->size());
     HF_TRY_STATUS(
         database_.piece_family->Drop(Tables(*all).subspan(done + job->first, job->count)));
     done += job->first + job->count;
@@ -160,6 +161,7 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
 Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTableFacts> facts,
                                        Effort effort, Clock::time_point now) {
   CleaningRules rules = RulesFor(effort);
+  HF_CHECK(tables.size() == facts.size());
   if (!PlanMerge(facts, rules)) {
     tables_after_merges_.store(std::max<uint64_t>(tables.size(), rules.most_tables));
     if (!PlanRewrite(facts, rules)) return false;
@@ -185,6 +187,7 @@ Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTable
 
 Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   Result<PieceTables::Table> written;
+  HF_CHECK(!tables.empty() && (zstd_ || !recompress));
   const auto work = [&] {
     const int64_t before_ns = ThreadCpuNs();
     written = database_.piece_family->Rewrite(tables, recompress);
@@ -195,7 +198,8 @@ Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   } else {
     work();
   }
-  const PieceTables::Table table = HF_TRY(std::move(written));
+  if (!written) return std::unexpected(written.error());
+  const PieceTables::Table& table = *written;
   const bool settled = effort != Effort::kBusy || std::ranges::all_of(tables, &PieceTable::settled);
   if (table != nullptr && settled) table->Settle();
   return {};

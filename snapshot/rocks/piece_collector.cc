@@ -122,6 +122,7 @@ Status PieceCollector::SweepOldValues(size_t at_most) {
       next_old_value_ = 0;
       break;
     }
+    HF_CHECK(value_id >= next_old_value_);
     const Result<SweepResult> swept = Sweep(value_id);
     if (WasRefused(swept)) return std::unexpected(swept.error());
     if (!swept || swept->held_bytes > 0) ledger.NoteUnknownGarbage(value_id);

@@ -12,48 +12,48 @@ namespace {
 
 constexpr size_t kPieceSumBytes = 4;
 // RocksDB appends a sequence number and a type to each key.
-constexpr size_t kEntryKeyBytes = PieceKey::kBytes + 8;
+constexpr size_t kEntryKeyBytes = PieceEntryKey::kBytes + 8;
 
 uint64_t SwapWithBigEndian(uint64_t word) {
   return std::endian::native == std::endian::big ? word : std::byteswap(word);
 }
 
-uint32_t SumOfPiece(const PieceKey& key, std::string_view record) {
+uint32_t SumOfPiece(const PieceEntryKey& key, std::string_view record) {
   return aof::Crc32c(aof::Crc32c(0, key.view()), record);
 }
 
 }  // namespace
 
-PieceKey::PieceKey(uint64_t number, uint64_t value_id) {
+PieceEntryKey::PieceEntryKey(uint64_t number, uint64_t value_id) {
   const std::array words = {SwapWithBigEndian(number), SwapWithBigEndian(value_id)};
   std::memcpy(bytes_.data(), words.data(), kBytes);
 }
 
-std::optional<PieceKey> PieceKey::Parse(std::string_view bytes) {
+std::optional<PieceEntryKey> PieceEntryKey::Parse(std::string_view bytes) {
   if (bytes.size() != kBytes) return std::nullopt;
-  PieceKey key(0, 0);
+  PieceEntryKey key(0, 0);
   bytes.copy(key.bytes_.data(), kBytes);
   return key;
 }
 
-uint64_t PieceKey::Word(size_t index) const {
+uint64_t PieceEntryKey::Word(size_t index) const {
   uint64_t word = 0;
   std::memcpy(&word, bytes_.data() + index * sizeof(word), sizeof(word));
   return SwapWithBigEndian(word);
 }
 
-void StorePiece(RecordCompressor& compressor, const PieceKey& key, std::string_view piece,
+void StorePiece(RecordCompressor& compressor, const PieceEntryKey& key, std::string_view piece,
                 RecordMethod method, std::string& stored) {
   // Nearly all shorter pieces are nodes, which are read often and hardly shrink.
   constexpr size_t kLeastCompressedBytes = 512;
-  HF_CHECK(!piece.empty() && key.value_id() != PieceKey::kOffsetsId);
+  HF_CHECK(!piece.empty() && key.value_id() != PieceEntryKey::kOffsetsId);
   stored.clear();
   compressor.Compress(piece, piece.size() < kLeastCompressedBytes ? RecordMethod::kPlain : method,
                       stored);
   AppendFixed(stored, SumOfPiece(key, stored), kPieceSumBytes);
 }
 
-std::optional<std::string_view> CheckedRecord(const PieceKey& key, std::string_view stored) {
+std::optional<std::string_view> CheckedRecord(const PieceEntryKey& key, std::string_view stored) {
   if (stored.size() <= kPieceSumBytes) return std::nullopt;
   const std::string_view record = stored.substr(0, stored.size() - kPieceSumBytes);
   uint64_t sum = 0;
@@ -67,7 +67,7 @@ size_t EntryHeaderBytes(uint64_t value_bytes) {
   return 2 + (static_cast<size_t>(std::bit_width(value_bytes | 1)) + 6) / 7 + kEntryKeyBytes;
 }
 
-std::optional<std::string_view> ValueOfEntry(const PieceKey& key, std::string_view bytes) {
+std::optional<std::string_view> ValueOfEntry(const PieceEntryKey& key, std::string_view bytes) {
   ByteParser parser(bytes);
   uint64_t shared = 0;
   uint64_t key_bytes = 0;

@@ -45,6 +45,7 @@ size_t TakeOpenFiles(int& most_files) {
   constexpr int kLeastForRocks = 20;  // RocksDB raises a lower limit to this, and uses about 16.
   constexpr int kLeastForPieces = 4;
   if (most_files == -1) return SIZE_MAX;
+  HF_CHECK(most_files > 0);
   const int taken = std::max(kLeastForPieces, (most_files - kLeastForRocks) / 2);
   most_files = std::max(kLeastForRocks, most_files - taken);
   return static_cast<size_t>(taken);
@@ -68,6 +69,7 @@ class PieceFamily::Listener final : public rocksdb::EventListener {
   void OnExternalFileIngested(rocksdb::DB*,
                               const rocksdb::ExternalFileIngestionInfo& info) override {
     if (info.cf_name != kName) return;
+    HF_CHECK(info.table_properties.num_deletions == 0);
     const MutexLock lock(mutex_);
     path_ = info.internal_file_path;
   }
@@ -102,9 +104,9 @@ class PieceFamily::Filter final : public rocksdb::CompactionFilter {
   Decision FilterV2(int, const rocksdb::Slice& key, ValueType, const rocksdb::Slice& value,
                     std::string* changed, std::string* skip_until) const override {
     HF_CHECK(job_ != nullptr);
-    const std::optional<PieceKey> piece = PieceKey::Parse(ToView(key));
+    const std::optional<PieceEntryKey> piece = PieceEntryKey::Parse(ToView(key));
     if (!piece) return Decision::kKeep;
-    const PieceKey end(job_->last, PieceKey::kOffsetsId);
+    const PieceEntryKey end(job_->last, PieceEntryKey::kOffsetsId);
     if (piece->view() == end.view()) {
       *changed = job_->index.EncodeOffsets();
       return Decision::kChangeValue;
@@ -116,13 +118,13 @@ class PieceFamily::Filter final : public rocksdb::CompactionFilter {
       ++next;
       return Recompress(*piece, ToView(value), *changed) ? Decision::kChangeValue : Decision::kKeep;
     }
-    *skip_until = next < live.size() ? PieceKey(live[next], 0).view() : end.view();
+    *skip_until = next < live.size() ? PieceEntryKey(live[next], 0).view() : end.view();
     return Decision::kRemoveAndSkipUntil;
   }
 
  private:
   // A piece that cannot be decoded is copied as it is, and whoever reads it gets the error.
-  bool Recompress(const PieceKey& key, std::string_view stored, std::string& changed) const {
+  bool Recompress(const PieceEntryKey& key, std::string_view stored, std::string& changed) const {
     if (!job_->recompress || RecordCompressor::MethodOf(stored) == RecordMethod::kZstd)
       return false;
     if (family_.cancelled()) {
@@ -178,7 +180,7 @@ void PieceFamily::NoteIngested(std::string summary) {
   tables_.Add(*table);
 }
 
-Result<std::optional<std::string>> PieceFamily::Get(const PieceKey& key) const {
+Result<std::optional<std::string>> PieceFamily::Get(const PieceEntryKey& key) const {
   HF_CHECK(db_ != nullptr);
   std::string stored;
   const rocksdb::Status found = db_->Get({}, handle_, ToSlice(key.view()), &stored);
@@ -189,9 +191,10 @@ Result<std::optional<std::string>> PieceFamily::Get(const PieceKey& key) const {
 
 // No other table has a key in the range, because tables never overlap.
 Status PieceFamily::Drop(std::span<const PieceTables::Table> tables) {
+  HF_CHECK(db_ != nullptr && !tables.empty());
   for (const PieceTables::Table& table : tables) HF_CHECK(table->marks().live_pieces() == 0);
-  const PieceKey first(tables.front()->first(), 0);
-  const PieceKey last(tables.back()->last(), PieceKey::kOffsetsId);
+  const PieceEntryKey first(tables.front()->first(), 0);
+  const PieceEntryKey last(tables.back()->last(), PieceEntryKey::kOffsetsId);
   const rocksdb::Slice from = ToSlice(first.view());
   const rocksdb::Slice to = ToSlice(last.view());
   HF_TRY_STATUS(FromRocks(rocksdb::DeleteFilesInRange(db_, handle_, &from, &to, true),
@@ -205,6 +208,7 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
   std::vector<uint64_t> live;
   std::vector<std::string> paths;
   double plain_bytes = 0;
+  HF_CHECK(db_ != nullptr && !tables.empty());
   for (const PieceTables::Table& table : tables) {
     table->marks().AppendLiveNumbers(live);
     paths.push_back(table->path());
@@ -212,6 +216,7 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
   }
   if (live.empty()) return nullptr;
   std::ranges::sort(live);
+  HF_CHECK(live.front() >= tables.front()->first() && live.back() <= tables.back()->last());
   const bool recompressed = recompress || std::ranges::all_of(tables, &PieceTable::recompressed);
   Filter::Job job{.live = std::move(live),
                   .last = tables.back()->last(),
@@ -240,7 +245,7 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
 // is null if they cannot be read.
 std::shared_ptr<const std::string> PieceFamily::SharedSummary(const std::string& path,
                                                               uint64_t number) const {
-  const PieceKey key(number, PieceKey::kOffsetsId);
+  const PieceEntryKey key(number, PieceEntryKey::kOffsetsId);
   const rocksdb::Range range(ToSlice(key.view()), ToSlice(key.view()));
   rocksdb::TablePropertiesCollection found;
   if (!db_->GetPropertiesOfTablesInRange(handle_, &range, 1, &found).ok()) return nullptr;
@@ -248,6 +253,7 @@ std::shared_ptr<const std::string> PieceFamily::SharedSummary(const std::string&
 }
 
 uint64_t PieceFamily::DiskBytes() const {
+  HF_CHECK(db_ != nullptr);
   uint64_t bytes = 0;
   HF_CHECK(db_->GetIntProperty(handle_, "rocksdb.live-sst-files-size", &bytes));
   return bytes;

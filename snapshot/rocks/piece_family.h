@@ -45,7 +45,7 @@ class PieceFamily {
   // RocksDB has just ingested a table with this summary. The caller holds the landing mutex.
   void NoteIngested(std::string summary);
   // Returns null if the family does not have the key.
-  Result<std::optional<std::string>> Get(const PieceKey& key) const;
+  Result<std::optional<std::string>> Get(const PieceEntryKey& key) const;
 
   // Removes neighbouring tables that have no live piece.
   Status Drop(std::span<const PieceTables::Table> tables);

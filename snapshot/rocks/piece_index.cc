@@ -25,7 +25,7 @@ class PieceIndexCollector final : public rocksdb::TablePropertiesCollector {
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType type, rocksdb::SequenceNumber,
                              uint64_t file_size) override {
-    const std::optional<PieceKey> parsed = PieceKey::Parse({key.data(), key.size()});
+    const std::optional<PieceEntryKey> parsed = PieceEntryKey::Parse({key.data(), key.size()});
     if (parsed && type == rocksdb::kEntryPut) builder_.Add(*parsed, value.size(), file_size);
     return rocksdb::Status::OK();
   }
@@ -79,11 +79,12 @@ std::optional<EntryPlace> FindInSegment(std::string_view segment, uint64_t first
   return std::nullopt;
 }
 
-void PieceIndexBuilder::Add(const PieceKey& key, uint64_t value_bytes, uint64_t block_at) {
+void PieceIndexBuilder::Add(const PieceEntryKey& key, uint64_t value_bytes, uint64_t block_at) {
   HF_CHECK(summary_.empty());
+  HF_CHECK(block_at >= block_at_);
   if (block_at != block_at_) next_at_ = block_at_ = block_at;
   const uint64_t header_bytes = EntryHeaderBytes(value_bytes);
-  if (key.value_id() == PieceKey::kOffsetsId) {
+  if (key.value_id() == PieceEntryKey::kOffsetsId) {
     Summarize(key.number(), next_at_ + header_bytes);
     return;
   }
@@ -110,6 +111,7 @@ std::string PieceIndexBuilder::EncodeOffsets() {
 
 void PieceIndexBuilder::Summarize(uint64_t last, uint64_t offsets_at) {
   if (segments_.empty()) return;
+  HF_CHECK(last >= pieces_.back().number && offsets_at > positions_.front());
   AppendVarint(summary_, recompressed_ ? 1 : 0);
   AppendVarint(summary_, last);
   AppendVarint(summary_, plain_bytes_);

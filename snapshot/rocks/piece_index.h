@@ -53,7 +53,7 @@ class PieceIndexBuilder {
       : plain_bytes_(plain_bytes), recompressed_(recompressed) {}
 
   // The entry is part of the block that begins at `block_at`.
-  void Add(const PieceKey& key, uint64_t value_bytes, uint64_t block_at);
+  void Add(const PieceEntryKey& key, uint64_t value_bytes, uint64_t block_at);
   // After all pieces have been added, this returns the value of the last entry.
   std::string EncodeOffsets();
   // It is empty until the last entry has been added.

@@ -26,6 +26,7 @@ Status PieceLanding::Write(const std::string& path) {
   std::ranges::sort(pieces_, {}, &Piece::number);
   pieces_.erase(std::ranges::unique(pieces_, {}, &Piece::number).begin(), pieces_.end());
   uint64_t plain_bytes = 0;
+  HF_CHECK(pieces_.front().number > family_.tables().last_number());
   for (const Piece& piece : pieces_) plain_bytes += piece.bytes.size();
   PieceIndexBuilder index(plain_bytes, /*recompressed=*/false);
   const auto indexes = std::make_shared<PieceIndexFactory>();
@@ -37,11 +38,11 @@ Status PieceLanding::Write(const std::string& path) {
   std::string stored;
   for (const Piece& piece : pieces_) {
     if (!status.ok()) break;
-    const PieceKey key(piece.number, piece.value_id);
+    const PieceEntryKey key(piece.number, piece.value_id);
     StorePiece(family_.compressor(), key, piece.bytes, RecordMethod::kLz4, stored);
     status = file.Put(ToSlice(key.view()), stored);
   }
-  const PieceKey last(pieces_.back().number, PieceKey::kOffsetsId);
+  const PieceEntryKey last(pieces_.back().number, PieceEntryKey::kOffsetsId);
   if (status.ok()) status = file.Put(ToSlice(last.view()), index.EncodeOffsets());
   if (status.ok()) status = file.Finish();
   HF_TRY_STATUS(FromRocks(status, fmt::format("writing {}", path)));

@@ -134,6 +134,7 @@ PieceMarks::Group PieceMarks::After(const Group& group) const {
 
 PieceMarks::Group PieceMarks::From(uint64_t value_id) const {
   if (value_id > highest_value_id_) return {};
+  HF_DCHECK(!index_.empty());
   const auto above = std::ranges::upper_bound(index_, value_id, {}, &Group::value_id);
   Group group = above == index_.begin() ? *above : *(above - 1);
   while (group.value_id < value_id) {
@@ -187,6 +188,7 @@ uint64_t PieceMarks::NextLiveValue(uint64_t from, uint64_t end) const {
 }
 
 void PieceMarks::Mark(uint64_t value_id, std::span<const uint64_t> numbers) {
+  HF_CHECK(value_id != 0 && !numbers.empty());
   const Group group = From(value_id);
   if (group.value_id != value_id) return;
   auto next = numbers.begin();

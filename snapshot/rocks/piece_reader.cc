@@ -19,7 +19,7 @@ constexpr uint64_t kMostBytesOfOneRead = uint64_t{128} << 10;
 Result<std::optional<std::string_view>> PieceReader::Read(
     std::span<const memtable::PieceRef> pieces) {
   HF_CHECK(!pieces.empty());
-  const PieceKey key(pieces.front().number, value_id_);
+  const PieceEntryKey key(pieces.front().number, value_id_);
   if (!UseTableOf(key.number())) return std::nullopt;
   std::optional<std::string_view> record = ReadDirectly(key, pieces.subspan(1));
   if (!record) {
@@ -50,7 +50,7 @@ bool PieceReader::UseTableOf(uint64_t number) {
 }
 
 std::optional<std::string_view> PieceReader::ReadDirectly(
-    const PieceKey& key, std::span<const memtable::PieceRef> following) {
+    const PieceEntryKey& key, std::span<const memtable::PieceRef> following) {
   if (reading_.file == nullptr) return std::nullopt;
   const std::optional<EntryPlace> place = table_->Find(key.number(), reading_);
   if (!place) return std::nullopt;

@@ -32,7 +32,7 @@ class PieceReader {
 
  private:
   bool UseTableOf(uint64_t number);
-  std::optional<std::string_view> ReadDirectly(const PieceKey& key,
+  std::optional<std::string_view> ReadDirectly(const PieceEntryKey& key,
                                                std::span<const memtable::PieceRef> following);
   EntryPlace WithNeighbours(EntryPlace place, std::span<const memtable::PieceRef> following);
 

@@ -22,6 +22,7 @@ uint64_t MemoryOfSegment(const std::string& segment) {
 
 bool PieceTable::Reading::Read(const EntryPlace& place, char* to) const {
   rocksdb::IOOptions options;
+  HF_CHECK(file != nullptr);
   if (only_cached) options.timeout = std::chrono::microseconds(1);  // See cached_reads.h.
   rocksdb::Slice read;
   if (!file->Read(place.at, place.bytes, options, &read, to, nullptr).ok()) return false;
@@ -80,6 +81,7 @@ std::optional<EntryPlace> PieceTable::Find(uint64_t number, Reading& reading) {
 }
 
 std::shared_ptr<const std::string> PieceTable::Segment(size_t index, const Reading& reading) {
+  HF_CHECK(index < summary_.segments.size());
   {
     const MutexLock lock(mutex_);
     segments_used_[index] = true;

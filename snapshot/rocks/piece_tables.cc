@@ -114,11 +114,14 @@ void PieceTables::Replace(std::span<const Table> tables, const Table& replacemen
     if (table->linked()) released_bytes_.fetch_add(table->bytes());
   }
   HF_CHECK(replacement != nullptr || live_pieces == 0);
+  HF_CHECK(replacement == nullptr || (replacement->first() >= tables.front()->first() &&
+                                      replacement->last() == tables.back()->last()));
   if (replacement != nullptr && replacement->marks().pieces() != live_pieces) {
     std::vector<uint64_t> live;
     for (const Table& table : tables) table->marks().AppendLiveNumbers(live);
     std::ranges::sort(live);
     replacement->marks().MarkAllBut(live);
+    HF_CHECK(replacement->marks().live_pieces() == live_pieces);
   }
   List list = *All();
   const auto found = std::ranges::search(list, tables);
@@ -136,6 +139,7 @@ std::shared_ptr<const PieceTables::List> PieceTables::All() const {
 PieceTables::Table PieceTables::Find(uint64_t number) const {
   const MutexLock lock(mutex_);
   const auto found = std::ranges::lower_bound(last_numbers_, number);
+  HF_DCHECK(last_numbers_.size() == tables_->size());
   if (found == last_numbers_.end()) return nullptr;
   const Table& table = (*tables_)[static_cast<size_t>(found - last_numbers_.begin())];
   return table->first() <= number ? table : nullptr;

@@ -171,6 +171,7 @@ Status ValueSweep::Free(std::span<const Found> values, Landing& landing) {
            values[count].in_chunks == first.in_chunks)
       ++count;
     const uint64_t end_id = first.value_id + count;
+    HF_CHECK(database_.MayDelete() && first.value_id != 0);
     database_.values_freed.fetch_add(count);
     database_.garbage->Forget(first.value_id, end_id);
     database_.piece_family->tables().MarkValues(first.value_id, end_id);

@@ -481,8 +481,8 @@ TEST_F(PieceTablesTest, ADamagedTableIsKeptAndNotTriedAgain) {
 
 TEST_F(PieceTablesTest, ADamagedSummaryIsRefusedOrStaysInBounds) {
   PieceIndexBuilder builder(/*plain_bytes=*/1000, /*recompressed=*/false);
-  for (uint64_t i = 1; i <= 100; ++i) builder.Add(PieceKey(i + i / 7, 1 + i / 3), 10 * i, 0);
-  builder.Add(PieceKey(200, PieceKey::kOffsetsId), builder.EncodeOffsets().size(), 0);
+  for (uint64_t i = 1; i <= 100; ++i) builder.Add(PieceEntryKey(i + i / 7, 1 + i / 3), 10 * i, 0);
+  builder.Add(PieceEntryKey(200, PieceEntryKey::kOffsetsId), builder.EncodeOffsets().size(), 0);
   const std::string& summary = builder.summary();
   const auto parse = [&](std::string bytes) {
     return tables().Make("table", std::make_shared<const std::string>(std::move(bytes)));

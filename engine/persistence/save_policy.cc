@@ -122,7 +122,8 @@ bool SavePolicy::SnapshotDue() const {
 bool SavePolicy::LogTooLong(std::optional<uint64_t> free_bytes) const {
   if (UsesSizeRule()) return ExceedsSizeRule();
   return (ReplayTakesTooLong() && MayUseCpuForSnapshot()) ||
-         SnapshotMayNotFitLater(LogBytes(), free_bytes);
+         SnapshotMayNotFitLater(LogBytes(), free_bytes) ||
+         directory_.tier()->live_tier().CheckpointIsStale();
 }
 
 // Without a tier, a rewrite costs as much as the whole data set, so the log may grow in proportion

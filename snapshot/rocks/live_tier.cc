@@ -13,6 +13,8 @@
 #include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/expiry_index.h"
 #include "snapshot/rocks/landing.h"
+#include "snapshot/rocks/piece_cleaner.h"
+#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_landing.h"
 #include "snapshot/rocks/row_scan.h"
@@ -95,7 +97,10 @@ Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image) {
   return complete;
 }
 
+bool LiveTier::CheckpointIsStale() const { return database_->piece_cleaner->CheckpointIsStale(); }
+
 bool LiveTier::Congested() const {
+  if (database_->piece_cleaner->Congested()) return true;
   return database_->NewestFiles() >
          (database_->merges_little.load() ? kMostUnmergedFiles : kMostNewestFiles);
 }
@@ -165,6 +170,7 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
 void LiveTier::SetMemoryLimit(uint64_t bytes) {
   database_->spill->sizes().SetMemoryLimit(bytes);
   database_->codec->dictionaries().SetMemoryLimit(bytes);
+  database_->piece_family->tables().SetMemoryLimit(bytes);
 }
 
 void LiveTier::Freeze() {
@@ -188,6 +194,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
         database_->db->GetIntProperty(family, "rocksdb.num-entries-active-mem-table", &in_memory) &&
         in_memory == 0);
   }
+  database_->piece_family->tables().NoteCheckpoint();
   rocksdb::Checkpoint* made = nullptr;
   HF_TRY_STATUS(
       FromRocks(rocksdb::Checkpoint::Create(database_->db.get(), &made), "creating a checkpoint"));
@@ -207,6 +214,7 @@ std::optional<Error> LiveTier::Damage() {
 Status LiveTier::Compact() {
   if (auto damage = Damage()) return std::unexpected(*std::move(damage));
   HF_TRY_STATUS(Flush());
+  HF_TRY_STATUS(database_->piece_cleaner->Run(PieceCleaner::Effort::kAll));
   return database_->full_compaction->Run();
 }
 
@@ -217,6 +225,7 @@ void LiveTier::CompactDead(bool needs_room) {
   constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
   const bool repacks_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
   if (database_->compacts_piecewise.load()) return;
+  if (needs_room) database_->piece_cleaner->RequestRoom();
   uint64_t room = 0;
   if (Damage() || !database_->env->GetFreeSpace(database_->directory, &room).ok()) return;
   std::vector<size_t> worth;
@@ -233,11 +242,13 @@ void LiveTier::CompactDead(bool needs_room) {
 
 void LiveTier::Cancel() {
   database_->full_compaction->Cancel();
+  database_->piece_family->Cancel();
   database_->limiter->LetGo();
 }
 
 void LiveTier::SetTableBytes(uint64_t bytes) {
   database_->cuts->SetTableBytes(bytes);
+  database_->piece_cleaner->SetTableBytes(bytes);
   database_->spill->sizes().SetTableBytes(bytes);
 }
 
@@ -252,6 +263,10 @@ LiveTierLayout LiveTier::Layout() const {
     layout.unmerged_bytes += metadata.size - metadata.levels.back().size;
     if (family == kExpiries) layout.hint_bytes = metadata.size;
   }
+  const uint64_t piece_bytes = database_->piece_family->DiskBytes();
+  layout.bytes += piece_bytes;
+  layout.unmerged_bytes +=
+      std::min(piece_bytes, database_->piece_family->tables().Sum().unsettled_bytes);
   return layout;
 }
 
@@ -285,6 +300,9 @@ LiveTierFigures LiveTier::Figures() const {
     figures.disk_bytes += database_->DiskBytes(static_cast<Family>(family));
   figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();
   figures.memory_bytes += database_->codec->MemoryBytes();
+  figures.disk_bytes += database_->piece_family->DiskBytes();
+  figures.memory_bytes +=
+      database_->piece_family->MemoryBytes() + database_->known_references.MemoryBytes();
   figures.pieces_read = database_->pieces->pieces_read();
   figures.piece_bytes_read = database_->pieces->bytes_read();
   figures.piece_bytes_landed = database_->piece_bytes_landed.load();

@@ -4,7 +4,8 @@
 // the tier itself is scratch: after a crash it is made again from a checkpoint (R14).
 //
 //   rows        cold key -> header and value, or value id
-//   chunks      (value id, n) -> 64 KiB of an immutable long value, or a piece of a collection
+//   chunks      (value id, n) -> 64 KiB of an immutable long value
+//   pieces      (number, value id) -> a page or a node of a large collection
 //   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
 //   references  (value id, cold key): who may name a value; a hint as well
 //
@@ -246,6 +247,8 @@ class LiveTier {
   // Hard links to everything there is, or copies, in `path`, which must not exist. Not synced. The
   // probes of the rows in it have been reported when it returns.
   Status Checkpoint(const std::string& path);
+  // Returns true if the tier is idle, and the last checkpoint links many tables that were replaced.
+  bool CheckpointIsStale() const;
   // What work in the background met that nobody was told of: a table that cannot be read right. All
   // else goes on, but for Compact.
   std::optional<Error> Damage();

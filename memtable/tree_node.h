@@ -128,9 +128,9 @@ void ReleaseChild(const TreeChild& child, uint8_t height);
 // The child is cold, or has its number.
 PieceRef RefOf(const TreeChild& child, uint8_t height, TreeKind kind);
 // Returns a run that begins with the first item below the child, without reading the tier. If that
-// item is cold, the run is its fence, which has only the part that decides the order.
+// item is cold, the run is its fence, which has only a prefix of it or is empty (short_fence.h).
 std::string_view FirstRunBelow(const TreeChild& child, uint8_t height);
-// The fence of a child of an ordered tree: a run with one item.
+// The longest fence that a child of an ordered tree can get: a run with one item, or nothing.
 std::string FenceOf(const TreeChild& child, uint8_t height, TreeKind kind);
 // The caller owns the result. The fence is empty unless the tree is ordered.
 TreeChild ColdChild(const PieceRef& piece, std::string_view fence);

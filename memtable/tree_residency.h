@@ -66,7 +66,6 @@ class TreeResidency {
   TreeGap GapAt(const PageTree::Place& place) const;
   bool FindGap(PageTree::Place& place, TreeNode* node, uint64_t first, uint64_t end) const;
   void UnsharePath(PageTree::Place& place);
-  void Evict(TreeChild& child, uint8_t height, ShedResult& result);
   void ShedPages(PageTree::Place& place, ShedResult& result);
   void ShedNode(PageTree::Place& place, ShedResult& result);
 

@@ -69,14 +69,15 @@ std::string ShortFenceOf(const TreeNode& node, size_t index, TreeKind kind) {
     return ShortFenceOf(*static_cast<const TreeNode*>(child->below), 0, kind);
   const bool ties_previous = index > 0 && child[-1].key == child->key;
   const bool ties_next = index + 1 < node.count && child[1].key == child->key;
+  const bool ties = ties_previous || ties_next;
   // The neighbours of an only page are in other nodes, and may have its key too.
-  const bool ties = ties_previous || ties_next || node.count == 1;
+  const bool needs_name = ties || node.level > 0 || node.count == 1;
   // The times in the fences of a hash tell whether any of its fields is due (field_expiry.cc).
   const bool needs_score = kind.type == ValueType::kHash;
-  if (!ties && node.level == 0 && !needs_score) return {};
+  if (!needs_name && !needs_score) return {};
   const std::string_view run = FirstRunBelow(*child, node.level);
   if (run.empty()) return {};
-  if (!ties && node.level == 0) return FenceWithName(run, {});
+  if (!needs_name) return FenceWithName(run, {});
 
   const char* const item = run.data() + kRunHeaderBytes;
   SeparatingPrefix prefix(item);

@@ -115,6 +115,7 @@ Status PieceCollector::SweepDue(bool short_of_room, bool idle) {
 
 // The marks are not stored, so any value from before the start may have garbage.
 Status PieceCollector::SweepOldValues(size_t at_most) {
+  HF_TRY_STATUS(Flush());  // Otherwise the pending deletions would be found again.
   GarbageLedger& ledger = *database_.garbage;
   for (; at_most > 0 && next_old_value_ != 0 && !cancelled(); --at_most) {
     const uint64_t value_id = database_.piece_family->tables().NextValue(next_old_value_);

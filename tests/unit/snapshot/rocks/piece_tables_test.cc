@@ -199,7 +199,7 @@ class PieceTablesTest : public testing::Test {
   std::unique_ptr<TierDatabase> database_;
   SeededRandom random_{1};
   std::map<uint64_t, Piece> live_;
-  PieceCleaner::Clock::time_point now_;
+  PieceCleaner::Clock::time_point now_ = PieceCleaner::Clock::now();
   int checkpoints_ = 0;
 };
 

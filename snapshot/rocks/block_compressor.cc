@@ -32,6 +32,7 @@ constexpr size_t kMostIdleContextBytes = size_t{1} << 20;
 size_t FrameHeaderBytes(std::string_view frame) {
   constexpr std::array<size_t, 4> kDictionaryIdBytes = {0, 1, 2, 4};
   constexpr std::array<size_t, 4> kContentSizeBytes = {0, 2, 4, 8};
+  HF_CHECK(frame.size() > kFrameMagicBytes);
   const auto descriptor = static_cast<uint8_t>(frame[kFrameMagicBytes]);
   const size_t content_size = kContentSizeBytes[descriptor >> 6];
   // This byte is the window size, or else the shortest form of the content size.
@@ -46,6 +47,7 @@ size_t AppendFilled(std::string& out, size_t room, const Fill& fill) {
   const size_t before = out.size();
   out.resize_and_overwrite(before + room,
                            [&](char* bytes, size_t) { return before + fill(bytes + before); });
+  HF_CHECK(out.size() >= before && out.size() - before <= room);
   return out.size() - before;
 }
 
@@ -115,6 +117,7 @@ bool BlockCompressor::AppendLz4(std::string& out, std::string_view plain, size_t
   const int size = static_cast<int>(plain.size());
   // With room for the worst case, LZ4 does not check the bounds of its output.
   const int room = LZ4_compressBound(size);
+  HF_CHECK(room > size);
   return AppendFilled(out, static_cast<size_t>(room), [&](char* to) {
            const auto bytes =
                static_cast<size_t>(LZ4_compress_fast(plain.data(), to, size, room, kAcceleration));
@@ -145,6 +148,7 @@ bool BlockCompressor::AppendZstd(std::string& out, std::string_view plain, size_
       return ZSTD_isError(bytes) != 0 ? 0 : bytes;
     });
     if (frame.empty()) return false;
+    HF_CHECK(FrameHeaderBytes(frame) + kBlockHeaderBytes <= frame.size());
     ByteParser blocks(std::string_view(frame).substr(FrameHeaderBytes(frame)));
     uint64_t header = 0;
     if (plain.size() <= kOneBlockBytes &&

@@ -153,6 +153,7 @@ bool DictionarySet::NoteUse(uint32_t id, uint64_t plain_bytes, uint64_t stored_b
 void DictionarySet::DropSpace(SpaceId space, Time now) {
   const MutexLock lock(mutex_);
   if (IsDropped(space)) return;
+  HF_CHECK(!dropped_spaces_.contains(space));
   auto range = dropped_spaces_.emplace(space, space).first;
   if (range != dropped_spaces_.begin() && std::prev(range)->second + 1 == space) {
     range = std::prev(dropped_spaces_.erase(range));

@@ -41,7 +41,7 @@ DictionaryTrainer::DictionaryTrainer(DictionarySet& dictionaries, BlockCompresso
 }
 
 void DictionaryTrainer::Note(std::string_view record, size_t stored_bytes) {
-  HF_CHECK(!record.empty());
+  HF_CHECK(!record.empty() && stored_bytes <= record.size());
   if (is_sampling_) {
     sample_sizes_.push_back(std::min(record.size(), kMostSampleBytes));
     samples_ += record.substr(0, kMostSampleBytes);
@@ -64,6 +64,7 @@ void DictionaryTrainer::EndWindow() {
 
 // A new dictionary stays for long, so it has to save a tenth of what the best known one leaves.
 void DictionaryTrainer::ChooseDictionary() {
+  HF_CHECK(is_sampling_ && samples_.size() >= kAllSamplesBytes);
   const std::string content = TakeContent();
   const uint32_t previous_id = current_.id;
   uint64_t least_bytes = previous_id == 0 ? samples_.size() : BytesOfSamples(current_);
@@ -104,6 +105,7 @@ std::string DictionaryTrainer::TakeContent() {
     content.append(samples_, taken_bytes, std::min(sample_sizes_[taken], quoted));
     taken_bytes += sample_sizes_[taken++];
   }
+  HF_CHECK(content.size() == kQuotedBytes && taken_bytes < samples_.size());
   samples_.erase(0, taken_bytes);
   sample_sizes_.erase(sample_sizes_.begin(), sample_sizes_.begin() + static_cast<ptrdiff_t>(taken));
   return content;

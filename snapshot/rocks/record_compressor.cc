@@ -42,6 +42,7 @@ Result<std::string_view> RecordCompressor::Decompress(std::string_view stored, s
       (*method == RecordMethod::kLz4 ? BlockCompressor::AppendFromLz4(scratch, parser.rest(), bytes)
                                      : AppendFromZstd(scratch, parser.rest(), bytes));
   if (!restored) return MakeError(ErrorCode::kCorruption, "a record cannot be decompressed");
+  HF_CHECK(scratch.size() == bytes);
   return scratch;
 }
 
@@ -65,6 +66,7 @@ bool RecordCompressor::AppendZstd(std::string& out, std::string_view record, siz
     const MutexLock lock(mutex_);
     dictionary = TrainerOf(group).current();
   }
+  HF_CHECK(uses_zstd_ && (dictionary.id == 0) == (dictionary.digested == nullptr));
   AppendVarint(out, dictionary.id);
   const size_t start = out.size();
   const bool shrinks = blocks_.AppendZstd(out, record, most_bytes, dictionary.digested.get());

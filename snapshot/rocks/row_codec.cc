@@ -47,6 +47,7 @@ void RowCodec::Configure(bool uses_zstd, uint64_t memory_limit) {
 }
 
 Status RowCodec::ReadDictionaries(rocksdb::Env& env, const std::string& checkpoint) {
+  HF_CHECK(!checkpoint.empty());
   Status failure;
   for (const std::string_view name : kDictionaryFiles) {
     auto copy = ReadDictionaryCopy(env, fmt::format("{}/{}", checkpoint, name));
@@ -64,6 +65,8 @@ Status RowCodec::WriteDictionaries(rocksdb::Env& env, const std::string& checkpo
   if (stored.empty()) return {};
   const std::string bytes = FormatDictionaries(stored);
   HF_CHECK(bytes.size() <= kMostDictionaryFileBytes);
+  // No row could be read without them, so what cannot be read back must not be written.
+  HF_CHECK(ParseDictionaries(bytes).has_value());
   for (const std::string_view name : kDictionaryFiles) {
     const std::string path = fmt::format("{}/{}", checkpoint, name);
     Status written = FromRocks(rocksdb::WriteStringToFile(&env, bytes, path), "writing " + path);

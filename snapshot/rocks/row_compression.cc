@@ -82,6 +82,7 @@ void RowCompression::Attach(rocksdb::DB& database, rocksdb::ColumnFamilyHandle* 
   HF_CHECK(!is_attached_.load());
   {
     const MutexLock lock(options_mutex_);
+    HF_CHECK(database_ == nullptr && rows->GetName() == kFamilyNames[kRows]);
     database_ = &database;
     rows_ = rows;
   }
@@ -123,6 +124,7 @@ void RowCompression::Review() {
 // rows, and no uncompressed blocks while those count, so the requests come to an end.
 bool RowCompression::Maintain(Time now) {
   codec_.dictionaries().FreeDropped(now);
+  HF_CHECK(is_attached_.load());
   if (!codec_.uses_zstd()) return false;
   Review();
   const MutexLock lock(mutex_);
@@ -188,6 +190,7 @@ void RowCompression::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& in
   const auto found = tables_.find(TableNameOf(info.file_path));
   if (found == tables_.end()) return;
   const Totals& table = found->second;
+  HF_CHECK(table.unused_saving_bytes <= table.block_saving_bytes);
   totals_.finished_bytes -= table.finished_bytes;
   totals_.block_saving_bytes -= table.block_saving_bytes;
   totals_.unused_saving_bytes -= table.unused_saving_bytes;

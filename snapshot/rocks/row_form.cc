@@ -103,6 +103,8 @@ void AppendPackedHeader(std::string& out, const ColdRow& row, RowMethod method,
   const ColdHeader& header = row.header;
   HF_CHECK(CanBePacked(header) && header.payload_bytes == row.payload.size());
   HF_CHECK(dictionary == 0 || method == RowMethod::kZstd);
+  HF_CHECK(header.expiry_ms == memtable::kNoExpiry || header.expiry_ms >= 0);
+  HF_CHECK(!header.fields_expire || header.type == memtable::ValueType::kHash);
   if (!row.name.empty()) AppendRowName(out, row.name);
   const bool expires = header.expiry_ms != memtable::kNoExpiry;
   auto first =

@@ -14,6 +14,7 @@ bool LooksRandom(std::string_view value) {
   constexpr size_t kSampledBytes = 64;
   constexpr size_t kLeastDifferentBytes = 51;
   static_assert(RowPacker::kLeastPackedBytes >= kSampledBytes);
+  HF_CHECK(value.size() >= kSampledBytes);
   std::bitset<256> seen;
   for (size_t i = 0; i < kSampledBytes; ++i)
     seen[static_cast<uint8_t>(value[i * value.size() / kSampledBytes])] = true;
@@ -46,6 +47,7 @@ std::optional<std::string_view> RowPacker::Pack(std::string_view place, std::str
 
 bool RowPacker::Compress(SpaceId space, const ColdRow& row, bool hurried) {
   if (row.payload.size() < kLeastPackedBytes || !CanBePacked(row.header)) return false;
+  HF_CHECK(row.payload.size() == row.header.payload_bytes && row.payload.size() <= kInlineBytes);
   const bool looks_random = LooksRandom(row.payload);
   if (row.payload.size() <= kLargeBytes) return !looks_random && CompressWithZstd(space, row);
   // Random bytes may still repeat. LZ4 finds that out at a small part of zstd's cost.
@@ -68,6 +70,7 @@ bool RowPacker::CompressWithZstd(SpaceId space, const ColdRow& row) {
   if (!trainer_ || trainer_->owner() != owner)
     trainer_.emplace(codec_.dictionaries(), codec_.blocks(), owner);
   const CompressionDictionary& dictionary = trainer_->current();
+  HF_CHECK(codec_.uses_zstd() && (dictionary.id == 0) == (dictionary.digested == nullptr));
   out_.clear();
   AppendPackedHeader(out_, row, RowMethod::kZstd, dictionary.id);
   const size_t header_bytes = out_.size();

@@ -239,7 +239,7 @@ TEST_F(RowCompressionTest, ACheckpointHasNoDictionaryOfAFlushedDatabase) {
   EXPECT_EQ(tier_->NextSpace(0).value(), 1);
   ASSERT_TRUE(tier_->Compact());
   ExpectValues();
-  ASSERT_TRUE(tier_->DropSpace(2));
+  for (const SpaceId space : {1, 2}) ASSERT_TRUE(tier_->DropSpace(space));
   ASSERT_TRUE(tier_->Checkpoint(folder_ + "/dropped"));
   EXPECT_FALSE(std::filesystem::exists(aof::JoinPath(folder_ + "/dropped", kDictionaryFiles[0])));
 }

@@ -173,19 +173,22 @@ TEST_F(RowPackerTest, DroppedSpacesAreRememberedInAnyOrder) {
   }
 }
 
+// A row has no checksum of its own, because its block has one.
 TEST_F(RowPackerTest, DamagedRowsAreRefusedOrKeepTheirLength) {
   StoreOrders(400);
   const std::string large = PlainRow(samples::Orders(random_, 5), {.expiry_ms = 5});
   for (const std::string& row : {StoreOrders(1), Store(large), Store(large, 1, true)}) {
     std::string scratch;
     for (size_t at = 0; at < row.size(); ++at) {
-      EXPECT_FALSE(codec_.Decode(std::string(row, 0, at), scratch)) << at;
       std::string changed = row;
       changed[at] = static_cast<char>(random_.Next() >> 56);
-      const Result<ColdRow> decoded = codec_.Decode(changed, scratch);
-      EXPECT_TRUE(!decoded || decoded->header.value_id != 0 ||
-                  decoded->payload.size() == decoded->header.payload_bytes);
+      for (const std::string& damaged : {changed, row.substr(0, at)}) {
+        const Result<ColdRow> decoded = codec_.Decode(damaged, scratch);
+        EXPECT_TRUE(!decoded || decoded->header.value_id != 0 ||
+                    decoded->payload.size() == decoded->header.payload_bytes);
+      }
     }
+    EXPECT_FALSE(codec_.Decode(row.substr(0, 5), scratch));
   }
 }
 

@@ -14,6 +14,7 @@ constexpr double kNsPerLoadedByte = 5;
 constexpr double kMostExtraNsPerLoadedByte = 95;
 // The extra cost counts only after a pause of this many times the duration of the last snapshot.
 constexpr int64_t kLoadedPauseFactor = 4;
+constexpr double kNsPerSpilledByte = 10;
 constexpr double kNsPerResidentByte = 3;
 // A snapshot for the sake of resident values waits this many times as long as a replay may take,
 // and this many times as long as the last snapshot took.
@@ -42,7 +43,8 @@ int64_t ReplayEstimate::Ns(const LogLength& log) const {
 
 int64_t ReplayEstimate::NsWithSpills(const LogLength& log, int64_t since_ns) const {
   const double extra_ns =
-      std::min(kMostExtraNsPerLoadedByte * static_cast<double>(log.loaded_bytes),
+      std::min(kMostExtraNsPerLoadedByte * static_cast<double>(log.loaded_bytes) +
+                   kNsPerSpilledByte * static_cast<double>(log.spilled_bytes),
                static_cast<double>(since_ns));
   return Ns(log) + static_cast<int64_t>(extra_ns);
 }

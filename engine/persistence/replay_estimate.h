@@ -18,14 +18,15 @@ struct LogLength {
   // The sizes of the values that logged commands changed or read, counted each time.
   uint64_t loaded_bytes = 0;      // loaded from the tier: a replay reads and spills them again
   uint64_t resident_bytes = 0;    // found in memory: a replay only has to read them
+  uint64_t spilled_bytes = 0;     // of memory that eviction has freed by writing
   uint64_t slow_commands_ns = 0;  // the measured time of commands such as SUNIONSTORE
 };
 
 class ReplayEstimate {
  public:
   int64_t Ns(const LogLength& log) const;
-  // This adds the time to spill the loaded values again. The running store has done the same work
-  // within `since_ns`, so it takes no longer than that.
+  // This adds the time to spill the loaded and the written values again. The running store has done
+  // the same work within `since_ns`, so it takes no longer than that.
   int64_t NsWithSpills(const LogLength& log, int64_t since_ns) const;
   struct LastSnapshot {
     int64_t since_ns = 0;

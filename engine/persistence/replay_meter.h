@@ -23,6 +23,7 @@ class ReplayMeter {
       uint64_t nanoseconds = 0;
     };
     uint64_t loaded_bytes = 0;
+    uint64_t spilled_bytes = 0;
     std::vector<Command> commands;  // by CommandEntry::index
   };
 

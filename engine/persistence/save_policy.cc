@@ -159,9 +159,12 @@ bool SavePolicy::ReplayTakesTooLong() const {
 
 // A node of a cluster also replays its log after it has lost the leadership, while clients wait.
 bool SavePolicy::MayUseCpuForSnapshot() const {
-  return core_.config().IsSet("max-replay-time") || core_.role() != nullptr ||
-         SnapshotPacer::IsTooLongToWait(LogBytes(), core_.keyspace().budget().used()) ||
-         pacer_.Allows(ReadForPacer());
+  if (core_.config().IsSet("max-replay-time") || core_.role() != nullptr) return true;
+  const uint64_t memory_bytes = core_.keyspace().budget().used();
+  const int64_t limit_ns = core_.config().Integer("max-replay-time") * kOneMillisecondNs;
+  const SnapshotPacer::Reading now = ReadForPacer();
+  return SnapshotPacer::IsTooLongToWait(LogBytes(), memory_bytes) || pacer_.Allows(now) ||
+         pacer_.SpillsPayForSnapshot(now, memory_bytes, limit_ns);
 }
 
 SnapshotPacer::Reading SavePolicy::ReadForPacer() const {

@@ -13,4 +13,10 @@ bool SnapshotPacer::Allows(const Reading& now) const {
   return cost_ns == 0 || now.now_ns - start_.now_ns >= kTimePerCpuTime * cost_ns;
 }
 
+bool SnapshotPacer::SpillsPayForSnapshot(const Reading& now, uint64_t memory_bytes,
+                                         int64_t replay_limit_ns) const {
+  return now.landed_bytes - end_.landed_bytes > memory_bytes / 2 &&
+         (now.now_ns - start_.now_ns) / 2 >= replay_limit_ns;
+}
+
 }  // namespace holdfast

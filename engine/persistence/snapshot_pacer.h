@@ -26,6 +26,11 @@ class SnapshotPacer {
   void RecordEnd(const Reading& now) { end_ = now; }
   // Whether the next snapshot may start. The first one always may.
   bool Allows(const Reading& now) const;
+  // Returns true if eviction has written much of the memory since the last snapshot. A snapshot
+  // then adds little, because it writes keys that would soon be written anyway. It waits only for
+  // twice `replay_limit_ns`, counted from the start of the last one.
+  bool SpillsPayForSnapshot(const Reading& now, uint64_t memory_bytes,
+                            int64_t replay_limit_ns) const;
   // Such a log gets its snapshot whatever that costs. The cost depends on the data in memory, so a
   // large store may have a longer log.
   static constexpr bool IsTooLongToWait(uint64_t log_bytes, uint64_t memory_bytes) {

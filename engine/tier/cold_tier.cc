@@ -325,6 +325,7 @@ void ColdTier::FollowMemoryLimit() {
 
 void ColdTier::FollowSpills(int64_t now_ns) {
   const uint64_t ahead = spill_pace_.Update(now_ns, writes_->Figures().spilled_bytes);
+  tier_->SetSpilling(ahead > 0);
   // With `drop`, keys may still return to the tier, but working ahead would delete others.
   // CONFIG SET may switch to it between the first check and the store, so it is checked again.
   eviction::MemoryBudget& budget = core_.keyspace().budget();
@@ -335,7 +336,8 @@ void ColdTier::FollowSpills(int64_t now_ns) {
 ColdTier::Work ColdTier::WorkDone() const {
   const ColdWritesFigures writes = writes_->Figures();
   return {.cpu_ns = writes.cpu_ns + tier_->CpuNs(),
-          .landed_bytes = writes.landed_bytes + tier_->PieceBytesLanded()};
+          .landed_bytes = writes.landed_bytes + tier_->PieceBytesLanded(),
+          .spilled_bytes = writes.spilled_bytes};
 }
 
 void ColdTier::Housekeep() {

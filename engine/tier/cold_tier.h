@@ -134,6 +134,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   struct Work {
     int64_t cpu_ns = 0;
     uint64_t landed_bytes = 0;
+    uint64_t spilled_bytes = 0;  // So much memory was freed by landings.
   };
   Work WorkDone() const;
 

@@ -25,7 +25,7 @@ using std::chrono::milliseconds;
 constexpr uint64_t kBytesPart = 128;
 // No client waits while the store loads, and larger batches make far fewer files to compact.
 constexpr uint64_t kLoadingPart = 8;
-constexpr uint64_t kBlockPart = 32;
+constexpr uint64_t kBlockPart = 12;
 constexpr uint64_t kLeastBytes = uint64_t{128} << 10;
 constexpr uint64_t kMostBytes = uint64_t{16} << 20;
 constexpr uint64_t kLeastBlockBytes = uint64_t{1} << 20;

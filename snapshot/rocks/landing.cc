@@ -15,13 +15,13 @@ namespace holdfast::snapshot {
 Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
                     bool urgent) {
   Landing landing(database);
-  landing.urgent_ = urgent;
+  landing.urgent_ = urgent || database.spilling.load();
   Status written;
   const auto build = [&] {
     fill(landing);
     written = landing.Write();
   };
-  if (urgent) {
+  if (landing.urgent_) {
     build();
   } else {
     database.writer->Run([&] {

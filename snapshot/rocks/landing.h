@@ -27,7 +27,7 @@ namespace holdfast::snapshot {
 class Landing {
  public:
   // Fills, writes and ingests a landing. A thread of low priority builds the files, unless they are
-  // urgent.
+  // urgent or the store is spilling.
   static Status Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
                     bool urgent = false);
   // Runs a landing that only erases these keys.

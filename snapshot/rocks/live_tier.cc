@@ -167,6 +167,8 @@ Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHe
   return ValueSweep(*database_).SweepValues(from, at_most, is_referenced);
 }
 
+void LiveTier::SetSpilling(bool spilling) { database_->spilling.store(spilling); }
+
 void LiveTier::SetMemoryLimit(uint64_t bytes) {
   database_->spill->sizes().SetMemoryLimit(bytes);
   database_->codec->dictionaries().SetMemoryLimit(bytes);

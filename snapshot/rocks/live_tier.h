@@ -238,6 +238,8 @@ class LiveTier {
   void SetTableBytes(uint64_t bytes);
   // What compactions may write; 0: no limit, as at first. Landings do not count.
   void SetCompactionRate(uint64_t bytes_per_s);
+  // While this is set, writers may be waiting behind any landing, so none runs at a low priority.
+  void SetSpilling(bool spilling);
   // The size of the spill log follows this limit. 0 means that there is none.
   void SetMemoryLimit(uint64_t bytes);
   // Between these two calls, a checkpoint gets the rows that had landed at Freeze and no newer

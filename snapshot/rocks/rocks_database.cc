@@ -44,6 +44,8 @@ constexpr uint64_t kManifestPart = 64;
 constexpr uint64_t kLeastManifestBytes = uint64_t{64} << 10;
 constexpr int kValueIdBytes = 8;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
+// Without it, a compaction makes a system call for each block.
+constexpr size_t kCompactionAheadBytes = size_t{64} << 10;
 constexpr int kReadingOpenFiles = 128;
 constexpr uint64_t kReadingMemoryBytes = uint64_t{64} << 20;
 
@@ -78,7 +80,8 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   // No dictionary: Debian's RocksDB digests it for every block anew, which takes a read 5 us, and
   // it saves nothing (the same JSON rows: 56 MB with one of 16 KiB a file, 52 MB without).
   made.bottommost_compression_opts.level = 1;
-  made.bytes_per_sync = uint64_t{1} << 20;   // begun early, what a checkpoint syncs is soon done
+  made.bytes_per_sync = uint64_t{1} << 20;  // begun early, what a checkpoint syncs is soon done
+  made.compaction_readahead_size = kCompactionAheadBytes;
   made.write_buffer_size = size_t{1} << 20;  // nothing is ever written to one
   made.statistics = statistics;
   made.info_log = LogOfNothing();

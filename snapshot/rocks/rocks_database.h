@@ -123,6 +123,7 @@ struct TierDatabase {
   std::atomic<bool> merges_little{false};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
   std::atomic<bool> compacts_piecewise{false};
+  std::atomic<bool> spilling{false};          // See LiveTier::SetSpilling.
   std::unique_ptr<LowPriorityThread> writer;  // of the files that land
   TimerThread timer;
   std::unique_ptr<PieceFamily> piece_family;

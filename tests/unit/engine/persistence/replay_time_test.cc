@@ -57,6 +57,13 @@ TEST(ReplayEstimate, LoadsTakeNoLongerThanTheRunningStoreNeededForThem) {
                                          {.since_ns = 3600 * kSecondNs}));
 }
 
+TEST(ReplayEstimate, SpillsOfOverwrittenKeysCount) {
+  const ReplayEstimate estimate;
+  const LogLength log{.changes = 10, .spilled_bytes = 200 << 20};
+  EXPECT_FALSE(estimate.CallsForSnapshot(log, kSecondNs, {.since_ns = kSecondNs / 2}));
+  EXPECT_TRUE(estimate.CallsForSnapshot(log, kSecondNs, {.since_ns = 2 * kSecondNs}));
+}
+
 TEST(ReplayEstimate, LargeValuesInMemoryDoNotKeepSnapshotsRunning) {
   const ReplayEstimate estimate;
   const LogLength log{.changes = 10, .resident_bytes = 1 << 30};

@@ -39,6 +39,17 @@ TEST(SnapshotPacerTest, LaterSpillsAreNotChargedToTheSnapshot) {
   EXPECT_TRUE(pacer.Allows(PacerReading(17, 0, 17, 17'000)));
 }
 
+TEST(SnapshotPacerTest, HeavySpillsShortenTheWaitToTwiceTheReplayLimit) {
+  constexpr int64_t kLimitNs = 1'000'000'000;
+  SnapshotPacer pacer;
+  pacer.RecordStart(PacerReading(10, 0, 0, 0));
+  pacer.RecordEnd(PacerReading(11, 1, 1, 1000));
+  EXPECT_FALSE(pacer.SpillsPayForSnapshot(PacerReading(11, 1, 1, 9000), 1000, kLimitNs));
+  EXPECT_TRUE(pacer.SpillsPayForSnapshot(PacerReading(12, 1, 2, 1600), 1000, kLimitNs));
+  // What the snapshot itself wrote does not count.
+  EXPECT_FALSE(pacer.SpillsPayForSnapshot(PacerReading(15, 1, 2, 1400), 1000, kLimitNs));
+}
+
 TEST(SnapshotPacerTest, ALogOfFourGigabytesAndTwiceTheMemoryDoesNotWait) {
   constexpr uint64_t kGigabyte = uint64_t{1} << 30;
   EXPECT_FALSE(SnapshotPacer::IsTooLongToWait(4 * kGigabyte - 1, 0));

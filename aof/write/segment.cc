@@ -16,8 +16,14 @@ constexpr std::array<char, kZeroBytes> kZeros{};
 
 }  // namespace
 
-Segment::Segment(std::unique_ptr<File> file, uint64_t file_id, uint64_t size)
-    : file_(std::move(file)), file_id_(file_id), begin_(size), end_(size), filled_(size) {}
+Segment::Segment(std::unique_ptr<File> file, std::unique_ptr<File> fill_file, uint64_t file_id,
+                 uint64_t size)
+    : file_(std::move(file)),
+      fill_file_(std::move(fill_file)),
+      file_id_(file_id),
+      begin_(size),
+      end_(size),
+      filled_(size) {}
 
 Result<std::shared_ptr<Segment>> Segment::Create(FileSystem& file_system, const std::string& path,
                                                  uint64_t file_id) {
@@ -26,7 +32,8 @@ Result<std::shared_ptr<Segment>> Segment::Create(FileSystem& file_system, const 
   const AnnotationLine line = FormatFileHeader({.file_id = file_id});
   const std::string_view parts[] = {line.view()};
   HF_TRY_STATUS(file->WriteAt(0, parts));
-  return std::make_shared<Segment>(std::move(file), file_id, line.size);
+  auto fill_file = HF_TRY(file_system.Open(path, {.write = true}));
+  return std::make_shared<Segment>(std::move(file), std::move(fill_file), file_id, line.size);
 }
 
 Result<std::shared_ptr<Segment>> Segment::Continue(FileSystem& file_system, const std::string& path,
@@ -38,7 +45,8 @@ Result<std::shared_ptr<Segment>> Segment::Continue(FileSystem& file_system, cons
                      path + ": is " + std::to_string(actual) +
                          " bytes long, but its length after recovery was " + std::to_string(size));
   }
-  return std::make_shared<Segment>(std::move(file), file_id, size);
+  auto fill_file = HF_TRY(file_system.Open(path, {.write = true}));
+  return std::make_shared<Segment>(std::move(file), std::move(fill_file), file_id, size);
 }
 
 Status Segment::WriteFrame(const FrameHeader& header, std::span<std::string_view> parts) {
@@ -86,7 +94,7 @@ Result<bool> Segment::FillAhead(uint64_t wanted, uint64_t piece, bool& sync_fail
     }
   }
   // Synced here, in small pieces: otherwise the next sync of a frame would pay for all the zeros.
-  if (auto status = file_->Sync(); !status) {
+  if (auto status = fill_file_->Sync(); !status) {
     sync_failed = true;
     return std::unexpected(std::move(status).error());
   }

@@ -27,7 +27,8 @@ class Segment {
   static Result<std::shared_ptr<Segment>> Continue(FileSystem& file_system, const std::string& path,
                                                    uint64_t file_id, uint64_t size);
   // Use Create or Continue.
-  Segment(std::unique_ptr<File> file, uint64_t file_id, uint64_t size);
+  Segment(std::unique_ptr<File> file, std::unique_ptr<File> fill_file, uint64_t file_id,
+          uint64_t size);
   Segment(const Segment&) = delete;
   Segment& operator=(const Segment&) = delete;
 
@@ -59,6 +60,10 @@ class Segment {
 
  private:
   const std::unique_ptr<File> file_;
+  // This is the same file, opened again for the syncs of FillAhead. Linux reports a failed write
+  // once to each open file. With only one, a sync of zeros could take the error of a frame, and the
+  // sync of that frame would succeed.
+  const std::unique_ptr<File> fill_file_;
   const uint64_t file_id_;
   const uint64_t begin_;
   std::atomic<uint64_t> end_;

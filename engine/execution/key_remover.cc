@@ -160,6 +160,8 @@ KeyRemover::Victim KeyRemover::EvictGroup(keyspace::Shard& shard, int database,
   shard.memory.Add(static_cast<int64_t>(shard.queues.allocated_bytes() - queue_bytes),
                    batch.budget());
   KeyAccess access(thread_.keyspace, OwnAccess(thread_));
+  // Replicas would get several deletions as a transaction, whereas Redis sends each by itself.
+  const bool only_one = !batch.rules().spills && thread_.core.log().feeds_replicas();
   Victim result = Victim::kNone;
   std::string name;  // It is still needed after the entry has been freed.
   for (auto victim = group.Next(); victim.entry != nullptr; victim = group.Next()) {
@@ -167,7 +169,7 @@ KeyRemover::Victim KeyRemover::EvictGroup(keyspace::Shard& shard, int database,
     const KeyHandle key = thread_.keyspace.Handle(victim.database, name);
     HF_CHECK(key.shard == &shard);
     result = Evict(key, victim.entry, access);
-    if (result != Victim::kEvicted || visit_.shed_pages || visit_.too_large ||
+    if (result != Victim::kEvicted || only_one || visit_.shed_pages || visit_.too_large ||
         batch.budget().staying() <= target_bytes)
       break;
   }

@@ -34,6 +34,7 @@ constexpr uint64_t kCongestingTables = 512;
 constexpr uint64_t kCongestingDeadBytes = uint64_t{128} << 20;
 constexpr uint64_t kCongestingUnsweptBytes = uint64_t{256} << 20;
 constexpr uint64_t kLeastStaleBytes = uint64_t{16} << 20;
+constexpr uint64_t kTablesOfSpareRoom = 8;
 
 constexpr std::chrono::seconds kLongestCleanerPause{60};
 constexpr std::chrono::seconds kLongestUnreadablePause{3600};
@@ -126,6 +127,8 @@ Result<bool> PieceCleaner::Step(Effort effort, Clock::time_point now) {
   const auto all = tables_.All();
   std::vector<PieceTableFacts> facts = FactsOf(*all);
   ExcludeUnreadable(*all, facts, now);
+  const bool can_wait = effort == Effort::kIdle || effort == Effort::kRoom;
+  waits_for_checkpoint_.store(can_wait && ExcludeLinked(*all, facts));
   const bool worked = HF_TRY(RewriteSome(*all, facts, effort, now));
   idle_and_clean_.store(!worked && effort == Effort::kIdle);
   return worked;
@@ -234,6 +237,18 @@ void PieceCleaner::ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> f
   stuck_bytes_.store(stuck_bytes);
 }
 
+// Rewriting a table that the checkpoint links takes room, and frees none until the next checkpoint.
+// Such rewrites may therefore use about half of the free space. Returns true if they must wait.
+bool PieceCleaner::ExcludeLinked(Tables tables, std::span<PieceTableFacts> facts) const {
+  HF_CHECK(tables.size() == facts.size());
+  uint64_t room = 0;
+  if (!database_.env->GetFreeSpace(database_.directory, &room).ok() ||
+      room >= tables_.released_bytes() + kTablesOfSpareRoom * table_bytes_)
+    return false;
+  for (size_t i = 0; i < tables.size(); ++i) facts[i].excluded |= tables[i]->linked();
+  return true;
+}
+
 void PieceCleaner::NoteSweepBegun() {
   landed_before_sweep_.store(database_.piece_bytes_landed.load());
 }
@@ -252,7 +267,7 @@ bool PieceCleaner::Congested() const {
 bool PieceCleaner::CheckpointIsStale() const {
   const uint64_t released = tables_.released_bytes();
   return idle_and_clean_.load() && released >= kLeastStaleBytes &&
-         released >= tables_.Sum().bytes / 4;
+         (waits_for_checkpoint_.load() || released >= tables_.Sum().bytes / 4);
 }
 
 }  // namespace holdfast::snapshot

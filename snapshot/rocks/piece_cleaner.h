@@ -80,6 +80,7 @@ class PieceCleaner {
   void SetAsideUnreadable(Tables tables, Clock::time_point now) HF_REQUIRES(mutex_);
   void ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> facts, Clock::time_point now)
       HF_REQUIRES(mutex_);
+  bool ExcludeLinked(Tables tables, std::span<PieceTableFacts> facts) const;
 
   TierDatabase& database_;
   PieceTables& tables_;
@@ -88,6 +89,7 @@ class PieceCleaner {
   std::atomic<uint64_t> limited_table_bytes_{0};
   std::atomic<bool> room_requested_{false};
   std::atomic<bool> idle_and_clean_{false};
+  std::atomic<bool> waits_for_checkpoint_{false};
   std::atomic<uint64_t> landed_before_sweep_{kNoSweep};
   std::atomic<uint64_t> tables_after_merges_;  // So many were left when no merge was due.
   std::atomic<uint64_t> stuck_bytes_{0};       // These dead bytes lie in unreadable tables.

@@ -111,8 +111,9 @@ uint64_t ValueSweep::FindSuspects(uint64_t from, size_t at_most, const IsHeld& i
   for (size_t looked = 0; looked < at_most; ++looked) {
     const Found found = NextValue(*chunks, next);
     const uint64_t value_id = found.value_id;
-    if (value_id == 0) return 0;
-    HF_CHECK(value_id >= next && value_id < database_.next_value_id.load());
+    // The deletions that a freed value has left in `chunks` do not reserve its id after a startup.
+    if (value_id == 0 || value_id >= database_.next_value_id.load()) return 0;
+    HF_CHECK(value_id >= next);
     next = value_id + 1;
     if (found.has_pieces) {
       if (const Status looked_for = LookForLostRows(value_id); !looked_for)

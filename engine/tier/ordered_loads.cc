@@ -31,6 +31,13 @@ constexpr uint64_t kStepsOfSearch = 24;
 // Of an entry and its place in the table, besides name and value.
 constexpr uint64_t kEntryBytes = 48;
 
+bool SpaceWasFlushed(const Keyspace& keyspace, Shard& shard, SpaceId space) {
+  shard.lock.Lock();
+  const bool flushed = keyspace.DatabaseOf(space) < 0;
+  shard.lock.Unlock();
+  return flushed;
+}
+
 }  // namespace
 
 // What was read and is not in memory yet.
@@ -108,6 +115,9 @@ uint64_t OrderedLoads::Rows(Shard& shard, SpaceId space) {
 Result<bool> OrderedLoads::Load(Shard& shard, SpaceId space, std::span<const HotKey> keys,
                                 Loaded& loaded) {
   HF_CHECK(!keys.empty());
+  // A hot list may name a flushed space. The tier may still have its rows, but it cannot decode
+  // them without their dictionaries, and would take that for damage.
+  if (SpaceWasFlushed(core_.keyspace(), shard, space)) return true;
   std::vector<KeyOrder> orders;
   orders.reserve(keys.size());
   for (const HotKey& key : keys) orders.push_back(key.order);

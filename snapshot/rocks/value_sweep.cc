@@ -56,7 +56,10 @@ Result<ValueSweep::Namers> ValueSweep::NamersOf(uint64_t value_id) {
   const auto hint = database_.Iterate(kReferences, &bound);
   for (hint->Seek(ToSlice(BigEndianKey(value_id))); hint->Valid(); hint->Next()) {
     const ColdKey key = HF_TRY(KeyAtPlace(ToView(hint->key()).substr(sizeof(uint64_t))));
-    std::optional<ColdValue> row = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
+    // The header is read first, because another value may need the dictionary of a flushed space.
+    std::optional<ColdValue> row = std::move(HF_TRY(rows_.Read({&key, 1}, false))[0]);
+    if (row && row->header.value_id == value_id)
+      row = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
     if (row && row->header.value_id == value_id) {
       namers.rows.push_back(*std::move(row));
     } else {

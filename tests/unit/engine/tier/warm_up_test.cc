@@ -80,6 +80,24 @@ TEST_F(WarmUpTest, WhatWasHotIsHotAgain) {
   Close();
 }
 
+// The checkpoint still has the rows of the flushed database, but not their dictionary.
+TEST_F(WarmUpTest, AListThatNamesAFlushedDatabaseIsNoDamage) {
+  Open();
+  Fill(4000);
+  ASSERT_EQ(Run("SAVE"), "OK");
+  ASSERT_EQ(Run("SELECT 1"), "OK");
+  ASSERT_EQ(Run("SET other v"), "OK");
+  ASSERT_EQ(Run("SAVE"), "OK");
+  ASSERT_EQ(Run("SELECT 0"), "OK");
+  ASSERT_EQ(Run("FLUSHDB"), "OK");
+  ASSERT_EQ(Run("SAVE"), "OK");
+  ASSERT_GE(KeysInList(), 4000U);
+  AsIfKilled();
+  EXPECT_TRUE(Ended());
+  EXPECT_EQ(Run("SAVE"), "OK");
+  Close();
+}
+
 TEST_F(WarmUpTest, RanksComeBack) {
   Open({{"maxmemory", "100mb"}, {"maxmemory-policy", "allkeys-lfu"}, {"lfu-log-factor", "0"}});
   Run("SET often v");

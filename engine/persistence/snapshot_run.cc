@@ -42,9 +42,9 @@ class Hold {
       tier_.live_tier().Thaw();
     } else {
       keyspace_.write_back().ReleaseNewWrites();
-      // A probe names its cut with only 8 bits, so it must not stay open across many of them.
-      static_cast<void>(tier_.live_tier().AnswerProbes());
     }
+    // A probe names its cut with only 8 bits, so it must not stay open across many of them.
+    if (!linked_) static_cast<void>(tier_.live_tier().AnswerProbes());
     tier_.LetSpacesGo();
   }
   Hold(const Hold&) = delete;
@@ -55,10 +55,12 @@ class Hold {
     frozen_ = true;
     keyspace_.write_back().ReleaseNewWrites();
   }
+  void NoteLinked() { linked_ = true; }
 
  private:
   ColdTier& tier_;
   Keyspace& keyspace_;
+  bool linked_ = false;
   bool frozen_ = false;
 };
 
@@ -153,6 +155,7 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
   Status made = tier_.LinkCheckpoint(PathOf(name));
+  if (made) hold->NoteLinked();
   hold.reset();
   if (made) made = CheckTrust();  // The probes may have met damage.
   if (made) CorrectCounts();

@@ -97,7 +97,10 @@ Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image) {
   return complete;
 }
 
-bool LiveTier::CheckpointIsStale() const { return database_->piece_cleaner->CheckpointIsStale(); }
+bool LiveTier::CheckpointIsStale() const {
+  return database_->piece_cleaner->CheckpointIsStale() ||
+         database_->replaced_rows.CheckpointIsStale();
+}
 
 bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
@@ -197,6 +200,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
         in_memory == 0);
   }
   database_->piece_family->tables().NoteCheckpoint();
+  database_->replaced_rows.NoteCheckpoint(database_->RowTables());
   rocksdb::Checkpoint* made = nullptr;
   HF_TRY_STATUS(
       FromRocks(rocksdb::Checkpoint::Create(database_->db.get(), &made), "creating a checkpoint"));
@@ -226,6 +230,10 @@ uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); 
 void LiveTier::CompactDead(bool needs_room) {
   constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
   const bool repacks_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
+  uint64_t compactions = 0;
+  database_->db->GetIntProperty("rocksdb.num-running-compactions", &compactions);
+  const bool busy = repacks_rows || compactions > 0 || database_->spill->View() != nullptr;
+  database_->replaced_rows.Look(database_->RowTables(), busy);
   if (database_->compacts_piecewise.load()) return;
   if (needs_room) database_->piece_cleaner->RequestRoom();
   uint64_t room = 0;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/metadata.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
@@ -254,6 +255,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   HF_TRY_STATUS(database->OpenPieces());
   database->piece_cleaner =
       std::make_unique<PieceCleaner>(*database, options.table_bytes, options.zstd);
+  database->replaced_rows.NoteCheckpoint(database->RowTables());
   database->spill = std::make_unique<SpillLog>(*database, options);
   return database;
 }
@@ -408,6 +410,17 @@ uint64_t TierDatabase::BytesBetween(Family which, std::string_view from,
   // What cannot be read is not counted.
   db->GetApproximateSizes(files, family(which), &range, 1, &bytes).PermitUncheckedError();
   return bytes;
+}
+
+ReplacedTables::Tables TierDatabase::RowTables() const {
+  rocksdb::ColumnFamilyMetaData metadata;
+  db->GetColumnFamilyMetaData(family(kRows), &metadata);
+  ReplacedTables::Tables tables;
+  for (const rocksdb::LevelMetaData& level : metadata.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files)
+      tables[table.file_number] = table.size;
+  }
+  return tables;
 }
 
 // RocksDB has this figure as text only.

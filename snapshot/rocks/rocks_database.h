@@ -24,6 +24,7 @@
 #include "snapshot/rocks/low_priority.h"
 #include "snapshot/rocks/memory_files.h"
 #include "snapshot/rocks/own_threads.h"
+#include "snapshot/rocks/replaced_tables.h"
 #include "snapshot/rocks/rocks_pieces.h"
 #include "snapshot/rocks/row_codec.h"
 #include "snapshot/rocks/row_compression.h"
@@ -106,6 +107,7 @@ struct TierDatabase {
 
   uint64_t DiskBytes(Family which) const;
   uint64_t BytesBetween(Family which, std::string_view from, std::string_view end) const;
+  ReplacedTables::Tables RowTables() const;
   uint64_t NewestFiles() const;  // not compacted yet, of rows or of chunks
 
   std::string directory;
@@ -122,6 +124,7 @@ struct TierDatabase {
   std::shared_ptr<BackgroundErrors> errors;
   std::atomic<bool> merges_little{false};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
+  ReplacedTables replaced_rows;
   std::atomic<bool> compacts_piecewise{false};
   std::atomic<bool> spilling{false};          // See LiveTier::SetSpilling.
   std::unique_ptr<LowPriorityThread> writer;  // of the files that land

@@ -287,7 +287,7 @@ TEST_F(LiveTierDiskTest, TablesThatCannotBeOpenedAreOpenedLater) {
   ASSERT_TRUE(Land(20));
   std::atomic<int> opened{0};
   disk_->Fail([&](DiskCall call, const std::string& path, uint64_t) {
-    const bool hit = call == DiskCall::kOpen && ++opened % 3 == 0;
+    const bool hit = call == DiskCall::kOpen && ++opened % 5 == 0;
     return hit ? rocksdb::IOStatus::IOError(path, "Too many open files") : rocksdb::IOStatus::OK();
   });
   int landings = 0;

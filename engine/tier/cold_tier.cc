@@ -10,6 +10,7 @@
 #include "engine/core/core.h"
 #include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/load.h"
+#include "engine/keyspace/locked_shards.h"
 #include "engine/stats/info_field.h"
 #include "holdfast/check.h"
 #include "memtable/tree_residency.h"
@@ -32,6 +33,14 @@ constexpr size_t kKeysPerRead = 32;
 constexpr size_t kValuesPerSweep = 64;
 constexpr uint64_t kMostWorkingBytes = uint64_t{16} << 20;
 constexpr uint64_t kWorkingPart = 16;
+
+uint64_t CountKeys(keyspace::Keyspace& keyspace) {
+  keyspace::LockedShards none(keyspace);
+  uint64_t keys = 0;
+  for (int database = 0; database < keyspace.databases(); ++database)
+    keys += keyspace.SizeOf(none, database).keys;
+  return keys;
+}
 
 }  // namespace
 
@@ -348,7 +357,7 @@ void ColdTier::Housekeep() {
   counted_.store(true, std::memory_order_release);
   SweepSome();
   const bool full = writes_->Failing() && writes_->LastError().code == ErrorCode::kNoSpace;
-  tier_->CompactDead(full);
+  tier_->CompactDead(full, [this] { return CountKeys(core_.keyspace()); });
   static_cast<void>(Damage());  // is reported once it is known
 }
 

@@ -32,6 +32,24 @@ constexpr uint64_t kMostNewestFiles = 24;
 // Where damage keeps them from being merged waiting does not help, until they are too many to open.
 constexpr uint64_t kMostUnmergedFiles = 512;
 
+constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
+constexpr uint64_t kIdleStalePercent = 15;
+
+// RocksDB looks for stale rows only when it has many sorted runs, and the spill log makes few. The
+// rows are counted only once after a flush, so an idle store cannot compact again and again.
+bool HasManyStaleRows(TierDatabase& database, const std::function<uint64_t()>& count_keys) {
+  const uint64_t flushes = database.spill->Figures().flushes;
+  rocksdb::TablePropertiesCollection tables;
+  if (database.flushes_at_row_count.exchange(flushes) == flushes ||
+      !database.db->GetPropertiesOfAllTables(database.family(kRows), &tables).ok())
+    return false;
+  uint64_t rows = 0;
+  for (const auto& [path, properties] : tables) rows += properties->num_entries;
+  const uint64_t keys = count_keys();
+  if (rows <= keys + keys * kIdleStalePercent / 100) return false;
+  return database.DiskBytes(kRows) / rows * (rows - keys) >= kLeastDeadBytes;
+}
+
 }  // namespace
 
 LiveTier::LiveTier(std::unique_ptr<TierDatabase> database) : database_(std::move(database)) {}
@@ -227,13 +245,13 @@ Status LiveTier::Compact() {
 uint64_t LiveTier::ValuesGiven() const { return database_->next_value_id.load() - 1; }
 uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); }
 
-void LiveTier::CompactDead(bool needs_room) {
-  constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
-  const bool repacks_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
+void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys) {
+  bool rewrites_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
   uint64_t compactions = 0;
   database_->db->GetIntProperty("rocksdb.num-running-compactions", &compactions);
-  const bool busy = repacks_rows || compactions > 0 || database_->spill->View() != nullptr;
-  database_->replaced_rows.Look(database_->RowTables(), busy);
+  const bool busy = rewrites_rows || compactions > 0 || database_->spill->View() != nullptr;
+  if (database_->replaced_rows.Look(database_->RowTables(), busy) && count_keys)
+    rewrites_rows = HasManyStaleRows(*database_, count_keys);
   if (database_->compacts_piecewise.load()) return;
   if (needs_room) database_->piece_cleaner->RequestRoom();
   uint64_t room = 0;
@@ -244,7 +262,7 @@ void LiveTier::CompactDead(bool needs_room) {
     const uint64_t all = database_->DiskBytes(which);
     const uint64_t alive = all - std::min(all, dead);
     const bool enough = needs_room || dead > alive / 100 * kStalePercent;
-    const bool saves = (dead >= kLeastDeadBytes && enough) || (which == kRows && repacks_rows);
+    const bool saves = (dead >= kLeastDeadBytes && enough) || (which == kRows && rewrites_rows);
     if (saves && alive < room) worth.push_back(which);
   }
   if (!worth.empty()) database_->full_compaction->Begin(std::move(worth));

@@ -229,7 +229,9 @@ class LiveTier {
 
   // Where what was dropped and freed takes more room than may be stale, what is left is written
   // again, by a thread of the tier's; `needs_room`: be it little. Not if there is no room for that.
-  void CompactDead(bool needs_room);
+  // When the tier has become idle, it also compacts if it has many more rows than `count_keys`
+  // says.
+  void CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys = nullptr);
   // Writes all rows again, so that what was erased takes no room any more. Beside everything else;
   // as long as that takes, or until Cancel, which is for good.
   Status Compact();

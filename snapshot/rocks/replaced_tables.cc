@@ -11,7 +11,7 @@ void ReplacedTables::NoteCheckpoint(Tables linked) {
   stale_.store(false);
 }
 
-void ReplacedTables::Look(Tables live, bool busy) {
+bool ReplacedTables::Look(Tables live, bool busy) {
   const MutexLock lock(mutex_);
   quiet_looks_ = busy || live != live_ ? 0 : std::min(quiet_looks_ + 1, kQuietLooks);
   live_ = std::move(live);
@@ -21,6 +21,7 @@ void ReplacedTables::Look(Tables live, bool busy) {
   for (const auto& [number, bytes] : linked_) replaced_bytes += live_.contains(number) ? 0 : bytes;
   stale_.store(quiet_looks_ == kQuietLooks &&
                replaced_bytes >= std::max(kLeastBytes, live_bytes / 4));
+  return quiet_looks_ == kQuietLooks - 1;
 }
 
 }  // namespace holdfast::snapshot

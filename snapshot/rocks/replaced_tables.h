@@ -22,7 +22,8 @@ class ReplacedTables {
 
   void NoteCheckpoint(Tables linked);
   // Call it about once a second. While the tier is `busy`, more tables are going to be replaced.
-  void Look(Tables live, bool busy);
+  // Returns true once in each quiet period, one look before the checkpoint can count as stale.
+  bool Look(Tables live, bool busy);
   // It does not block.
   bool CheckpointIsStale() const { return stale_.load(); }
 

@@ -125,6 +125,8 @@ struct TierDatabase {
   std::atomic<bool> merges_little{false};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
   ReplacedTables replaced_rows;
+  // The spill log had been flushed so often when the stale rows were last counted.
+  std::atomic<uint64_t> flushes_at_row_count{UINT64_MAX};
   std::atomic<bool> compacts_piecewise{false};
   std::atomic<bool> spilling{false};          // See LiveTier::SetSpilling.
   std::unique_ptr<LowPriorityThread> writer;  // of the files that land

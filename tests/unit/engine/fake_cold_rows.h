@@ -22,7 +22,7 @@ class FakeColdRows final : public ColdRows {
     Key key;
     bool erase;
     std::string value;
-    std::optional<uint32_t> probe_tag;
+    std::optional<uint32_t> probe_tag = std::nullopt;
   };
 
   // ---- what a test does with it; any thread

@@ -255,6 +255,29 @@ TEST_F(SpillLogTest, AnIdleLogIsFlushedAndLeavesNothing) {
   ExpectAnswers();
 }
 
+TEST_F(SpillLogTest, AnIdleTierCompactsItsStaleRowsOnce) {
+  SeededRandom random(4);
+  for (int pass = 0; pass < 3; ++pass) {
+    std::vector<Change> changes;
+    for (uint64_t i = 0; i < 1000; ++i) {
+      std::string value(1000, '\0');
+      for (char& byte : value) byte = static_cast<char>(random.Next() >> 56);
+      changes.push_back({NameOf(i), std::move(value)});
+    }
+    ASSERT_TRUE(Land(changes) && tier_->Flush());
+  }
+  ASSERT_GT(tier_->Figures().disk_bytes, 3'000'000U);
+  int counts = 0;
+  const auto count_keys = [&] { return ++counts, uint64_t{1000}; };
+  EXPECT_TRUE(sim::Eventually([&] {
+    tier_->CompactDead(false, count_keys);
+    return tier_->Figures().disk_bytes < 1'200'000;
+  }));
+  for (int look = 0; look < 10; ++look) tier_->CompactDead(false, count_keys);
+  EXPECT_EQ(counts, 1);
+  EXPECT_TRUE(Scan(*tier_, 1) == rows_);
+}
+
 TEST_F(SpillLogTest, AFullLogRefusesLandingsUntilAFlushWorks) {
   FailTables();
   Status landed;

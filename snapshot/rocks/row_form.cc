@@ -19,9 +19,9 @@ constexpr uint8_t kPackedRawOrFieldsExpire = 0x10;
 constexpr uint8_t kPackedExpires = 0x08;
 constexpr uint8_t kPackedTypeMask = 0x07;
 // Stored on disk: the position of a type is its number, as in a plain row.
-constexpr std::array kPackedTypes = {memtable::ValueType::kString, memtable::ValueType::kList,
-                                     memtable::ValueType::kSet,    memtable::ValueType::kSortedSet,
-                                     memtable::ValueType::kHash,   memtable::ValueType::kStream};
+constexpr std::array<memtable::ValueType, 6> kPackedTypes = {
+    memtable::ValueType::kString,    memtable::ValueType::kList, memtable::ValueType::kSet,
+    memtable::ValueType::kSortedSet, memtable::ValueType::kHash, memtable::ValueType::kStream};
 
 // Returns what follows the name, if the row begins with one. It is empty if the name is invalid.
 std::string_view AfterRowName(std::string_view stored, std::string_view& name) {

@@ -65,6 +65,7 @@ class PieceTablesTest : public testing::Test {
     EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db.get(), &made).ok());
     EXPECT_TRUE(
         std::unique_ptr<rocksdb::Checkpoint>(made)->CreateCheckpoint(path, UINT64_MAX).ok());
+    EXPECT_TRUE(database_->codec->WriteDictionaries(*database_->env, path));
     return path;
   }
   void Restart() {

@@ -31,7 +31,7 @@ namespace holdfast::server {
 namespace {
 
 constexpr ssize_t kUnlimitedDecayMs = 10'000;  // jemalloc's default
-constexpr ssize_t kLimitedDecayMs = 500;
+constexpr ssize_t kLimitedDecayMs = 200;
 
 void SetDecay(ssize_t decay_ms) {
   unsigned arenas = 0;

@@ -13,7 +13,8 @@ void SmallQueue::Resize(size_t capacity) {
   HF_CHECK(bytes <= UINT32_MAX / 2);
   auto* hints = capacity == 0 ? nullptr : static_cast<KeyHint*>(Allocate(bytes));
   const size_t kept = std::min<size_t>(size_, capacity);
-  for (size_t i = 0; i < kept; ++i) std::construct_at(hints + i, (*this)[size_ - kept + i]);
+  for (size_t i = 0; hints != nullptr && i < kept; ++i)
+    std::construct_at(hints + i, (*this)[size_ - kept + i]);
   if (hints_ != nullptr) Free(hints_, capacity_ * sizeof(KeyHint));
   hints_ = hints;
   capacity_ = static_cast<uint32_t>(capacity);

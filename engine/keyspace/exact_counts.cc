@@ -28,7 +28,8 @@ bool ExactCounts::QueueProbes(Shard& shard, int database, KeyOrder& next) {
   const KeyOrder end = table->Scan(next, kEntriesPerStep, [&](Entry& entry) {
     if (!room || !entry.Has(memtable::kUnknown)) return;
     ColdItem item{.shard = shard.index,
-                  .key = {keyspace_.space(database), keyspace_.Handle(database, entry.key()).ref.order(), entry.key()},
+                  .key = {keyspace_.space(database),
+                          keyspace_.Handle(database, entry.key()).ref.order(), entry.key()},
                   .write = false};
     room = keyspace_.cold_store()->HasRoom(item);
     if (!room) return;

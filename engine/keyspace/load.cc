@@ -105,8 +105,9 @@ Status PieceLoad::Read() {
 bool PieceLoad::ReadCached() {
   HF_CHECK(extent == memtable::ReadExtent::kPiece);
   auto read = hold->source().ReadCached(*hold, pieces);
-  if (read) parts = *std::move(read);
-  return read.has_value();
+  if (!read) return false;
+  parts = *std::move(read);
+  return true;
 }
 
 LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need need,

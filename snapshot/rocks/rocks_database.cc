@@ -179,9 +179,9 @@ Status TierDatabase::VerifyTable(const std::string& path) const {
 std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const char* name : kFamilyNames) descriptors.emplace_back(name, options);
-  descriptors[kRows].options = OptionsForRows(options);
-  if (row_compression != nullptr)
-    descriptors[kRows].options = row_compression->Configured(OptionsForRows(options));
+  rocksdb::Options rows = OptionsForRows(options);
+  if (row_compression != nullptr) rows = row_compression->Configured(std::move(rows));
+  descriptors[kRows].options = rocksdb::ColumnFamilyOptions(rows);
   descriptors.push_back(piece_family->Descriptor());
   return descriptors;
 }

@@ -202,13 +202,15 @@ TEST(PieceFormatTest, AFenceSharesTheStartOfItsNameWithThePreviousOne) {
     std::string again;
     for (const StoredChild& child : children) AppendChild(again, child, kind);
     EXPECT_EQ(again, bytes);
+    const std::string shared = counts + "07 00 02 01 0100 07 05";
+    const std::string without_fence = counts + "00";
     for (const std::string& wrong : {
              first + counts + "07 00 04 01 0100 07 05",  // The previous name is shorter.
              first + counts + "07 00 00 01 0100 07 05",
              first + counts + "06 00 02 01 0100 07",
              first + counts + "01 00",
-             counts + "07 00 02 01 0100 07 05" + first,
-             counts + "00" + counts + "07 00 02 01 0100 07 05",
+             shared + first,
+             without_fence + shared,
          })
       EXPECT_TRUE(IsCorrupt(sample.Decode(BytesOfHex(wrong)))) << wrong;
   }

@@ -3,7 +3,6 @@
 #include <array>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_store.h"
 #include "snapshot/rocks/spill_merge.h"
@@ -11,8 +10,8 @@
 namespace holdfast::snapshot {
 namespace {
 
-// If the page cache lacks their blocks, the disk works on this many reads at a time.
-constexpr size_t kProbesAtOnce = 128;
+// RocksDB works on this many keys of a MultiGet at a time.
+constexpr size_t kProbesAtOnce = 32;
 
 }  // namespace
 
@@ -88,15 +87,10 @@ Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uin
   std::array<rocksdb::PinnableSlice, kProbesAtOnce> rows;
   std::array<rocksdb::Status, kProbesAtOnce> statuses;
   std::ranges::copy(places, keys.begin());
-  database_.db->MultiGet(OnlyCached(), database_.family(kRows), places.size(), keys.data(),
-                         rows.data(), statuses.data(), /*sorted_input=*/true);
+  database_.db->MultiGet({}, database_.family(kRows), places.size(), keys.data(), rows.data(),
+                         statuses.data(), /*sorted_input=*/true);
   std::string scratch;
   const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
-    // Each miss of the page cache has started a read, so this one seldom waits for long.
-    if (statuses[i].IsTimedOut()) {
-      rows[i].Reset();
-      statuses[i] = database_.db->Get({}, database_.family(kRows), keys[i], &rows[i]);
-    }
     if (statuses[i].IsNotFound()) return std::nullopt;
     HF_TRY_STATUS(FromRocks(statuses[i], "reading a cold key"));
     return HF_TRY(database_.codec->DecodeHeader(ToView(rows[i]), scratch)).header;

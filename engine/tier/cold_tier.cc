@@ -34,6 +34,14 @@ constexpr size_t kValuesPerSweep = 64;
 constexpr uint64_t kMostWorkingBytes = uint64_t{16} << 20;
 constexpr uint64_t kWorkingPart = 16;
 
+// Under heavy spills the index of the spill log grows by several percent of the limit at once.
+// Eviction cannot follow that, so the budget is told in small steps.
+uint64_t NextHeldBytes(const eviction::MemoryBudget& budget, uint64_t counted, uint64_t measured) {
+  constexpr uint64_t kStepPart = 100;
+  if (!budget.limited() || budget.ahead() == 0) return measured;
+  return std::min(measured, counted + budget.limit() / kStepPart);
+}
+
 uint64_t CountKeys(keyspace::Keyspace& keyspace) {
   keyspace::LockedShards none(keyspace);
   uint64_t keys = 0;
@@ -340,6 +348,10 @@ void ColdTier::FollowSpills(int64_t now_ns) {
   eviction::MemoryBudget& budget = core_.keyspace().budget();
   if (core_.eviction_rules().Get().spills) budget.SetAhead(ahead);
   if (!core_.eviction_rules().Get().spills) budget.SetAhead(0);
+  if (budget.ahead() == 0 || !MemoryIsCounted()) return;
+  const uint64_t measured = tier_->Figures().memory_bytes + references_.MemoryBytes();
+  held_bytes_.store(NextHeldBytes(budget, held_bytes_.load(), measured));
+  CountMemory();
 }
 
 ColdTier::Work ColdTier::WorkDone() const {
@@ -352,7 +364,9 @@ ColdTier::Work ColdTier::WorkDone() const {
 void ColdTier::Housekeep() {
   const eviction::MemoryBudget& budget = core_.keyspace().budget();
   tier_->SetMemoryLimit(budget.limited() ? budget.limit() : 0);
-  held_bytes_.store(tier_->Figures().memory_bytes + references_.MemoryBytes());
+  const uint64_t measured = tier_->Figures().memory_bytes + references_.MemoryBytes();
+  held_bytes_.store(MemoryIsCounted() ? NextHeldBytes(budget, held_bytes_.load(), measured)
+                                      : measured);
   CountMemory();
   counted_.store(true, std::memory_order_release);
   SweepSome();

@@ -67,7 +67,10 @@ uint64_t LogRoom::Target(uint64_t ahead) const {
 void LogRoom::NoteFilled(uint64_t target, bool failed) {
   wanted_.store(0, std::memory_order_relaxed);
   low_mark_.store(target / 4 * 3, std::memory_order_relaxed);
-  exhausted_.store(failed || target < Least(), std::memory_order_relaxed);
+  // A large frame may have raised the reserve since the target was computed. A target that is too
+  // low therefore means a full disk only if the disk has no room for more.
+  const uint64_t least = Least();
+  exhausted_.store(failed || (target < least && Growth() < least), std::memory_order_relaxed);
 }
 
 Place LogRoom::PlaceFor(uint64_t bytes, bool frees, uint64_t ahead, uint64_t retained) const {

@@ -89,6 +89,17 @@ TEST(LogRoomTest, ADiskThatDoesNotTellIsTakenForALargeOne) {
 }
 
 // Others write all the time, so something is always retained.
+TEST(LogRoomTest, AReserveThatGrowsDuringAFillIsNotAFullDisk) {
+  LogRoom room(kRing, kReserve);
+  room.Look(100'000 * kMegabyte);
+  const uint64_t target = room.Target(0);
+  room.NoteWritten(8 * kMegabyte, 0, 8 * kMegabyte);
+  ASSERT_LT(target, room.Least());
+  room.NoteFilled(target, false);
+  EXPECT_FALSE(room.Scarce());
+  EXPECT_NE(room.PlaceFor(100, false, target, 0), Place::kNone);
+}
+
 TEST(LogRoomTest, ALongWriteGetsItsPlaceBesideShortOnes) {
   constexpr uint64_t kLong = 20 * kMegabyte;
   constexpr uint64_t kShort = 100 * kKilobyte;

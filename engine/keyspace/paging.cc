@@ -62,6 +62,7 @@ struct Paging::Listing {
   bool in_second = false;
   uint64_t hand = 0;
   uint64_t bytes_until_count = 0;  // The hand passes so much before changed pages are counted.
+  uint64_t changed_bytes = 0;      // This is the result of the last count.
   uint64_t idle_turns = 0;
   uint64_t lap_bytes = 0;
   bool lap_had_effect = false;
@@ -155,6 +156,7 @@ void Paging::Landed(Collection& object, const memtable::CollectionImage& image) 
   ListingOf(object).writing = false;
   ListingOf(object).refused = false;
   ListingOf(object).bytes_until_count = 0;
+  ListingOf(object).changed_bytes = 0;
   ListingOf(object).last_lap_had_effect = true;  // The next turns may find the landed pages.
   TreeResidency(object.pages).Rebase(image.pages, image.next_number);
   TreeResidency(object.second).Rebase(image.second, image.next_number);
@@ -327,8 +329,11 @@ uint64_t Paging::WriteChangedPages(const KeyHandle& key, Entry& entry, bool stuc
   const uint64_t unstored = UnstoredBytesOf(object, much);
   const uint64_t enough = std::min(much / 2, keyspace_.budget().limit() / kPartOfLimit);
   listing.bytes_until_count = std::max(enough - std::min(enough, unstored), enough / 8);
+  // Once the changes have ended, the same pages would be counted again and again.
+  const bool grows = unstored > std::exchange(listing.changed_bytes, unstored);
+  const uint64_t least = grows ? enough : enough / 4;
   // A copy whose pages have landed with the original still has a floor, which holds garbage.
-  if (!stuck && (unstored == 0 ? IsSettled(object) : unstored < enough)) return 0;
+  if (!stuck && (unstored == 0 ? IsSettled(object) : unstored < least)) return 0;
   const uint64_t leaving_bytes =
       stuck || unstored >= much ? std::min(unstored, WriteBack::kMostLeavingBytes) : 0;
   listing.writing = keyspace_.write_back().QueueWrite(key, entry, /*evict=*/false, leaving_bytes);

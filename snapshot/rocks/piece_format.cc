@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <array>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -30,12 +31,31 @@ std::unexpected<Error> WrongPiece(const PieceRef& piece) {
       fmt::format("the piece {} of a cold collection does not match its parent", piece.number));
 }
 
-void AppendCounts(std::string& out, const PieceRef& piece) {
-  HF_CHECK(piece.number != 0 && piece.items > 0 && piece.bytes > 0);
-  AppendVarint(out, piece.number);
-  AppendVarint(out, piece.items);
-  AppendVarint(out, piece.bytes);
-}
+// Collects the numbers of a child or a root. To append them byte by byte would take longer.
+class PieceNumbers {
+ public:
+  explicit PieceNumbers(const PieceRef& piece) {
+    HF_CHECK(piece.number != 0 && piece.items > 0 && piece.bytes > 0);
+    for (const uint64_t count : {piece.number, piece.items, piece.bytes}) AddVarint(count);
+  }
+
+  void AddVarint(uint64_t value) {
+    size_t size = size_;
+    for (; value >= 0x80; value >>= 7) bytes_[size++] = static_cast<char>(value | 0x80);
+    bytes_[size] = static_cast<char>(value);
+    size_ = size + 1;
+  }
+  void AddFixed(uint64_t value) {
+    for (size_t i = 0; i < sizeof(value); ++i)
+      bytes_[size_ + i] = static_cast<char>(value >> 8 * i);
+    size_ += sizeof(value);
+  }
+  std::string_view view() const { return {bytes_.data(), size_}; }
+
+ private:
+  std::array<char, 64> bytes_{};  // A child has at most five varints and one fixed number.
+  size_t size_ = 0;
+};
 
 bool ParseCounts(ByteParser& parser, PieceRef& piece) {
   return parser.Varint(piece.number) && parser.Varint(piece.items) && parser.Varint(piece.bytes) &&
@@ -140,8 +160,9 @@ std::string EncodeRoots(const TreeRoots& roots) {
   for (const PieceRef& root : roots) {
     out.push_back(static_cast<char>(root.height));
     if (root.height == 0) continue;
-    AppendCounts(out, root);
-    AppendVarint(out, root.tally);
+    PieceNumbers numbers(root);
+    numbers.AddVarint(root.tally);
+    out += numbers.view();
   }
   return out;
 }
@@ -180,14 +201,14 @@ std::vector<StoredChild> ChildrenToStore(const memtable::TreeNode& node, TreeKin
 void AppendChild(std::string& node, const StoredChild& child, TreeKind kind) {
   HF_CHECK(child.fence.empty() ? !kind.ordered() || kind.type == ValueType::kSortedSet
                                : kind.ordered());
-  AppendCounts(node, child.piece);
-  if (HasKeys(kind)) AppendFixed(node, child.piece.key);
-  if (kind.type == ValueType::kStream) AppendVarint(node, child.piece.tally);
-  if (!kind.ordered()) return;
+  PieceNumbers numbers(child.piece);
+  if (HasKeys(kind)) numbers.AddFixed(child.piece.key);
+  if (kind.type == ValueType::kStream) numbers.AddVarint(child.piece.tally);
   const std::string sharing = child.shared_bytes > 0 ? SharingFence(child) : std::string();
   const std::string& fence = child.shared_bytes > 0 ? sharing : child.fence;
-  AppendVarint(node, fence.size());
-  node += fence;
+  if (kind.ordered()) numbers.AddVarint(fence.size());
+  node += numbers.view();
+  if (!fence.empty()) node += fence;
 }
 
 Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const PieceRef& piece,

@@ -46,7 +46,9 @@ bool PieceWriter::AddPart(const memtable::TreeHold& hold, const TreeChild& child
 }
 
 std::string_view PieceWriter::Encode(memtable::TreeNode& node, memtable::TreeKind kind) {
+  constexpr size_t kUsualChildBytes = 18;
   std::string& bytes = nodes_.emplace_back();
+  bytes.reserve(node.count * kUsualChildBytes);
   uint64_t bytes_below = 0;
   uint64_t tally = 0;
   for (const StoredChild& child : ChildrenToStore(node, kind)) {

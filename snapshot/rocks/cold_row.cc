@@ -137,7 +137,7 @@ void AppendRowName(std::string& out, std::string_view name) {
   out += name;
 }
 
-void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view payload) {
+void AppendColdHeader(std::string& out, const ColdHeader& header, std::string_view payload) {
   HF_CHECK(CheckSizes({header, payload}));
   HF_CHECK(header.expiry_ms == memtable::kNoExpiry || header.expiry_ms >= 0);
   const bool expires = header.expiry_ms != memtable::kNoExpiry;
@@ -158,6 +158,10 @@ void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view 
     out.push_back(static_cast<char>(header.shape));
     if (!header.paged) AppendFixed(out, header.pieces_sum);
   }
+}
+
+void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view payload) {
+  AppendColdHeader(out, header, payload);
   out += payload;
 }
 

@@ -67,6 +67,8 @@ inline ColdKey WholeKey(ColdKey key, const ColdRow& row) {
 void AppendRowName(std::string& out, std::string_view name);
 // Without a value id, payload_bytes is the size of `payload`.
 void AppendColdRow(std::string& out, const ColdHeader& header, std::string_view payload);
+// Appends all of that row but the payload, which ends it.
+void AppendColdHeader(std::string& out, const ColdHeader& header, std::string_view payload);
 Result<ColdRow> DecodeColdRow(std::string_view bytes);
 // Of a collection whose value stands in the row: whether that is a run of such a type and size.
 Status CheckInlineRun(const ColdHeader& header, std::string_view payload);

@@ -21,7 +21,7 @@ class KeyBatch {
     uint32_t key_bytes = 0;
     bool erase = false;
     std::optional<uint32_t> probe_tag = std::nullopt;  // See ColdWrite.
-    std::string_view view = {};                        // It is the value, if that was not copied.
+    std::string_view rest = {};  // This end of the value was not copied, and outlives the batch.
   };
 
   void Reserve(size_t bytes, size_t changes);
@@ -45,8 +45,8 @@ class KeyBatch {
   std::string_view Key(const Change& change) const {
     return {bytes_.data() + change.at, change.key_bytes};
   }
-  std::string_view Value(const Change& change) const {
-    if (!change.view.empty()) return change.view;
+  // The value consists of this part and the change's `rest`.
+  std::string_view Copied(const Change& change) const {
     return {bytes_.data() + change.at + change.key_bytes, change.value_bytes};
   }
 

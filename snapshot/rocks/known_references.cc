@@ -20,8 +20,7 @@ size_t MemoryOfKnown(std::string_view key) {
 bool KnownReferences::HasAll(const KeyBatch& changes) const {
   const MutexLock lock(mutex_);
   for (const KeyBatch::Change& change : changes.changes()) {
-    if (change.erase || !changes.Value(change).empty() || !keys_.contains(changes.Key(change)))
-      return false;
+    if (change.erase || !change.rest.empty() || !keys_.contains(changes.Key(change))) return false;
   }
   return true;
 }
@@ -35,7 +34,7 @@ void KnownReferences::NoteIngested(const KeyBatch& changes) {
       bytes_ -= MemoryOfKnown(key);
       keys_.erase(found);
     }
-    if (change.erase || !changes.Value(change).empty()) continue;
+    if (change.erase || !change.rest.empty()) continue;
     if (bytes_ >= kMostKnownBytes) {
       keys_.clear();
       bytes_ = 0;

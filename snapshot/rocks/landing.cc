@@ -62,7 +62,7 @@ Landing::~Landing() {
 }
 
 void Landing::Put(Family family, std::string_view key, std::string_view value) {
-  pending_[family].batch.Add(key).view = value;
+  pending_[family].batch.Add(key).rest = value;
 }
 
 void Landing::Erase(Family family, std::string_view key) {
@@ -126,7 +126,8 @@ Status Landing::WriteFile(Family family) {
   for (const KeyBatch::Change& change : pending.batch.changes()) {
     if (!status.ok()) break;
     const rocksdb::Slice key = ToSlice(pending.batch.Key(change));
-    status = change.erase ? file.Delete(key) : file.Put(key, ToSlice(pending.batch.Value(change)));
+    HF_CHECK(change.value_bytes == 0);
+    status = change.erase ? file.Delete(key) : file.Put(key, ToSlice(change.rest));
   }
   for (const auto& [from, end] : pending.ranges) {
     if (status.ok()) status = file.DeleteRange(ToSlice(from), ToSlice(end));

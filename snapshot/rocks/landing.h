@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <span>
 #include <string>
@@ -41,6 +42,8 @@ class Landing {
   KeyBatch& rows() { return rows_; }
   // Keys are copied, but a value must stay where it is until the landing is over.
   void Put(Family family, std::string_view key, std::string_view value = {});
+  // Keeps a value that has no other owner until the landing is over.
+  std::string_view Keep(std::string value) { return kept_.emplace_back(std::move(value)); }
   void Erase(Family family, std::string_view key);
   // Nothing else of this landing may lie in the range.
   void EraseRange(Family family, std::string from, std::string end);
@@ -79,6 +82,7 @@ class Landing {
   TierDatabase& database_;
   std::array<Pending, kFamilies> pending_;
   KeyBatch rows_;
+  std::deque<std::string> kept_;
   bool urgent_ = false;
   ProbeTally answered_;
   PieceWriter pieces_;

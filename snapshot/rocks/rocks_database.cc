@@ -47,6 +47,8 @@ constexpr int kValueIdBytes = 8;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 // Without it, a compaction makes a system call for each block.
 constexpr size_t kCompactionAheadBytes = size_t{64} << 10;
+// Each table that is being written has such a buffer, which fits into the processor's cache.
+constexpr size_t kTableWriteBufferBytes = size_t{128} << 10;
 constexpr int kReadingOpenFiles = 128;
 constexpr uint64_t kReadingMemoryBytes = uint64_t{64} << 20;
 
@@ -83,6 +85,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.bottommost_compression_opts.level = 1;
   made.bytes_per_sync = uint64_t{1} << 20;  // begun early, what a checkpoint syncs is soon done
   made.compaction_readahead_size = kCompactionAheadBytes;
+  made.writable_file_max_buffer_size = kTableWriteBufferBytes;
   made.write_buffer_size = size_t{1} << 20;  // nothing is ever written to one
   made.statistics = statistics;
   made.info_log = LogOfNothing();

@@ -21,12 +21,12 @@ class RowLanding {
       return;
     }
     ColdHeader header = write.header;
-    std::string joined;
     std::string_view payload = write.payload;
     if (write.collection != nullptr && write.collection->InPieces()) {
-      payload = joined = landing_.PutCollection(*write.collection, header);
+      payload = landing_.Keep(landing_.PutCollection(*write.collection, header));
     } else if (write.collection != nullptr) {
-      payload = joined = memtable::JoinedRun(write.collection->pages, write.collection->shape);
+      payload =
+          landing_.Keep(memtable::JoinedRun(write.collection->pages, write.collection->shape));
     }
     HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
     if (header.value_id == 0) header.payload_bytes = payload.size();
@@ -34,7 +34,9 @@ class RowLanding {
       PutChunks(payload, header);
       payload = {};
     }
-    PutRow(write.key, header, payload).probe_tag = write.probe_tag;
+    KeyBatch::Change& change = PutHeader(write.key, header, payload);
+    change.rest = payload;
+    change.probe_tag = write.probe_tag;
     PutHints(write, header);
   }
 
@@ -52,18 +54,19 @@ class RowLanding {
     }
   }
 
-  KeyBatch::Change& PutRow(const ColdKey& key, const ColdHeader& header, std::string_view payload) {
+  KeyBatch::Change& PutHeader(const ColdKey& key, const ColdHeader& header,
+                              std::string_view payload) {
     if (!IsCut(key.name)) [[likely]] {
       return landing_.rows().Add(
           [&](std::string& bytes) { AppendColdKey(bytes, key); },
-          [&](std::string& bytes) { AppendColdRow(bytes, header, payload); });
+          [&](std::string& bytes) { AppendColdHeader(bytes, header, payload); });
     }
     const std::string place = PlaceOf(key);
     const bool is_whole = place.size() == kColdKeyNameOffset + key.name.size();
     return landing_.rows().Add([&](std::string& bytes) { bytes += place; },
                                [&](std::string& bytes) {
                                  if (!is_whole) AppendRowName(bytes, key.name);
-                                 AppendColdRow(bytes, header, payload);
+                                 AppendColdHeader(bytes, header, payload);
                                });
   }
 
@@ -87,11 +90,8 @@ class RowLanding {
 
 void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes) {
   size_t bytes = 0;
-  for (const ColdWrite& write : writes) {
-    bytes += kColdKeyNameOffset + write.key.name.size();
-    if (write.erase) continue;
-    bytes += kMostRowHeaderBytes + (write.payload.size() > kInlineBytes ? 0 : write.payload.size());
-  }
+  for (const ColdWrite& write : writes)
+    bytes += kColdKeyNameOffset + write.key.name.size() + (write.erase ? 0 : kMostRowHeaderBytes);
   landing.rows().Reserve(bytes, writes.size());
   RowLanding rows(database, landing);
   for (const ColdWrite& write : writes) rows.Add(write);

@@ -21,11 +21,12 @@ struct SpillHead {
 
 constexpr size_t kSpillWriteBytes = size_t{128} << 10;
 
-void AppendSpilled(std::string& out, const SpilledRow& row) {
+void AppendSpilled(std::string& out, const KeyBatch& batch, const KeyBatch::Change& change) {
   const size_t at = out.size();
   const SpillHead head{
-      .crc = 0, .place_bytes = static_cast<uint32_t>(row.place.size()), .probe_tag = row.probe_tag};
-  out.append(reinterpret_cast<const char*>(&head), sizeof(head)).append(row.place).append(row.row);
+      .crc = 0, .place_bytes = change.key_bytes, .probe_tag = change.probe_tag.value_or(0)};
+  out.append(reinterpret_cast<const char*>(&head), sizeof(head)).append(batch.Key(change));
+  out.append(batch.Copied(change)).append(change.rest);
   const uint32_t crc = aof::Crc32c(0, std::string_view(out).substr(at + sizeof(head.crc)));
   std::memcpy(&out[at], &crc, sizeof(crc));
 }
@@ -76,9 +77,7 @@ Status SpillGeneration::Write(const KeyBatch& batch, const std::vector<bool>& pr
     const KeyBatch::Change& change = changes[i];
     const std::optional<ColdKey> key = DecodeColdKey(batch.Key(change));
     HF_CHECK(key.has_value());
-    AppendSpilled(buffer, {.place = batch.Key(change),
-                           .row = batch.Value(change),
-                           .probe_tag = change.probe_tag.value_or(0)});
+    AppendSpilled(buffer, batch, change);
     const uint64_t end = offset + buffer.size();
     Record& record = records_[written_rows_++];
     record = {.order = key->order,

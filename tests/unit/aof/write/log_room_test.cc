@@ -88,7 +88,6 @@ TEST(LogRoomTest, ADiskThatDoesNotTellIsTakenForALargeOne) {
   EXPECT_EQ(room.PlaceFor(30 * kMegabyte, false, ahead, 0), Place::kSoon);
 }
 
-// Others write all the time, so something is always retained.
 TEST(LogRoomTest, AReserveThatGrowsDuringAFillIsNotAFullDisk) {
   LogRoom room(kRing, kReserve);
   room.Look(100'000 * kMegabyte);
@@ -100,6 +99,7 @@ TEST(LogRoomTest, AReserveThatGrowsDuringAFillIsNotAFullDisk) {
   EXPECT_NE(room.PlaceFor(100, false, target, 0), Place::kNone);
 }
 
+// Others write all the time, so something is always retained.
 TEST(LogRoomTest, ALongWriteGetsItsPlaceBesideShortOnes) {
   constexpr uint64_t kLong = 20 * kMegabyte;
   constexpr uint64_t kShort = 100 * kKilobyte;

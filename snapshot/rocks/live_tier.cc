@@ -11,6 +11,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/cached_reads.h"
+#include "snapshot/rocks/compaction_backlog.h"
 #include "snapshot/rocks/expiry_index.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/piece_cleaner.h"
@@ -27,13 +28,20 @@
 namespace holdfast::snapshot {
 namespace {
 
-// Each file is one more filter for every look to ask; compaction starts far below.
-constexpr uint64_t kMostNewestFiles = 24;
 // Where damage keeps them from being merged waiting does not help, until they are too many to open.
 constexpr uint64_t kMostUnmergedFiles = 512;
 
 constexpr uint64_t kLeastDeadBytes = uint64_t{1} << 20;
 constexpr uint64_t kIdleStalePercent = 15;
+
+CompactionBacklog BacklogOfRows(const TierDatabase& database) {
+  rocksdb::ColumnFamilyMetaData metadata;
+  database.db->GetColumnFamilyMetaData(database.family(kRows), &metadata);
+  const rocksdb::LevelMetaData& newest = metadata.levels.front();
+  return {.newest_files = newest.files.size(),
+          .newest_bytes = newest.size,
+          .older_bytes = metadata.size - newest.size};
+}
 
 // RocksDB looks for stale rows only when it has many sorted runs, and the spill log makes few. The
 // rows are counted only once after a flush, so an idle store cannot compact again and again.
@@ -122,8 +130,10 @@ bool LiveTier::CheckpointIsStale() const {
 
 bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
-  return database_->NewestFiles() >
-         (database_->merges_little.load() ? kMostUnmergedFiles : kMostNewestFiles);
+  const uint64_t files = database_->NewestFiles();
+  if (database_->merges_little.load()) return files > kMostUnmergedFiles;
+  if (files <= CompactionBacklog::kMostLargeFiles) return false;  // Listing the tables is slow.
+  return files > CompactionBacklog::kMostFiles || BacklogOfRows(*database_).IsTooLong();
 }
 
 void LiveTier::Pace() { database_->spill->Pace(); }

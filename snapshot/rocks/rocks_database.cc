@@ -15,6 +15,7 @@
 #include "holdfast/check.h"
 #include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/rocks/compaction_backlog.h"
 #include "snapshot/rocks/landing_files.h"
 #include "snapshot/rocks/piece_cleaner.h"
 #include "snapshot/rocks/piece_family.h"
@@ -30,7 +31,6 @@ namespace {
 // let 1.5% through; with so many bits one lets 0.05% through. Ribbon filters are
 // a third smaller, but take 60 MB more while three compactions build theirs.
 constexpr double kFilterBits = 17;
-constexpr int kMostRuns = 10;
 // Most of what a read costs is to decompress a block: 14.5 us with blocks of 8 KiB, 11.8 with these
 // (JSON rows of 200 bytes, which take 7% more disk so).
 constexpr size_t kBlockBytes = size_t{4} << 10;

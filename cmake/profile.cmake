@@ -20,6 +20,8 @@ elseif(HOLDFAST_PROFILE STREQUAL "use")
   # depend on that code, such as that of a cluster. Some units have no profile at all.
   add_compile_options(-fprofile-partial-training --param=hot-bb-count-fraction=100000000
                       -Wno-missing-profile)
+  # With the profile's inlining, g++ 12 warns of an overlap inside std::string (GCC bug 105329).
+  add_compile_options(-Wno-restrict)
 else()
   message(FATAL_ERROR "HOLDFAST_PROFILE must be generate, use or empty.")
 endif()

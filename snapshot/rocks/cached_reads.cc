@@ -12,7 +12,9 @@
 #include <system_error>
 #include <utility>
 
+#include "engine/support/mutex.h"
 #include "holdfast/check.h"
+#include "snapshot/rocks/read_ahead_window.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -20,6 +22,8 @@ namespace {
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
+
+thread_local bool reads_ascend = false;
 
 bool MustNotWait(const IOOptions& options) { return options.timeout.count() != 0; }
 
@@ -78,6 +82,10 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     HF_CHECK(scratch != nullptr || count == 0);
     *result = {scratch, 0};
     if (MustNotWait(options)) return ReadCached(at, count, result, scratch);
+    if (reads_ascend && !IsBeingOpened()) {
+      if (ReadCached(at, count, result, scratch).ok()) return IOStatus::OK();
+      ReadAhead(at);
+    }
     std::optional<TableOpenings::Call> opening;
     if (IsBeingOpened() && opening_reads_left_.fetch_sub(1) > 0) opening.emplace(*openings_);
     size_t done = 0;
@@ -121,10 +129,18 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     return IOStatus::OK();
   }
 
+  void ReadAhead(uint64_t at) const {
+    const MutexLock lock(window_mutex_);
+    if (const uint64_t bytes = window_.OnMiss(at); bytes != 0)
+      ::readahead(fd_, static_cast<off_t>(at), bytes);
+  }
+
   const int fd_;
   const std::string path_;
   const std::shared_ptr<TableOpenings> openings_;
   mutable std::atomic<int> opening_reads_left_{TableOpenings::kReadsOfOpening};
+  mutable Mutex window_mutex_;
+  mutable ReadAheadWindow window_ HF_GUARDED_BY(window_mutex_);
 };
 
 class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
@@ -161,6 +177,13 @@ class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads() {
   return std::make_shared<CachedReadsDisk>();
 }
+
+AscendingReads::AscendingReads() {
+  HF_CHECK(!reads_ascend);
+  reads_ascend = true;
+}
+
+AscendingReads::~AscendingReads() { reads_ascend = false; }
 
 bool IsOpeningTable(const rocksdb::FileSystem& disk) {
   const auto* own = disk.CheckedCast<CachedReadsDisk>();

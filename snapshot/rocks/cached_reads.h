@@ -19,6 +19,16 @@ std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads();
 // The options for a read that must not wait for the disk.
 rocksdb::ReadOptions OnlyCached();
 
+// While one exists, its thread looks up keys in ascending order. If such reads lie close together
+// and miss the page cache, the file system reads ahead.
+class AscendingReads {
+ public:
+  AscendingReads();
+  ~AscendingReads();
+  AscendingReads(const AscendingReads&) = delete;
+  AscendingReads& operator=(const AscendingReads&) = delete;
+};
+
 // RocksDB holds a mutex while it opens a table, and a read that needs that table waits for the
 // mutex whatever its options say. So a thread that must not wait asks this before it reads. `disk`
 // is the result of DiskWithCachedReads or a wrapper of it. For any other file system the answer is

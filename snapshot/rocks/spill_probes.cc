@@ -3,6 +3,7 @@
 #include <array>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_store.h"
 #include "snapshot/rocks/spill_merge.h"
@@ -87,6 +88,7 @@ Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uin
   std::array<rocksdb::PinnableSlice, kProbesAtOnce> rows;
   std::array<rocksdb::Status, kProbesAtOnce> statuses;
   std::ranges::copy(places, keys.begin());
+  const AscendingReads ascending;
   database_.db->MultiGet({}, database_.family(kRows), places.size(), keys.data(), rows.data(),
                          statuses.data(), /*sorted_input=*/true);
   std::string scratch;

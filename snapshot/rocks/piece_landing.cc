@@ -12,6 +12,29 @@
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
+namespace {
+
+constexpr size_t kPiecesPerSample = 128;
+constexpr size_t kLeastPieceSamples = 4;
+constexpr uint64_t kLeastZstdSavingPercent = 8;
+
+}  // namespace
+
+// Recompressing a table of encrypted or compressed values would only write it a second time.
+bool PieceLanding::GainsFromZstd() const {
+  if (pieces_.size() < kLeastPieceSamples * kPiecesPerSample) return true;
+  uint64_t lz4_bytes = 0;
+  uint64_t zstd_bytes = 0;
+  std::string stored;
+  for (size_t i = kPiecesPerSample / 2; i < pieces_.size(); i += kPiecesPerSample) {
+    const PieceEntryKey key(pieces_[i].number, pieces_[i].value_id);
+    StorePiece(family_.compressor(), key, pieces_[i].bytes, RecordMethod::kLz4, stored);
+    lz4_bytes += stored.size();
+    StorePiece(family_.compressor(), key, pieces_[i].bytes, RecordMethod::kZstd, stored);
+    zstd_bytes += stored.size();
+  }
+  return 100 * zstd_bytes <= (100 - kLeastZstdSavingPercent) * lz4_bytes;
+}
 
 bool PieceLanding::Add(uint64_t value_id, uint64_t number, std::string_view bytes) {
   HF_CHECK(value_id != 0 && number != 0 && summary_.empty());
@@ -28,7 +51,7 @@ Status PieceLanding::Write(const std::string& path) {
   uint64_t plain_bytes = 0;
   HF_CHECK(pieces_.front().number > family_.tables().last_number());
   for (const Piece& piece : pieces_) plain_bytes += piece.bytes.size();
-  PieceIndexBuilder index(plain_bytes, /*recompressed=*/false);
+  PieceIndexBuilder index(plain_bytes, /*recompressed=*/!GainsFromZstd());
   const auto indexes = std::make_shared<PieceIndexFactory>();
   indexes->Use(&index);
   rocksdb::Options options = family_.options();

@@ -34,6 +34,8 @@ class PieceLanding {
     std::string_view bytes;
   };
 
+  bool GainsFromZstd() const;
+
   PieceFamily& family_;
   std::vector<Piece> pieces_;
   std::string summary_;

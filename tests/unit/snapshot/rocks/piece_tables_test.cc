@@ -364,6 +364,17 @@ TEST_F(PieceTablesTest, DeadNodesDoNotMakeATableOfLivePagesLookEmpty) {
   EXPECT_GT(tables().All()->front()->marks().LiveShare(), 0.85);
 }
 
+TEST_F(PieceTablesTest, ATableThatZstdCannotShrinkIsNotRewritten) {
+  std::vector<Piece> pieces(600, {1, std::string(500, '\0')});
+  for (Piece& piece : pieces) {
+    for (char& byte : piece.bytes) byte = static_cast<char>(random_.Next());
+  }
+  ASSERT_TRUE(Land(pieces));
+  EXPECT_FALSE(cleaner().Step(Effort::kIdle, PieceCleaner::Clock::now()).value());
+  LandTables(1, pieces.size());
+  EXPECT_TRUE(cleaner().Step(Effort::kIdle, PieceCleaner::Clock::now()).value());
+}
+
 TEST_F(PieceTablesTest, TheIdlePassMergesAndRecompressesOnce) {
   for (const bool zstd : {true, false}) {
     options_.checkpoint.clear();

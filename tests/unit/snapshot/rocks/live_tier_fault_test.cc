@@ -112,12 +112,14 @@ TEST_F(LiveTierFaultTest, ALandingThatFailsChangesNothingAndTheNextWorks) {
 
 TEST_F(LiveTierFaultTest, CompactionGoesOnWhenTheDiskDoes) {
   constexpr rlim_t kFileBytes = 512 << 10;  // enough to land, not enough to compact
-  // A compaction that has hit the limit removes its unfinished table. The disk only observes that.
+  // A compaction that has hit the limit removes its unfinished table, which ends with the last
+  // complete write. The disk only observes that.
   const auto failed = std::make_shared<std::atomic<bool>>(false);
   const auto disk = std::make_shared<FaultyDisk>();
   disk->Fail([failed](DiskCall call, const std::string& path, uint64_t) {
-    std::error_code ignored;
-    if (call == DiskCall::kRemove && fs::file_size(path, ignored) == kFileBytes) *failed = true;
+    std::error_code error;
+    if (call == DiskCall::kRemove && fs::file_size(path, error) > kFileBytes / 8 * 7 && !error)
+      *failed = true;
     return rocksdb::IOStatus::OK();
   });
   tier_.reset();

@@ -23,9 +23,9 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-thread_local bool reads_ascend = false;
+constexpr std::chrono::microseconds kTimeoutOfAscendingRead = std::chrono::hours(24);
 
-bool MustNotWait(const IOOptions& options) { return options.timeout.count() != 0; }
+bool MustNotWait(const IOOptions& options) { return options.timeout == kTimeoutOfCachedRead; }
 
 IOStatus SystemError(const std::string& doing, int error) {
   const std::string reason = std::generic_category().message(error);
@@ -82,7 +82,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     HF_CHECK(scratch != nullptr || count == 0);
     *result = {scratch, 0};
     if (MustNotWait(options)) return ReadCached(at, count, result, scratch);
-    if (reads_ascend && !IsBeingOpened()) {
+    if (options.timeout == kTimeoutOfAscendingRead && !IsBeingOpened()) {
       if (ReadCached(at, count, result, scratch).ok()) return IOStatus::OK();
       ReadAhead(at);
     }
@@ -178,13 +178,6 @@ std::shared_ptr<rocksdb::FileSystem> DiskWithCachedReads() {
   return std::make_shared<CachedReadsDisk>();
 }
 
-AscendingReads::AscendingReads() {
-  HF_CHECK(!reads_ascend);
-  reads_ascend = true;
-}
-
-AscendingReads::~AscendingReads() { reads_ascend = false; }
-
 bool IsOpeningTable(const rocksdb::FileSystem& disk) {
   const auto* own = disk.CheckedCast<CachedReadsDisk>();
   return own != nullptr && own->openings().Any();
@@ -192,7 +185,13 @@ bool IsOpeningTable(const rocksdb::FileSystem& disk) {
 
 rocksdb::ReadOptions OnlyCached() {
   rocksdb::ReadOptions options;
-  options.io_timeout = std::chrono::microseconds(1);
+  options.io_timeout = kTimeoutOfCachedRead;
+  return options;
+}
+
+rocksdb::ReadOptions Ascending() {
+  rocksdb::ReadOptions options;
+  options.io_timeout = kTimeoutOfAscendingRead;
   return options;
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/rocks/cached_reads.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -23,7 +24,7 @@ uint64_t MemoryOfSegment(const std::string& segment) {
 bool PieceTable::Reading::Read(const EntryPlace& place, char* to) const {
   rocksdb::IOOptions options;
   HF_CHECK(file != nullptr);
-  if (only_cached) options.timeout = std::chrono::microseconds(1);  // See cached_reads.h.
+  if (only_cached) options.timeout = kTimeoutOfCachedRead;
   rocksdb::Slice read;
   if (!file->Read(place.at, place.bytes, options, &read, to, nullptr).ok()) return false;
   if (read.size() != place.bytes) return false;

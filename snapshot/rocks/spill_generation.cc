@@ -161,7 +161,7 @@ Status SpillGeneration::Read(size_t first, size_t end, bool only_cached,
   HF_CHECK(first < end && end <= capacity_);
   buffer.resize(OffsetOf(end) - OffsetOf(first));
   rocksdb::IOOptions options;
-  if (only_cached) options.timeout = OnlyCached().io_timeout;
+  if (only_cached) options.timeout = kTimeoutOfCachedRead;
   rocksdb::Slice read;
   const rocksdb::IOStatus status =
       reader_->Read(OffsetOf(first), buffer.size(), options, &read, buffer.data(), nullptr);

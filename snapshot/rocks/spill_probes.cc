@@ -88,9 +88,8 @@ Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uin
   std::array<rocksdb::PinnableSlice, kProbesAtOnce> rows;
   std::array<rocksdb::Status, kProbesAtOnce> statuses;
   std::ranges::copy(places, keys.begin());
-  const AscendingReads ascending;
-  database_.db->MultiGet({}, database_.family(kRows), places.size(), keys.data(), rows.data(),
-                         statuses.data(), /*sorted_input=*/true);
+  database_.db->MultiGet(Ascending(), database_.family(kRows), places.size(), keys.data(),
+                         rows.data(), statuses.data(), /*sorted_input=*/true);
   std::string scratch;
   const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
     if (statuses[i].IsNotFound()) return std::nullopt;

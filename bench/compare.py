@@ -259,6 +259,13 @@ def in_turn(names, number):
     return names[first:] + names[:first]
 
 
+def await_written_log(server):
+    """Redis and Valkey postpone their writes to the AOF while a sync is slow."""
+    with server.connect() as client:
+        while re.search(rb"aof_buffer_length:[1-9]", client.must("INFO", "persistence")):
+            time.sleep(0.05)
+
+
 def replay_seconds(binaries, count, rounds):
     """For each name in `binaries`, the median time from a start after kill -9 to the first PONG."""
     servers, waits = {}, {side: [] for side in binaries}
@@ -267,6 +274,7 @@ def replay_seconds(binaries, count, rounds):
             servers[side] = ServerProcess(binary, flags_for(binary, "everysec", 1),
                                           ready_timeout_s=600)
             fill_in_order(servers[side], count)
+            await_written_log(servers[side])
             servers[side].kill()  # a clean stop of ours leaves nothing to replay
         for number in range(rounds):
             for side in in_turn(binaries, number):

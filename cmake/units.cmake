@@ -34,6 +34,7 @@ holdfast_unit(apart_2_tests tests/unit/aof/read/log_recovery_test
 holdfast_unit(aof aof/)
 holdfast_unit(encodings memtable/codec/ memtable/rdb/ eviction/)
 holdfast_unit(memtable memtable/)
+holdfast_unit(tables "snapshot/rocks/(key_filter|table_)")
 holdfast_unit(rows "snapshot/rocks/(cold_|dictionar|expiry_|key_|live_|row_|spill_|value_r)")
 holdfast_unit(rocks snapshot/rocks/)
 holdfast_unit(snapshot snapshot/)

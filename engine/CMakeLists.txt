@@ -8,9 +8,10 @@ file(GLOB_RECURSE HOLDFAST_SOURCES CONFIGURE_DEPENDS
 # Compiled once, packed twice. Symbols are hidden: only the C API leaves the shared library.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/embed/c_api.cc PROPERTIES
                             COMPILE_DEFINITIONS HF_VERSION="${PROJECT_VERSION}")
-# xxHash is compiled into the one file that uses it, so programs do not have to link it. With -Og, g++
+# xxHash is compiled into the two files that use it, so programs do not have to link it. With -Og, g++
 # cannot inline what its hints demand.
-set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparison.cc PROPERTIES
+set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparison.cc
+                            ${PROJECT_SOURCE_DIR}/snapshot/rocks/table_checksum.cc PROPERTIES
                             COMPILE_DEFINITIONS "XXH_INLINE_ALL;$<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>")
 # So is the JSON parser, which needs no streams here.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc PROPERTIES

@@ -1,6 +1,10 @@
 #include "snapshot/rocks/background_errors.h"
 
+#include <utility>
+#include <vector>
+
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/table_layout.h"
 
 namespace holdfast::snapshot {
 
@@ -12,14 +16,48 @@ void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   *error = rocksdb::Status::OK();
 }
 
+// Damage that RocksDB has found is in some table even if the message names none. Other damage, such
+// as a missing piece, is no reason to read all tables.
 void BackgroundErrors::Note(const Error& error) {
+  const bool is_damage = error.code == ErrorCode::kCorruption;
+  if (!is_damage && error.code != ErrorCode::kIoError) return;
+  if (!TablesNamedIn(error.message).empty() || (is_damage && error.message.contains("Corruption:")))
+    Suspect(error);
   const std::lock_guard lock(mutex_);
-  if (error.code == ErrorCode::kCorruption && !damage_) damage_ = error;
+  if (is_damage && !damage_) damage_ = error;
 }
 
 std::optional<Error> BackgroundErrors::Damage() const {
   const std::lock_guard lock(mutex_);
   return damage_;
+}
+
+bool BackgroundErrors::ForgetDamage() {
+  const std::lock_guard lock(mutex_);
+  if (suspects_.empty()) damage_.reset();
+  return suspects_.empty();
+}
+
+void BackgroundErrors::Suspect(const Error& error) {
+  std::vector<std::string> names = TablesNamedIn(error.message);
+  if (names.empty()) names.emplace_back(kAllTables);
+  for (const std::string& name : names) SuspectTable(name, /*checks_disk=*/false);
+}
+
+void BackgroundErrors::SuspectTable(const std::string& name, bool checks_disk) {
+  const std::lock_guard lock(mutex_);
+  bool& known = suspects_[name];
+  known = known || checks_disk;
+}
+
+bool BackgroundErrors::HasSuspects() const {
+  const std::lock_guard lock(mutex_);
+  return !suspects_.empty();
+}
+
+std::map<std::string, bool> BackgroundErrors::TakeSuspects() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(suspects_, {});
 }
 
 }  // namespace holdfast::snapshot

@@ -4,13 +4,17 @@
 // know of damage can ask. Only a full disk is RocksDB's own matter: it goes on taking files in, and
 // waits with compactions until there is room.
 //
+// It also collects the suspects, which are the tables that TableRepairs has to examine.
+//
 // Shared by the tier's Database and its rocksdb::DB. Any thread; short. Private to snapshot/.
 #pragma once
 
 #include <rocksdb/listener.h>
 
+#include <map>
 #include <mutex>
 #include <optional>
+#include <string>
 
 #include "holdfast/result.h"
 
@@ -18,17 +22,32 @@ namespace holdfast::snapshot {
 
 class BackgroundErrors final : public rocksdb::EventListener {
  public:
+  // Among the suspects, this name stands for all tables.
+  static constexpr char kAllTables[] = "*";
+
   const char* Name() const override { return "holdfast::BackgroundErrors"; }
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
 
-  // Others than damage are forgotten: what failed is tried again.
+  // Only damage is kept, because what failed is tried again. A table that the error names becomes a
+  // suspect after a read error too.
   void Note(const Error& error);
   // The first.
   std::optional<Error> Damage() const;
+  // Clears the damage and returns true, unless there are suspects.
+  bool ForgetDamage();
+
+  // See TableRepairs::Suspect.
+  void Suspect(const Error& error);
+  // With `checks_disk`, the table is damaged on the disk even if the page cache has it intact.
+  void SuspectTable(const std::string& name, bool checks_disk);
+  bool HasSuspects() const;
+  // Returns the names, each with its `checks_disk`.
+  std::map<std::string, bool> TakeSuspects();
 
  private:
   mutable std::mutex mutex_;
-  std::optional<Error> damage_;  // under mutex_
+  std::optional<Error> damage_;           // under mutex_
+  std::map<std::string, bool> suspects_;  // under mutex_
 };
 
 }  // namespace holdfast::snapshot

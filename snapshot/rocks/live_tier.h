@@ -70,6 +70,9 @@ struct LiveTierOptions {
   Probed probed = nullptr;
   // If a probe cannot read a row for so long, the row counts as damaged.
   std::chrono::milliseconds probe_patience{20'000};
+  // If it is set, tables of the checkpoint that cannot be opened are replaced with repaired copies.
+  // The caller must then ask TableRepairs what they have lost, before it reads anything.
+  bool repairs_tables = false;
 };
 
 // One change of a row. Refers to the caller's bytes.

@@ -12,6 +12,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/table_layout.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -94,6 +95,7 @@ class PieceFamily::Filter final : public rocksdb::CompactionFilter {
     PieceIndexBuilder index;
     size_t next = 0;  // This is an index into `live`.
     std::string scratch = {};
+    std::vector<uint64_t> lost = {};  // These live pieces are not in the tables.
   };
 
   explicit Filter(const PieceFamily& family) : family_(family) {}
@@ -107,13 +109,19 @@ class PieceFamily::Filter final : public rocksdb::CompactionFilter {
     const std::optional<PieceEntryKey> piece = PieceEntryKey::Parse(ToView(key));
     if (!piece) return Decision::kKeep;
     const PieceEntryKey end(job_->last, PieceEntryKey::kOffsetsId);
+    const std::vector<uint64_t>& live = job_->live;
+    size_t& next = job_->next;
+    const bool is_offsets = piece->value_id() == PieceEntryKey::kOffsetsId;
+    while (next < live.size() && live[next] < piece->number() + (is_offsets ? 1 : 0))
+      job_->lost.push_back(live[next++]);
     if (piece->view() == end.view()) {
+      if (job_->lost.size() == live.size()) {
+        *skip_until = PieceEntryKey(job_->last + 1, 0).view();
+        return Decision::kRemoveAndSkipUntil;
+      }
       *changed = job_->index.EncodeOffsets();
       return Decision::kChangeValue;
     }
-    const std::vector<uint64_t>& live = job_->live;
-    size_t& next = job_->next;
-    while (next < live.size() && live[next] < piece->number()) ++next;
     if (next < live.size() && live[next] == piece->number()) {
       ++next;
       return Recompress(*piece, ToView(value), *changed) ? Decision::kChangeValue : Decision::kKeep;
@@ -168,8 +176,11 @@ Status PieceFamily::Attach(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* handle)
   rocksdb::TablePropertiesCollection all;
   HF_TRY_STATUS(FromRocks(db.GetPropertiesOfAllTables(handle, &all), "listing the cold pieces"));
   PieceTables::List tables;
-  for (const auto& [path, properties] : all)
+  for (const auto& [path, properties] : all) {
     tables.push_back(HF_TRY(tables_.Make(path, SummaryIn(properties))));
+    if (properties->user_collected_properties.contains(kRepairsProperty))
+      tables.back()->SetRepaired();
+  }
   return tables_.Restore(std::move(tables));
 }
 
@@ -178,6 +189,12 @@ void PieceFamily::NoteIngested(std::string summary) {
       tables_.Make(listener_->TakePath(), std::make_shared<const std::string>(std::move(summary)));
   HF_CHECK(table);
   tables_.Add(*table);
+}
+
+void PieceFamily::NoteRepaired(const std::string& name) {
+  for (const auto all = tables_.All(); const PieceTables::Table& table : *all) {
+    if (table->path().ends_with('/' + name)) table->SetRepaired();
+  }
 }
 
 Result<std::optional<std::string>> PieceFamily::Get(const PieceEntryKey& key) const {
@@ -231,14 +248,33 @@ Result<PieceTables::Table> PieceFamily::Rewrite(std::span<const PieceTables::Tab
   filter_->Use(nullptr);
   indexes_->Use(nullptr);
   HF_TRY_STATUS(FromRocks(status, "rewriting a table of cold pieces"));
-  HF_CHECK(written.size() == 1);
+  MarkLostPieces(tables, job.lost);
+  HF_CHECK(written.size() == (job.lost.size() < job.live.size() ? 1 : 0));
+  if (written.empty()) {
+    tables_.Replace(tables, nullptr);
+    return nullptr;
+  }
   std::shared_ptr<const std::string> summary = SharedSummary(written[0], job.last);
   if (summary == nullptr) summary = std::make_shared<const std::string>(job.index.summary());
   const Result<PieceTables::Table> table = tables_.Make(written[0], std::move(summary));
   // The tier is scratch, so ending the process here keeps a lost piece out of every checkpoint.
-  HF_CHECK(table && (*table)->marks().pieces() == job.live.size());
+  HF_CHECK(table && (*table)->marks().pieces() == job.live.size() - job.lost.size());
   tables_.Replace(tables, *table);
   return table;
+}
+
+// Only a repair loses pieces. They count as dead from now on, and reading them remains an error.
+void PieceFamily::MarkLostPieces(std::span<const PieceTables::Table> tables,
+                                 std::span<const uint64_t> lost) {
+  for (const PieceTables::Table& table : tables) {
+    const std::span<const uint64_t> own(std::ranges::lower_bound(lost, table->first()),
+                                        std::ranges::upper_bound(lost, table->last()));
+    if (own.empty()) continue;
+    HF_CHECK(table->repaired());
+    const PieceMarks& marks = table->marks();
+    for (uint64_t id = 0; (id = marks.NextLiveValue(id + 1, UINT64_MAX)) != UINT64_MAX;)
+      tables_.Mark(id, own);
+  }
 }
 
 // RocksDB keeps the properties of an open table in memory, so sharing them saves a copy. The result

@@ -44,6 +44,8 @@ class PieceFamily {
 
   // RocksDB has just ingested a table with this summary. The caller holds the landing mutex.
   void NoteIngested(std::string summary);
+  // The table with this file name is being replaced with a repaired copy.
+  void NoteRepaired(const std::string& name);
   // Returns null if the family does not have the key.
   Result<std::optional<std::string>> Get(const PieceEntryKey& key) const;
 
@@ -63,6 +65,7 @@ class PieceFamily {
   class Listener;
   class Filter;
 
+  void MarkLostPieces(std::span<const PieceTables::Table> tables, std::span<const uint64_t> lost);
   std::shared_ptr<const std::string> SharedSummary(const std::string& path, uint64_t number) const;
 
   RecordCompressor& compressor_;

@@ -80,6 +80,14 @@ class PieceTable {
   // Set if the newest checkpoint links the file.
   bool linked() const { return linked_.load(); }
   void SetLinked() { linked_.store(true); }
+  // A repaired table may lack pieces that its summary lists.
+  bool repaired() const { return repaired_.load(); }
+  void SetRepaired() {
+    repaired_.store(true);
+    newly_repaired_.store(true);
+  }
+  // Returns true once after each repair.
+  bool TakeNewlyRepaired() { return newly_repaired_.exchange(false); }
   // This leaves out the offsets, which the budget counts.
   uint64_t MemoryBytes() const;
 
@@ -97,6 +105,8 @@ class PieceTable {
   OffsetBudget& budget_;
   std::atomic<uint64_t> settled_live_bytes_{kNotSettled};
   std::atomic<bool> linked_{false};
+  std::atomic<bool> repaired_{false};
+  std::atomic<bool> newly_repaired_{false};
   mutable Mutex mutex_;
   File file_ HF_GUARDED_BY(mutex_);
   uint64_t file_used_at_ HF_GUARDED_BY(mutex_) = 0;

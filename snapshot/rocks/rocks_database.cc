@@ -7,6 +7,7 @@
 #include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <charconv>
@@ -21,6 +22,8 @@
 #include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/row_table.h"
 #include "snapshot/rocks/spill_log.h"
+#include "snapshot/rocks/table_counters.h"
+#include "snapshot/rocks/table_repairs.h"
 #include "snapshot/rocks/tier_files.h"
 
 namespace holdfast::snapshot {
@@ -91,6 +94,11 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   made.info_log = LogOfNothing();
   made.stats_dump_period_sec = 0;  // into that log
   made.stats_persist_period_sec = 0;
+  // A repaired table may have lost its id, and has fewer entries than RocksDB remembers.
+  made.verify_sst_unique_id_in_manifest = false;
+#if ROCKSDB_MAJOR > 8 || (ROCKSDB_MAJOR == 8 && ROCKSDB_MINOR >= 5)
+  made.compaction_verify_record_count = false;
+#endif
   made.max_manifest_file_size = kManifestBytes;
   if (options.memory_limit != 0) {
     made.max_manifest_file_size =
@@ -164,6 +172,8 @@ Status TierDatabase::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& f
 }
 
 void TierDatabase::MergeLittle() {
+  if (merges_little.load()) return;
+  const std::lock_guard lock(merging_mutex);
   if (merges_little.exchange(true)) return;
   // Runs that are much smaller than those below them go on being merged.
   for (rocksdb::ColumnFamilyHandle* family : families) {
@@ -171,6 +181,14 @@ void TierDatabase::MergeLittle() {
                              "{max_size_amplification_percent=4294967295;}"}})
         .PermitUncheckedError();
   }
+}
+
+void TierDatabase::MergeAsUsual() {
+  const std::lock_guard lock(merging_mutex);
+  if (!merges_little.exchange(false)) return;
+  const std::string usual = fmt::format("{{max_size_amplification_percent={};}}", kStalePercent);
+  for (rocksdb::ColumnFamilyHandle* family : families)
+    db->SetOptions(family, {{"compaction_options_universal", usual}}).PermitUncheckedError();
 }
 
 Status TierDatabase::VerifyTable(const std::string& path) const {
@@ -207,12 +225,23 @@ Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
 }
 
 Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& options) {
+  Result<std::unique_ptr<TierDatabase>> opened = TryOpen(options, /*has_failed=*/false);
+  if (opened || !options.repairs_tables ||
+      (opened.error().code != ErrorCode::kCorruption && opened.error().code != ErrorCode::kIoError))
+    return opened;
+  return TryOpen(options, /*has_failed=*/true);
+}
+
+Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOptions& options,
+                                                            bool has_failed) {
   auto database = std::make_unique<TierDatabase>();
   database->directory = options.directory;
   database->notes = std::make_shared<MemoryFiles>(options.directory);
   const auto disk = options.disk != nullptr ? options.disk : DiskWithCachedReads();
   HF_TRY_STATUS(EmptyTierDirectory(*disk, options.directory));
-  database->env = WithOwnThreads(TierEnv(disk, database->notes), &database->cpu_ns);
+  database->repairs = std::make_unique<TableRepairs>(*database, options, disk);
+  database->env = WithOwnThreads(TierEnv(database->repairs->FileSystemForRocks(), database->notes),
+                                 &database->cpu_ns);
   if (!options.checkpoint.empty())
     HF_TRY_STATUS(FillTierDirectory(*database->env, options.directory, options.checkpoint));
   database->codec->Configure(options.zstd, options.memory_limit);
@@ -230,30 +259,26 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   database->options.rate_limiter = database->limiter;
   database->options.sst_partitioner_factory = database->cuts;
   database->options.listeners = {LowersCompactions(), database->errors, database->row_compression};
+  database->options.listeners.push_back(database->repairs->Listener());
   database->piece_family =
       std::make_unique<PieceFamily>(database->options, database->codec->pieces());
   database->piece_family->tables().SetMemoryLimit(options.memory_limit);
   // A file that lands is soon compacted: zstd would be most of its cost.
   database->landing = database->options;
   database->landing.bottommost_compression = rocksdb::kDisableCompressionOption;
+  if (options.repairs_tables) HF_TRY_STATUS(database->repairs->RepairBeforeOpening(has_failed));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = database->timer.Open([&] {
     return rocksdb::DB::Open(database->options, options.directory, database->Descriptors(),
                              &handles, &opened);
   });
+  // The next attempt finds the damaged tables without reading all data, as Opened would.
+  if (options.repairs_tables && !has_failed) HF_TRY_STATUS(FromRocks(status, options.directory));
   HF_TRY_STATUS(database->Opened(status, opened, handles));
   database->row_compression->Attach(*database->db, database->family(kRows));
   database->full_compaction = std::make_unique<FullCompaction>(*database->db, database->families);
-  database->next_value_id = database->piece_family->tables().HighestValueId() + 1;
-  for (const Family family : {kChunks, kReferences}) {
-    const auto newest = database->IterateAll(family, nullptr);
-    newest->SeekToLast();
-    HF_TRY_STATUS(FromRocks(newest->status(), "looking for the newest long value"));
-    if (!newest->Valid()) continue;
-    const uint64_t next = FromBigEndian(ToView(newest->key())) + 1;
-    database->next_value_id = std::max(database->next_value_id.load(), next);
-  }
+  database->FindNextValueId();
   database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
   HF_TRY_STATUS(database->OpenPieces());
   database->piece_cleaner =
@@ -263,12 +288,33 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   return database;
 }
 
+void TierDatabase::FindNextValueId() {
+  uint64_t next = piece_family->tables().HighestValueId() + 1;
+  for (const Family which : {kChunks, kReferences}) {
+    const auto newest = IterateAll(which, nullptr);
+    newest->SeekToLast();
+    const Status sought = FromRocks(newest->status(), "looking for the newest long value");
+    if (!sought) errors->Note(sought.error());
+    if (!sought || repairs->LostBeforeOpening(which)) {
+      next = std::max(next, ValueIdAboveTables(*this));
+    } else if (newest->Valid()) {
+      next = std::max(next, FromBigEndian(ToView(newest->key())) + 1);
+    }
+  }
+  next_value_id = next;
+}
+
 Status TierDatabase::OpenPieces() {
   std::string counter;
   const rocksdb::Status found = db->Get(read, family(kReferences), PieceCounterKey(), &counter);
   uint64_t next_number = 1;
-  if (!found.IsNotFound()) {
-    HF_TRY_STATUS(FromRocks(found, "reading the number of the next piece"));
+  const Status is_read =
+      found.IsNotFound() ? Status() : FromRocks(found, "reading the number of the next piece");
+  if (repairs != nullptr && (!is_read || repairs->LostBeforeOpening(kReferences))) {
+    if (!is_read) errors->Note(is_read.error());
+    next_number = PieceNumberAboveChunks(*this);
+  } else if (!found.IsNotFound()) {
+    HF_TRY_STATUS(is_read);
     next_number = counter.size() == sizeof(uint64_t) ? FromBigEndian(counter) : 0;
   }
   // N7: a number that neither of these covers belongs to no stored piece, so it can be used again.

@@ -59,12 +59,16 @@ uint64_t FromBigEndian(std::string_view bytes);
 class PieceCleaner;
 class PieceFamily;
 class SpillLog;
+class TableRepairs;
 
 rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path);
 
 struct TierDatabase {
   // With what the checkpoint has, and nothing else that may lie in the directory.
   static Result<std::unique_ptr<TierDatabase>> Open(const LiveTierOptions& options);
+  // `has_failed` means that an earlier attempt could not open the tables.
+  static Result<std::unique_ptr<TierDatabase>> TryOpen(const LiveTierOptions& options,
+                                                       bool has_failed);
   // Nothing in the directory is changed; nothing may be written. For looking at each row once:
   // without filters, with little in memory.
   static Result<std::unique_ptr<TierDatabase>> OpenForReading(const std::string& directory);
@@ -99,11 +103,13 @@ struct TierDatabase {
   Status Opened(const rocksdb::Status& status, rocksdb::DB* opened,
                 const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
   std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;
+  void FindNextValueId();
   Status OpenPieces();
 
   // Once a compaction has met damage, each that takes its table in will: from now on few rows are
   // merged that need not be.
   void MergeLittle();
+  void MergeAsUsual();
 
   uint64_t DiskBytes(Family which) const;
   uint64_t BytesBetween(Family which, std::string_view from, std::string_view end) const;
@@ -122,6 +128,8 @@ struct TierDatabase {
   std::shared_ptr<rocksdb::Statistics> statistics;
   std::shared_ptr<CompactionLimiter> limiter;
   std::shared_ptr<BackgroundErrors> errors;
+  std::unique_ptr<TableRepairs> repairs;  // It is null in a database that is only read.
+  std::mutex merging_mutex;  // It is held while `merges_little` and the options change.
   std::atomic<bool> merges_little{false};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
   ReplacedTables replaced_rows;

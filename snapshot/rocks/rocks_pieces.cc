@@ -61,6 +61,17 @@ std::string PieceCounterKey() { return BigEndianKey(0); }
 
 Status RocksPieces::Get(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                         const TakeBytes& take) {
+  return NoteReadError(GetFromTables(value_id, pieces, take));
+}
+
+// PieceStore reports damage. A table that cannot be read is a suspect too.
+Status RocksPieces::NoteReadError(Status status) {
+  if (!status && status.error().code == ErrorCode::kIoError) NoteDamage(status.error());
+  return status;
+}
+
+Status RocksPieces::GetFromTables(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                                  const TakeBytes& take) {
   constexpr size_t kMostAtOnce = 32;
   if (db_.load() == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
   PieceReader reader(family_, value_id, /*only_cached=*/false);
@@ -130,7 +141,7 @@ Result<std::string> RocksPieces::GetChunk(uint64_t value_id, uint64_t index) {
         ErrorCode::kCorruption,
         fmt::format("the chunk {} of the long cold value {} is missing", index, value_id));
   }
-  HF_TRY_STATUS(FromRocks(found, "reading a long cold value"));
+  HF_TRY_STATUS(NoteReadError(FromRocks(found, "reading a long cold value")));
   return chunk;
 }
 

@@ -54,6 +54,9 @@ class RocksPieces final : public PieceStore {
 
  private:
   void NoteDamage(const Error& error) override;
+  Status NoteReadError(Status status);
+  Status GetFromTables(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
+                       const TakeBytes& take);
   Status GetFromChunks(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                        const TakeBytes& take);
 

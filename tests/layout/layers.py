@@ -307,7 +307,7 @@ THIRD_PARTY = (
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),
     ThirdParty("LZF", r"liblzf/lzf\.h", ("memtable",), True),
     ThirdParty("zstd and LZ4", r"(zstd|zstd_errors|zdict|lz4)\.h", ("snapshot",), True),
-    ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*",), True),
+    ThirdParty("xxHash", r"xxhash\.h", ("engine/commands/*", "snapshot"), True),
     ThirdParty("the allocator", r"malloc\.h", ("memtable",), True),
     ThirdParty("fmt", r"fmt/.*", (ANY,), True),
     # result.h includes this missing file to stop a compiler that runs with an older standard.

@@ -1,0 +1,22 @@
+// The next value id and the next piece number of a live tier, if its tables are damaged. A number
+// that is used twice could make a reader return the wrong bytes, so these err on the high side.
+//
+// One thread calls them, on an open database. It is private to snapshot/.
+#pragma once
+
+#include <cstdint>
+
+#include "holdfast/result.h"
+
+namespace holdfast::snapshot {
+
+struct TierDatabase;
+
+// Returns an id above all those in the tables of chunks and references. It reads no table.
+uint64_t ValueIdAboveTables(const TierDatabase& database);
+// Returns a number above those of the pieces in `chunks`, which takes the place of a lost counter.
+uint64_t PieceNumberAboveChunks(const TierDatabase& database);
+// Stores the counter again, so that the next start does not depend on a damaged table for it.
+Status StorePieceCounter(TierDatabase& database);
+
+}  // namespace holdfast::snapshot

@@ -14,6 +14,7 @@ namespace holdfast::snapshot {
 namespace {
 
 constexpr size_t kRestartBytes = 4;
+constexpr uint64_t kHashIndexFlag = uint64_t{1} << 31;  // It is part of the number of restarts.
 // No sum of two offsets below this one overflows.
 constexpr uint64_t kTableOffsetEnd = uint64_t{1} << 60;
 
@@ -107,9 +108,26 @@ std::optional<std::string> PadZstdBlock(std::string_view stored, uint64_t bytes)
   return SealBlock(std::move(body), BlockCompression::kZstd);
 }
 
-std::string SealedEmptyBlock(uint64_t bytes) {
-  HF_CHECK(bytes >= kLeastBlockBytes);
-  return SealBlock(std::string(bytes, '\0'));
+// RocksDB 7.8 crashes when it looks up a key in a block without restart points, and when a block
+// without entries has any bytes before its restart points. So the block is filled with restart
+// points, and a hash index whose buckets all say "search the block" takes the odd bytes.
+std::optional<std::string> SealedEmptyBlock(uint64_t bytes, bool may_compress) {
+  constexpr uint64_t kMostHashedBytes = uint64_t{64} << 10;
+  constexpr size_t kCountsBytes = 6;
+  constexpr char kCollision = '\xfe';
+  if (bytes > kMostHashedBytes) {
+    if (!may_compress) return std::nullopt;
+    return PadZstdBlock(SealWithZstd(TableBlockBuilder(1).Finish()), bytes);
+  }
+  if (bytes <= kCountsBytes + kRestartBytes) return std::nullopt;
+  const uint64_t restarts = (bytes - kCountsBytes - 1) / kRestartBytes;
+  const uint64_t buckets = bytes - kCountsBytes - restarts * kRestartBytes;
+  std::string contents(restarts * kRestartBytes, '\0');
+  contents.append(buckets, kCollision);
+  AppendFixed(contents, buckets, sizeof(uint16_t));
+  AppendFixed(contents, restarts | kHashIndexFlag, kRestartBytes);
+  HF_CHECK(contents.size() == bytes);
+  return SealBlock(std::move(contents));
 }
 
 bool ParseBlockEntries(std::string_view bytes, const TakeBlockEntry& take) {
@@ -137,7 +155,11 @@ std::optional<std::string_view> EntriesOfBlock(std::string_view contents,
   if (contents.size() < kLeastBlockBytes) return std::nullopt;
   uint64_t count = 0;
   HF_CHECK(ByteParser(contents.substr(contents.size() - kRestartBytes)).Fixed(count, 4));
-  if (count == 0) return std::string_view();
+  // Only an empty block has a hash index, and it has nothing but zeros before that.
+  const bool is_hashed = (count & kHashIndexFlag) != 0;
+  if (count == 0 ||
+      (is_hashed && contents.find_first_not_of('\0') == (count - kHashIndexFlag) * kRestartBytes))
+    return std::string_view();
   if (count >= contents.size() / kRestartBytes) return std::nullopt;
   const size_t end = contents.size() - (count + 1) * kRestartBytes;
   ByteParser parser(contents.substr(end));
@@ -225,7 +247,12 @@ uint64_t TableBlockBuilder::bytes() const {
 
 std::string TableBlockBuilder::Finish(uint64_t least_bytes) const {
   std::string contents(std::max(least_bytes, bytes()) - bytes(), '\0');
-  if (restarts_.empty()) return contents.append(kLeastBlockBytes, '\0');
+  if (restarts_.empty()) {
+    const bool is_padded = !contents.empty();
+    AppendFixed(contents, 0, kRestartBytes);
+    AppendFixed(contents, is_padded ? 0 : 1, kRestartBytes);
+    return contents;
+  }
   const size_t padding = contents.size();
   contents += entries_;
   for (const uint64_t restart : restarts_) AppendFixed(contents, padding + restart, kRestartBytes);

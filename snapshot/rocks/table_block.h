@@ -50,8 +50,9 @@ std::string SealBlock(std::string bytes, BlockCompression compression = BlockCom
 std::string SealWithZstd(std::string_view contents);
 // Lengthens such a block to `bytes` and its trailer. Returns null if that is impossible.
 std::optional<std::string> PadZstdBlock(std::string_view stored, uint64_t bytes);
-// RocksDB reads any number of zeros from kLeastBlockBytes on as a block without entries.
-std::string SealedEmptyBlock(uint64_t bytes);
+// Returns a stored data block of that size without entries. It is null if there is no such block,
+// as for more than 64 KiB in a table whose blocks cannot be compressed.
+std::optional<std::string> SealedEmptyBlock(uint64_t bytes, bool may_compress);
 
 using TakeBlockEntry = std::function<void(std::string_view key, std::string_view value)>;
 // Passes on the entries from the start of `bytes` until one is invalid. Returns true if they fill
@@ -84,6 +85,7 @@ class TableBlockBuilder {
 
   uint64_t bytes() const;
   // Returns the contents. If they are shorter than `least_bytes`, zeros precede the entries.
+  // A data block must then have an entry.
   std::string Finish(uint64_t least_bytes = 0) const;
 
  private:

@@ -96,16 +96,21 @@ MeasuredBlock MeasureCompressedBlock(std::string_view bytes) {
   if (ZSTD_getErrorCode(frame) == ZSTD_error_srcSize_wrong)
     return {.needed_bytes = plain_bytes + kBytesAfterLongEntry};
   if (ZSTD_isError(frame) != 0) return {};
-  return BlockIfIntact(bytes, bytes.size() - rest.size() + frame, BlockCompression::kZstd);
+  uint64_t length = bytes.size() - rest.size() + frame;
+  // An earlier repair may have padded the block.
+  if (uint64_t skipped = 0; HasWordAt(bytes, length, ZSTD_MAGIC_SKIPPABLE_START) &&
+                            ByteParser(bytes.substr(length + 4)).Fixed(skipped, 4))
+    length += 8 + skipped;
+  return BlockIfIntact(bytes, length, BlockCompression::kZstd);
 }
 
-// The zeros of an empty block run on into its trailer, and padding runs on into the first entry.
+// An empty block has 7 to 10 bytes after its zeros. The first entry after padding begins with one.
 MeasuredBlock MeasurePaddedBlock(std::string_view bytes) {
   const size_t zeros = bytes.find_first_not_of('\0');
   if (zeros == std::string_view::npos) return {};
   HF_CHECK(zeros > 0);
-  for (size_t extra = 1; extra <= std::min(zeros, kBlockTrailerBytes); ++extra) {
-    const MeasuredBlock empty = BlockIfIntact(bytes, zeros - extra, BlockCompression::kNone);
+  for (size_t extra = 7; extra <= 10; ++extra) {
+    const MeasuredBlock empty = BlockIfIntact(bytes, zeros + extra, BlockCompression::kNone);
     if (empty.stored_bytes != 0) return empty;
   }
   return MeasurePlainBlock(bytes, zeros - 1);

@@ -18,6 +18,13 @@ namespace holdfast::snapshot {
 namespace {
 
 constexpr size_t kRebuiltRestartInterval = 32;
+constexpr size_t kEmptyBlockEndBytes = 32;
+
+// RocksDB does not decompress any block of a table that says it has no compression.
+bool MayCompress(const TablePropertyMap& properties) {
+  const auto found = properties.find(kCompressionProperty);
+  return found != properties.end() && found->second != "NoCompression";
+}
 
 // Returns a short key that is not below `last` and is below `next`.
 std::string ShortSeparator(std::string_view last, std::string_view next) {
@@ -42,6 +49,7 @@ class TableCopyPlanner {
 
   Result<TableCopyPlan> Plan() && {
     if (!table_.family) RebuildPieces();
+    AddFillers();
     ListBlocks();
     PatchGaps();
     if (layout_.range_deletions) {
@@ -64,6 +72,24 @@ class TableCopyPlanner {
     std::string& summary = properties_[kPieceSummaryName];
     plan_.lost_values = kept.LostValues(summary, survey_.gaps);
     if (!plan_.lost_values) summary = kept.Summary(table_);
+  }
+
+  // A block that the index lists and that cannot be empty gets the deletion of its span's first
+  // key. That key is either lost itself, or is no key that the tier stores.
+  void AddFillers() {
+    if (!layout_.index) return;
+    for (const TableGap& gap : survey_.gaps) {
+      const BlockPlace& place = gap.blocks.front();
+      const auto next = std::ranges::lower_bound(rebuilt_, place.at, {}, &RebuiltBlock::at);
+      if ((next != rebuilt_.end() && next->at == place.at) ||
+          SealedEmptyBlock(place.bytes, MayCompress(layout_.properties)))
+        continue;
+      TableBlockBuilder block(1);
+      block.Add(gap.span.first + std::string(kKeySuffixBytes, '\0'), {});
+      if (block.bytes() > place.bytes) continue;
+      rebuilt_.insert(next, {place.at, SealBlock(block.Finish(place.bytes))});
+      ++fillers_;
+    }
   }
 
   void ListBlocks() {
@@ -99,8 +125,13 @@ class TableCopyPlanner {
       for (const BlockPlace& place : gap.blocks) {
         if (rebuilt != rebuilt_.end() && rebuilt->at == place.at) {
           add(place.at, (rebuilt++)->stored);
-        } else {
-          add(place.at + place.bytes, SealedEmptyBlock(place.bytes).substr(place.bytes));
+        } else if (auto empty = SealedEmptyBlock(place.bytes, MayCompress(layout_.properties))) {
+          // There may be very many, so only the two ends are kept. All other bytes are zeros.
+          const size_t head = std::min(kEmptyBlockEndBytes, empty->size() / 2);
+          const size_t tail_at =
+              empty->size() - std::min(kEmptyBlockEndBytes, empty->size() - head);
+          add(place.at, empty->substr(0, head));
+          add(place.at + tail_at, empty->substr(tail_at));
         }
       }
       if (gap.blocks.empty() && rebuilt != rebuilt_.end() && rebuilt->at == gap.at)
@@ -120,7 +151,8 @@ class TableCopyPlanner {
       sum.has_sequence_numbers = sum.has_sequence_numbers || block->has_sequence_numbers;
     }
     const std::optional<uint64_t> before = properties_.Number(kEntriesProperty);
-    const uint64_t kept = sum.entries + properties_.Number(kRangeDeletionsProperty).value_or(0);
+    const uint64_t kept =
+        sum.entries - fillers_ + properties_.Number(kRangeDeletionsProperty).value_or(0);
     if (before && *before >= kept) plan_.lost_entries = *before - kept;
     if (survey_.gaps.empty()) plan_.lost_entries = 0;
     if (layout_.properties.empty()) InventProperties(sum.has_sequence_numbers);
@@ -167,11 +199,6 @@ class TableCopyPlanner {
     return index;
   }
 
-  bool MayCompress() const {
-    const auto found = properties_.find(kCompressionProperty);
-    return found != properties_.end() && found->second != "NoCompression";
-  }
-
   // An intact index stays in its place. A new one costs the filter only if there is no other room.
   bool PatchTail() {
     if (layout_.index)
@@ -190,7 +217,7 @@ class TableCopyPlanner {
              TryTail(at, index, {at, index.size() - kBlockTrailerBytes}, filter);
     };
     if (try_index(SealBlock(contents), layout_.filter)) return true;
-    if (!MayCompress()) properties_[kCompressionProperty] = "ZSTD";
+    if (!MayCompress(properties_)) properties_[kCompressionProperty] = "ZSTD";
     const std::string packed = SealWithZstd(contents);
     return try_index(packed, layout_.filter) || try_index(packed, std::nullopt);
   }
@@ -229,9 +256,6 @@ class TableCopyPlanner {
   // An open reader may not have its whole index in memory. It then needs blocks of the old sizes.
   void RebuildOldIndexBlocks() {
     if (index_has_suffixes_ || layout_.properties.Number(kPlainIndexKeysProperty) != 1U) return;
-    const auto old_compression = layout_.properties.find(kCompressionProperty);
-    const bool may_compress =
-        old_compression != layout_.properties.end() && old_compression->second != "NoCompression";
     const auto blocks_up_to = [&](std::string_view key) {
       const auto last_key = [](const IntactBlock* it) { return WithoutKeySuffix(it->last_key); };
       return static_cast<size_t>(std::ranges::upper_bound(blocks_, key, {}, last_key) -
@@ -243,7 +267,7 @@ class TableCopyPlanner {
       std::optional<std::string> stored;
       if (index.bytes() <= place.bytes) {
         stored = SealBlock(index.Finish(place.bytes));
-      } else if (may_compress) {
+      } else if (MayCompress(layout_.properties)) {
         stored = PadZstdBlock(SealWithZstd(index.Finish()), place.bytes);
       }
       if (stored) plan_.redirection.index_blocks[place.at] = *std::move(stored);
@@ -259,6 +283,7 @@ class TableCopyPlanner {
   std::vector<IntactBlock> rebuilt_blocks_;
   std::vector<const IntactBlock*> blocks_;  // These are the copy's blocks that have entries.
   bool index_has_suffixes_ = false;         // It needs them if two blocks have the same key.
+  uint64_t fillers_ = 0;
   uint64_t data_end_ = 0;
   std::string range_deletions_;  // This is their stored block.
   TableCopyPlan plan_;

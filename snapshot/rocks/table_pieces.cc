@@ -78,7 +78,7 @@ KeptPieces::KeptPieces(TableBytes& bytes, const TableSurvey& survey,
   const auto take = [&](std::string_view whole_key, std::string_view value) {
     const std::optional<PieceEntryKey> key = PieceEntryKey::Parse(WithoutKeySuffix(whole_key));
     last_block_at_ = std::max(last_block_at_, block_at);
-    if (IsListablePiece(key))
+    if (IsListablePiece(key) && !value.empty())
       pieces_.push_back({key->number(), key->value_id(), value.size(), block_at});
   };
   for (const IntactBlock& block : survey.blocks) {

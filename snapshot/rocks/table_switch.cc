@@ -101,8 +101,10 @@ class TableSwitch::Reader final : public rocksdb::FSRandomAccessFileWrapper {
         return AnswerReadWith(found->second, result, scratch);
       return FileFor(at).Read(at, count, options, result, scratch, context);
     }
+    // An iterator takes any number of zeros for a block without entries.
     if (options.timeout == kTimeoutOfLearningRead && slot_->Learn(at, count)) [[unlikely]]
-      return AnswerReadWith(SealedEmptyBlock(count - kBlockTrailerBytes), result, scratch);
+      return AnswerReadWith(SealBlock(std::string(count - kBlockTrailerBytes, '\0')), result,
+                            scratch);
     return file_->Read(at, count, options, result, scratch, context);
   }
   rocksdb::IOStatus MultiRead(rocksdb::FSReadRequest* requests, size_t count,

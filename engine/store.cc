@@ -23,6 +23,7 @@
 #include "engine/process_host.h"
 #include "engine/replication/store_replication.h"
 #include "engine/scratch/command_trial.h"
+#include "engine/scratch/scratch_store.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
 #include "engine/tier/warm_up.h"
@@ -96,10 +97,35 @@ Result<std::unique_ptr<Store>> Store::Open(const StoreParts& parts) {
 }
 
 Result<std::unique_ptr<Store>> Store::Create(const StoreParts& parts) {
-  return WithThreads([&parts] { return CreateParts(parts); });
+  std::unique_ptr<Store> store = HF_TRY(CreateTemporary(parts, ""));
+  store->EnableRebuilds();
+  return store;
 }
 
-Result<std::unique_ptr<Store>> Store::CreateParts(const StoreParts& parts) {
+Result<std::unique_ptr<Store>> Store::CreateTemporary(const StoreParts& parts,
+                                                      const std::string& checkpoint) {
+  return WithThreads([&] { return CreateParts(parts, checkpoint); });
+}
+
+// The temporary store takes little memory, because this one goes on serving beside it.
+void Store::EnableRebuilds() {
+  persistence_->damage_repair().EnableRebuilds(
+      [this](const std::string& prefix,
+             const std::string& path) -> Result<std::unique_ptr<ReplayTarget>> {
+        constexpr uint64_t kLeastBytes = uint64_t{8} << 20;
+        constexpr uint64_t kShareOfLimit = 32;
+        ScratchStore::Options options{.directory_prefix = prefix,
+                                      .checkpoint = path,
+                                      .databases = keyspace().databases(),
+                                      .in_place = true};
+        options.memory_bytes = std::clamp(keyspace().budget().limit() / kShareOfLimit, kLeastBytes,
+                                          options.memory_bytes);
+        return HF_TRY(ScratchStore::Open(core_.file_system(), options));
+      });
+}
+
+Result<std::unique_ptr<Store>> Store::CreateParts(const StoreParts& parts,
+                                                  const std::string& checkpoint) {
   HF_TRY_STATUS(SettleDefaults(parts));
   std::unique_ptr<Store> store(new Store(parts));
   HF_TRY_STATUS(store->core_.RenameCommands());
@@ -107,7 +133,7 @@ Result<std::unique_ptr<Store>> Store::CreateParts(const StoreParts& parts) {
   const bool has_modules = !parts.config->directives().modules.empty();
   if (!has_modules) HF_TRY_STATUS(store->MakeUsers());
   store->persistence_ = std::make_unique<StorePersistence>(store->core_);
-  store->core_.MakeKeyspace(HF_TRY(store->persistence_->OpenDirectory()));
+  store->core_.MakeKeyspace(HF_TRY(store->persistence_->OpenDirectory(checkpoint)));
   store->FillServices();
   HF_TRY_STATUS(store->MakeExecution());
   HF_TRY_STATUS(store->LoadModules());
@@ -176,6 +202,7 @@ Status Store::MakeExecution() {
     warm_up_ = std::make_unique<WarmUp>(core_, *cold_tier_);
     hot_listing_ = std::make_unique<HotListing>(core_, *cold_tier_, *warm_up_);
     services_.tier_figures.push_back(cold_tier_.get());
+    services_.tier_figures.push_back(&persistence_->damage_repair());
     services_.tier_figures.push_back(warm_up_.get());
   }
   execution_ = std::make_unique<Execution>(core_, cold_tier_.get(), services_);
@@ -403,6 +430,7 @@ void Store::SampleFigures() {
   if (now_ns - memory_sampled_ns_ < kMemoryIntervalNs) return;
   memory_sampled_ns_ = now_ns;
   if (cold_tier_ != nullptr) cold_tier_->Housekeep();
+  persistence_->damage_repair().Tick();
   keyspace::LockedShards locks(keyspace());
   commands::UsedBytes(services_, locks);
 }

@@ -34,6 +34,10 @@ class Store {
   // data directory. Executors may run from then on: until Recover has returned they refuse all but
   // the commands with the flag `loading`. An error of Recover leaves nothing but to end.
   static Result<std::unique_ptr<Store>> Create(const StoreParts& parts);
+  // The same for a temporary store, which begins at a checkpoint of another one, or empty if the
+  // path is empty. It tolerates damaged tables, but does not scrub and rebuilds no keys.
+  static Result<std::unique_ptr<Store>> CreateTemporary(const StoreParts& parts,
+                                                        const std::string& checkpoint);
   Status Recover();
   // Makes a Recover that still reads return kUnavailable soon, with no file touched. Any thread.
   void CancelRecovery();
@@ -63,7 +67,9 @@ class Store {
 
  private:
   explicit Store(const StoreParts& parts);
-  static Result<std::unique_ptr<Store>> CreateParts(const StoreParts& parts);
+  static Result<std::unique_ptr<Store>> CreateParts(const StoreParts& parts,
+                                                    const std::string& checkpoint);
+  void EnableRebuilds();
   Status RecoverData();
   void FillServices();
   Status MakeUsers();

@@ -12,6 +12,8 @@
 
 namespace holdfast::commands {
 
+class DamageControl;
+
 // The figures of BACKUP TO since the store was opened.
 struct BackupFigures {
   bool in_progress = false;
@@ -90,7 +92,10 @@ class Persistence {
   virtual Status Save() = 0;
   // BACKUP TO: a snapshot, then a copy of its checkpoint as a data directory of its own. Waits for
   // all of it; the caller holds no locks. The error's message is the reply.
-  virtual Status BackUp(std::string_view directory) = 0;
+  // Only a `partial` backup may have damaged keys.
+  virtual Status BackUp(std::string_view directory, bool partial) = 0;
+  // It is null if the store has no cold tier.
+  virtual DamageControl* damage() = 0;
   // CONFIG SET appendonly, at run time.
   virtual Status SetLogEnabled(bool enabled) = 0;
   // CONFIG SET appendfsync.

@@ -304,7 +304,7 @@ KeyRemover::Lookup KeyRemover::LockWithHeader(KeyHandle& key,
     const memtable::Table* table = key.shard->table(key.database);
     if (only_cold && table != nullptr && table->Find(key.ref) != nullptr) return Lookup::kNoSuchKey;
     thread_.loader.ClearWanted();
-    thread_.loader.Want(key, keyspace::Need::kHeader, PlanDueFields);
+    thread_.loader.WantForRemoval(key, PlanDueFields);
     if (!thread_.loader.FetchInPlace(locks)) return Lookup::kUnreadable;
   } while (locks.HoldsNothing());
   return Lookup::kLocked;

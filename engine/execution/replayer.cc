@@ -3,11 +3,15 @@
 #include <vector>
 
 #include "engine/execution/command_traits.h"
+#include "engine/execution/damaged_replay.h"
 #include "engine/execution/invoke.h"
 #include "engine/execution/lock_loaded.h"
 #include "engine/execution/reply_sinks.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
+#include "memtable/damaged_value.h"
 
 namespace holdfast {
 
@@ -17,7 +21,36 @@ using keyspace::LockedShards;
 Status Replayer::Replay(int database, const PreparedCommand& command, UnixMs logged_ms) {
   HF_CHECK(command.entry != nullptr);
   HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(command));
-  return LockAndReplay(database, command, logged_ms);
+  Status replayed = LockAndReplay(database, command, logged_ms);
+  if (replayed) [[likely]]
+    return replayed;
+  return ReplayBesideDamage(database, command, logged_ms, std::move(replayed));
+}
+
+// A command that fails has changed nothing, so it can run again when the damage is contained.
+Status Replayer::ReplayBesideDamage(int database, const PreparedCommand& command, UnixMs logged_ms,
+                                    Status replayed) {
+  constexpr int kMostTries = 8;
+  ThreadState& thread = writer_.thread;
+  ColdTier* tier = thread.execution.cold_tier();
+  if (tier == nullptr || thread.core.role() != nullptr || !tier->repair().HasMetDamage())
+    return replayed;
+  for (int tries = 0; tries < kMostTries && !replayed; ++tries) {
+    if (memtable::NamesDamagedKey(replayed.error().message)) {
+      const std::vector<std::string_view> args =
+          MarkResults(tier->repair(), thread.keyspace.databases(), database, command);
+      if (args.empty()) return {};
+      return Replay(database,
+                    {.args = args,
+                     .entry = thread.core.table().ResolveOriginal(args),
+                     .key = thread.keyspace.Handle(database, args[1])},
+                    logged_ms);
+    }
+    if (tries > 0 && !tier->live_tier().NeedsRepair()) break;
+    HF_TRY_STATUS(tier->repair().ContainReported());
+    replayed = LockAndReplay(database, command, logged_ms);
+  }
+  return replayed;
 }
 
 void Replayer::BeginFollowing() {

@@ -21,7 +21,8 @@ class Replayer {
     if (batch.size() > 1) writer_.thread.locker.Prefetch(batch);
   }
   // The command sees `logged_ms` as the current time, unless that is 0. If it fails, because the
-  // log is damaged or comes from a newer version, the result has its error text.
+  // log is damaged or comes from a newer version, the result has its error text. If it needs a
+  // damaged key, it makes the keys that it would have changed damaged too, and succeeds.
   Status Replay(int database, const PreparedCommand& command, UnixMs logged_ms);
   // The same for a caller that holds the locks of all shards.
   Status ReplayUnderGate(int database, const PreparedCommand& command, UnixMs logged_ms);
@@ -35,6 +36,8 @@ class Replayer {
   void EndFollowing();
 
  private:
+  Status ReplayBesideDamage(int database, const PreparedCommand& command, UnixMs logged_ms,
+                            Status replayed);
   Status LockAndReplay(int database, const PreparedCommand& command, UnixMs logged_ms);
   Status ReplayLibraryCommand(int database, const PreparedCommand& command, UnixMs logged_ms);
   Status ReplayLocked(int database, const PreparedCommand& command, UnixMs logged_ms,

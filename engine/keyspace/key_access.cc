@@ -203,7 +203,9 @@ KeyAccess::Place KeyAccess::Prepare(const KeyHandle& key, Entry* existing) {
     CountReference(shard, key.database, false);
   if (existing->form() == memtable::ValueForm::kElsewhere) [[unlikely]] {
     // At the cut the tier had it, and it still has: no image.
-    NoLongerCold(shard, key.database, existing->Has(memtable::kHasExpiry));
+    // The header of a damaged key is unknown, because the counts may not include the key.
+    if (!existing->Has(memtable::kUnknown))
+      NoLongerCold(shard, key.database, existing->Has(memtable::kHasExpiry));
     shard.residency->Find(keyspace_.space(key.database), key.ref)->Settle(Load::State::kInstalled);
     return {.table = table, .created = true, .cold = true};
   }

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "engine/keyspace/cold_counts.h"
+#include "engine/keyspace/damaged_keys.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/shard_residency.h"
 #include "eviction/access_rank.h"
 #include "holdfast/check.h"
+#include "memtable/damaged_value.h"
 #include "memtable/entry_builder.h"
 #include "memtable/field_expiry.h"
 #include "memtable/value_reference.h"
@@ -39,6 +41,11 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
   } else if (!found) {
     load->error = found.error();
     load->Settle(Load::State::kFailed);
+    // A command that only replaces or deletes a damaged key needs an entry for it.
+    if (load->pieces == nullptr && !load->reference && memtable::IsDamagedKey(load->error)) {
+      InstallHeader(*load, {}, rule);
+      load->header->Mark(memtable::kUnknown, true);
+    }
   } else if (load->reference) {
     HF_CHECK(found->has_value());
     if (Declines(*load, **found)) {
@@ -139,7 +146,7 @@ void KeyInstaller::OpenString(const KeyHandle& key) {
   const Table* table = key.shard->table(key.database);
   Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
   if (entry == nullptr || entry->reference() == nullptr ||
-      entry->type() != memtable::ValueType::kString)
+      entry->type() != memtable::ValueType::kString || IsMarker(*entry))
     return;
   ColdValue value{.collection = keyspace_.cold_store()->OpenString(*entry->reference())};
   ReplaceReference(key, entry, value);

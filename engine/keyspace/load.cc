@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/keyspace/damaged_keys.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
+#include "memtable/damaged_value.h"
 #include "memtable/entry_builder.h"
 
 namespace holdfast::keyspace {
@@ -29,6 +31,12 @@ bool Satisfies(const Load& load, Need need) {
       return true;
   }
   return false;
+}
+
+// Either of the two may be null. Memory takes precedence over what the tier has said.
+bool IsDamagedKey(const memtable::Entry* entry, const Load* load) {
+  if (entry != nullptr) return IsMarker(*entry);
+  return load != nullptr && load->header != nullptr && load->header->Has(memtable::kUnknown);
 }
 
 // If the queue of cold writes has no room for a changed key, QueuePostponed tries again later.
@@ -121,6 +129,11 @@ LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need n
   std::shared_ptr<Load> load = residency.Find(space, key.ref);
   const memtable::Table* table = shard.table(key.database);
   const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (IsDamagedKey(entry, load.get())) [[unlikely]] {
+    if (load != nullptr) Pin(load);
+    error_ = memtable::DamagedKey().error();
+    return Presence::kFailed;
+  }
   if (entry != nullptr && type && entry->type() != *type) need = std::min(need, Need::kRow);
   // Of a long value memory may have nothing but what names it.
   CountedBlock* reference = entry != nullptr && need == Need::kValue ? entry->reference() : nullptr;

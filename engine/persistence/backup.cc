@@ -10,6 +10,8 @@
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/log_catalog.h"
 #include "engine/persistence/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/backup.h"
 #include "snapshot/checkpoint/checkpoint.h"
@@ -38,7 +40,7 @@ Backup::Backup(Core& core, const DataDirectory& directory, SaveScheduler& schedu
       scheduler_(scheduler),
       progress_(core.clock(), core.logger()) {}
 
-Status Backup::Run(std::string_view target) {
+Status Backup::Run(std::string_view target, bool partial) {
   if (!directory_.has_tier()) {
     return MakeError(ErrorCode::kUnsupported,
                      "ERR there are no backups without a cold tier (eviction-action spill)");
@@ -51,7 +53,12 @@ Status Backup::Run(std::string_view target) {
   const AdmittedBackup admitted(running_);
   core_.Report(LogLevel::kNotice, fmt::format("Backup to {} started", path));
   const ProgressMeter::Task task(progress_, "Backup to " + path, ProgressUnit::kShare);
-  Status copied = SaveAndCopy(path);
+  Status copied = SaveAndCopy(path, partial);
+  // The copy is verified, so it may be the first to meet damage. The next snapshot repairs that.
+  if (!copied && copied.error().code == ErrorCode::kCorruption) {
+    directory_.tier()->repair().NoteFailure(copied.error());
+    if (core_.role() == nullptr) copied = SaveAndCopy(path, partial);
+  }
   RecordOutcome(copied.has_value());
   core_.Report(copied ? LogLevel::kNotice : LogLevel::kWarning,
                copied ? fmt::format("Backup to {} finished successfully", path)
@@ -111,7 +118,7 @@ Status Backup::CheckWhole(const std::string& checkpoint) const {
 
 // The target is opened first, so that an unusable one costs no snapshot. The checkpoint is pinned,
 // so that a newer snapshot does not remove it during the copy.
-Status Backup::SaveAndCopy(const std::string& target) {
+Status Backup::SaveAndCopy(const std::string& target, bool partial) {
   LogCatalog* catalog = directory_.catalog();
   HF_CHECK(catalog != nullptr);
   const auto on_progress = [this](uint64_t done, uint64_t total) {
@@ -123,7 +130,8 @@ Status Backup::SaveAndCopy(const std::string& target) {
                                    {.hash_key = catalog->manifest().hash_key.value(),
                                     .append_dirname = core_.config().Text("appenddirname"),
                                     .append_filename = core_.config().Text("appendfilename"),
-                                    .lock_name = std::string(DataDirectory::kLockName)},
+                                    .lock_name = std::string(DataDirectory::kLockName),
+                                    .partial = partial},
                                    target, on_progress));
   HF_TRY_STATUS(scheduler_.SaveAfterOthers());
   HF_CHECK(catalog == directory_.catalog());

@@ -24,13 +24,13 @@ class Backup {
   Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler);
 
   // Blocks until the backup is complete. The message of an error is the reply to the client.
-  Status Run(std::string_view target) HF_EXCLUDES(mutex_);
+  Status Run(std::string_view target, bool partial) HF_EXCLUDES(mutex_);
   commands::BackupFigures Figures() const HF_EXCLUDES(mutex_);
   void ReportProgress() { progress_.Tick(); }
 
  private:
   Status CheckTarget(const std::string& target) const;
-  Status SaveAndCopy(const std::string& target);
+  Status SaveAndCopy(const std::string& target, bool partial);
   Status CheckWhole(const std::string& checkpoint) const;
   void RecordOutcome(bool succeeded) HF_EXCLUDES(mutex_);
 

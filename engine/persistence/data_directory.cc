@@ -23,7 +23,10 @@
 #include "engine/persistence/log_catalog.h"
 #include "engine/persistence/start_findings.h"
 #include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/damage_file.h"
+#include "snapshot/rocks/damage_ledger.h"
 
 namespace holdfast {
 namespace {
@@ -193,6 +196,14 @@ void DataDirectory::UseImportedCheckpoint(snapshot::RecoveryPoint checkpoint) {
   MakeCatalog(location_->manifest, false);
 }
 
+Status DataDirectory::BorrowCheckpoint(const std::string& path) {
+  snapshot::CheckpointMetadata metadata =
+      HF_TRY(snapshot::ReadCheckpoint(core_.file_system(), path, snapshot::TableChecks::kNone));
+  UseImportedCheckpoint({.checkpoint = path, .metadata = std::move(metadata)});
+  borrows_checkpoint_ = true;
+  return {};
+}
+
 Status DataDirectory::UseOwnCheckpoint() {
   HF_CHECK(recovery_point_.has_value());
   const aof::LogLocation own = HF_TRY(Locate());
@@ -222,14 +233,18 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
               .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
               .open_tables = MaxOpenTables(core_.config()),
               .zstd = codec == config::ColdCompression::kZstd,
-              .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0))}));
+              .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
+              .repairs_tables = borrows_checkpoint_}));
   core_.keyspace().AttachColdStore(*tier);
   if (recovery_point_) {
     HF_TRY_STATUS(RestoreKeyCounts());
+    tier->live_tier().ledger().Restore(HF_TRY(snapshot::ReadDamage(
+        core_.file_system(), recovery_point_->checkpoint, recovery_point_->metadata)));
     tier->ForgetDeadSpaces();
   }
   tier->SetCompactionRate(core_.config().Integer("compaction-rate-limit"));
   tier->Start();
+  if (borrows_checkpoint_) HF_TRY_STATUS(tier->repair().Contain());
   tier_ = tier.get();
   return tier;
 }

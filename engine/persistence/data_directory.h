@@ -53,6 +53,9 @@ class DataDirectory {
   Status Open();
   // Makes the store start from a checkpoint outside the directory. Call it before ChooseSeed.
   void UseImportedCheckpoint(snapshot::RecoveryPoint checkpoint);
+  // The same for a temporary store, which neither verifies nor imports the checkpoint. Its tier
+  // repairs the tables that are missing or cannot be opened.
+  Status BorrowCheckpoint(const std::string& path);
   // Returns the hash seed of the data set, or a random one if the store persists nothing.
   memtable::HashSeed ChooseSeed();
   // Opens the cold tier at the recovery point. Returns null if the store has no tier. The keyspace
@@ -115,6 +118,7 @@ class DataDirectory {
   ColdTier* tier_ = nullptr;
   memtable::HashSeed seed_;
   bool has_redis_log_ = false;
+  bool borrows_checkpoint_ = false;
   std::optional<snapshot::RecoveryPoint> recovery_point_;
   // The order matters: the writer uses the catalog, and the lock is released last.
   std::unique_ptr<FileLock> lock_;

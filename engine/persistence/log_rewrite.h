@@ -26,6 +26,7 @@ class LogFront;
 class CheckpointOrder;
 class LogCatalog;
 class Core;
+class DamageRepair;
 class HotListing;
 class LibraryKeeper;
 class ProgressMeter;
@@ -44,12 +45,14 @@ struct RewriteEnvironment {
   bool at_stop = false;       // of the store
   CheckpointOrder* order = nullptr;  // A snapshot tells it of the snapshot point.
   ProgressMeter* progress = nullptr;
+  DamageRepair* repair = nullptr;  // A snapshot lets it work first.
 };
 
 // How a rewrite without an error ended.
 enum class RewriteOutcome {
   kDone,
   kFlushed,    // a FLUSH made the walk pointless: start again, it will be short
+  kDamaged,    // The snapshot has met damage. It starts again, and repairs that first.
   kCancelled,  // by Cancel
 };
 

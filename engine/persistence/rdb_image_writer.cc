@@ -18,6 +18,8 @@
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/rdb_walk_sink.h"
 #include "engine/persistence/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
 #include "snapshot/rdb/rdb_from_checkpoint.h"
 
@@ -118,8 +120,11 @@ class RdbImageWriter::Job {
     }
     const std::string name = HF_TRY(*std::move(checkpoint));
     HF_TRY_STATUS(BeginFile());
-    return snapshot::AddCheckpointToRdb(
+    Status added = snapshot::AddCheckpointToRdb(
         core_.file_system(), aof::JoinPath(owner_.directory_.LogDirectory(), name), *writer_);
+    if (!added && added.error().code == ErrorCode::kCorruption)
+      owner_.directory_.tier()->repair().NoteFailure(added.error());
+    return added;
   }
 
   // A keyspace allows only one walk at a time, and a log rewrite is one too.

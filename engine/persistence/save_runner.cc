@@ -15,11 +15,12 @@
 
 namespace holdfast {
 
-void SaveRunner::Attach(LibraryKeeper& libraries, HotListing* hot_listing) {
+void SaveRunner::Attach(LibraryKeeper& libraries, HotListing* hot_listing, DamageRepair& repair) {
   HF_CHECK(libraries_ == nullptr);
   HF_CHECK((hot_listing != nullptr) == directory_.has_tier());
   libraries_ = &libraries;
   hot_listing_ = hot_listing;
+  repair_ = &repair;
 }
 
 std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) const {
@@ -37,7 +38,8 @@ std::unique_ptr<BackgroundRewrite> SaveRunner::Make(const SaveOptions& options) 
                                  .turns_log_on = options.turns_log_on,
                                  .at_stop = options.at_stop || core_.clients().HoldsWrites(),
                                  .order = &order_,
-                                 .progress = &progress_};
+                                 .progress = &progress_,
+                                 .repair = repair_};
   if (directory_.has_tier())
     return std::make_unique<SnapshotRun>(std::move(environment), *directory_.tier());
   HF_CHECK(logs);

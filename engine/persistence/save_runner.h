@@ -22,6 +22,7 @@ namespace holdfast {
 
 class Core;
 class DataDirectory;
+class DamageRepair;
 class HotListing;
 class LibraryKeeper;
 
@@ -37,7 +38,7 @@ class SaveRunner {
       : core_(core), directory_(directory), order_(order), progress_(progress) {}
 
   // `hot_listing` is null if the store has no cold tier.
-  void Attach(LibraryKeeper& libraries, HotListing* hot_listing);
+  void Attach(LibraryKeeper& libraries, HotListing* hot_listing, DamageRepair& repair);
 
   // Returns a snapshot if the store has a cold tier, and a log rewrite otherwise.
   std::unique_ptr<BackgroundRewrite> Make(const SaveOptions& options) const;
@@ -59,6 +60,7 @@ class SaveRunner {
   ProgressMeter& progress_;
   LibraryKeeper* libraries_ = nullptr;
   HotListing* hot_listing_ = nullptr;
+  DamageRepair* repair_ = nullptr;
 };
 
 }  // namespace holdfast

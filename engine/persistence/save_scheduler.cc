@@ -48,6 +48,8 @@ Result<RewriteOutcome> SaveScheduler::RunImportSnapshot(const std::atomic<bool>&
     if (cancelled.load(std::memory_order_relaxed)) snapshot->Cancel();
   }
   Result<RewriteOutcome> outcome = runner_.Run(*snapshot, {});
+  if (outcome == RewriteOutcome::kDamaged)
+    outcome = MakeError(ErrorCode::kCorruption, "the imported data was damaged on this disk");
   const MutexLock lock(mutex_);
   current_save_ = nullptr;
   return outcome;
@@ -193,10 +195,14 @@ void SaveScheduler::RecordOutcome(const Result<RewriteOutcome>& outcome,
       core_.Report(LogLevel::kNotice, fmt::format("{} finished successfully", runner_.Name()));
       return;
     case RewriteOutcome::kFlushed:
+    case RewriteOutcome::kDamaged:
       policy_.RecordAbort();
       save_requested_ = true;
+      if (Stopping()) phase_ = Phase::kStopRequested;  // The final save is repeated too.
       core_.Report(LogLevel::kNotice,
-                   fmt::format("{} starts again: the data set was flushed", runner_.Name()));
+                   fmt::format("{} starts again: {}", runner_.Name(),
+                               *outcome == RewriteOutcome::kFlushed ? "the data set was flushed"
+                                                                    : "it has met damage"));
       return;
     case RewriteOutcome::kCancelled:
       policy_.RecordAbort();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <thread>
 
 #include "aof/format/manifest.h"
@@ -12,12 +13,17 @@
 #include "engine/execution/library_keeper.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/persistence/checkpoint_order.h"
+#include "engine/persistence/damage_repair.h"
+#include "engine/persistence/key_recount.h"
 #include "engine/persistence/log_catalog.h"
 #include "engine/persistence/walk_progress.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/hot_listing.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/library_file.h"
+#include "snapshot/checkpoint/linked_tables.h"
 #include "snapshot/checkpoint/position_file.h"
 
 namespace holdfast {
@@ -50,9 +56,12 @@ class Hold {
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;
 
-  void Freeze() {
+  // `at_cut` sees the tier as it is in the checkpoint.
+  template <typename Look>
+  void Freeze(const Look& at_cut) {
     tier_.live_tier().Freeze();
     frozen_ = true;
+    at_cut();
     keyspace_.write_back().ReleaseNewWrites();
   }
   void NoteLinked() { linked_ = true; }
@@ -121,7 +130,25 @@ void SnapshotRun::CorrectCounts() {
   }
 }
 
+void SnapshotRun::TakeDamage() {
+  const snapshot::DamageLedger& ledger = tier_.live_tier().ledger();
+  damage_ = ledger.Record();
+  recounts_ = ledger.Recounts();
+  std::set<keyspace::SpaceId> spaces;
+  for (const snapshot::CheckpointDatabase& database : metadata_.databases)
+    spaces.insert(database.space);
+  damage_.KeepSpaces(spaces);
+}
+
 Result<RewriteOutcome> SnapshotRun::Run() {
+  HF_TRY_STATUS(environment_.repair->BeforeSnapshot());
+  Result<RewriteOutcome> outcome = Take();
+  if (outcome && *outcome != RewriteOutcome::kDone) return outcome;
+  return environment_.repair->ShouldRepeat(outcome.has_value()) ? RewriteOutcome::kDamaged
+                                                                : outcome;
+}
+
+Result<RewriteOutcome> SnapshotRun::Take() {
   Core& core = *environment_.core;
   aof::LogFront* writer = environment_.writer;
   // The disk may work again, or have room, and nobody has tried since.
@@ -151,14 +178,14 @@ Result<RewriteOutcome> SnapshotRun::Run() {
   if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(tier_.WaitUntilLanded());
-  hold->Freeze();
+  hold->Freeze([this] { TakeDamage(); });
   HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
   Status made = tier_.LinkCheckpoint(PathOf(name));
   if (made) hold->NoteLinked();
   hold.reset();
-  if (made) made = CheckTrust();  // The probes may have met damage.
   if (made) CorrectCounts();
+  if (made) made = Verify(name);
   if (made) made = Seal(name);
   if (!made) {
     // Its links would keep on a full disk what the tier gives up.
@@ -176,6 +203,26 @@ Status SnapshotRun::CheckTrust() {
   return MakeError(ErrorCode::kCorruption, "the cold tier cannot be trusted: " + *damage);
 }
 
+// D4 and D5. The probes, and readers meanwhile, may have met damage too.
+Status SnapshotRun::Verify(const std::string& name) {
+  Core& core = *environment_.core;
+  Status read = snapshot::VerifyNewTables(tier_.live_tier(), core.file_system(), PathOf(name),
+                                          PreviousCheckpoint());
+  if (read) read = RecountKeys(core.keyspace(), PathOf(name), recounts_, damage_, metadata_);
+  if (!read) {
+    tier_.repair().NoteFailure(read.error());
+    return read;
+  }
+  tier_.live_tier().ledger().ForgetRecounts(recounts_.size());
+  return CheckTrust();
+}
+
+// The first checkpoint of a store that imported one follows that.
+std::string SnapshotRun::PreviousCheckpoint() const {
+  const std::vector<aof::CheckpointEntry> kept = environment_.catalog->manifest().checkpoints;
+  return kept.empty() ? environment_.began_with : PathOf(kept.back().name);
+}
+
 // S5.
 Status SnapshotRun::Seal(const std::string& name) {
   Core& core = *environment_.core;
@@ -186,10 +233,9 @@ Status SnapshotRun::Seal(const std::string& name) {
     tier_.Distrust(synced.error());
     return synced;
   }
-  const std::vector<aof::CheckpointEntry> kept = environment_.catalog->manifest().checkpoints;
-  // The first one of a store that imported a checkpoint follows that.
-  const std::string previous = kept.empty() ? environment_.began_with : PathOf(kept.back().name);
-  HF_TRY_STATUS(environment_.hot_listing->Put(PathOf(name), previous, environment_.at_stop));
+  HF_TRY_STATUS(
+      environment_.hot_listing->Put(PathOf(name), PreviousCheckpoint(), environment_.at_stop));
+  HF_TRY_STATUS(snapshot::PutDamage(files, PathOf(name), damage_));
   HF_TRY_STATUS(snapshot::PutLibraries(files, PathOf(name), libraries_));
   HF_TRY_STATUS(snapshot::PutPosition(files, PathOf(name), position_note_));
   return snapshot::SealCheckpoint(files, PathOf(name), metadata_);

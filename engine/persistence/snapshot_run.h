@@ -21,6 +21,7 @@
 #include "engine/persistence/log_rewrite.h"
 #include "holdfast/result.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/rocks/damage_record.h"
 
 namespace holdfast {
 
@@ -35,10 +36,14 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
 
  private:
   void Image(const keyspace::CutImage& image) override;
+  Result<RewriteOutcome> Take();
   void TakeCounts();
+  void TakeDamage();
   void CorrectCounts();
   Status CheckTrust();
   Result<RewriteOutcome> Walk(keyspace::CutWalk& walk, WalkProgress& progress);
+  Status Verify(const std::string& name);
+  std::string PreviousCheckpoint() const;
   Status Seal(const std::string& name);
   Status Publish(const std::string& name, const std::string& first_log);
   std::string PathOf(const std::string& name) const;
@@ -49,6 +54,9 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
   // The code of the function libraries, as it was at the cut.
   std::vector<std::shared_ptr<const std::string>> libraries_;
   std::string position_note_;  // This is the position in a primary's stream at the cut.
+  // What was damaged at the cut, and where the counts of the keys may be wrong because of it.
+  snapshot::DamageRecord damage_;
+  std::vector<snapshot::PlaceRange> recounts_;
   std::atomic<bool> cancelled_{false};
 };
 

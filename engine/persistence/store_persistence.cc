@@ -14,14 +14,16 @@ StorePersistence::StorePersistence(Core& core)
       runner_(core, directory_, checkpoint_order_, save_progress_),
       scheduler_(core, directory_, runner_, &disk_guard_),
       disk_guard_(core, directory_, scheduler_),
+      damage_repair_(core, directory_, scheduler_),
       recovery_(core, directory_, scheduler_),
       sync_file_(core, directory_, scheduler_),
       backup_(core, directory_, scheduler_),
       rdb_image_writer_(core, directory_, scheduler_, checkpoint_order_),
       shutdown_(core, scheduler_) {}
 
-Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
+Result<memtable::HashSeed> StorePersistence::OpenDirectory(const std::string& borrowed_checkpoint) {
   HF_TRY_STATUS(directory_.Open());
+  if (!borrowed_checkpoint.empty()) HF_TRY_STATUS(directory_.BorrowCheckpoint(borrowed_checkpoint));
   HF_TRY_STATUS(sync_file_.Find());
   HF_TRY_STATUS(recovery_.Prepare());  // An imported checkpoint brings its own seed.
   return directory_.ChooseSeed();
@@ -30,17 +32,24 @@ Result<memtable::HashSeed> StorePersistence::OpenDirectory() {
 Result<std::unique_ptr<ColdTier>> StorePersistence::OpenTier() { return directory_.OpenTier(); }
 
 void StorePersistence::Attach(Execution& execution, HotListing* hot_listing) {
-  runner_.Attach(execution.libraries(), hot_listing);
+  runner_.Attach(execution.libraries(), hot_listing, damage_repair_);
   disk_guard_.limit().Join(execution);
+  damage_repair_.Attach();
   recovery_.Attach(execution);
   rdb_image_writer_.Attach(execution.libraries());
   shutdown_.Attach(execution);
+}
+
+Status StorePersistence::Recover() {
+  HF_TRY_STATUS(recovery_.Run());
+  return damage_repair_.Start();
 }
 
 // The scheduler is not running if the start failed, if the store persists nothing, or if the store
 // is already closed.
 Status StorePersistence::Close() {
   rdb_image_writer_.AwaitCallers();
+  damage_repair_.Stop();
   if (directory_.has_tier() && scheduler_.running()) directory_.tier()->CancelReclaiming();
   disk_guard_.limit().Stop();
   if (!scheduler_.running()) return {};

@@ -7,6 +7,7 @@
 //   SaveRunner      carries out a snapshot or a log rewrite, and turns the log on and off
 //   SaveScheduler   the maintenance thread and the requests to it; its SavePolicy says what is due
 //   DiskGuard       refuses writes, or frees space, when snapshots fail or the disk is full
+//   DamageRepair    scrubs the cold tier, and rebuilds or gives up the keys that damage has cost
 //   Recovery        replay and import
 //   SyncFile        the RDB file of a full synchronization, until its data is durable
 //   Backup          BACKUP TO
@@ -27,6 +28,7 @@
 #include "engine/core/progress_meter.h"
 #include "engine/persistence/backup.h"
 #include "engine/persistence/checkpoint_order.h"
+#include "engine/persistence/damage_repair.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/disk_guard.h"
 #include "engine/persistence/rdb_image.h"
@@ -53,12 +55,13 @@ class StorePersistence final : public commands::Persistence {
 
   // One thread opens the store by calling the next four methods in order.
   // Locks the data directory and returns the hash seed for the keyspace.
-  Result<memtable::HashSeed> OpenDirectory();
+  // See DataDirectory::BorrowCheckpoint for the path, which is normally empty.
+  Result<memtable::HashSeed> OpenDirectory(const std::string& borrowed_checkpoint);
   // Needs the keyspace. Returns null if the store has no cold tier.
   Result<std::unique_ptr<ColdTier>> OpenTier();
   // `hot_listing` is null if the store has no cold tier.
   void Attach(Execution& execution, HotListing* hot_listing);
-  Status Recover() { return recovery_.Run(); }
+  Status Recover();
   // Makes Recover return kUnavailable if it is still reading or importing.
   void CancelRecovery() { recovery_.Cancel(); }
   // Set the handler before the store serves. It must stay valid until Close.
@@ -69,7 +72,10 @@ class StorePersistence final : public commands::Persistence {
   // The next three methods close the store, in order. They may be repeated, and they may follow a
   // failed start.
   // Makes the threads that wait for a save, copy a backup or write an RDB image give up soon.
-  void LetWaitersGo() { scheduler_.ReleaseWaiters(); }
+  void LetWaitersGo() {
+    scheduler_.ReleaseWaiters();
+    damage_repair_.Cancel();
+  }
   // Takes the final save, then syncs and closes the log. No thread may append to it any more.
   Status Close();
   void UnlockDirectory() { directory_.Unlock(); }
@@ -88,6 +94,7 @@ class StorePersistence final : public commands::Persistence {
   const DataDirectory& directory() const { return directory_; }
   const SaveScheduler& scheduler() const { return scheduler_; }
   DiskGuard& disk_guard() { return disk_guard_; }
+  DamageRepair& damage_repair() { return damage_repair_; }
   SyncFile& sync_file() { return sync_file_; }
 
   commands::LogFigures Log() const override;
@@ -96,7 +103,12 @@ class StorePersistence final : public commands::Persistence {
   Result<std::string> StartRewrite() override { return scheduler_.StartRewrite(); }
   Result<std::string> StartSave(bool schedule) override { return scheduler_.StartSave(schedule); }
   Status Save() override { return scheduler_.Save(); }
-  Status BackUp(std::string_view directory) override { return backup_.Run(directory); }
+  Status BackUp(std::string_view directory, bool partial) override {
+    return backup_.Run(directory, partial);
+  }
+  commands::DamageControl* damage() override {
+    return directory_.has_tier() ? &damage_repair_ : nullptr;
+  }
   Status SetLogEnabled(bool enabled) override { return scheduler_.SetLogEnabled(enabled); }
   void LogPolicyChanged() override { directory_.ApplySyncPolicy(); }
   Status Reload(bool save) override;
@@ -115,13 +127,15 @@ class StorePersistence final : public commands::Persistence {
  private:
   Core& core_;
   // Each part uses only the parts above it, except that the scheduler reports the outcome of each
-  // save to the disk guard. Close joins the threads of both before either is destroyed.
+  // save to the disk guard, and a snapshot calls the damage repair. Close joins their threads
+  // before any of them is destroyed.
   DataDirectory directory_;
   CheckpointOrder checkpoint_order_;
   ProgressMeter save_progress_;
   SaveRunner runner_;
   SaveScheduler scheduler_;
   DiskGuard disk_guard_;
+  DamageRepair damage_repair_;
   Recovery recovery_;
   SyncFile sync_file_;
   Backup backup_;

@@ -33,6 +33,15 @@ bool LinkControl::Request(const std::optional<commands::Endpoint>& primary) {
   return true;
 }
 
+bool LinkControl::RequestFullSync() {
+  const MutexLock lock(mutex_);
+  const std::optional<commands::Endpoint> primary = job_.primary;
+  if (!primary || in_cluster_) return false;
+  Replace(primary);
+  job_.may_resume = false;
+  return true;
+}
+
 std::optional<uint64_t> LinkControl::Settled() const {
   const MutexLock lock(mutex_);
   return job_.settled ? std::optional(settled_position_) : std::nullopt;

@@ -33,6 +33,8 @@ class LinkControl {
   // See commands::Replication for these two.
   bool Request(const std::optional<commands::Endpoint>& primary) HF_EXCLUDES(mutex_);
   std::optional<uint64_t> Settled() const HF_EXCLUDES(mutex_);
+  // Makes a replica copy all data again. Returns false if the store follows no primary.
+  bool RequestFullSync() HF_EXCLUDES(mutex_);
   // Takes over the primary that a cluster has recorded. A request that is not settled stays, unless
   // `drops_request` is set because this node does not lead.
   void FollowCluster(bool drops_request) HF_EXCLUDES(mutex_);

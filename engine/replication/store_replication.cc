@@ -78,6 +78,10 @@ void StoreReplication::Tick() {
   if (!started_) return;
   replicas_.Tick();
   failover_.Tick();
+  if (persistence_.damage_repair().TakeNeedForFullSync() && control_.RequestFullSync()) {
+    core_.Report(LogLevel::kWarning, "Replication: keys are damaged, so the data is copied again");
+    OnRoleChange();
+  }
   history_.ProtectOffset();
   migrations_.CloseIdle(core_.clock().MonotonicMs());
   if (core_.config().Integer("min-replicas-to-write") > 0) UpdateVerdict();

@@ -11,6 +11,7 @@
 #include "engine/persistence/replay_failures.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
+#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -32,10 +33,11 @@ Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
       fmt::format("{}{:016x}", options.directory_prefix, scratch->random_.NextRandom());
   HF_TRY_STATUS(files.CreateDirectory(scratch->directory_));
   HF_TRY_STATUS(scratch->Configure(options));
-  scratch->store_ = HF_TRY(Store::Create({.config = &scratch->config_,
-                                          .clock = &scratch->clock_,
-                                          .random = &scratch->random_,
-                                          .file_system = &files}));
+  scratch->store_ = HF_TRY(Store::CreateTemporary({.config = &scratch->config_,
+                                                   .clock = &scratch->clock_,
+                                                   .random = &scratch->random_,
+                                                   .file_system = &files},
+                                                  options.in_place ? options.checkpoint : ""));
   Store& store = *scratch->store_;
   // A key whose time has passed must stay, because the log may extend its life.
   store.services().active_expire->store(false);
@@ -51,12 +53,12 @@ Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
 Status ScratchStore::Configure(const Options& options) {
   const std::pair<std::string_view, std::string> settings[] = {
       {"dir", directory_},
-      {"import", options.checkpoint},
+      {"import", options.in_place ? "" : options.checkpoint},
       {"databases", std::to_string(options.databases)},
       {"appendonly", "no"},
       {"save", ""},
       {"eviction-action", "spill"},
-      {"maxmemory", "64mb"},
+      {"maxmemory", std::to_string(options.memory_bytes)},
       {"warmup", "no"}};
   for (const auto& [name, value] : settings) {
     if (const auto set = config_.SetAtStart(name, {&value, 1}); !set)
@@ -89,13 +91,26 @@ Status ScratchStore::ReplayCommand(const aof::LogBatch& batch, const aof::LogGro
   return failures_->Judge(applied.error(), command.args, file, group.offset);
 }
 
-Result<RdbImage> ScratchStore::WriteImage(bool valkey_format) {
+Store& ScratchStore::EndReplay() {
   replayer_.reset();
   store_->core().set_importing(false);
   store_->core().set_loading(false);
+  return *store_;
+}
+
+Result<snapshot::LiveTier*> ScratchStore::Finish() {
+  HF_TRY_STATUS(EndReplay().log().Save());
+  return &store_->cold_tier()->live_tier();
+}
+
+keyspace::SpaceId ScratchStore::SpaceOf(int database) {
+  return store_->keyspace().SpaceNow(database);
+}
+
+Result<RdbImage> ScratchStore::WriteImage(bool valkey_format) {
   RdbImageRequest request;
   request.valkey_format = valkey_format;
-  return store_->log().WriteRdbImage(request);
+  return EndReplay().log().WriteRdbImage(request);
 }
 
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 
 #include "aof/read/log_batch.h"
 #include "engine/config/config.h"
+#include "engine/persistence/key_rebuild.h"
 #include "engine/persistence/rdb_image.h"
 #include "engine/system_clock.h"
 #include "holdfast/file_system.h"
@@ -22,24 +23,32 @@ class Replayer;
 class ReplayFailures;
 class Store;
 
-class ScratchStore {
+class ScratchStore final : public ReplayTarget {
  public:
   struct Options {
     std::string directory_prefix;  // A random suffix completes the path.
     std::string checkpoint;        // If it is empty, the store starts without keys.
     int64_t databases = 0;
+    // The checkpoint is linked without being verified, and may have damaged tables and keys.
+    bool in_place = false;
+    uint64_t memory_bytes = uint64_t{64} << 20;
   };
   static Result<std::unique_ptr<ScratchStore>> Open(FileSystem& files, const Options& options);
-  ~ScratchStore();
+  ~ScratchStore() override;
   ScratchStore(const ScratchStore&) = delete;
   ScratchStore& operator=(const ScratchStore&) = delete;
 
   // Applies the commands as a start would. `file` is only for messages.
-  Status Replay(const aof::LogBatch& batch, const std::string& file);
+  Status Replay(const aof::LogBatch& batch, const std::string& file) override;
   // After Replay has failed for lack of databases, this is a lower bound of the number needed.
   std::optional<int64_t> needed_databases() const { return needed_databases_; }
   // Ends the replay. The image stays valid after the store has been destroyed.
   Result<RdbImage> WriteImage(bool valkey_format);
+  // Ends the replay and takes a snapshot.
+  Result<snapshot::LiveTier*> Finish() override;
+  keyspace::SpaceId SpaceOf(int database) override;
+  // Ends the replay, and returns the store, which can then run commands.
+  Store& EndReplay();
 
  private:
   ScratchStore();

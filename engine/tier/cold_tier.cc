@@ -12,6 +12,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/stats/info_field.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
 #include "memtable/tree_residency.h"
 #include "snapshot/checkpoint/checkpoint.h"
@@ -53,7 +54,11 @@ uint64_t CountKeys(keyspace::Keyspace& keyspace) {
 }  // namespace
 
 ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
-    : core_(core), tier_(std::move(tier)), rows_(*tier_), collector_(*tier_) {
+    : core_(core),
+      tier_(std::move(tier)),
+      repair_(std::make_unique<TierRepair>(core, *tier_, *this)),
+      rows_(*tier_),
+      collector_(*tier_) {
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
@@ -65,7 +70,13 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
           [&keyspace = core.keyspace()](std::span<const keyspace::ColdLanded> items) {
             keyspace.write_back().Landed(items);
           },
-      .damaged = [this](const Error& error) { Distrust(error); },
+      // The key may now be counted twice, and it is not known which one it is.
+      .damaged =
+          [this](const Error& error) {
+            tier_->ledger().Recount(
+                {.first = "", .last = std::string(snapshot::kColdKeyNameOffset, '\xff')});
+            repair_->NoteFailure(error);
+          },
       .logger = core.logger(),
       .loading = [&core] { return core.loading(); },
       .pace = [this] { tier_->Pace(); }});
@@ -79,6 +90,8 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
       .seed = core.keyspace().seed()});
 }
 
+ColdTier::~ColdTier() { Stop(); }
+
 Result<std::unique_ptr<ColdTier>> ColdTier::Open(Core& core,
                                                  const snapshot::LiveTierOptions& options) {
   snapshot::LiveTierOptions watched = options;
@@ -88,6 +101,9 @@ Result<std::unique_ptr<ColdTier>> ColdTier::Open(Core& core,
     ReportProbeAnswers(answers, [&core](std::span<const keyspace::ColdProbed> found) {
       core.keyspace().write_back().Probed(found);
     });
+  };
+  watched.lost_probe_tag = [&core](KeyOrder order) {
+    return ProbeTagOfShard(core.keyspace().ShardAt(order).index);
   };
   std::unique_ptr<snapshot::LiveTier> tier = HF_TRY(snapshot::LiveTier::Open(watched));
   return std::unique_ptr<ColdTier>(new ColdTier(core, std::move(tier)));
@@ -131,14 +147,15 @@ void ColdTier::Distrust(const Error& error) {
 }
 
 std::optional<std::string> ColdTier::Damage() {
-  if (const auto met = tier_->Damage()) Distrust(*met);
+  const std::optional<Error> met = tier_->Damage();
+  if (met && core_.role() != nullptr) Distrust(*met);
   const std::lock_guard lock(damage_mutex_);
-  return damage_;
+  return damage_ || !met ? damage_ : met->message;
 }
 
 // A key that comes back is as new to the policy.
 void ColdTier::Loaded(const std::shared_ptr<Load>& load, Result<std::optional<ColdValue>> found) {
-  if (!found && found.error().code == ErrorCode::kCorruption) Distrust(found.error());
+  if (!found) repair_->NoteFailure(found.error(), *load);
   const EvictionRules rules = core_.eviction_rules().Get();
   keyspace::KeyInstaller(core_.keyspace())
       .Loaded(load, std::move(found),
@@ -151,7 +168,7 @@ Result<KeyOrder> ColdTier::List(SpaceId space, KeyOrder from, KeyOrder end, size
                           [&](const snapshot::ColdKey& key, const snapshot::ColdHeader& header) {
                             take({key.space, key.order, key.name}, FactsOf(header));
                           });
-  if (!next && next.error().code == ErrorCode::kCorruption) Distrust(next.error());
+  if (!next) repair_->NoteFailure(next.error());
   return next;
 }
 
@@ -164,14 +181,14 @@ Status ColdTier::ReadEach(std::span<const ColdAddress> keys, const TakeValue& ta
     for (const ColdAddress& key : some) row_keys.push_back(RowKeyOf(key));
     auto values = tier_->Read(row_keys, snapshot::ReadDepth::kValue);
     if (!values) {
-      if (values.error().code == ErrorCode::kCorruption) Distrust(values.error());
+      repair_->NoteFailure(values.error());
       return std::unexpected(std::move(values).error());
     }
     for (size_t i = 0; i < some.size(); ++i) {
       std::optional<snapshot::ColdValue>& value = (*values)[i];
       if (!value) continue;
       const auto found = ValueOf(*value, core_.keyspace().seed());
-      if (!found) Distrust(found.error());
+      if (!found) repair_->NoteFailure(found.error());
       if (!found) return std::unexpected(found.error());
       take(some[i], *found);
     }
@@ -189,7 +206,7 @@ Result<ColdValue> ColdTier::ReadReferenced(const CountedBlock& reference) {
   auto row = ReadNamed(rows_, HeaderOfReference(reference));
   auto value = row ? ValueOf(*row, core_.keyspace().seed())
                    : Result<ColdValue>(std::unexpected(std::move(row).error()));
-  if (!value && value.error().code == ErrorCode::kCorruption) Distrust(value.error());
+  if (!value) repair_->NoteFailure(value.error());
   return value;
 }
 
@@ -228,14 +245,14 @@ Status ColdTier::ReadRows(
   };
   Status read = read_rows(take_row);
   if (read) read = std::move(broken);
-  if (!read && read.error().code == ErrorCode::kCorruption) Distrust(read.error());
+  if (!read) repair_->NoteFailure(read.error());
   return read;
 }
 
 Result<std::vector<ColdHint>> ColdTier::DueHints(UnixMs now_ms, size_t at_most) {
   std::vector<ColdHint> hints;
   const auto due = tier_->DueHints(now_ms, at_most);
-  if (!due && due.error().code == ErrorCode::kCorruption) Distrust(due.error());
+  if (!due) repair_->NoteFailure(due.error());
   if (!due) return std::unexpected(due.error());
   for (const auto& hint : *due) {
     const auto key = snapshot::DecodeColdKey(hint.cold_key);
@@ -265,7 +282,7 @@ Status ColdTier::LinkCheckpoint(const std::string& path) {
 void ColdTier::ForgetDeadSpaces() {
   for (SpaceId from = 0;;) {
     const Result<std::optional<SpaceId>> space = tier_->NextSpace(from);
-    if (!space && space.error().code == ErrorCode::kCorruption) Distrust(space.error());
+    if (!space) repair_->NoteFailure(space.error());
     if (!space || !*space || **space >= core_.keyspace().next_space()) return;
     if (core_.keyspace().DatabaseOf(**space) < 0) ForgetSpace(**space);
     from = **space + 1;

@@ -27,13 +27,14 @@ namespace keyspace {
 struct Shard;
 }
 class Core;
+class TierRepair;
 
 class ColdTier final : public keyspace::ColdStore, public commands::TierFigures {
  public:
   // Opened, not yet at work: keys may be counted in the meantime.
   static Result<std::unique_ptr<ColdTier>> Open(Core& core,
                                                 const snapshot::LiveTierOptions& options);
-  ~ColdTier() override { Stop(); }
+  ~ColdTier() override;
   void Start();
   void SetCompactionRate(int64_t bytes_per_s);  // 0: no limit
   // What has not landed is in memory and in the log; what is asked for later is refused.
@@ -95,11 +96,13 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void LetSpacesGo() { writes_->LetSpacesGo(); }
   Status LinkCheckpoint(const std::string& path);
 
-  // The first damage that a read or a compaction of the tier met, once one has: no checkpoint is
-  // made of it, as the one before and the log may still have what it lost.
+  // The damage that has been met and is not contained yet. No checkpoint is made meanwhile, because
+  // the last one and the log may still have what is lost. A node of a cluster contains no damage.
   std::optional<std::string> Damage();
-  // The same for a sync of its tables that failed: nobody knows what of them is on the disk.
+  // The same until a restart, for a sync of its tables that failed: nobody knows what of them is on
+  // the disk.
   void Distrust(const Error& error);
+  TierRepair& repair() { return *repair_; }
 
   // Rows of spaces that no database has any more: a crash may have come before they were removed.
   void ForgetDeadSpaces();
@@ -161,6 +164,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   mutable std::mutex damage_mutex_;
   std::optional<std::string> damage_;  // under damage_mutex_
   std::unique_ptr<snapshot::LiveTier> tier_;
+  std::unique_ptr<TierRepair> repair_;
   LiveTierRows rows_;
   snapshot::PieceCollector collector_;
   SweepThread sweep_thread_{collector_};

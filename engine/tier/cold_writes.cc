@@ -42,7 +42,7 @@ constexpr int kCutBits = 8;
 
 std::optional<uint32_t> ProbeTagOf(const ColdBatch::Record& record) {
   if (!record.probe) return std::nullopt;
-  return uint32_t{record.shard} << kCutBits | record.cut;
+  return ProbeTagOfShard(record.shard) | record.cut;
 }
 
 // Calls `report` for all of them, in their order within each shard.
@@ -74,6 +74,8 @@ snapshot::ColdHeader RowHeaderOf(const ColdBatch::Record& record) {
   header.pieces_sum = named.pieces_sum;
   return header;
 }
+
+uint32_t ProbeTagOfShard(uint16_t shard) { return uint32_t{shard} << kCutBits; }
 
 void ReportProbeAnswers(std::span<const snapshot::ProbeAnswers> answers,
                         const std::function<void(std::span<const keyspace::ColdProbed>)>& report) {
@@ -450,14 +452,15 @@ Status ColdWrites::ProbeOnce(std::span<const ColdBatch::Record* const> records, 
   keys.reserve(records.size());
   for (const ColdBatch::Record* record : records) keys.push_back(RowKeyOf(record->address()));
   const auto rows = parts_.rows->Read(keys, snapshot::ReadDepth::kHeader);
-  if (!rows && patient && rows.error().code != ErrorCode::kCorruption)
+  const bool is_known_damage = !rows && memtable::IsDamagedKey(rows.error());
+  if (!rows && patient && rows.error().code != ErrorCode::kCorruption && !is_known_damage)
     return std::unexpected(rows.error());
   if (!rows && records.size() > 1) {
     for (size_t i = 0; i < records.size(); ++i)
       HF_TRY_STATUS(ProbeOnce(records.subspan(i, 1), patient, found));
     return {};
   }
-  if (!rows) parts_.damaged(rows.error());
+  if (!rows && !is_known_damage) parts_.damaged(rows.error());
   for (size_t i = 0; i < records.size(); ++i) {
     const ColdBatch::Record& record = *records[i];
     const bool existed = rows && (*rows)[i].has_value();

@@ -37,6 +37,9 @@
 
 namespace holdfast {
 
+// The tag of a probe whose answer, that the key did not exist, needs only the key's shard.
+uint32_t ProbeTagOfShard(uint16_t shard);
+
 struct ColdWritesParts {
   ColdRows* rows = nullptr;
   eviction::MemoryBudget* budget = nullptr;

@@ -13,6 +13,7 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/rocks/copy_file.h"
 #include "snapshot/rocks/dictionary_file.h"
@@ -154,12 +155,23 @@ class TargetDirectory final : public Backup {
     if (metadata.id != id || metadata.hash_key != source_.hash_key)
       return MakeError(ErrorCode::kCorruption,
                        fmt::format("{} is not the expected checkpoint", checkpoint));
+    if (const Status whole = RefuseDamagedKeys(metadata); !whole && !source_.partial) {
+      return MakeError(
+          whole.error().code,
+          whole.error().message + ". BACKUP TO <new directory> PARTIAL saves the rest");
+    }
     std::optional<CheckpointMetadata> before;
     std::string before_path;
     if (earlier_) {
       before_path = JoinPath(logs_, earlier_->checkpoints.back().name);
       // A damaged one is no reason not to make a new one.
       if (auto read = ReadCheckpoint(files_, before_path)) before = *std::move(read);
+      if (HasDamagedKeys(metadata) && !(before && HasDamagedKeys(*before))) {
+        return MakeError(ErrorCode::kInvalidArgument,
+                         fmt::format("{} holds a whole backup, which a partial one must not "
+                                     "replace: use a new directory",
+                                     directory_));
+      }
     }
     const DictionaryCopies dictionaries =
         HF_TRY(CheckDictionaryCopies(files_, checkpoint, metadata));

@@ -35,6 +35,7 @@ struct BackupSource {
   std::string append_dirname;
   std::string append_filename;
   std::string lock_name;
+  bool partial = false;  // The checkpoint may have damaged keys.
 };
 
 class Backup {

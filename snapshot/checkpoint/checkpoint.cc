@@ -113,7 +113,8 @@ Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMeta
   return files.SyncDirectory(aof::DirectoryOf(path));
 }
 
-Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path) {
+Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path,
+                                          TableChecks checks) {
   auto opened = files.Open(aof::JoinPath(path, kCheckpointFile), {});
   if (!opened && opened.error().code == ErrorCode::kNotFound)
     return Damaged(path, fmt::format("its file {} is missing", kCheckpointFile));
@@ -125,6 +126,7 @@ Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& 
   bytes.resize(HF_TRY(file->ReadAt(0, bytes)));
   CheckpointMetadata metadata = HF_TRY(ParseCheckpoint(bytes, path));
   for (const CheckpointFileEntry& entry : metadata.files) {
+    if (checks == TableChecks::kNone && IsTable(entry.name)) continue;
     if (entry.name != kHotListFile && !IsDictionaryFile(entry.name))
       HF_TRY_STATUS(CheckListedFile(files, path, entry));
   }

@@ -42,6 +42,9 @@ inline constexpr uint32_t kFirstVersionWithFeatures = 3;
 // Stored on disk: never rename. Every checkpoint lists all of these.
 inline constexpr std::array<std::string_view, 3> kCheckpointFeatures = {
     "packed-rows", "piece-tables", "short-fences"};
+// Stored on disk: never rename. A checkpoint lists this feature exactly if it has this file.
+inline constexpr std::string_view kLostKeysFeature = "lost-keys";
+inline constexpr std::string_view kDamageFile = "DAMAGE";
 using aof::kCheckpointFile;
 
 inline constexpr uint64_t kTableEndBytes = 4096;  // stored on disk: never change
@@ -109,11 +112,15 @@ Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMeta
 // The metadata, checked against its checksum, and that every file of the list is there with its
 // size and checksum. Blocks of tables are not read, nor is the hot list: it is a hint, and what is
 // wrong with it takes nothing from the data set. One sound copy of the dictionaries is enough.
-Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path);
+// Only a tier that repairs its tables may be opened without the checks of the tables.
+enum class TableChecks : uint8_t { kSizeAndEnd, kNone };
+Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path,
+                                          TableChecks checks = TableChecks::kSizeAndEnd);
 // Checks that one file of the list is there with its size and checksum.
 Status CheckListedFile(FileSystem& files, const std::string& path,
                        const CheckpointFileEntry& entry);
 
+bool HasDamagedKeys(const CheckpointMetadata& metadata);
 bool HasHotList(const CheckpointMetadata& metadata);
 std::string HotListPath(const std::string& checkpoint);
 // All of the hot list that the metadata lists. Returns the number of its keys.

@@ -76,7 +76,8 @@ std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& par
     if (!parser.Varint(size) || !parser.Bytes(name, size) || !IsFeatureName(name) ||
         name <= previous)
       return std::nullopt;
-    if (!std::ranges::binary_search(kCheckpointFeatures, name)) unknown.push_back(name);
+    if (!std::ranges::binary_search(kCheckpointFeatures, name) && name != kLostKeysFeature)
+      unknown.push_back(name);
     previous = name;
   }
   return unknown;
@@ -154,13 +155,20 @@ class MetadataParser {
 
 }  // namespace
 
+bool HasDamagedKeys(const CheckpointMetadata& metadata) {
+  return std::ranges::find(metadata.files, kDamageFile, &CheckpointFileEntry::name) !=
+         metadata.files.end();
+}
+
 std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   HF_CHECK(CheckRules(metadata).empty());
   std::string out(kMagic);
   AppendFixed(out, kCheckpointVersion, kVersionBytes);
   static_assert(std::ranges::is_sorted(kCheckpointFeatures));
-  AppendVarint(out, kCheckpointFeatures.size());
-  for (const std::string_view feature : kCheckpointFeatures) {
+  std::set<std::string_view> features(kCheckpointFeatures.begin(), kCheckpointFeatures.end());
+  if (HasDamagedKeys(metadata)) features.insert(kLostKeysFeature);
+  AppendVarint(out, features.size());
+  for (const std::string_view feature : features) {
     AppendVarint(out, feature.size());
     out += feature;
   }

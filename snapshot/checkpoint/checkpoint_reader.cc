@@ -15,6 +15,7 @@
 #include "memtable/rdb/filling_command.h"
 #include "memtable/rdb/stream_commands.h"
 #include "memtable/tree_residency.h"
+#include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/library_file.h"
 #include "snapshot/rocks/placed_pieces.h"
@@ -150,6 +151,7 @@ uint64_t CheckpointReader::keys() const {
 }
 
 Status CheckpointReader::OpenRows() {
+  if (!skips_damaged_keys_) HF_TRY_STATUS(RefuseDamagedKeys(metadata_));
   if (rows_ != nullptr) return {};
   auto opened = TierDatabase::OpenForReading(path_);
   if (!opened) return Wrong(std::move(opened).error());
@@ -246,6 +248,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, const 
       return Wrong({ErrorCode::kCorruption, "its rows are out of order"});
     last = bytes;
     const auto decoded = row.Row();
+    if (decoded && IsMarker(decoded->header) && HasDamagedKeys(metadata_)) continue;
     Status status = decoded ? take(WholeKey(*key, *decoded), *decoded)
                             : Status(std::unexpected(decoded.error()));
     if (!status && status.error().code != ErrorCode::kCorruption) return status;
@@ -267,7 +270,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, const 
     }
   }
   if (Status read = row.Finish("reading rows"); !read) return Wrong(std::move(read).error());
-  return CheckCounts(database, found);
+  return HasDamagedKeys(metadata_) ? Status() : CheckCounts(database, found);
 }
 
 Status CheckpointReader::ReadRow(const CheckpointDatabase& database, const ColdKey& key,
@@ -347,8 +350,10 @@ Status VerifyDataSet(FileSystem& files, const std::string& path,
 
 Status VerifyCheckpoint(FileSystem& files, const std::string& path,
                         const aof::CheckpointSource::Progress& progress) {
-  HF_TRY_STATUS(VerifyDataSet(files, path, progress));
   const auto reader = HF_TRY(CheckpointReader::Open(files, path));
+  reader->SkipDamagedKeys();
+  NoVisitor nobody;
+  HF_TRY_STATUS(reader->Read(nobody, progress));
   HF_TRY(reader->HotKeys());
   return reader->CheckCopies();
 }

@@ -47,6 +47,8 @@ class CheckpointReader final : public aof::CheckpointSource {
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
   const CheckpointMetadata& metadata() const { return metadata_; }
+  // Read and ReadStored refuse a checkpoint that has damaged keys. After this they leave them out.
+  void SkipDamagedKeys() { skips_damaged_keys_ = true; }
   // Gives the keys of one of the metadata's databases. Unlike Read, it verifies only what it reads.
   using TakeStored = std::function<Status(const StoredKey& key)>;
   Status ReadStored(const CheckpointDatabase& database, const TakeStored& take);
@@ -74,13 +76,15 @@ class CheckpointReader final : public aof::CheckpointSource {
   const CheckpointMetadata metadata_;
   uint64_t table_bytes_ = 0;
   uint64_t rows_read_ = 0;
+  bool skips_damaged_keys_ = false;
   std::unique_ptr<Rows> rows_;
 };
 
 // All of the data set, for nobody to see: the first thing that is wrong.
 Status VerifyDataSet(FileSystem& files, const std::string& path,
                      const aof::CheckpointSource::Progress& progress);
-// The same, and the hot list and both copies of the dictionaries.
+// The same, and the hot list and both copies of the dictionaries. It accepts the damaged keys that
+// the checkpoint lists.
 Status VerifyCheckpoint(FileSystem& files, const std::string& path,
                         const aof::CheckpointSource::Progress& progress);
 

@@ -53,6 +53,11 @@ std::unexpected<Error> WrongImpliedPiece(const PieceRef& piece) {
 
 }  // namespace
 
+uint64_t OffsetOfImplied(const PieceRef& piece) {
+  HF_CHECK(IsImplied(piece));
+  return (piece.number & ((uint64_t{1} << kPageIndexBits) - 1)) * kStringPageBytes;
+}
+
 PieceRef ImpliedRoot(uint64_t length) {
   HF_CHECK(length > 0);
   uint8_t height = 1;

@@ -29,6 +29,9 @@ inline bool IsImplied(const memtable::PieceRef& piece) {
 // The root of the tree over a string of that length, which is not 0.
 memtable::PieceRef ImpliedRoot(uint64_t length);
 
+// The position in the string of the first byte below an implied piece.
+uint64_t OffsetOfImplied(const memtable::PieceRef& piece);
+
 class ChunkTreeReader {
  public:
   using GetChunk = std::function<Result<std::string>(uint64_t index)>;

@@ -15,6 +15,7 @@
 
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
+#include "memtable/damaged_value.h"
 #include "memtable/entry.h"
 #include "snapshot/rocks/cold_key.h"
 
@@ -49,6 +50,16 @@ struct ColdHeader {
 
   friend bool operator==(const ColdHeader&, const ColdHeader&) = default;
 };
+
+// The row of a damaged key.
+inline ColdHeader MarkerHeader() {
+  return {.size = memtable::kMarkerBytes,
+          .value_id = memtable::kMarkerValueId,
+          .payload_bytes = memtable::kMarkerBytes};
+}
+inline bool IsMarker(const ColdHeader& header) {
+  return header.value_id == memtable::kMarkerValueId;
+}
 
 // Both texts refer to the row.
 struct ColdRow {

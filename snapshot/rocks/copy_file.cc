@@ -1,9 +1,12 @@
 #include "snapshot/rocks/copy_file.h"
 
+#include <rocksdb/env.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
+#include "aof/format/manifest.h"
 #include "holdfast/check.h"
 
 namespace holdfast::snapshot {
@@ -26,6 +29,17 @@ Status CopyFile(FileSystem& files, const std::string& from, const std::string& t
     HF_TRY_STATUS(copy->WriteAt(at, {&piece, 1}));
     at += count;
   }
+}
+
+Status LinkDirectory(FileSystem& files, const std::string& from, const std::string& to) {
+  HF_TRY_STATUS(files.CreateDirectory(to));
+  for (const std::string& name : HF_TRY(files.List(from))) {
+    const std::string file = aof::JoinPath(from, name);
+    const std::string link = aof::JoinPath(to, name);
+    if (!rocksdb::Env::Default()->LinkFile(file, link).ok())
+      HF_TRY_STATUS(CopyFile(files, file, link));
+  }
+  return files.SyncDirectory(to);
 }
 
 }  // namespace holdfast::snapshot

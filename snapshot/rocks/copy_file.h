@@ -14,5 +14,7 @@ namespace holdfast::snapshot {
 // There must be no file `to`.
 Status CopyFile(FileSystem& files, const std::string& from, const std::string& to,
                 const std::atomic<bool>* cancelled = nullptr);
+// Makes the new directory `to` with hard links to the files of `from`, or copies, and syncs it.
+Status LinkDirectory(FileSystem& files, const std::string& from, const std::string& to);
 
 }  // namespace holdfast::snapshot

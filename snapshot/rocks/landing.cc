@@ -81,6 +81,12 @@ void Landing::PutPiece(uint64_t value_id, uint64_t number, std::string_view byte
   has_pieces_in_chunks_ = true;
 }
 
+void Landing::PutPieceCounter() {
+  HF_CHECK(counter_.empty());
+  counter_ = BigEndianKey(database_.pieces->NextNumber());
+  Put(kReferences, PieceCounterKey(), counter_);
+}
+
 bool Landing::PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes) {
   const uint64_t before = pieces_.bytes();
   const bool complete = pieces_.Add(image, most_bytes);
@@ -97,10 +103,7 @@ std::string Landing::PutCollection(const memtable::CollectionImage& image, ColdH
 
 Status Landing::Write() {
   rows_.Sort();
-  if (has_pieces_in_chunks_) {  // N7
-    counter_ = BigEndianKey(database_.pieces->NextNumber());
-    Put(kReferences, PieceCounterKey(), counter_);
-  }
+  if (has_pieces_in_chunks_) PutPieceCounter();
   for (size_t family = 0; family < kFamilies; ++family) {
     if (pending_[family].Empty() || (family == kReferences && HasOnlyKnownReferences())) continue;
     HF_TRY_STATUS(WriteFile(static_cast<Family>(family)));
@@ -154,6 +157,7 @@ Status Landing::Ingest() {
                     ? ingest_files()
                     : database_.spill->Append(rows_, urgent_, ingest_files, answered_));
   NoteRowsLanded();
+  database_.damage.NoteLanded(rows_);
   return {};
 }
 

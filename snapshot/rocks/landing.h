@@ -47,6 +47,8 @@ class Landing {
   void Erase(Family family, std::string_view key);
   // Nothing else of this landing may lie in the range.
   void EraseRange(Family family, std::string from, std::string end);
+  // N7: stores the next piece number.
+  void PutPieceCounter();
   // See PieceWriter::Add.
   bool PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes);
   // Puts the pieces, completes the header, and returns the payload of the row.

@@ -22,6 +22,8 @@
 #include "snapshot/rocks/row_store.h"
 #include "snapshot/rocks/spill_log.h"
 #include "snapshot/rocks/table_cuts.h"
+#include "snapshot/rocks/table_repairs.h"
+#include "snapshot/rocks/table_scrub.h"
 #include "snapshot/rocks/value_reader.h"
 #include "snapshot/rocks/value_sweep.h"
 
@@ -244,6 +246,14 @@ std::optional<Error> LiveTier::Damage() {
   if (damage) database_->MergeLittle();
   return damage;
 }
+
+void LiveTier::NoteFailedRead(const Error& error) { database_->errors->Note(error); }
+bool LiveTier::NeedsRepair() { return Damage() || database_->repairs->HasSuspects(); }
+std::unique_ptr<TableScrub> LiveTier::NewScrub() {
+  return std::make_unique<TableScrub>(*database_);
+}
+DamageLedger& LiveTier::ledger() { return database_->damage; }
+Status LiveTier::VerifyTable(const std::string& path) const { return database_->VerifyTable(path); }
 
 Status LiveTier::Compact() {
   if (auto damage = Damage()) return std::unexpected(*std::move(damage));

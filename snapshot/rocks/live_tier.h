@@ -43,6 +43,8 @@ class Snapshot;
 
 namespace holdfast::snapshot {
 
+class DamageLedger;
+class TableScrub;
 struct TierDatabase;
 
 // So many probes with this tag got the same answer.
@@ -68,6 +70,8 @@ struct LiveTierOptions {
   // It is called by Land, by AnswerProbes and by a thread of the tier. It may take shard locks.
   using Probed = std::function<void(std::span<const ProbeAnswers>)>;
   Probed probed = nullptr;
+  // Returns a tag for a probe of this position whose own tag was lost with a damaged record.
+  std::function<uint32_t(memtable::KeyOrder)> lost_probe_tag = nullptr;
   // If a probe cannot read a row for so long, the row counts as damaged.
   std::chrono::milliseconds probe_patience{20'000};
   // If it is set, tables of the checkpoint that cannot be opened are replaced with repaired copies.
@@ -259,6 +263,14 @@ class LiveTier {
   // What work in the background met that nobody was told of: a table that cannot be read right. All
   // else goes on, but for Compact.
   std::optional<Error> Damage();
+  // A caller has met damage, or a read of a table has failed.
+  void NoteFailedRead(const Error& error);
+  // Whether there is damage, or a table that could not be read, for DamageContainment to look at.
+  bool NeedsRepair();
+  DamageLedger& ledger();
+  std::unique_ptr<TableScrub> NewScrub();
+  // Reads every block of a table that need not be the tier's.
+  Status VerifyTable(const std::string& path) const;
   // Reads every block of every file.
   Status VerifyChecksums();
   LiveTierFigures Figures() const;
@@ -270,6 +282,8 @@ class LiveTier {
   LiveTierLayout Layout() const;
 
  private:
+  friend class DamageContainment;
+  friend class DamagedRows;
   friend class PieceCollector;
   friend class PiecewiseCompaction;
   explicit LiveTier(std::unique_ptr<TierDatabase> database);

@@ -208,7 +208,7 @@ Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   return {};
 }
 
-// One bad table must not keep the others from being cleaned. A damaged one is never tried again.
+// One bad table must not keep the others from being cleaned. A damaged one waits for its repair.
 void PieceCleaner::SetAsideUnreadable(Tables tables, Clock::time_point now) {
   for (const PieceTables::Table& table : tables) {
     const Status verified = database_.VerifyTable(table->path());
@@ -228,7 +228,7 @@ void PieceCleaner::ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> f
   uint64_t stuck_bytes = 0;
   for (size_t i = 0; i < tables.size(); ++i) {
     const auto found = unreadable_.find(tables[i]->path());
-    if (found == unreadable_.end()) continue;
+    if (found == unreadable_.end() || tables[i]->TakeNewlyRepaired()) continue;
     remaining.insert(*found);
     facts[i].excluded = now < found->second.until;
     stuck_bytes += tables[i]->bytes() - tables[i]->LiveBytes();

@@ -111,6 +111,12 @@ uint64_t PieceStore::TakeNumber() {
   return number;
 }
 
+void PieceStore::RaiseNextNumber(uint64_t number) {
+  HF_CHECK(number < kFirstImpliedPiece);
+  uint64_t next = next_number_.load();
+  while (next < number && !next_number_.compare_exchange_weak(next, number)) continue;
+}
+
 Result<std::vector<TreePart>> PieceStore::Read(const TreeHold& hold,
                                                std::span<const PieceRef> pieces,
                                                ReadExtent extent) {

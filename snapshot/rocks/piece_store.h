@@ -49,6 +49,8 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
 
   // Only the thread that lands pieces takes numbers.
   uint64_t TakeNumber();
+  // Keeps the numbers below this one from being taken.
+  void RaiseNextNumber(uint64_t number);
   uint64_t NextNumber() const override { return next_number_.load(); }
   Result<std::vector<memtable::TreePart>> Read(const memtable::TreeHold& hold,
                                                std::span<const memtable::PieceRef> pieces,

@@ -18,6 +18,7 @@
 #include "holdfast/result.h"
 #include "snapshot/rocks/background_errors.h"
 #include "snapshot/rocks/compaction_limiter.h"
+#include "snapshot/rocks/damage_ledger.h"
 #include "snapshot/rocks/full_compaction.h"
 #include "snapshot/rocks/known_references.h"
 #include "snapshot/rocks/live_tier.h"
@@ -94,7 +95,7 @@ struct TierDatabase {
   Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files);
   // N8: returns false while the rows are no evidence of what may be deleted. The caller holds the
   // landing mutex.
-  bool MayDelete() const { return !frozen; }
+  bool MayDelete() const { return !frozen && !contains_damage; }
   // Every block of one table.
   Status VerifyTable(const std::string& path) const;
 
@@ -156,7 +157,9 @@ struct TierDatabase {
   // Held while files are taken in: readers see a landing family by family, so whoever concludes
   // from one family what another does not have must not look in between.
   std::mutex landing_mutex;
-  bool frozen = false;  // The landing mutex guards it.
+  bool frozen = false;           // The landing mutex guards it.
+  bool contains_damage = false;  // It guards this too. See DamageContainment::Begin.
+  DamageLedger damage;
 };
 
 }  // namespace holdfast::snapshot

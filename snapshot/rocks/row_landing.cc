@@ -37,6 +37,8 @@ class RowLanding {
     KeyBatch::Change& change = PutHeader(write.key, header, payload);
     change.rest = payload;
     change.probe_tag = write.probe_tag;
+    if (IsMarker(header)) [[unlikely]]
+      return database_.damage.Activate();
     PutHints(write, header);
   }
 

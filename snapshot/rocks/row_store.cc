@@ -67,7 +67,25 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadCached(
   return found;
 }
 
+// D2: the ledger is asked before the tables, and must not have begun to hide more meanwhile.
 std::vector<Result<std::optional<ColdValue>>> RowStore::ReadEach(
+    std::span<const ColdKey> keys, std::span<const std::string> places, bool with_payloads,
+    bool only_cached) const {
+  const DamageLedger& ledger = database_.damage;
+  while (true) {
+    const uint64_t version = ledger.version();
+    std::vector<size_t> hidden;
+    for (size_t i = 0; version != 0 && i < places.size(); ++i) {
+      if (ledger.Hides(places[i])) hidden.push_back(i);
+    }
+    auto found = ReadStored(keys, places, with_payloads, only_cached);
+    for (const size_t i : hidden) found[i] = memtable::DamagedKey();
+    if (ledger.version() == version) [[likely]]
+      return found;
+  }
+}
+
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadStored(
     std::span<const ColdKey> keys, std::span<const std::string> places, bool with_payloads,
     bool only_cached) const {
   HF_CHECK(keys.size() == places.size());
@@ -124,27 +142,31 @@ Result<std::optional<ColdValue>> RowStore::ValueOf(const ColdKey& key, std::stri
   const auto row =
       with_payload ? codec.Decode(stored, scratch) : codec.DecodeHeader(stored, scratch);
   if (!row) return std::unexpected(WithKey(row.error(), key));
+  if (IsMarker(row->header)) [[unlikely]]
+    return memtable::DamagedKey();
   return ColdValue{.header = row->header,
                    .payload = std::string(with_payload ? row->payload : std::string_view())};
 }
 
 Result<std::optional<RowStore::Found>> RowStore::ReadAt(std::string_view place) const {
-  std::string buffer;
-  std::optional<SpilledRow> logged;
-  if (const auto spilled = Spilled())
-    logged = HF_TRY(spilled->Find(place, /*only_cached=*/false, buffer));
-  if (logged && logged->erased) return std::nullopt;
-  rocksdb::PinnableSlice stored;
-  if (!logged) {
-    const rocksdb::Status status =
-        database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &stored);
-    if (status.IsNotFound()) return std::nullopt;
-    HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
-  }
+  const std::optional<std::string> stored = HF_TRY(BytesAt(place));
+  if (!stored) return std::nullopt;
   std::string scratch;
-  const ColdRow row =
-      HF_TRY(database_.codec->DecodeHeader(logged ? logged->row : ToView(stored), scratch));
+  const ColdRow row = HF_TRY(database_.codec->DecodeHeader(*stored, scratch));
   return Found{.header = row.header, .name = std::string(row.name)};
+}
+
+Result<std::optional<std::string>> RowStore::BytesAt(std::string_view place) const {
+  std::string bytes;
+  if (const auto spilled = Spilled()) {
+    if (const auto logged = HF_TRY(spilled->Find(place, /*only_cached=*/false, bytes)))
+      return logged->erased ? std::nullopt : std::optional(std::string(logged->row));
+  }
+  const rocksdb::Status status =
+      database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &bytes);
+  if (status.IsNotFound()) return std::nullopt;
+  HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
+  return bytes;
 }
 
 }  // namespace holdfast::snapshot

@@ -33,7 +33,8 @@ class RowStore {
 
   // Returns the place at which the key's row is, or is going to be.
   Result<std::string> PlaceOf(const ColdKey& key) const;
-  // Returns one result for each key, which is empty if the key has no row.
+  // Returns one result for each key, which is empty if the key has no row. It fails if a key is
+  // damaged (memtable/damaged_value.h).
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      bool with_payloads) const;
   // See LiveTier::ReadCached.
@@ -43,13 +44,19 @@ class RowStore {
     ColdHeader header;
     std::string name;  // It is empty unless the place has only a part of the name.
   };
+  // These two show markers, and rows that the ledger of damage hides.
   Result<std::optional<Found>> ReadAt(std::string_view place) const;
+  Result<std::optional<std::string>> BytesAt(std::string_view place) const;
 
  private:
   std::vector<Result<std::optional<ColdValue>>> ReadEach(std::span<const ColdKey> keys,
                                                          std::span<const std::string> places,
                                                          bool with_payloads,
                                                          bool only_cached) const;
+  std::vector<Result<std::optional<ColdValue>>> ReadStored(std::span<const ColdKey> keys,
+                                                           std::span<const std::string> places,
+                                                           bool with_payloads,
+                                                           bool only_cached) const;
   Result<std::optional<ColdValue>> ValueOf(const ColdKey& key, std::string_view stored,
                                            bool with_payload, std::string& scratch) const;
 

@@ -140,12 +140,46 @@ Result<std::optional<SpilledRow>> SpillGeneration::Find(const ColdKey& key, std:
   // The loop goes past its first record only if two names have the same order, or if the newest
   // record's segment is still being published. Both are rare.
   for (size_t index = newest == 0 ? 0 : std::min(newest, rows()); index-- > 0;) {
-    if (records_[index].position() != std::pair(key.space, key.order)) continue;
+    if (records_[index].position() != std::pair(key.space, key.order) || IsGivenUp(index)) continue;
     HF_TRY_STATUS(Read(index, index + 1, only_cached, buffer));
     const SpilledRow row = HF_TRY(Parse(index, index, buffer));
     if (row.place == place) return row;
   }
   return std::nullopt;
+}
+
+Result<std::vector<size_t>> SpillGeneration::FindDamaged() const {
+  std::vector<size_t> damaged;
+  std::string buffer;
+  const size_t count = rows();
+  for (size_t first = 0, end = 0; first < count; first = end) {
+    for (++end; end < count && OffsetOf(end) - OffsetOf(first) < kSpillWriteBytes;) ++end;
+    const Status read = Read(first, end, /*only_cached=*/false, buffer);
+    if (!read && read.error().code != ErrorCode::kCorruption) return std::unexpected(read.error());
+    for (size_t index = first; index < end; ++index) {
+      if (!IsGivenUp(index) && !(read && Parse(index, first, buffer))) damaged.push_back(index);
+    }
+  }
+  return damaged;
+}
+
+void SpillGeneration::GiveUp(size_t index) const {
+  HF_CHECK(index < rows());
+  const MutexLock lock(mutex_);
+  given_up_.insert(index);
+  has_given_up_.store(true, std::memory_order_release);
+}
+
+bool SpillGeneration::IsGivenUp(size_t index) const {
+  if (!has_given_up_.load(std::memory_order_acquire)) [[likely]]
+    return false;
+  const MutexLock lock(mutex_);
+  return given_up_.contains(index);
+}
+
+std::optional<size_t> SpillGeneration::NewestAt(SpaceId space, memtable::KeyOrder order) const {
+  const size_t newest = CellOf(space, order).second & number_mask_;
+  return newest == 0 ? std::nullopt : std::optional(newest - 1);
 }
 
 bool SpillGeneration::HasSpace(SpaceId space) const {

@@ -14,12 +14,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/cold_key.h"
 #include "snapshot/rocks/key_batch.h"
@@ -73,6 +75,14 @@ class SpillGeneration {
   void Prefetch(const ColdKey& key) const;
   bool HasSpace(SpaceId space) const;
 
+  // Returns the numbers of the records that do not match their checksums, and were not given up.
+  Result<std::vector<size_t>> FindDamaged() const;
+  // From now on, readers pass over the record as if it had never been written.
+  void GiveUp(size_t index) const;
+  bool IsGivenUp(size_t index) const;
+  // Returns the number of the newest record of the position.
+  std::optional<size_t> NewestAt(SpaceId space, memtable::KeyOrder order) const;
+
   // Reads the records from `first` to before `end`.
   Status Read(size_t first, size_t end, bool only_cached, std::string& buffer) const;
   // Checks and parses a record in a buffer that begins with the record `first`.
@@ -107,6 +117,9 @@ class SpillGeneration {
   std::array<uint32_t, kMostSegments + 1> segment_starts_{};
   std::atomic<size_t> segments_{0};
   size_t written_rows_ = 0;  // Only the writer uses it.
+  mutable std::atomic<bool> has_given_up_{false};
+  mutable Mutex mutex_;
+  mutable std::set<size_t> given_up_ HF_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::snapshot

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "engine/support/thread_cpu.h"
@@ -210,6 +211,37 @@ void SpillLog::DropSpace(SpaceId space) {
   }
   SetEntries(std::move(entries));
   retry_at_ = {};  // A flush that found the disk full may have nothing left to write.
+  wake_.NotifyOne();
+}
+
+Result<std::vector<SpillLog::Unreadable>> SpillLog::FindUnreadable() const {
+  std::vector<Unreadable> found;
+  const std::shared_ptr<const SpillView> view = View();
+  if (view == nullptr) return found;
+  for (const SpillView::Entry& entry : view->entries) {
+    for (const size_t index : HF_TRY(entry.generation->FindDamaged())) {
+      const auto [space, order] = entry.generation->record(index).position();
+      if (!entry.Hides(space))
+        found.push_back({.entry = entry, .index = index, .space = space, .order = order});
+    }
+  }
+  return found;
+}
+
+bool SpillLog::IsNewest(const Unreadable& record) const {
+  const std::shared_ptr<const SpillView> view = View();
+  if (view == nullptr) return false;
+  for (const SpillView::Entry& entry : std::views::reverse(view->entries)) {
+    if (const auto index = entry.generation->NewestAt(record.space, record.order))
+      return entry.number == record.entry.number && *index == record.index;
+  }
+  return false;
+}
+
+void SpillLog::GiveUp(const Unreadable& record) {
+  record.entry.generation->GiveUp(record.index);
+  const MutexLock lock(mutex_);
+  retry_at_ = {};
   wake_.NotifyOne();
 }
 

@@ -64,6 +64,21 @@ class SpillLog {
   // Hides the rows of the space. None of them reaches RocksDB after this call.
   void DropSpace(SpaceId space);
 
+  // A record that does not match its checksum.
+  struct Unreadable {
+    SpillView::Entry entry;
+    size_t index = 0;
+    SpaceId space = 0;
+    memtable::KeyOrder order = 0;
+  };
+  // Reads the whole log.
+  Result<std::vector<Unreadable>> FindUnreadable() const;
+  // Whether the record is still in the log, and no later one has its position. The caller holds the
+  // landing mutex.
+  bool IsNewest(const Unreadable& record) const;
+  // The log goes on without the record, so reads of its key find an older row.
+  void GiveUp(const Unreadable& record);
+
   SpillLogFigures Figures() const;
 
  private:

@@ -61,6 +61,10 @@ void SpillMerge::Enter(uint32_t source) {
     const SpillGeneration::Record& record = generation.record(from.at);
     if ((records_ == Records::kProbes && record.probes == 0) || from.entry->Hides(record.space))
       continue;
+    if (generation.IsGivenUp(from.at)) [[unlikely]] {
+      given_up_.push_back(record.position());
+      continue;
+    }
     heap_.push_back({.order = record.order, .space = record.space, .source = source});
     std::ranges::push_heap(heap_, [this](const Head& a, const Head& b) { return IsAfter(a, b); });
     return;

@@ -34,6 +34,8 @@ class SpillMerge {
   const Status& status() const { return status_; }
   // So many records have been passed, including those that newer ones replace.
   size_t passed() const { return passed_; }
+  // The positions of the wanted records that were passed over because they had been given up.
+  const std::vector<std::pair<SpaceId, uint64_t>>& given_up() const { return given_up_; }
 
  private:
   struct Source {
@@ -68,6 +70,7 @@ class SpillMerge {
   std::vector<Head> heap_;
   std::optional<Head> current_;  // It is not in the heap.
   size_t passed_ = 0;
+  std::vector<std::pair<SpaceId, uint64_t>> given_up_;
   Status status_;
 };
 

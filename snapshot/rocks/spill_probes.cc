@@ -16,8 +16,10 @@ constexpr size_t kProbesAtOnce = 32;
 
 }  // namespace
 
+// D5: a marker may not have been counted.
 void ProbeTally::Add(SpaceId space, uint32_t tag, const std::optional<ColdHeader>& found) {
-  ++counts_[{space, tag, found.has_value(), found && found->expiry_ms != memtable::kNoExpiry}];
+  const bool existed = found && !IsMarker(*found);
+  ++counts_[{space, tag, existed, existed && found->expiry_ms != memtable::kNoExpiry}];
 }
 
 std::vector<ProbeAnswers> ProbeTally::List() const {
@@ -49,7 +51,8 @@ Result<std::vector<bool>> SpillProbes::AnswerFromLog(const SpillView* view, cons
     open[i] = !earlier;
     if (!earlier) continue;
     std::optional<ColdHeader> header;
-    if (!earlier->erased) header = HF_TRY(DecodeColdRow(earlier->row)).header;
+    if (!earlier->erased && !database_.damage.MayShowOlderRow(place))
+      header = HF_TRY(DecodeColdRow(earlier->row)).header;
     tally.Add(HF_TRY(KeyAtPlace(place)).space, *tag, header);
   }
   return open;
@@ -73,6 +76,8 @@ Status SpillProbes::AnswerOpen(const SpillView::Entry& entry) {
     HF_TRY_STATUS(Ask({places.data(), count}, {tags.data(), count}, tally));
   }
   HF_TRY_STATUS(merge.status());
+  for (const auto& [space, order] : merge.given_up())
+    tally.Add(space, lost_probe_tag_ ? lost_probe_tag_(order) : 0, std::nullopt);
   generation_ = entry.number;
   segment_ = end;
   failing_since_.reset();
@@ -92,13 +97,15 @@ Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uin
                          rows.data(), statuses.data(), /*sorted_input=*/true);
   std::string scratch;
   const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
-    if (statuses[i].IsNotFound()) return std::nullopt;
+    if (statuses[i].IsNotFound() || database_.damage.MayShowOlderRow(places[i]))
+      return std::nullopt;
     HF_TRY_STATUS(FromRocks(statuses[i], "reading a cold key"));
     return HF_TRY(database_.codec->DecodeHeader(ToView(rows[i]), scratch)).header;
   };
   for (size_t i = 0; i < places.size(); ++i) {
     const auto header = header_of(i);
     if (!header && !GivesUp(header.error())) return std::unexpected(header.error());
+    if (!header) database_.damage.Recount({.first = places[i], .last = places[i]});
     tally.Add(HF_TRY(KeyAtPlace(places[i])).space, tags[i], header.value_or(std::nullopt));
   }
   return {};

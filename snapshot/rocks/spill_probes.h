@@ -39,7 +39,10 @@ class ProbeTally {
 class SpillProbes {
  public:
   SpillProbes(TierDatabase& database, const LiveTierOptions& options)
-      : database_(database), report_(options.probed), patience_(options.probe_patience) {}
+      : database_(database),
+        report_(options.probed),
+        lost_probe_tag_(options.lost_probe_tag),
+        patience_(options.probe_patience) {}
 
   // Adds to the tally what the log knows of the batch's probes, which are not appended yet. Returns
   // a flag for each change, which is set if its probe stays open. The view may be null.
@@ -58,6 +61,7 @@ class SpillProbes {
 
   TierDatabase& database_;
   const LiveTierOptions::Probed report_;
+  const std::function<uint32_t(memtable::KeyOrder)> lost_probe_tag_;
   const std::chrono::milliseconds patience_;
   Mutex mutex_;
   // All probes before this segment of this generation have been reported.

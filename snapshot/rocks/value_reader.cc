@@ -79,6 +79,7 @@ Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key)
 
 // Straight into the block that memory will hold: a long value is never there twice.
 Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header) {
+  if (IsMarker(header)) return memtable::DamagedKey();
   if (header.payload_bytes > kMostPayloadBytes)
     return MakeError(
         ErrorCode::kCorruption,

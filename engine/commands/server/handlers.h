@@ -58,4 +58,10 @@ void Backup(CommandContext& ctx);
 void Shutdown(CommandContext& ctx);
 void Time(CommandContext& ctx);
 
+// damage.cc
+void DamageDiscard(CommandContext& ctx);
+void DamageHelp(CommandContext& ctx);
+void DamageListKeys(CommandContext& ctx);
+void DamageScrub(CommandContext& ctx);
+
 }  // namespace holdfast::commands

@@ -341,9 +341,50 @@ constexpr CommandSpec kMemorySubcommands[] = {
      .keys = kMemoryUsageKeys,
      .arguments = kMemoryUsageArguments}};
 
+constexpr CommandSpec kDamageSubcommands[] = {
+    {.name = "damage|discard",
+     .arity = 2,
+     .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti,
+     .group = Group::kServer,
+     .handler = DamageDiscard,
+     .summary = "Gives up the keys that damage on the disk has made unreadable.",
+     .since = "0.4.0",
+     .complexity = "It takes a snapshot."},
+    {.name = "damage|help",
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .group = Group::kServer,
+     .handler = DamageHelp,
+     .summary = "Returns a short description of the subcommands.",
+     .since = "0.4.0",
+     .complexity = "O(1)"},
+    {.name = "damage|list",
+     .arity = 2,
+     .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kStale,
+     .group = Group::kServer,
+     .handler = DamageListKeys,
+     .summary = "Lists the keys that damage on the disk has made unreadable.",
+     .since = "0.4.0",
+     .complexity = "O(N), where N is the number of damaged keys."},
+    {.name = "damage|scrub",
+     .arity = 2,
+     .flags = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kStale,
+     .group = Group::kServer,
+     .handler = DamageScrub,
+     .summary = "Verifies the tables of the cold tier now, and repairs what it can.",
+     .since = "0.4.0",
+     .complexity = "O(N), where N is the size of the cold tier in bytes."}};
+
+constexpr ArgumentSpec kBackupOptionArguments[] = {
+    {.name = "stale", .type = ArgumentType::kPureToken, .token = "STALE"},
+    {.name = "partial", .type = ArgumentType::kPureToken, .token = "PARTIAL"}};
+
 constexpr ArgumentSpec kBackupTargetArguments[] = {
     {.name = "directory", .type = ArgumentType::kString, .token = "TO"},
-    {.name = "stale", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "STALE"}};
+    {.name = "option",
+     .type = ArgumentType::kOneOf,
+     .flags = kOptional,
+     .arguments = kBackupOptionArguments}};
 
 constexpr ArgumentSpec kBackupActionArguments[] = {
     {.name = "target", .type = ArgumentType::kBlock, .arguments = kBackupTargetArguments},
@@ -486,6 +527,13 @@ constexpr CommandSpec kRows[] = {
      .since = "2.0.0",
      .complexity = "Depends on the subcommand.",
      .subcommands = kConfigSubcommands},
+    {.name = "damage",
+     .arity = -2,
+     .group = Group::kServer,
+     .summary = "Groups the commands that deal with damage on the disk.",
+     .since = "0.4.0",
+     .complexity = "Depends on the subcommand.",
+     .subcommands = kDamageSubcommands},
     {.name = "dbsize",
      .arity = 1,
      .flags = kReadonly | kFast,

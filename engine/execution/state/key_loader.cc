@@ -13,6 +13,7 @@
 #include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
+#include "memtable/damaged_value.h"
 #include "memtable/field_expiry.h"
 #include "memtable/field_plans.h"
 
@@ -24,6 +25,19 @@ using keyspace::KeyHandle;
 using keyspace::LoadSet;
 using keyspace::LockedShards;
 using keyspace::Need;
+
+namespace {
+
+// A command with options such as NX says nothing about the key but that it exists. For a damaged
+// key not even that is known, so such a command does not count.
+bool OnlyReplaces(const CommandEntry& entry, const commands::KeyPosition& position) {
+  if (position.need != Need::kExistence) return position.need == Need::kNothing;
+  if ((position.flags & commands::kKeyRM) != 0) return true;
+  return (position.flags & (commands::kKeyOW | commands::kKeyInsert)) == commands::kKeyOW &&
+         entry.spec->group != commands::Group::kString;
+}
+
+}  // namespace
 
 // Asks for the pages that a command needs of one partly cold collection.
 struct KeyLoader::Planner {
@@ -126,7 +140,8 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
                        .plan = need == Need::kValue ? entry.spec->plan : nullptr,
                        .args = args,
                        .argument = position.argument,
-                       .writes = entry.Has(commands::kWrite)});
+                       .writes = entry.Has(commands::kWrite),
+                       .replaces = OnlyReplaces(entry, position)});
   }
   constexpr size_t kKeptPositions = 4096;
   if (positions_.capacity() > kKeptPositions) std::vector<commands::KeyPosition>().swap(positions_);
@@ -150,13 +165,15 @@ LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_l
     const bool in_pages = wanted.plan != nullptr && wanted.type == memtable::ValueType::kString;
     Presence presence =
         set.Want(keyspace_, wanted.key, in_pages ? Need::kRow : wanted.need, wanted.type);
+    if (presence == Presence::kFailed && wanted.replaces && memtable::IsDamagedKey(set.error()))
+      continue;
     if (presence == Presence::kThere) {
       if (in_pages) keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
       const Planner planner{*this, wanted, &random, keeps_locks};
       presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
     }
-    if (presence == Presence::kFailed || (presence == Presence::kCold && worst == Presence::kThere))
-      worst = presence;
+    if (presence == Presence::kFailed) return presence;
+    if (presence == Presence::kCold) worst = presence;
   }
   return worst;
 }
@@ -227,6 +244,8 @@ Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink
       reply.Error(commands::errors::kNoMemory);
     } else if (set->error().code == ErrorCode::kDenied) {
       reply.Error("OOM " + set->error().message);
+    } else if (memtable::IsDamagedKey(set->error())) {
+      reply.Error("IOERR " + set->error().message);
     } else {
       reply.Error(fmt::format("IOERR a key cannot be read: {}", set->error().message));
     }

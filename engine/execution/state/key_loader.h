@@ -47,6 +47,7 @@ class KeyLoader {
     size_t argument = 0;
     bool writes = false;
     bool may_move = false;  // A later command may want the value under another name.
+    bool replaces = false;  // The key is only replaced or deleted, so it may be damaged.
   };
 
   KeyLoader(Execution& execution, BatchState& batch, const ScriptLock& script);
@@ -64,6 +65,11 @@ class KeyLoader {
   }
   void Want(const keyspace::KeyHandle& key, keyspace::Need need, commands::Plan plan = nullptr) {
     wanted_.push_back({.key = key, .need = need, .plan = plan});
+  }
+  // Wants the header of a key that may have to be deleted. A damaged key has no expiry.
+  void WantForRemoval(const keyspace::KeyHandle& key, commands::Plan plan) {
+    wanted_.push_back(
+        {.key = key, .need = keyspace::Need::kHeader, .plan = plan, .replaces = true});
   }
   // The arguments must stay valid until the keys are fetched. Keep returns a span that does.
   std::span<const std::string_view> Keep(std::vector<std::string_view> args) {

@@ -1,7 +1,6 @@
-// A table of the cold tier that the disk has changed, while the store serves: what lies in it is
-// answered with an error and everything else as ever; the log has what it lost.
+// A table of the cold tier that the disk has changed, while the store serves: it rebuilds what lay
+// in it from the log. tests/crash/damaged_tier_test.py has the other kinds of damage.
 #include <fmt/core.h>
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -24,11 +23,6 @@ class TierDamageTest : public TierFixture<aof::PosixFileSystem> {
     for (int i = from; i < end; ++i)
       ASSERT_EQ(Run(fmt::format("SET key{} {}", i, ValueOf(i))), "OK") << i;
   }
-  // All keys leave memory; then it counts what there is, and says what it met.
-  void SpillBesideDamage() {
-    ASSERT_THAT(Run("DEBUG SPILL"), testing::HasSubstr("listing cold keys: Corruption"));
-    ASSERT_EQ(std::to_string(Number("cold_keys")), Run("DBSIZE"));
-  }
   void DamageTables() const {
     for (const auto& entry : fs::directory_iterator(folder_ / "live-tier")) {
       if (entry.path().extension() != ".sst") continue;
@@ -40,7 +34,7 @@ class TierDamageTest : public TierFixture<aof::PosixFileSystem> {
 };
 
 // Nobody reads the damaged table but a compaction: there is one as soon as there are ten tables.
-TEST_F(TierDamageTest, WhatACompactionMeetsStopsSnapshotsAndNothingElse) {
+TEST_F(TierDamageTest, WhatACompactionMeetsIsRebuiltFromTheLog) {
   constexpr int kInATable = 200;
   constexpr int kTables = 30;
   constexpr int kKeys = kTables * kInATable;
@@ -50,19 +44,18 @@ TEST_F(TierDamageTest, WhatACompactionMeetsStopsSnapshotsAndNothingElse) {
   DamageTables();
   for (int table = 1; table < kTables; ++table) {
     Set(table * kInATable, (table + 1) * kInATable);
-    SpillBesideDamage();
+    Run("DEBUG SPILL");  // All keys leave memory. Counting them afterwards may meet the damage.
   }
-  EXPECT_TRUE(Eventually([&] { return log_.Has("cold tier cannot be trusted"); }));
-  EXPECT_EQ(Run("SAVE"), "ERR the snapshot failed: see the server's log");
-  Set(kKeys, kKeys + kInATable);
-  SpillBesideDamage();
-  for (int i = kInATable; i < kKeys + kInATable; i += 7)
-    ASSERT_EQ(Run(fmt::format("GET key{}", i)), ValueOf(i));
-  Close();
-  Open({});
-  for (int i = 0; i < kInATable / 2; ++i) ASSERT_EQ(Run(fmt::format("GET key{}", i)), ValueOf(i));
-  for (int i = kInATable; i < kKeys + kInATable; i += 7)
-    ASSERT_EQ(Run(fmt::format("GET key{}", i)), ValueOf(i));
+  EXPECT_TRUE(Eventually([&] { return log_.Has("damaged keys have been rebuilt"); }));
+  EXPECT_EQ(Run("DAMAGE SCRUB"), "0");
+  for (int starts = 0; starts < 2; ++starts) {
+    for (int i = 0; i < kInATable / 2; ++i) ASSERT_EQ(Run(fmt::format("GET key{}", i)), ValueOf(i));
+    for (int i = kInATable; i < kKeys; i += 7)
+      ASSERT_EQ(Run(fmt::format("GET key{}", i)), ValueOf(i));
+    Close();
+    Open({});
+  }
+  EXPECT_EQ(Run("DBSIZE"), std::to_string(kKeys - kInATable / 2));
   Close();
 }
 

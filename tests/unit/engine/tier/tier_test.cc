@@ -491,8 +491,8 @@ TEST_F(TierTest, ADamagedCheckpointIsRefused) {
   EXPECT_NE(refused.error().message.find("HOLDFAST"), std::string::npos) << refused.error().message;
 }
 
-// The log still has what the tier lost: it must stay the data set.
-TEST_F(TierTest, ADamagedTierIsNotServedAndMakesNoCheckpoint) {
+// The log still has what the tier lost, so the checkpoint that replaces it must have that too.
+TEST_F(TierTest, ADamagedTierIsNotServedAndIsRepairedBeforeACheckpoint) {
   Open();
   constexpr int kKeys = 2000;
   for (int i = 0; i < kKeys; ++i)
@@ -509,13 +509,13 @@ TEST_F(TierTest, ADamagedTierIsNotServedAndMakesNoCheckpoint) {
     const std::string reply = Run("GET key" + std::to_string(i));
     if (reply == "value" + std::to_string(i * 7919)) continue;
     ASSERT_TRUE(reply.starts_with("IOERR")) << reply;
-    EXPECT_NE(reply.find(".sst"), std::string::npos) << reply;
+    EXPECT_TRUE(reply.contains(".sst") || reply.contains("the key is damaged")) << reply;
     ++refused;
   }
   EXPECT_GT(refused, 0);
-  EXPECT_TRUE(Run("SAVE").starts_with("ERR "));
-  EXPECT_TRUE(Checkpoints().empty());
+  EXPECT_EQ(Run("DAMAGE SCRUB"), "0");
   Close();
+  EXPECT_EQ(Checkpoints().size(), 1U);
   Open();
   for (int i = 0; i < kKeys; ++i)
     ASSERT_EQ(Run("GET key" + std::to_string(i)), "value" + std::to_string(i * 7919));

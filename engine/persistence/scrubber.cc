@@ -1,0 +1,97 @@
+#include "engine/persistence/scrubber.h"
+
+#include <fmt/core.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/core/core.h"
+#include "engine/persistence/data_directory.h"
+#include "engine/persistence/log_catalog.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+#include "snapshot/rocks/table_scrub.h"
+
+namespace holdfast {
+
+Scrubber::Scrubber(Core& core, const DataDirectory& directory)
+    : core_(core), directory_(directory) {}
+
+Scrubber::~Scrubber() { Stop(); }
+
+void Scrubber::Attach() {
+  HF_CHECK(scrub_ == nullptr);
+  scrub_ = directory_.tier()->live_tier().NewScrub();
+}
+
+Status Scrubber::Start() {
+  HF_CHECK(scrub_ != nullptr);
+  return StartThread(thread_, [this] {
+    NameThisThread("cold-scrub");
+    while (Pause()) {
+      const int64_t bytes = 400 << 10;  // RATE
+      if (bytes == 0) continue;
+      const MutexLock lock(reading_);
+      ListCheckpoints();
+      scrub_->Step(static_cast<uint64_t>(bytes));
+      ReportCheckpoints();
+    }
+  });
+}
+
+// Returns false once the thread has to stop.
+bool Scrubber::Pause() {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  const MutexLock lock(mutex_);
+  while (!stop_ && stopped_.WaitUntil(mutex_, deadline)) continue;
+  return !stop_;
+}
+
+void Scrubber::Cancel() {
+  if (scrub_ != nullptr) scrub_->Cancel();
+  const MutexLock lock(mutex_);
+  stop_ = true;
+  stopped_.NotifyAll();
+}
+
+void Scrubber::Stop() {
+  Cancel();
+  if (thread_.joinable()) thread_.join();
+}
+
+Status Scrubber::RunPass() {
+  const MutexLock lock(reading_);
+  ListCheckpoints();
+  Status read = scrub_->RunPass();
+  ReportCheckpoints();
+  return read;
+}
+
+void Scrubber::ListCheckpoints() {
+  std::vector<std::string> paths;
+  for (const aof::CheckpointEntry& checkpoint : directory_.catalog()->manifest().checkpoints)
+    paths.push_back(aof::JoinPath(directory_.LogDirectory(), checkpoint.name));
+  scrub_->SetCheckpoints(std::move(paths));
+}
+
+// A start needs only the newest checkpoint, and a snapshot replaces that.
+void Scrubber::ReportCheckpoints() {
+  for (const auto& [path, error] : scrub_->TakeCheckpointDamage()) {
+    const std::vector<aof::CheckpointEntry> kept = directory_.catalog()->manifest().checkpoints;
+    const bool is_newest = !kept.empty() && path.ends_with('/' + kept.back().name);
+    core_.Report(LogLevel::kWarning, fmt::format("A checkpoint is damaged, and {}: {}",
+                                                 is_newest ? "a new snapshot replaces it"
+                                                           : "is of no use for a restore",
+                                                 error.message));
+    if (is_newest) found_damaged_checkpoint_.store(true);
+  }
+}
+
+uint64_t Scrubber::bytes() const { return scrub_->bytes(); }
+uint64_t Scrubber::passes() const { return scrub_->passes(); }
+
+}  // namespace holdfast

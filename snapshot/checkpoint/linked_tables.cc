@@ -1,0 +1,42 @@
+#include "snapshot/checkpoint/linked_tables.h"
+
+#include <set>
+
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/row_cursor.h"
+
+namespace holdfast::snapshot {
+
+// RocksDB never uses the number of a table again, also after a start from a checkpoint.
+Status VerifyNewTables(const LiveTier& tier, FileSystem& files, const std::string& checkpoint,
+                       const std::string& previous) {
+  std::set<std::string> old;
+  if (const auto names = files.List(previous); names && !previous.empty())
+    old.insert(names->begin(), names->end());
+  for (const std::string& name : HF_TRY(files.List(checkpoint))) {
+    if (name.ends_with(".sst") && !old.contains(name))
+      HF_TRY_STATUS(tier.VerifyTable(aof::JoinPath(checkpoint, name)));
+  }
+  return {};
+}
+
+Result<std::vector<CheckpointCounts>> CountRows(const std::string& checkpoint,
+                                                std::span<const OrderRange> ranges) {
+  const auto database = HF_TRY(TierDatabase::OpenForReading(checkpoint));
+  const RowStore rows(*database);
+  std::vector<CheckpointCounts> all;
+  for (const OrderRange& range : ranges) {
+    CheckpointCounts& counts = all.emplace_back();
+    RowCursor cursor(rows, range.space, range.end);
+    for (cursor.Seek(range.space, range.from); cursor.Valid(); cursor.Next()) {
+      const Result<ColdRow> row = cursor.Header();
+      ++counts.keys;
+      if (row && row->header.expiry_ms != memtable::kNoExpiry) ++counts.expiring;
+    }
+    HF_TRY_STATUS(cursor.Finish("counting the keys of a checkpoint"));
+  }
+  return all;
+}
+
+}  // namespace holdfast::snapshot

@@ -129,7 +129,7 @@ class Store:
 def flip(path, share=0.4):
     with open(path, "r+b") as file:
         at = int(os.path.getsize(path) * share)
-        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 4]), at)
+        os.pwrite(file.fileno(), bytes(byte ^ 4 for byte in os.pread(file.fileno(), 1, at)), at)
 
 
 def wipe(path, share=0.4):
@@ -190,6 +190,7 @@ def case_keys_in_memory(binary, folder):
     with Store(binary, folder) as store:
         store.set_strings(range(KEYS))
         store.add_large_values(b"")
+        store.delete([b"bits"])  # Reading this one does not bring all its pages into memory.
         store.damaged_keys()
         store.must("SAVE")
         for family in ("rows", "pieces"):
@@ -201,19 +202,21 @@ def case_keys_in_memory(binary, folder):
 
 
 def case_spill_log(binary, folder):
-    with Store(binary, folder) as store:
+    with Store(binary, folder, "--maxmemory", "4mb") as store:
         store.set_strings(range(KEYS))
         save_cold(store)
-        logs = []
-        while not logs:  # The spill log is flushed after an idle second.
-            store.set_strings(range(KEYS // 2, KEYS + KEYS // 2))
-            store.must("DEBUG", "SPILL")
+
+        def damages_spill_log():
+            store.set_strings(range(10 * KEYS))
             os.kill(store.server.pid, signal.SIGSTOP)
-            logs = glob.glob(os.path.join(store.folder, "live-tier", "spill-*"))
-            for path in logs:
-                wipe(path)
+            for path in glob.glob(os.path.join(store.folder, "live-tier", "spill-*")):
+                flip(path)
             os.kill(store.server.pid, signal.SIGCONT)
-        store.must("SAVE")
+            store.must("SAVE")
+            return "records of the spill log are damaged" in store.server.output()
+
+        # A file may have been read, or flushed, before the damage.
+        eventually("the spill log is damaged", damages_spill_log, 60)
         store.expect_whole()
 
 

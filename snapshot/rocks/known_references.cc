@@ -44,6 +44,12 @@ void KnownReferences::NoteIngested(const KeyBatch& changes) {
   }
 }
 
+void KnownReferences::Clear() {
+  const MutexLock lock(mutex_);
+  keys_.clear();
+  bytes_ = 0;
+}
+
 size_t KnownReferences::MemoryBytes() const {
   const MutexLock lock(mutex_);
   return bytes_;

@@ -21,6 +21,8 @@ class KnownReferences {
   bool HasAll(const KeyBatch& changes) const;
   // The changes were sorted, and have been ingested.
   void NoteIngested(const KeyBatch& changes);
+  // A damaged table may have lost some of the references.
+  void Clear();
   size_t MemoryBytes() const;
 
  private:

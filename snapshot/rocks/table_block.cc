@@ -104,6 +104,7 @@ std::optional<std::string> PadZstdBlock(std::string_view stored, uint64_t bytes)
   const uint64_t skipped = bytes - body.size() - kFrameHeaderBytes;
   AppendFixed(body, ZSTD_MAGIC_SKIPPABLE_START, sizeof(uint32_t));
   AppendFixed(body, skipped, sizeof(uint32_t));
+  HF_CHECK(body.size() + skipped == bytes);
   body.resize(bytes);
   return SealBlock(std::move(body), BlockCompression::kZstd);
 }
@@ -122,6 +123,7 @@ std::optional<std::string> SealedEmptyBlock(uint64_t bytes, bool may_compress) {
   if (bytes <= kCountsBytes + kRestartBytes) return std::nullopt;
   const uint64_t restarts = (bytes - kCountsBytes - 1) / kRestartBytes;
   const uint64_t buckets = bytes - kCountsBytes - restarts * kRestartBytes;
+  HF_CHECK(restarts > 0 && buckets > 0 && buckets <= kRestartBytes);
   std::string contents(restarts * kRestartBytes, '\0');
   contents.append(buckets, kCollision);
   AppendFixed(contents, buckets, sizeof(uint16_t));
@@ -196,6 +198,7 @@ std::optional<std::vector<TableIndexEntry>> ParseIndexBlock(std::string_view con
     if (shared == 0) {
       place = ParseBlockPlace(parser);
     } else if (uint64_t step = 0; parser.Varint(step)) {
+      HF_CHECK(!entries.empty());
       const BlockPlace& previous = entries.back().place;
       place = {previous.end(), previous.bytes + ((step & 1) != 0 ? ~(step >> 1) : step >> 1)};
     }
@@ -230,6 +233,7 @@ void TableBlockBuilder::Add(std::string_view key, std::string_view value) {
 }
 
 void TableBlockBuilder::AddToIndex(std::string_view separator, const BlockPlace& place) {
+  HF_CHECK(place.at >= last_place_.end() || restarts_.empty());
   const size_t shared = AppendKeyLengths(separator, /*restart=*/place.at != last_place_.end());
   entries_ += separator.substr(shared);
   if (shared == 0) {
@@ -255,6 +259,7 @@ std::string TableBlockBuilder::Finish(uint64_t least_bytes) const {
   }
   const size_t padding = contents.size();
   contents += entries_;
+  HF_CHECK(contents.size() <= UINT32_MAX && restarts_.front() == 0);
   for (const uint64_t restart : restarts_) AppendFixed(contents, padding + restart, kRestartBytes);
   AppendFixed(contents, restarts_.size(), kRestartBytes);
   HF_CHECK(contents.size() == padding + bytes());

@@ -116,7 +116,7 @@ MeasuredBlock MeasurePaddedBlock(std::string_view bytes) {
   return MeasurePlainBlock(bytes, zeros - 1);
 }
 
-// With one flipped bit, about one block in 100,000 has a second flip that the checksum accepts.
+// Up to one damaged block in 30,000 has a wrong flip that the checksum accepts.
 // That is good enough for names, which the caller verifies, but not for values.
 bool UndoOneFlip(std::string& stored) {
   for (char& byte : stored) {

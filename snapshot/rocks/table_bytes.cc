@@ -73,9 +73,11 @@ std::string_view TableBytes::Read(uint64_t at, uint64_t count) {
 }
 
 void TableBytes::Fill(uint64_t at, uint64_t end) {
+  HF_CHECK(at <= end && at % kTablePageBytes == 0 && end % kTablePageBytes == 0);
   buffer_.assign(end - at + kTablePageBytes, '\0');
   const auto address = reinterpret_cast<uintptr_t>(buffer_.data());
   char* const to = buffer_.data() + (RoundUpToTablePage(address) - address);
+  HF_CHECK(to + (end - at) <= buffer_.data() + buffer_.size());
   window_ = {to, end - at};
   window_at_ = at;
   end = std::min(end, RoundUpToTablePage(size_));

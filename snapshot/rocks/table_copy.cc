@@ -28,6 +28,7 @@ bool MayCompress(const TablePropertyMap& properties) {
 
 // Returns a short key that is not below `last` and is below `next`.
 std::string ShortSeparator(std::string_view last, std::string_view next) {
+  HF_CHECK(last <= next);
   const auto common = static_cast<size_t>(std::ranges::mismatch(last, next).in1 - last.begin());
   for (size_t at = common; at + 1 < last.size(); ++at) {
     std::string separator(last.substr(0, at + 1));
@@ -62,6 +63,7 @@ class TableCopyPlanner {
                        fmt::format("the rebuilt index does not fit into {}", table_.name));
     }
     RebuildOldIndexBlocks();
+    HF_CHECK(std::ranges::is_sorted(plan_.patches, {}, &TableCopyPlan::Patch::at));
     return std::move(plan_);
   }
 
@@ -79,6 +81,7 @@ class TableCopyPlanner {
   void AddFillers() {
     if (!layout_.index) return;
     for (const TableGap& gap : survey_.gaps) {
+      HF_CHECK(gap.blocks.size() == 1);
       const BlockPlace& place = gap.blocks.front();
       const auto next = std::ranges::lower_bound(rebuilt_, place.at, {}, &RebuiltBlock::at);
       if ((next != rebuilt_.end() && next->at == place.at) ||
@@ -106,6 +109,7 @@ class TableCopyPlanner {
     }
     std::ranges::sort(blocks_, {}, [](const IntactBlock* block) { return block->place.at; });
     for (size_t i = 1; i < blocks_.size(); ++i) {
+      HF_CHECK(blocks_[i - 1]->place.end() <= blocks_[i]->place.at);
       if (WithoutKeySuffix(blocks_[i - 1]->last_key) == WithoutKeySuffix(blocks_[i]->first_key))
         index_has_suffixes_ = true;
     }
@@ -123,6 +127,7 @@ class TableCopyPlanner {
         at = end;
       };
       for (const BlockPlace& place : gap.blocks) {
+        HF_CHECK(place.at >= at && place.end() <= gap.end);
         if (rebuilt != rebuilt_.end() && rebuilt->at == place.at) {
           add(place.at, (rebuilt++)->stored);
         } else if (auto empty = SealedEmptyBlock(place.bytes, MayCompress(layout_.properties))) {
@@ -130,6 +135,8 @@ class TableCopyPlanner {
           const size_t head = std::min(kEmptyBlockEndBytes, empty->size() / 2);
           const size_t tail_at =
               empty->size() - std::min(kEmptyBlockEndBytes, empty->size() - head);
+          HF_CHECK(empty->size() == place.stored_bytes());
+          HF_CHECK(empty->find_first_not_of('\0', head) >= tail_at);
           add(place.at, empty->substr(0, head));
           add(place.at + tail_at, empty->substr(tail_at));
         }
@@ -150,6 +157,7 @@ class TableCopyPlanner {
       sum.value_bytes += block->value_bytes;
       sum.has_sequence_numbers = sum.has_sequence_numbers || block->has_sequence_numbers;
     }
+    HF_CHECK(sum.entries >= fillers_ && sum.entries >= sum.deletions);
     const std::optional<uint64_t> before = properties_.Number(kEntriesProperty);
     const uint64_t kept =
         sum.entries - fillers_ + properties_.Number(kRangeDeletionsProperty).value_or(0);
@@ -210,7 +218,7 @@ class TableCopyPlanner {
     properties_.SetNumber("rocksdb.index.value.is.delta.encoded", 1);
     properties_.SetNumber("rocksdb.num.data.blocks", blocks_.size());
     const std::string contents = IndexOf(0, blocks_.size()).Finish();
-    properties_.SetNumber("rocksdb.index.size", contents.size() + kBlockTrailerBytes);
+    properties_.SetNumber(kIndexBytesProperty, contents.size() + kBlockTrailerBytes);
     const auto try_index = [&](const std::string& index, const std::optional<BlockPlace>& filter) {
       const uint64_t at = filter ? filter->end() : data_end_;
       return (!filter || filter->at >= data_end_) &&
@@ -225,6 +233,7 @@ class TableCopyPlanner {
   // The metaindex ends at the footer, as RocksDB writes it. Zeros fill the room before it.
   bool TryTail(uint64_t at, std::string tail, const BlockPlace& index,
                const std::optional<BlockPlace>& filter) {
+    HF_CHECK(at >= data_end_ || layout_.index);
     std::map<std::string_view, BlockPlace> places;
     const auto append = [&](const char* name, const std::string& stored) {
       places[name] = {at + tail.size(), stored.size() - kBlockTrailerBytes};
@@ -270,6 +279,7 @@ class TableCopyPlanner {
       } else if (MayCompress(layout_.properties)) {
         stored = PadZstdBlock(SealWithZstd(index.Finish()), place.bytes);
       }
+      HF_CHECK(!stored || stored->size() == place.stored_bytes());
       if (stored) plan_.redirection.index_blocks[place.at] = *std::move(stored);
     }
   }
@@ -313,6 +323,7 @@ rocksdb::IOStatus AppendPatchedTable(TableBytes& bytes, uint64_t size,
     append(patch.bytes);
   }
   fill_up_to(size, /*copies=*/true);
+  HF_CHECK(at == size || !status.ok());
   return status;
 }
 

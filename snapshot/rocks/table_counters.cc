@@ -44,6 +44,7 @@ uint64_t PieceNumberAboveChunks(const TierDatabase& database) {
 }
 
 Status StorePieceCounter(TierDatabase& database) {
+  HF_CHECK(database.pieces != nullptr);
   const std::string path = database.NewLandingPath();
   // With the lock, no landing can store a higher counter that this one would replace.
   const std::lock_guard lock(database.landing_mutex);

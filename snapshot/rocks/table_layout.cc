@@ -73,6 +73,7 @@ class TableLayoutReader {
   std::optional<BlockPlace> FindShortBlockBefore(uint64_t end) {
     constexpr uint64_t kMostShortBlockBytes = 4096;
     const uint64_t most = std::min(end, kMostShortBlockBytes);
+    HF_CHECK(end <= size_);
     const std::string_view before = bytes_.Read(end - most, most);
     for (uint64_t stored = kLeastBlockBytes + kBlockTrailerBytes; stored <= most; ++stored) {
       if (IsIntactBlock(before.substr(most - stored)))
@@ -137,6 +138,7 @@ class TableLayoutReader {
   void ReadIndex() {
     const auto type = layout_.properties.find(kIndexTypeProperty);
     const bool has_two_levels = type != layout_.properties.end() && type->second.starts_with('\2');
+    HF_CHECK(footer_ && layout_.data_end);
     layout_.index_place = footer_->index;
     layout_.index = ReadIndexBlock(footer_->index);
     if (!layout_.index && !has_two_levels)
@@ -258,6 +260,7 @@ std::string EncodeTableFooter(const BlockPlace& metaindex, const BlockPlace& ind
   std::string footer(1, kXxh3);
   AppendBlockPlace(footer, metaindex);
   AppendBlockPlace(footer, index);
+  HF_CHECK(footer.size() <= kTableFooterBytes - sizeof(kFormatVersion) - sizeof(kMagicNumber));
   footer.resize(kTableFooterBytes - sizeof(kFormatVersion) - sizeof(kMagicNumber));
   AppendFixed(footer, kFormatVersion, sizeof(kFormatVersion));
   AppendFixed(footer, kMagicNumber);

@@ -32,6 +32,7 @@ inline constexpr char kFilterBlockName[] = "fullfilter.rocksdb.BuiltinBloomFilte
 inline constexpr char kDataBytesProperty[] = "rocksdb.data.size";
 inline constexpr char kEntriesProperty[] = "rocksdb.num.entries";
 inline constexpr char kRangeDeletionsProperty[] = "rocksdb.num.range-deletions";
+inline constexpr char kIndexBytesProperty[] = "rocksdb.index.size";
 inline constexpr char kFilterBytesProperty[] = "rocksdb.filter.size";
 inline constexpr char kCompressionProperty[] = "rocksdb.compression";
 inline constexpr char kIndexTypeProperty[] = "rocksdb.block.based.table.index.type";

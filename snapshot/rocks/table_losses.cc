@@ -80,6 +80,7 @@ uint64_t ValueIdOfBound(std::string bound) {
 
 Status AddReferencedValues(const TierDatabase& database, uint64_t first, uint64_t last,
                            std::vector<uint64_t>& ids) {
+  HF_CHECK(first != 0 && first <= last);
   const auto hint = database.IterateAll(kReferences, nullptr);
   for (hint->Seek(BigEndianKey(first)); hint->Valid(); hint->Next()) {
     const uint64_t id = FromBigEndian(ToView(hint->key()));
@@ -128,6 +129,7 @@ Result<std::vector<std::string>> FindNewerKeys(const TableSwitch& files,
                                                std::span<const TableFacts> tables,
                                                const TableFacts& damaged,
                                                const TableRepair& repair) {
+  HF_CHECK(damaged.family == kRows && damaged.name == repair.name);
   std::vector<std::string> keys;
   for (const TableFacts& table : tables) {
     if (!IsNewerTable(table, damaged) ||

@@ -59,6 +59,7 @@ std::vector<RebuiltBlock> RebuildPieceBlocks(TableBytes& bytes, const TableFacts
   });
   for (const TableGap& gap : survey.gaps) {
     const bool needs_last_entry = !has_last_entry && &gap == &survey.gaps.back();
+    HF_CHECK(gap.at <= gap.end && (!survey.layout.index || gap.blocks.size() == 1));
     TableBlockBuilder block(1);
     // With an index, each gap is one block.
     if (survey.layout.index) AddIntactPieces(bytes.Read(gap.at, gap.end - gap.at), gap.span, block);
@@ -98,6 +99,7 @@ std::string KeptPieces::Summary(const TableFacts& table) const {
   const std::optional<PieceEntryKey> first = PieceEntryKey::Parse(table.smallest_key);
   const std::optional<PieceEntryKey> last = PieceEntryKey::Parse(table.largest_key);
   if (!IsListablePiece(first) || !last || last->value_id() != PieceEntryKey::kOffsetsId) return {};
+  HF_CHECK(pieces_.empty() || pieces_.back().block_at <= last_block_at_);
   uint64_t plain_bytes = 1;
   for (const Piece& piece : pieces_) plain_bytes += piece.value_bytes;
   PieceIndexBuilder index(plain_bytes, /*recompressed=*/false);

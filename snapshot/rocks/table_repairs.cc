@@ -48,8 +48,20 @@ TablePropertyMap PropertiesInMemory(const TierDatabase& database, const TableFac
     map.SetNumber(kDataBytesProperty, properties->data_size);
     map.SetNumber(kEntriesProperty, properties->num_entries);
     map.SetNumber(kRangeDeletionsProperty, properties->num_range_deletions);
+    map.SetNumber(kIndexBytesProperty, properties->index_size);
+    map.SetNumber(kPlainIndexKeysProperty, properties->index_key_is_user_key);
   }
   return map;
+}
+
+// The reader of a piece table may read its index whenever it needs it. That is one uncompressed
+// block after the data, so the reader's properties tell its place even if the footer is lost.
+void LocateIndexOfPieces(const TablePropertyMap& in_memory, TableLayout& layout) {
+  const uint64_t stored_bytes = in_memory.Number(kIndexBytesProperty).value_or(0);
+  if (layout.index || !layout.lost_index_blocks.empty() || stored_bytes <= kBlockTrailerBytes)
+    return;
+  const BlockPlace place{*in_memory.Number(kDataBytesProperty), stored_bytes - kBlockTrailerBytes};
+  layout.lost_index_blocks.push_back({place, {}, std::nullopt});
 }
 
 // Without `paranoid_checks`, RocksDB reads its manifest even if it can open no table.
@@ -154,6 +166,7 @@ Result<std::optional<TableRepair>> TableRepairs::Prepare() {
 
 // A table that cannot be repaired now does not hold up the others.
 Result<std::optional<TableRepair>> TableRepairs::PrepareNext() {
+  HF_CHECK(is_busy_.load() && !prepared_);
   BackgroundErrors& errors = *database_.errors;
   if (!errors.HasSuspects()) return std::nullopt;
   std::map<std::string, bool> suspects = errors.TakeSuspects();
@@ -202,6 +215,7 @@ TableRepairs::Outcome TableRepairs::Examine(const TableFacts& table, bool checks
     known.SetNumber(kRepairsProperty, known.Number(kRepairsProperty).value_or(0) +
                                           static_cast<uint64_t>(found->second));
   }
+  if (!table.family) LocateIndexOfPieces(known, source.survey.layout);
   if (source.survey.layout.properties.empty()) source.survey.layout.properties = std::move(known);
   LearnGaps(table, source.survey);
   Prepared prepared = HF_TRY(WriteCopy(table, source));
@@ -259,6 +273,7 @@ Result<TableRepairs::Prepared> TableRepairs::WriteCopy(const TableFacts& table,
   repair.reason = fmt::format("{} is damaged: {}", files_->PathOf(table.name), source.damage);
   repair.lost_entries = plan.lost_entries;
   if (plan.lost_entries != 0U) {
+    HF_CHECK(!source.survey.gaps.empty());
     repair.spans = SpansOfGaps(source.survey.gaps);
     if (table.family == kRows) DescribeLostRows(source, repair);
     if (plan.lost_values) repair.value_ids = *plan.lost_values;
@@ -294,13 +309,13 @@ Result<std::vector<std::string>> TableRepairs::NewerKeys(const TableRepair& repa
 
 // These steps need the open database.
 Status TableRepairs::Complete(Prepared& prepared) {
+  HF_CHECK(database_.db != nullptr);
   TableRepair& repair = prepared.repair;
   if (prepared.lacks_value_ids) repair.value_ids = HF_TRY(FindValuesInSpans(database_, repair));
   prepared.lacks_value_ids = false;
-  if (repair.family != kReferences || repair.spans.empty() ||
-      repair.spans.front().first > PieceCounterKey())
-    return {};
-  return StorePieceCounter(database_);
+  if (repair.family != kReferences || repair.spans.empty()) return {};
+  database_.known_references.Clear();
+  return repair.spans.front().first > PieceCounterKey() ? Status() : StorePieceCounter(database_);
 }
 
 Status TableRepairs::Install(const TableRepair& repair, const std::string& aside_directory) {
@@ -308,6 +323,7 @@ Status TableRepairs::Install(const TableRepair& repair, const std::string& aside
   if (prepared_ && prepared_->repair.name == name) {
     if (!prepared_->is_set_aside)
       HF_TRY_STATUS(SetAside(files_->PathOf(name), name, aside_directory));
+    HF_CHECK(is_busy_.load() && prepared_->repair.family == repair.family);
     prepared_->is_set_aside = true;
     // The cleaner must expect missing pieces before it can read the copy.
     if (!repair.family) database_.piece_family->NoteRepaired(name);

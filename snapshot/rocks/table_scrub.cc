@@ -164,6 +164,7 @@ std::string TableScrub::Verify(TableBytes& file, uint64_t size, uint64_t bytes) 
     position_->blocks.emplace().reserve(layout.index->size());
     for (const TableIndexEntry& entry : *layout.index) position_->blocks->push_back(entry.place);
   }
+  HF_CHECK(position_->next <= position_->blocks->size());
   const std::vector<BlockPlace>& blocks = *position_->blocks;
   for (size_t& next = position_->next; next < blocks.size();) {
     const uint64_t left = bytes - std::min(bytes, file.bytes_read());
@@ -179,6 +180,7 @@ std::string TableScrub::Verify(TableBytes& file, uint64_t size, uint64_t bytes) 
 void TableScrub::Report(const std::string& path, const std::string& damage, bool is_read_error,
                         Clock::time_point now) {
   Table& table = tables_.at(path);
+  HF_CHECK(!damage.empty() && !position_);
   const bool may_pass = is_read_error && ++table.read_errors < kScrubReadAttempts;
   if (may_pass) table.due = now + kScrubRetryDelay;
   const Error error{ErrorCode::kCorruption,

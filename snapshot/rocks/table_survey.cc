@@ -19,6 +19,7 @@ std::string KeyAfter(std::string_view key) { return std::string(key) + '\0'; }
 void SurveyByIndex(TableBytes& bytes, const TableFacts& table, TableSurvey& survey) {
   const std::string* previous = nullptr;
   for (const auto& [separator, place] : *survey.layout.index) {
+    HF_CHECK(place.end() <= table.bytes);
     const std::string& lowest = previous != nullptr ? *previous : table.smallest_key;
     if (auto block = CheckDataBlock(bytes.Read(place.at, place.stored_bytes()), place.at, lowest,
                                     separator)) {
@@ -93,6 +94,7 @@ class TableBlockScan {
     while (at < limit_ && !EndsData(run)) {
       const uint64_t stored = Measure(at, is_guess && run.empty());
       if (stored == 0) break;
+      HF_CHECK(stored <= limit_ - at);
       const std::string_view last = LastKeyOf(run);
       auto block = CheckDataBlock(bytes_.Read(at, stored), at, last.empty() ? lowest : last,
                                   table_.largest_key);
@@ -105,6 +107,7 @@ class TableBlockScan {
 
   // Where a block is only guessed, long blocks are not looked for. That would read too much.
   uint64_t Measure(uint64_t at, bool is_guess) {
+    HF_CHECK(at < limit_);
     const uint64_t rest = limit_ - at;
     uint64_t wanted = std::min(rest, kSurveyReadBytes / 4);
     while (true) {
@@ -170,9 +173,11 @@ TableSurvey SurveyTable(TableBytes& bytes, const TableFacts& table,
     TableBlockScan(bytes, table, layout).Run(survey);
   }
   if (survey.damage.empty() && !survey.gaps.empty()) {
+    HF_CHECK(layout.index);
     survey.damage = fmt::format("{} of its {} data blocks failed the check, the first at offset {}",
                                 survey.gaps.size(), layout.index->size(), survey.gaps.front().at);
   }
+  HF_CHECK(survey.blocks.empty() || survey.blocks.back().place.end() <= table.bytes);
   if (!survey.damage.empty() && bytes.has_bad_sectors())
     survey.damage = "the disk cannot read parts of it, and " + survey.damage;
   return survey;

@@ -55,6 +55,7 @@ class TableSwitch::Slot {
 
   void BeginLearning(uint64_t at, uint64_t end) {
     const MutexLock lock(mutex_);
+    HF_CHECK(at < end && learning_end_ == 0 && learned_.empty());
     learning_at_ = at;
     learning_end_ = end;
   }
@@ -88,6 +89,7 @@ class TableSwitch::Reader final : public rocksdb::FSRandomAccessFileWrapper {
  public:
   Reader(TableBytes::File file, std::shared_ptr<Slot> slot)
       : FSRandomAccessFileWrapper(file.get()), file_(std::move(file)), slot_(std::move(slot)) {
+    HF_CHECK(file_ != nullptr && slot_ != nullptr);
     slot_->NoteFile(file_);
   }
 
@@ -200,6 +202,7 @@ std::vector<BlockPlace> TableSwitch::LearnBlocks(
 }
 
 void TableSwitch::Watch(const std::string& name) {
+  HF_CHECK(!name.empty());
   const MutexLock lock(renaming_);
   watched_ = name;
   renamed_ = false;
@@ -226,6 +229,7 @@ Status TableSwitch::Replace(const std::string& name, const std::string& copy_pat
     const MutexLock lock(mutex_);
     previous = std::exchange(slots_[name], next).lock();
   }
+  HF_CHECK(previous != next);
   if (previous != nullptr)
     previous->SetSuccessor({std::make_unique<Reader>(std::move(file), next), redirection});
   watched_.clear();

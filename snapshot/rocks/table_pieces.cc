@@ -58,7 +58,8 @@ std::vector<RebuiltBlock> RebuildPieceBlocks(TableBytes& bytes, const TableFacts
     return WithoutKeySuffix(block.last_key) == table.largest_key;
   });
   for (const TableGap& gap : survey.gaps) {
-    const bool needs_last_entry = !has_last_entry && &gap == &survey.gaps.back();
+    const bool needs_last_entry = !has_last_entry && &gap == &survey.gaps.back() &&
+                                  (survey.blocks.empty() || survey.blocks.back().place.at < gap.at);
     HF_CHECK(gap.at <= gap.end && (!survey.layout.index || gap.blocks.size() == 1));
     TableBlockBuilder block(1);
     // With an index, each gap is one block.

@@ -85,7 +85,8 @@ class TableBlockScan {
     return !run.empty() && (run.front().entries == 0 || FirstKeyOf(run) == table_.smallest_key);
   }
   bool EndsData(const Blocks& run) const {
-    if (run.empty()) return false;
+    // A table of pieces has no range deletions, so its largest key is always its last entry.
+    if (run.empty() || (!table_.family && LastKeyOf(run) != table_.largest_key)) return false;
     return run.back().place.end() == limit_ || (!data_end_ && LastKeyOf(run) == table_.largest_key);
   }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "aof/write/reserve_file.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -19,6 +20,13 @@ constexpr uint64_t kMaxFillBytes = uint64_t{1} << 20;
 constexpr std::string_view kNoSpaceText = "No space left on device";  // Redis's, from strerror
 
 uint64_t PieceOf(uint64_t missing) { return std::clamp(missing, kMinFillBytes, kMaxFillBytes); }
+
+// Deletions leave enough of the reserve file for the snapshot that follows FLUSHALL.
+uint64_t BorrowableBytes(const LogEnvironment& environment) {
+  constexpr uint64_t kKeptBytes = uint64_t{512} << 10;
+  const uint64_t held = environment.reserve_file != nullptr ? environment.reserve_file->bytes() : 0;
+  return held - std::min(held, kKeptBytes);
+}
 
 }  // namespace
 
@@ -268,6 +276,7 @@ Status LogFiles::Recover() {
 // newest_, sealing_ and frames_ are read without the mutex here: only the flush and the sync role
 // change them, and this is both.
 Status LogFiles::Repair() {
+  if (repaired_.listing || listing_rotated_) BorrowUntilFree(kRoomBytes);
   if (repaired_.listing) return ListRepaired();
   if (listing_rotated_) {
     Status listed = ListRotated();
@@ -287,16 +296,14 @@ Status LogFiles::Repair() {
   // still be room.
   static_cast<void>(oldest.CutZeros());
   static_cast<void>(newest_.segment->CutZeros());
+  BorrowUntilFree(ring_.RetainedBytes() + frames_.size() * kMaxAnnotationBytes + kRoomBytes);
   repaired_.name = environment_.catalog->NextName();
   HF_CHECK(sealing_.segment == nullptr || repaired_.name == name_);
   auto fresh = WriteAgain(repaired_.name);
+  // The old file keeps its frames even if their space is all that the copy lacks. They may have
+  // been acknowledged, and a process that is killed before the copy exists would lose them.
   if (!fresh) {
     static_cast<void>(environment_.file_system->Unlink(TemporaryPath(repaired_.name)));
-  }
-  if (!fresh && CutMakesRoom()) {
-    HF_TRY_STATUS(oldest.Seal(synced_size_));
-    if (sealing_.segment != nullptr) HF_TRY_STATUS(newest_.segment->Seal(kFileHeaderBytes));
-    fresh = WriteAgain(repaired_.name);
   }
   repaired_.segment = HF_TRY(std::move(fresh));
   HF_TRY_STATUS(oldest.Seal(synced_size_));
@@ -315,13 +322,10 @@ Status LogFiles::ListInReserve() {
   return ListRotated();
 }
 
-// On a full disk there may be no place for the frames to stand twice. They are only cut first if
-// that makes the difference: a process that is killed before they are written again loses them.
-// (After a failed sync the kernel may drop their pages at any time as well.)
-bool LogFiles::CutMakesRoom() {
-  const uint64_t needed = ring_.RetainedBytes() + frames_.size() * kMaxAnnotationBytes + kRoomBytes;
+void LogFiles::BorrowUntilFree(uint64_t bytes) {
+  if (environment_.reserve_file == nullptr || environment_.reserve_file->bytes() == 0) return;
   const auto free = environment_.file_system->FreeBytes(environment_.directory);
-  return free && *free < needed && *free + repaired_.cut_bytes >= needed;
+  if (free && *free < bytes) environment_.reserve_file->Release(bytes - *free);
 }
 
 Status LogFiles::ListRepaired() {
@@ -454,8 +458,13 @@ Result<bool> LogFiles::Fill() {
     segment = newest_.segment;
   }
   if (segment->sealed()) return false;  // the log is at rest: it goes on in another file
-  LookAtDisk();
   const uint64_t ahead = segment->FilledAhead();
+  const uint64_t wanted =
+      std::min(room_.WantedForDeletions(), ahead + BorrowableBytes(environment_));
+  if (wanted > ahead) BorrowUntilFree(wanted - ahead + kMinFillBytes);
+  // Only FLUSHALL and FLUSHDB are admitted into so little room.
+  if (ahead < kMinFillBytes) BorrowUntilFree(2 * kMinFillBytes);
+  LookAtDisk();
   const uint64_t target = room_.Target(ahead);
   bool sync_failed = false;
   auto more = segment->FillAhead(target, PieceOf(target - std::min(target, ahead)), sync_failed);
@@ -475,7 +484,8 @@ Result<bool> LogFiles::Fill() {
 // A file system that does not tell is taken for a large one: filling shows when it is full.
 void LogFiles::LookAtDisk() {
   room_.SetMostRetained(ring_.bound());
-  room_.Look(environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX));
+  room_.Look(environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX),
+             BorrowableBytes(environment_));
 }
 
 Place LogFiles::PlaceFor(uint64_t bytes, bool frees) const {

@@ -35,6 +35,8 @@
 
 namespace holdfast::aof {
 
+class ReserveFile;
+
 // What the log stands on; all of it outlives the writer.
 struct LogEnvironment {
   FileSystem* file_system = nullptr;
@@ -44,6 +46,8 @@ struct LogEnvironment {
   std::string directory;  // exists
   // Most that is kept filled ahead for what frees space, on a full disk.
   uint64_t reserve_bytes = uint64_t{4} << 20;
+  // If it is set, the log takes space from it for deletions and for repairs on a full disk.
+  ReserveFile* reserve_file = nullptr;
 };
 
 // Where recovery ended.
@@ -173,7 +177,7 @@ class LogFiles {
   void CountSync(int64_t started_ns);
   void AbortRotation();
   Result<std::shared_ptr<Segment>> WriteAgain(const std::string& name);
-  bool CutMakesRoom();
+  void BorrowUntilFree(uint64_t bytes);
   Status ListRotated();
   Status ListInReserve();
   Status ListRepaired();

@@ -61,11 +61,15 @@ uint64_t LogRoom::Target(uint64_t ahead) const {
   uint64_t wanted = wanted_.load(std::memory_order_relaxed);
   if (wanted != 0) wanted += 2 * peak_.load(std::memory_order_relaxed);
   const uint64_t fair = std::min(goal_.load(std::memory_order_relaxed), most / kFreePart);
-  return std::max(std::min(std::max({Least(), wanted, fair}), most), std::min(reserve(), all));
+  const uint64_t floor = std::min(std::max(reserve(), WantedForDeletions()), all);
+  return std::max(std::min(std::max({Least(), wanted, fair}), most), floor);
 }
 
 void LogRoom::NoteFilled(uint64_t target, bool failed) {
   wanted_.store(0, std::memory_order_relaxed);
+  for_deletions_.store(0, std::memory_order_relaxed);
+  // If even borrowed space could not be filled, deletions are refused until the next attempt.
+  if (failed) borrowable_.store(0, std::memory_order_relaxed);
   low_mark_.store(target / 4 * 3, std::memory_order_relaxed);
   // A large frame may have raised the reserve since the target was computed. A target that is too
   // low therefore means a full disk only if the disk has no room for more.
@@ -80,9 +84,15 @@ Place LogRoom::PlaceFor(uint64_t bytes, bool frees, uint64_t ahead, uint64_t ret
   // After a start the reserve is still to be filled.
   const uint64_t free = std::min(free_.load(std::memory_order_relaxed), most_ahead());
   if (frees && !exhausted()) most = std::max(most, std::min(reserve(), ahead + free));
+  if (frees && needed <= most_ahead())
+    most = std::max(most, ahead + borrowable_.load(std::memory_order_relaxed));
   return needed <= most ? Place::kSoon : Place::kNone;
 }
 
-void LogRoom::Want(uint64_t bytes, bool frees) { RaiseTo(wanted_, Needed(bytes, frees)); }
+void LogRoom::Want(uint64_t bytes, bool frees) {
+  RaiseTo(wanted_, Needed(bytes, frees));
+  if (frees && borrowable_.load(std::memory_order_relaxed) > 0)
+    RaiseTo(for_deletions_, Needed(bytes, frees) + kLeastReserve);
+}
 
 }  // namespace holdfast::aof

@@ -38,7 +38,13 @@ class LogRoom {
   // The log goes on in a new file.
   void NoteRotation(uint64_t retained);
 
-  void Look(uint64_t free_bytes) { free_.store(free_bytes, std::memory_order_relaxed); }
+  // Deletions may also use the `borrowable_bytes` of the store's reserve file.
+  void Look(uint64_t free_bytes, uint64_t borrowable_bytes = 0) {
+    free_.store(free_bytes, std::memory_order_relaxed);
+    borrowable_.store(borrowable_bytes, std::memory_order_relaxed);
+  }
+  // So much has to be filled ahead for the deletions that are waiting. It is 0 if none is.
+  uint64_t WantedForDeletions() const { return for_deletions_.load(std::memory_order_relaxed); }
   // How much is to be filled ahead now that `ahead` is.
   uint64_t Target(uint64_t ahead) const;
   // So much was there for a moment, or filling up to it failed.
@@ -86,6 +92,8 @@ class LogRoom {
   std::atomic<uint64_t> low_mark_{0};
   std::atomic<uint64_t> peak_{0};  // most that was retained lately
   std::atomic<uint64_t> wanted_{0};
+  std::atomic<uint64_t> for_deletions_{0};
+  std::atomic<uint64_t> borrowable_{0};
   std::atomic<bool> exhausted_{false};
 };
 

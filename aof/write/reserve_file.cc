@@ -1,0 +1,112 @@
+#include "aof/write/reserve_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+#include <vector>
+
+#include "aof/posix_file_system.h"
+#include "holdfast/check.h"
+#include "holdfast/random.h"
+
+namespace holdfast::aof {
+namespace {
+
+constexpr uint64_t kReserveBlockBytes = 4096;
+constexpr uint64_t kStatBlockBytes = 512;
+
+// ZFS cannot preallocate, and it stores zeros without using space.
+void WriteIncompressibleBytes(int descriptor, uint64_t from, uint64_t end) {
+  constexpr uint64_t kMostBytes = uint64_t{16} << 20;
+  constexpr size_t kWords = 8192;
+  SeededRandom random(from);
+  std::vector<uint64_t> words(kWords);
+  end = std::min(end, from + kMostBytes);
+  while (from < end) {
+    for (uint64_t& word : words) word = random.Next();
+    const size_t size = std::min<uint64_t>(end - from, kWords * sizeof(uint64_t));
+    const ssize_t written = ::pwrite(descriptor, words.data(), size, static_cast<off_t>(from));
+    if (written <= 0) return;
+    from += static_cast<uint64_t>(written);
+  }
+}
+
+}  // namespace
+
+std::optional<VolumeFacts> VolumeOf(const std::string& path) {
+  struct stat file = {};
+  struct statvfs volume = {};
+  if (::stat(path.c_str(), &file) != 0 || ::statvfs(path.c_str(), &volume) != 0)
+    return std::nullopt;
+  if (volume.f_blocks == 0) return std::nullopt;  // Such a file system has no fixed size.
+  return VolumeFacts{.device = file.st_dev, .free_bytes = volume.f_bavail * volume.f_frsize};
+}
+
+void ReserveFile::Open(std::string path) {
+  HF_CHECK(!path.empty());
+  const MutexLock lock(mutex_);
+  path_ = std::move(path);
+  struct stat facts = {};
+  const bool exists = ::lstat(path_.c_str(), &facts) == 0;
+  if (exists && !S_ISREG(facts.st_mode)) return;
+  open_.store(true);
+  bytes_.store(exists ? static_cast<uint64_t>(facts.st_size) : 0);
+  // A copy of the file may be sparse, and then it holds no space.
+  if (static_cast<uint64_t>(facts.st_blocks) * kStatBlockBytes < bytes() / 2) Shrink(0);
+}
+
+void ReserveFile::Close() {
+  const MutexLock lock(mutex_);
+  open_.store(false);
+  bytes_.store(0);
+}
+
+void ReserveFile::Resize(uint64_t bytes) {
+  const MutexLock lock(mutex_);
+  if (!is_open()) return;
+  bytes -= bytes % kReserveBlockBytes;
+  if (bytes < bytes_.load()) Shrink(bytes);
+  if (bytes > bytes_.load()) Grow(bytes);
+}
+
+void ReserveFile::Release(uint64_t bytes) {
+  const MutexLock lock(mutex_);
+  const uint64_t held = bytes_.load();
+  if (held == 0 || bytes == 0) return;
+  Shrink((held - std::min(held, bytes)) / kReserveBlockBytes * kReserveBlockBytes);
+}
+
+// It needs no file descriptor, so it also works when the process has run out of them.
+void ReserveFile::Shrink(uint64_t bytes) {
+  HF_CHECK(is_open() && bytes < bytes_.load());
+  const int result =
+      bytes == 0 ? ::unlink(path_.c_str()) : ::truncate(path_.c_str(), static_cast<off_t>(bytes));
+  if (result == 0) {
+    bytes_.store(bytes);
+  } else if (errno == ENOENT) {
+    bytes_.store(0);
+  }
+}
+
+void ReserveFile::Grow(uint64_t bytes) {
+  HF_CHECK(is_open() && bytes > bytes_.load());
+  KeepStandardDescriptors();
+  const int descriptor =
+      ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, S_IRUSR | S_IWUSR);
+  if (descriptor < 0) return;
+  // The size is read again, because an operator may have deleted the file.
+  const off_t size = ::lseek(descriptor, 0, SEEK_END);
+  if (size >= 0 && std::cmp_less(size, bytes) &&
+      ::fallocate(descriptor, 0, size, static_cast<off_t>(bytes) - size) != 0 &&
+      errno == EOPNOTSUPP)
+    WriteIncompressibleBytes(descriptor, static_cast<uint64_t>(size), bytes);
+  bytes_.store(static_cast<uint64_t>(std::max<off_t>(::lseek(descriptor, 0, SEEK_END), 0)));
+  ::close(descriptor);
+}
+
+}  // namespace holdfast::aof

@@ -1,0 +1,52 @@
+// A file without contents that holds disk space for the store. The store shrinks it when it needs
+// the space to log deletions, to compact or to take a snapshot, and grows it again afterwards.
+//
+// It uses the machine's file system directly, because no data depends on it. The DataDirectory owns
+// it, and any thread may call it. Nothing here fails: a file that cannot grow stays smaller, and
+// the object does nothing until it is open.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "engine/support/mutex.h"
+
+namespace holdfast::aof {
+
+struct VolumeFacts {
+  uint64_t device = 0;
+  uint64_t free_bytes = 0;
+};
+
+// Describes the file system that has this path. Returns nothing if the machine has no such path.
+std::optional<VolumeFacts> VolumeOf(const std::string& path);
+
+class ReserveFile {
+ public:
+  // Takes over the file that an earlier process has left. It creates none.
+  void Open(std::string path) HF_EXCLUDES(mutex_);
+  // The file stays, so that the next start has its space.
+  void Close() HF_EXCLUDES(mutex_);
+
+  bool is_open() const { return open_.load(); }
+  uint64_t bytes() const { return bytes_.load(); }
+  // A size of 0 removes the file. Where space can only be claimed by writing, one call adds only
+  // some megabytes.
+  void Resize(uint64_t bytes) HF_EXCLUDES(mutex_);
+  // Gives so many bytes back to the file system, or all that it has.
+  void Release(uint64_t bytes) HF_EXCLUDES(mutex_);
+
+ private:
+  void Shrink(uint64_t bytes) HF_REQUIRES(mutex_);
+  void Grow(uint64_t bytes) HF_REQUIRES(mutex_);
+
+  Mutex mutex_;
+  std::string path_ HF_GUARDED_BY(mutex_);
+  // These two are written under the mutex and read without it.
+  std::atomic<bool> open_{false};
+  std::atomic<uint64_t> bytes_{0};
+};
+
+}  // namespace holdfast::aof

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <numeric>
 #include <optional>
 #include <span>
 #include <string>
@@ -53,25 +54,61 @@ bool UpperTablesBusy(const Levels& levels) {
   });
 }
 
+uint64_t MostStagedBytes(const Levels& levels, uint64_t dead_bytes) {
+  uint64_t bytes = 0;
+  for (const rocksdb::LevelMetaData& level : levels) bytes += level.size;
+  return bytes - std::max(levels[kBottomLevel].size, std::min(bytes, dead_bytes));
+}
+
+struct OldestTables {
+  std::vector<std::string> names;
+  uint64_t first_sequence_left = UINT64_MAX;  // This is the oldest write in the other tables.
+  std::optional<std::string> last_key;        // It is set if they end within the staging level.
+};
+
+// Returns the oldest tables above the bottom level that fit into `room`, and at least one.
+OldestTables OldestUpperTables(const Levels& levels, uint64_t room) {
+  OldestTables oldest;
+  uint64_t bytes = 0;
+  const rocksdb::SstFileMetaData* last = nullptr;
+  for (int level = kStagingLevel; level >= 0; --level) {
+    const auto& tables = levels[static_cast<size_t>(level)].files;
+    for (size_t i = 0; i < tables.size(); ++i) {
+      // Level 0 lists its newest table first.
+      const rocksdb::SstFileMetaData& table = tables[level == 0 ? tables.size() - 1 - i : i];
+      bytes += table.size;
+      if (last == nullptr || bytes <= room) {
+        oldest.names.push_back(table.name);
+        last = &table;
+        continue;
+      }
+      oldest.first_sequence_left = std::min(oldest.first_sequence_left, table.smallest_seqno);
+      if (level == kStagingLevel) oldest.last_key = last->largestkey;
+    }
+  }
+  return oldest;
+}
+
 struct StagedPiece {
   std::vector<std::string> tables;  // of the staging level; RocksDB adds those below them
   std::string last_key;
+  uint64_t bytes = 0;  // with those below them
 };
 
-// The next tables of the staging level that have keys after `done`.
-StagedPiece NextStagedPiece(const Levels& levels, const std::string& done, uint64_t piece_bytes) {
+// The next tables of the staging level that have keys after `done`, and begin at or before `end`.
+StagedPiece NextStagedPiece(const Levels& levels, const std::string& done,
+                            const std::optional<std::string>& end, uint64_t piece_bytes) {
   StagedPiece piece;
-  uint64_t bytes = 0;
   const auto& bottom = levels[kBottomLevel].files;
   auto below = bottom.begin();
   for (const rocksdb::SstFileMetaData& table : levels[kStagingLevel].files) {
-    if (bytes >= piece_bytes) break;
+    if (piece.bytes >= piece_bytes || (end && table.smallestkey > *end)) break;
     if (table.largestkey <= done) continue;
     piece.tables.push_back(table.name);
     piece.last_key = table.largestkey;
-    bytes += table.size;
+    piece.bytes += table.size;
     for (; below != bottom.end() && below->smallestkey <= table.largestkey; ++below) {
-      if (below->largestkey >= table.smallestkey) bytes += below->size;
+      if (below->largestkey >= table.smallestkey) piece.bytes += below->size;
     }
   }
   return piece;
@@ -86,6 +123,8 @@ Status MergeTables(rocksdb::DB& database, rocksdb::ColumnFamilyHandle* family,
   const rocksdb::Status status = database.CompactFiles(options, family, tables, level);
   if (status.IsAborted() || status.IsInvalidArgument())
     return MakeError(ErrorCode::kBusy, status.ToString());
+  if (status.IsCompactionTooLarge())
+    return MakeError(ErrorCode::kNoSpace, "compacting the cold tier: No space left on device");
   return FromRocks(status, "compacting the cold tier");
 }
 
@@ -95,8 +134,22 @@ bool TablesWereBusy(const Status& merged) {
 
 }  // namespace
 
-PiecewiseCompaction::PiecewiseCompaction(LiveTier& tier)
-    : tier_(tier), database_(*tier.database_), paused_(kFamilies) {
+PiecewiseCompaction::Tables PiecewiseCompaction::TablesOf(const LiveTier& tier) {
+  std::vector<rocksdb::LiveFileMetaData> all;
+  tier.database_->db->GetLiveFilesMetaData(&all);
+  Tables tables;
+  for (const rocksdb::LiveFileMetaData& table : all) {
+    tables.largest_bytes = std::max(tables.largest_bytes, table.size);
+    if (table.being_compacted) tables.compacting_bytes += table.size;
+  }
+  return tables;
+}
+
+PiecewiseCompaction::PiecewiseCompaction(LiveTier& tier, MakeRoom make_room)
+    : tier_(tier),
+      database_(*tier.database_),
+      make_room_(std::move(make_room)),
+      paused_(kFamilies) {
   const bool was_running = database_.compacts_piecewise.exchange(true);
   HF_CHECK(!was_running);
   for (const Family family : {kRows, kChunks}) SetPaused(family, true);
@@ -132,6 +185,7 @@ Status PiecewiseCompaction::KeepUp() {
     for (uint64_t room = kLevelGrowth * levels[0].size; bytes > room && level < kStagingLevel;
          room *= kLevelGrowth)
       bytes += levels[static_cast<size_t>(++level)].size;
+    if (bytes > HF_TRY(RoomFor(0))) continue;
     const Status merged = database_.full_compaction->Run(
         [&database, handle, level, all = TablesDownTo(levels, level)] {
           return MergeTables(database, handle, all, level);
@@ -144,18 +198,34 @@ Status PiecewiseCompaction::KeepUp() {
 Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status()>& between) {
   HF_CHECK(piece_bytes > 0);
   if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
-  HF_TRY_STATUS(tier_.Flush());
+  // If the disk is too full for the flush, merging the existing tables may make room for it.
+  Status flushed = tier_.Flush();
+  if (!flushed && flushed.error().code != ErrorCode::kNoSpace) return flushed;
+  const uint64_t last_sequence = database_.db->GetLatestSequenceNumber();
   std::array<uint64_t, kFamilies> dead_bytes{};
   for (size_t family = 0; family < kFamilies; ++family)
     dead_bytes[family] = database_.full_compaction->dead_bytes(family);
-  HF_TRY_STATUS(AlignWithBottom());
-  for (size_t family = 0; family < kFamilies; ++family) HF_TRY_STATUS(Stage(family));
-  HF_TRY_STATUS(between());
-  for (size_t family = 0; family < kFamilies; ++family) {
-    HF_TRY_STATUS(MergeStaged(family, piece_bytes, between));
-    database_.full_compaction->NoteMerged(family, dead_bytes[family]);
+  std::vector<size_t> left(kFamilies);
+  std::iota(left.begin(), left.end(), size_t{0});
+  while (!left.empty()) {
+    std::array<Staged, kFamilies> staged;
+    HF_TRY_STATUS(AlignWithBottom());
+    for (const size_t family : left) staged[family] = HF_TRY(Stage(family, last_sequence));
+    HF_TRY_STATUS(between());
+    for (const size_t family : left) {
+      HF_TRY_STATUS(MergeStaged(family, staged[family], piece_bytes, between));
+      if (staged[family].complete)
+        database_.full_compaction->NoteMerged(family, dead_bytes[family]);
+    }
+    std::erase_if(left, [&staged](size_t family) { return staged[family].complete; });
   }
-  return database_.piece_cleaner->Run(PieceCleaner::Effort::kRoom, between);
+  const auto after_job = [&]() -> Status {
+    HF_TRY_STATUS(between());
+    HF_TRY(RoomFor(std::max(piece_bytes, TablesOf(tier_).largest_bytes)));
+    return {};
+  };
+  HF_TRY_STATUS(database_.piece_cleaner->Run(PieceCleaner::Effort::kRoom, after_job));
+  return flushed;
 }
 
 // RocksDB ends a table only at a key, and long values are deleted by ranges. So `chunks` gets a
@@ -168,44 +238,70 @@ Status PiecewiseCompaction::AlignWithBottom() {
     const size_t first = keys.size();
     for (const rocksdb::SstFileMetaData& table : levels[kBottomLevel].files)
       keys.push_back(table.largestkey + std::string(kCutPaddingBytes, '\0'));
-    if (family == kChunks)
-      HF_TRY_STATUS(Landing::EraseKeys(database_, kChunks, std::span(keys).subspan(first)));
+    if (family != kChunks) continue;
+    Status erased = Landing::EraseKeys(database_, kChunks, std::span(keys).subspan(first));
+    if (!erased && erased.error().code != ErrorCode::kNoSpace) return erased;
   }
   database_.cuts->SetKeys(std::move(keys));
   return {};
 }
 
-Status PiecewiseCompaction::Stage(size_t family) {
-  rocksdb::DB& database = *database_.db;
-  rocksdb::ColumnFamilyHandle* handle = database_.families[family];
-  // Once the job has claimed its tables, RocksDB can take care of those that land after them.
-  const auto resume = [&] {
-    if (paused_[family] && UpperTablesBusy(LevelsOf(database, handle))) SetPaused(family, false);
-  };
-  while (true) {
-    const Levels levels = LevelsOf(database, handle);
-    const std::vector<std::string> tables = TablesDownTo(levels, kStagingLevel);
-    if (tables.empty()) break;
-    const int level = levels[kBottomLevel].files.empty() ? kBottomLevel : kStagingLevel;
-    const Status merged = database_.full_compaction->Run(
-        [&database, handle, tables, level] { return MergeTables(database, handle, tables, level); },
-        resume);
-    if (merged) break;
-    if (!TablesWereBusy(merged)) return merged;
-    SetPaused(family, true);
-    std::this_thread::sleep_for(kBusyTablesPause);
-  }
-  SetPaused(family, false);
-  return {};
+Result<uint64_t> PiecewiseCompaction::RoomFor(uint64_t bytes) const {
+  return make_room_ ? make_room_(bytes) : UINT64_MAX;
 }
 
-Status PiecewiseCompaction::MergeStaged(size_t family, uint64_t piece_bytes,
+Result<PiecewiseCompaction::Staged> PiecewiseCompaction::Stage(size_t family,
+                                                               uint64_t last_sequence) {
+  rocksdb::DB& database = *database_.db;
+  rocksdb::ColumnFamilyHandle* handle = database_.families[family];
+  // After FLUSHALL, the output is much smaller than the input.
+  uint64_t dead_bytes = database_.full_compaction->dead_bytes(family);
+  std::optional<uint64_t> room;
+  Staged staged;
+  // Once the job has claimed its tables, RocksDB can take care of those that land after them.
+  const auto resume = [&] {
+    if (staged.complete && paused_[family] && UpperTablesBusy(LevelsOf(database, handle)))
+      SetPaused(family, false);
+  };
+  while (true) {
+    if (!room) room = HF_TRY(RoomFor(MostStagedBytes(LevelsOf(database, handle), dead_bytes)));
+    const Levels levels = LevelsOf(database, handle);
+    const bool all_fit = MostStagedBytes(levels, dead_bytes) <= *room;
+    const OldestTables oldest = OldestUpperTables(levels, all_fit ? UINT64_MAX : *room);
+    staged = {.complete = oldest.first_sequence_left > last_sequence, .last_key = oldest.last_key};
+    if (oldest.names.empty()) break;
+    if (!staged.complete) SetPaused(family, true);
+    const int level = levels[kBottomLevel].files.empty() ? kBottomLevel : kStagingLevel;
+    const Status merged = database_.full_compaction->Run(
+        [&database, handle, tables = oldest.names, level] {
+          return MergeTables(database, handle, tables, level);
+        },
+        resume);
+    if (merged) break;
+    // RocksDB may have judged the job by its input.
+    if (merged.error().code == ErrorCode::kNoSpace && std::exchange(dead_bytes, 0) > 0) continue;
+    if (!TablesWereBusy(merged)) return std::unexpected(merged.error());
+    SetPaused(family, true);
+    // The running compaction has counted against the room, so that is measured again.
+    room.reset();
+    do {
+      std::this_thread::sleep_for(kBusyTablesPause);
+      HF_TRY(RoomFor(0));
+    } while (make_room_ && UpperTablesBusy(LevelsOf(database, handle)));
+  }
+  if (staged.complete) SetPaused(family, false);
+  return staged;
+}
+
+Status PiecewiseCompaction::MergeStaged(size_t family, const Staged& staged, uint64_t piece_bytes,
                                         const std::function<Status()>& between) {
   rocksdb::DB& database = *database_.db;
   rocksdb::ColumnFamilyHandle* handle = database_.families[family];
   for (std::string done;;) {
-    const StagedPiece piece = NextStagedPiece(LevelsOf(database, handle), done, piece_bytes);
+    const StagedPiece piece =
+        NextStagedPiece(LevelsOf(database, handle), done, staged.last_key, piece_bytes);
     if (piece.tables.empty()) return {};
+    HF_TRY(RoomFor(piece.bytes));
     const Status merged = database_.full_compaction->Run([&database, handle, piece] {
       return MergeTables(database, handle, piece.tables, kBottomLevel);
     });

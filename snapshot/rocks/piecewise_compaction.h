@@ -7,6 +7,7 @@
 //      with those of the bottom level. Automatic compactions resume.
 //   3. Run merges the staging level into the bottom level, a few tables at a time. Between two
 //      pieces the caller can release the checkpoint that still links the old tables.
+//      If the disk has no room for all of step 2, both steps are repeated, oldest tables first.
 //   4. Run has the PieceCleaner rewrite the piece tables, again a few at a time.
 //
 // One object at a time, used by one thread that holds no lock. Reads and landings continue. After
@@ -16,6 +17,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "holdfast/result.h"
@@ -25,7 +28,18 @@ namespace holdfast::snapshot {
 
 class PiecewiseCompaction {
  public:
-  explicit PiecewiseCompaction(LiveTier& tier);
+  // It is called before each step with the bytes that the step may write. It tries to make room for
+  // them, and returns how many bytes may be written.
+  using MakeRoom = std::function<Result<uint64_t>(uint64_t wanted_bytes)>;
+  struct Tables {
+    uint64_t largest_bytes = 0;
+    uint64_t compacting_bytes = 0;  // This is the input of all running compactions.
+  };
+  // Any thread may call it at any time.
+  static Tables TablesOf(const LiveTier& tier);
+
+  // Without `make_room`, every step is assumed to fit.
+  explicit PiecewiseCompaction(LiveTier& tier, MakeRoom make_room = nullptr);
   ~PiecewiseCompaction();
   PiecewiseCompaction(const PiecewiseCompaction&) = delete;
   PiecewiseCompaction& operator=(const PiecewiseCompaction&) = delete;
@@ -36,13 +50,22 @@ class PiecewiseCompaction {
   Status Run(uint64_t piece_bytes, const std::function<Status()>& between);
 
  private:
+  struct Staged {
+    bool complete = true;  // No table that existed when Run began is left above the staging level.
+    // If it is set, only the part of the staging level up to this key lines up with the bottom.
+    std::optional<std::string> last_key = std::nullopt;
+  };
+
   void SetPaused(size_t family, bool paused);
   Status AlignWithBottom();
-  Status Stage(size_t family);
-  Status MergeStaged(size_t family, uint64_t piece_bytes, const std::function<Status()>& between);
+  Result<uint64_t> RoomFor(uint64_t bytes) const;
+  Result<Staged> Stage(size_t family, uint64_t last_sequence);
+  Status MergeStaged(size_t family, const Staged& staged, uint64_t piece_bytes,
+                     const std::function<Status()>& between);
 
   LiveTier& tier_;
   TierDatabase& database_;
+  const MakeRoom make_room_;
   std::vector<bool> paused_;  // for each family
 };
 

@@ -53,7 +53,10 @@ bool LogHandle::AdmitsAll() const {
 aof::AdmissionState LogHandle::Admission(bool frees, uint64_t bytes, aof::PlaceClaim& claim) const {
   aof::LogFront* log = active();
   if (log == nullptr) return aof::AdmissionState::kOpen;
-  const aof::AdmissionState state = log->Admission(frees, bytes, claim);
+  // Deletions leave room for FLUSHALL, which asks the log directly.
+  constexpr uint64_t kFlushRoomBytes = uint64_t{8} << 10;
+  const aof::AdmissionState state =
+      log->Admission(frees, frees ? bytes + kFlushRoomBytes : bytes, claim);
   const bool waits = congested_.load(std::memory_order_relaxed);
   return waits && state == aof::AdmissionState::kOpen ? aof::AdmissionState::kWait : state;
 }

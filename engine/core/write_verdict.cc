@@ -14,26 +14,38 @@ constexpr std::string_view kReadOnlyText = "READONLY You can't write against a r
 constexpr std::string_view kDiskFullText =
     "MAXDISK the data takes more disk space than 'max-disk' allows; commands that may add data are "
     "refused, but deletions are allowed";
+constexpr std::string_view kVolumeIsFullText =
+    "MISCONF Errors writing to the data directory: No space left on device; delete keys or free "
+    "disk space, and writes resume by themselves";
 
 }  // namespace
 
 // Redis's order, in which the disk's error comes first.
 std::string_view WriteVerdict::Refusal(const Effects& command) const {
-  const uint8_t reasons = reasons_.load(std::memory_order_relaxed);
+  const uint16_t reasons = reasons_.load(std::memory_order_relaxed);
   const bool hopeless = (reasons & kSnapshotsFail) != 0;
   const bool crowded = (reasons & kSnapshotsLackRoom) != 0;
+  const bool exhausted = (reasons & kVolumeIsExhausted) != 0;
   if (command.writes && (hopeless || (crowded && !command.frees))) return kSnapshotsFailText;
   if (command.writes && (reasons & kLacksReplicas) != 0) return kLacksReplicasText;
   if (command.writes && (reasons & kReadOnlyReplica) != 0) return kReadOnlyText;
   if (command.grows && (reasons & kNoRoom) != 0) return kDiskFullText;
+  if (command.grows && (reasons & kVolumeIsFull) != 0) return kVolumeIsFullText;
+  if (command.writes && !command.frees && exhausted) return kVolumeIsFullText;
   return {};
+}
+
+bool WriteVerdict::TryAdmit(uint64_t bytes) {
+  if (admitted_bytes() >= bound_.load(std::memory_order_relaxed)) return false;
+  admitted_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  return true;
 }
 
 void WriteVerdict::Set(Reason reason, bool holds) {
   if (holds) {
     reasons_.fetch_or(reason);
   } else {
-    reasons_.fetch_and(static_cast<uint8_t>(~reason));
+    reasons_.fetch_and(static_cast<uint16_t>(~reason));
   }
 }
 

@@ -12,7 +12,7 @@ namespace holdfast {
 class WriteVerdict {
  public:
   // kSnapshotsLackRoom: they fail, but what is deleted may help them.
-  enum Reason : uint8_t {
+  enum Reason : uint16_t {
     kSnapshotsFail = 1,
     kNoRoom = 2,
     kSnapshotsLackRoom = 4,
@@ -20,7 +20,9 @@ class WriteVerdict {
     kReadOnlyReplica = 16,
     kLacksPrimary = 32,
     kIncomplete = 64,
-    kHasPrimary = 128,  // This alone refuses nothing.
+    kHasPrimary = 128,         // This alone refuses nothing.
+    kVolumeIsFull = 256,       // Commands that add data are refused.
+    kVolumeIsExhausted = 512,  // All writes but deletions are refused.
   };
   void Set(Reason reason, bool holds);
 
@@ -49,8 +51,19 @@ class WriteVerdict {
   // What a command of these effects is told; empty: it may run.
   std::string_view Refusal(const Effects& command) const;
 
+  // Near a disk limit, commands that add data are counted, and wait for the next measurement of the
+  // disk when their bytes have reached a bound.
+  static constexpr uint64_t kAnyBytes = UINT64_MAX;
+  void AdmitUpTo(uint64_t bytes) { bound_.store(bytes, std::memory_order_relaxed); }
+  bool CountsBytes() const { return bound_.load(std::memory_order_relaxed) != kAnyBytes; }
+  // Counts a command, or returns false if it has to wait.
+  bool TryAdmit(uint64_t bytes);
+  uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
+
  private:
-  std::atomic<uint8_t> reasons_{0};
+  std::atomic<uint16_t> reasons_{0};
+  std::atomic<uint64_t> bound_{kAnyBytes};
+  alignas(64) std::atomic<uint64_t> admitted_bytes_{0};
 };
 
 }  // namespace holdfast

@@ -14,7 +14,6 @@
 #include "engine/execution/reject.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/serve_overdue.h"
-#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -170,6 +169,11 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
   LogHandle& log = thread_.core.log();
   if (log.AdmitsAll() || !HasFlag(session, *command.entry, commands::kWrite)) [[likely]]
     return aof::AdmissionState::kOpen;
+  // A flush is the last way out of a full disk, so it gets the room that other deletions leave.
+  const std::string_view name = command.entry->spec->name;
+  if (aof::LogFront* front = log.active();
+      front != nullptr && (name == "flushall" || name == "flushdb") && log.WriterIsBehind())
+    return front->Admission(true, BytesToLog(session, command), log_claim_);
   return log.Admission(OnlyFrees(session, *command.entry), BytesToLog(session, command),
                        log_claim_);
 }
@@ -208,8 +212,9 @@ inline WaitReason Admission::ReasonToWait(const Session& session,
   const commands::PauseMode pause = thread_.batch.pause();
   if (pause != commands::PauseMode::kNone && IsHeldByPause(pause, session, entry)) [[unlikely]]
     return WaitReason::kPause;
-  const ColdTier* tier = thread_.execution.cold_tier();
-  if (tier != nullptr && tier->HoldsWriters() && MayAddData(session, entry)) [[unlikely]]
+  WriteVerdict& verdict = thread_.core.write_verdict();
+  if (verdict.CountsBytes() && MayAddData(session, entry) &&
+      !verdict.TryAdmit(BytesToLog(session, command))) [[unlikely]]
     return WaitReason::kDiskSpace;
   if (entry.Has(commands::kTellsOthers)) return ReasonToWaitForPublish(session, command);
   return WaitReason::kNone;
@@ -248,8 +253,11 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
   if (const MemoryVerdict memory = memory_.Admit(session, command);
       memory != MemoryVerdict::kGranted) [[unlikely]] {
     if (memory == MemoryVerdict::kWait) return Park(thread_.core, session, WaitReason::kMemory);
-    Reject(thread_, session, command, reply, memory_.RefusalText(memory));
-    return Outcome::kReplied;
+    // On a full disk, a transaction of deletions may be what lets the tier work again.
+    if (memory != MemoryVerdict::kTierFails || !command.entry->Has(commands::kFrees)) {
+      Reject(thread_, session, command, reply, memory_.RefusalText(memory));
+      return Outcome::kReplied;
+    }
   }
   if (session.transaction.open &&
       (RejectIfTooLong(thread_, session, command, reply) || Queue(session, command, reply)))

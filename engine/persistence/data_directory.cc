@@ -17,6 +17,7 @@
 #include "aof/read/log_recovery.h"
 #include "aof/read/single_file.h"
 #include "aof/write/log_writer.h"
+#include "aof/write/reserve_file.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/shard_residency.h"
@@ -81,7 +82,8 @@ int MaxOpenTables(const config::Config& config) {
 
 }  // namespace
 
-DataDirectory::DataDirectory(Core& core) : core_(core) {}
+DataDirectory::DataDirectory(Core& core)
+    : core_(core), reserve_(std::make_unique<aof::ReserveFile>()) {}
 DataDirectory::~DataDirectory() = default;
 
 Status DataDirectory::CheckWritable(FileSystem& files, const config::Config& config) {
@@ -138,6 +140,22 @@ Status DataDirectory::Lock(std::chrono::milliseconds timeout) {
   return {};
 }
 
+void DataDirectory::Unlock() {
+  reserve_->Close();
+  lock_.reset();
+}
+
+// The reserve has to be on the volume of the log, and the log directory may be a mount point. The
+// machine has no lock file if the store runs on a file system that the program implements.
+void DataDirectory::OpenReserve() {
+  const std::string directory = core_.config().Text("dir");
+  const auto volume = aof::VolumeOf(aof::JoinPath(directory, kLockName));
+  const auto of_log = aof::VolumeOf(LogDirectory());
+  if (!volume || !of_log) return;
+  const std::string place = volume->device == of_log->device ? directory : LogDirectory();
+  reserve_->Open(aof::JoinPath(place, kReserveName));
+}
+
 Result<aof::LogLocation> DataDirectory::Locate() const {
   return LocateConfiguredLog(core_.file_system(), core_.config());
 }
@@ -157,6 +175,7 @@ Status DataDirectory::ReadLocation() {
   recovery_point_ = *std::move(point);
   HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));
   HF_TRY_STATUS(files.SyncDirectory(core_.config().Text("dir")));
+  OpenReserve();
   if (!location_->has_manifest && !location_->sources.empty()) AdoptSingleFile();
   const bool ours = location_->manifest.hash_key.has_value();
   has_redis_log_ = !ours && !location_->sources.empty();
@@ -310,7 +329,8 @@ Status DataDirectory::OpenWriter(const aof::LogEnd& end) {
                                                    .clock = &core_.clock(),
                                                    .random = &core_.random(),
                                                    .catalog = catalog_.get(),
-                                                   .directory = LogDirectory()},
+                                                   .directory = LogDirectory(),
+                                                   .reserve_file = reserve_.get()},
                                    .policy = SyncPolicyOf(core_.config()),
                                    .ring_bytes = core_.log().RingBytes(core_.keyspace().budget()),
                                    .base_bytes = end.log_bytes},

@@ -23,6 +23,7 @@ namespace holdfast {
 namespace aof {
 class LogFront;
 class LogWriter;
+class ReserveFile;
 struct LogEnd;
 struct LogLocation;
 struct Manifest;
@@ -39,6 +40,7 @@ class LogCatalog;
 class DataDirectory {
  public:
   static constexpr char kLockName[] = "holdfast.lock";
+  static constexpr char kReserveName[] = "holdfast.reserve";
 
   explicit DataDirectory(Core& core);
   ~DataDirectory();
@@ -76,7 +78,7 @@ class DataDirectory {
 
   // Flushes, syncs and closes the log. No thread may append to it any more.
   Status CloseLog();
-  void Unlock() { lock_.reset(); }
+  void Unlock();
 
   // Reads the manifest on disk again.
   Result<aof::LogLocation> Locate() const;
@@ -94,6 +96,8 @@ class DataDirectory {
   LogCatalog* catalog() const { return catalog_.get(); }
   // The writer is null until the log is first turned on. It stays when the log is turned off.
   aof::LogWriter* writer() const { return writer_.get(); }
+  // It is open while the directory is locked, if the directory is on the machine's file system.
+  aof::ReserveFile& reserve() const { return *reserve_; }
   ColdTier* tier() const { return tier_; }
   bool has_tier() const { return tier_ != nullptr; }
   // Whether the log was written by Redis and Holdfast has never opened it before.
@@ -104,6 +108,7 @@ class DataDirectory {
   Status RefuseCheckpointAsDirectory() const;
   Status Lock(std::chrono::milliseconds timeout);
   Status ReadLocation();
+  void OpenReserve();
   void AdoptSingleFile();
   void MakeCatalog(aof::Manifest manifest, bool written);
   Status RestoreKeyCounts();
@@ -118,6 +123,7 @@ class DataDirectory {
   std::optional<snapshot::RecoveryPoint> recovery_point_;
   // The order matters: the writer uses the catalog, and the lock is released last.
   std::unique_ptr<FileLock> lock_;
+  const std::unique_ptr<aof::ReserveFile> reserve_;
   std::unique_ptr<aof::LogLocation> location_;
   std::unique_ptr<LogCatalog> catalog_;
   std::unique_ptr<aof::LogWriter> writer_;

@@ -1,5 +1,6 @@
-// The arithmetic of `max-disk` for a store with a cold tier: when to compact, when to take a
-// snapshot, how many keys to delete, and when writers have to wait or are refused.
+// The arithmetic of a disk limit for a store with a cold tier: when to compact, when to take a
+// snapshot, how many keys to delete, and when writers have to wait or are refused. The limit is
+// `max-disk`, or it follows from the size of the volume (volume_budget.h).
 //
 // Room is made ahead of the limit. With drop-coldest the live data varies between three and four
 // fifths of it. The rest is for the log, for the output of compactions, and for tables that only
@@ -13,10 +14,25 @@
 namespace holdfast {
 
 struct DiskUsage {
+  // It stands for free space that is not known. No sum with it overflows.
+  static constexpr uint64_t kUnlimited = uint64_t{1} << 60;
+
   uint64_t total = 0;     // all files; a file with several links counts once
   uint64_t tier = 0;      // the tables that the live tier uses
   uint64_t unmerged = 0;  // the part of `tier` above its bottom level
   uint64_t outside = 0;   // the log, and files that only checkpoints have
+
+  uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
+  uint64_t compacting = 0;     // The running compactions write at most so much.
+  uint64_t largest_table = 0;  // This is the size of the largest table of the live tier.
+  uint64_t preallocated = 0;   // These zeros lie ahead of the log, and are not part of `total`.
+  uint64_t admitted = 0;       // This was WriteVerdict::admitted_bytes before the measurement.
+
+  uint64_t free = kUnlimited;  // This is the free space on the volume of the log.
+  uint64_t reserve = 0;        // This is the size of the reserve file.
+  // These two apply if the tier is on another volume, so that a snapshot has to copy it.
+  uint64_t free_for_tier = kUnlimited;
+  uint64_t copied = 0;
 };
 
 enum class DiskAdmission : uint8_t {
@@ -27,14 +43,18 @@ enum class DiskAdmission : uint8_t {
 };
 
 struct DiskBudget {
-  uint64_t limit = 0;  // not 0
+  uint64_t limit = 0;  // 0 means that the budget does not apply
   bool drops = false;  // max-disk-policy drop-coldest
   DiskUsage usage = {};
   uint64_t outside_after_snapshot = 0;  // as of the last snapshot
   uint64_t kept = 0;                    // the part of `outside` that snapshots do not release
   bool can_reclaim = true;              // compactions and snapshots work
   bool can_drop = true;                 // the last attempt found enough cold keys
+  // Only the budget of the volume has this, which is VolumeBudget::Spare.
+  uint64_t spare = 0;
 
+  // What is compared with the limit. On a volume it includes what the next snapshot adds.
+  uint64_t Used() const;
   // What the limit leaves for the live tier.
   uint64_t Room() const;
   // The data does not fit, even right after a snapshot.
@@ -45,6 +65,10 @@ struct DiskBudget {
   // How many of `keys` have to go, if together they take `live_bytes` in the tier.
   uint64_t KeysToDrop(uint64_t keys, uint64_t live_bytes) const;
   DiskAdmission Admission() const;
+  // Commands of so many bytes may be admitted before the next measurement.
+  uint64_t Allowance() const;
+  // So many bytes may one step of a compaction write now without going far beyond `max-disk`.
+  uint64_t RoomForCompaction() const;
   // The size of the tier's tables, and the amount that one step of a compaction rewrites.
   uint64_t TableBytes() const;
   uint64_t PieceBytes() const { return 2 * TableBytes(); }
@@ -53,6 +77,18 @@ struct DiskBudget {
   bool RoomIsComing() const;
   bool FarBelowLimit() const;
   uint64_t Scale() const;
+  uint64_t Committed() const;
+  uint64_t Ceiling() const;
+};
+
+struct DiskBudgets {
+  DiskBudget configured;  // This one has `max-disk` as its limit.
+  DiskBudget volume;
+
+  bool Any() const { return configured.limit != 0 || volume.limit != 0; }
+  // Returns the budget with the lower limit. If neither applies, the limit is very high.
+  DiskBudget Smaller() const;
+  uint64_t Allowance() const;
 };
 
 }  // namespace holdfast

@@ -6,7 +6,7 @@
 // A snapshot that found no room stops writes until there is more on the disk, as is seen at once;
 // then the next one shows whether that is enough.
 //
-// The DiskLimit, which it owns, measures the files and enforces `max-disk`.
+// The DiskLimit, which it owns, measures the files and keeps them within `max-disk` and the volume.
 //
 // Commands learn its decisions from the Core's WriteVerdict. StorePersistence owns it. Any thread
 // that changes one of its inputs calls Follow, and one background thread calls Look. Neither can

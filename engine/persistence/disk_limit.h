@@ -1,12 +1,13 @@
-// Enforces `max-disk`. It measures the files of the log, of the checkpoints and of the live tier. A
-// file that several of them share counts once, and the zeros ahead of the log do not count.
+// Keeps the files of a store within `max-disk`, and within what its volume can hold if deleting is
+// to remain a way out (volume_budget.h). Each of the two limits has a DiskBudget. Writers get the
+// stricter verdict, and space is freed when either budget asks for it.
 //
-// A store with a cold tier gets two threads when a limit is first set. One measures often, requests
-// snapshots, and makes writers wait while room is being made. The other runs the TierReclaimer.
-// The DiskBudget decides when each of these is due. A store without a tier only refuses writes.
+// It starts two threads when a limit first matters. One measures often, requests snapshots, and
+// makes writers wait while room is being made. The other runs the TierReclaimer, or has the log
+// rewritten if the store has no cold tier. None of this needs a LogWriter.
 //
 // Owned by the DiskGuard. Join: before the store serves. Look: one background thread. Stop: the
-// thread that closes the store. Everything else: any thread. Nothing here fails: a measurement that
+// thread that closes the store. Everything else: any thread. Only Compact fails: a measurement that
 // cannot be taken leaves the last figures, and a failed round is logged and tried again later.
 #pragma once
 
@@ -16,25 +17,31 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
 
-#include "engine/persistence/disk_budget.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
 
+namespace commands {
+struct LogFigures;
+}
+
 class ColdTier;
 class Core;
 class DataDirectory;
+class DiskMeter;
+class DiskReclaim;
 class Execution;
 class SaveScheduler;
-class TierReclaimer;
+struct DiskBudgets;
 
 class DiskLimit {
  public:
-  // Writes are admitted whatever the limit says for as long as such an object exists.
+  // Writes are admitted whatever the limits say for as long as such an object exists.
   class Suspension {
    public:
     explicit Suspension(DiskLimit& limit) : limit_(limit) { limit_.CountSuspension(1); }
@@ -46,9 +53,8 @@ class DiskLimit {
     DiskLimit& limit_;
   };
 
-  DiskLimit(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
-      : core_(core), directory_(directory), scheduler_(scheduler) {}
-  ~DiskLimit() { Stop(); }
+  DiskLimit(Core& core, const DataDirectory& directory, SaveScheduler& scheduler);
+  ~DiskLimit();
   DiskLimit(const DiskLimit&) = delete;
   DiskLimit& operator=(const DiskLimit&) = delete;
 
@@ -56,15 +62,21 @@ class DiskLimit {
   // Waits for the threads. Cancel the tier's compactions first, or this waits for one of them.
   void Stop();
 
-  uint64_t Limit() const;  // 0: there is none
-  uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  uint64_t Limit() const;  // The value of max-disk. It is 0 if there is none.
+  // Whether the files exceed max-disk.
   bool full() const { return full_.load(std::memory_order_relaxed); }
+  void FillFigures(commands::LogFigures& figures) const;
+  // The budgets as of the last measurement.
+  DiskBudgets Budgets() const;
+  DiskMeter& meter() { return *meter_; }
 
   // Applies the configuration to the last figures. It does not touch the disk.
   void Follow();
   void Look();
   // A snapshot has just replaced the previous one. The caller holds no lock.
   void NoteSnapshot();
+  // COMPACT. It waits for a whole round, and the caller holds no lock. The error is the reply.
+  Status Compact();
 
  private:
   using Steady = std::chrono::steady_clock;
@@ -72,45 +84,34 @@ class DiskLimit {
   static constexpr size_t kSnapshotsRemembered = 4;
 
   void CountSuspension(int change);
-  DiskBudget Budget() const;
-  DiskBudget BudgetLocked() const;
-  void Measure();
+  DiskBudgets BudgetsLocked() const;
   void Announce();
-  void StartThreads();
+  bool StartThreads();
   bool Sleep(Steady::duration time);
   void Watch();
-  bool RequestSnapshot();
-  void Reclaim();
-  void RunRound(TierReclaimer& reclaimer);
-  Status GoOn() const;
-  Status AwaitSnapshots();
+  void HoldDeletions(bool hold);
 
   Core& core_;
   const DataDirectory& directory_;
   SaveScheduler& scheduler_;
-  Execution* execution_ = nullptr;
+  const std::unique_ptr<DiskMeter> meter_;
+  const std::unique_ptr<DiskReclaim> reclaim_;
   ColdTier* tier_ = nullptr;  // null: the store has none
-  std::atomic<uint64_t> bytes_{0};
   std::atomic<bool> full_{false};
   std::atomic<bool> refuses_{false};
-  std::atomic<bool> compacting_{false};
+  std::atomic<bool> volume_refuses_{false};
   std::atomic<int> suspensions_{0};
-  std::atomic<uint64_t> snapshots_{0};  // completed while there was a limit
-  bool announced_refusal_ = false;      // belongs to Look, like the next
+  bool announced_refusal_ = false;  // belongs to Look, like the next two
+  bool announced_full_volume_ = false;
   std::optional<int64_t> looked_ns_;
+  std::optional<Steady::time_point> deletions_held_since_;  // belongs to Watch
 
-  std::mutex measuring_mutex_;  // keeps an older measurement from replacing a newer one
-  mutable std::mutex mutex_;    // guards what follows; no other lock is taken under it
+  mutable std::mutex mutex_;  // guards what follows
   std::condition_variable stopped_;
   bool stop_ = false;
-  bool can_reclaim_ = true;
-  bool can_drop_ = true;
-  DiskUsage usage_;
   std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_{};  // the newest first
   std::optional<Steady::time_point> waiting_since_;                       // of writers
-  Steady::time_point snapshot_requested_;
   std::thread watcher_;
-  std::thread reclaimer_;
 };
 
 }  // namespace holdfast

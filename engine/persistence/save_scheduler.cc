@@ -10,6 +10,7 @@
 #include "engine/core/core.h"
 #include "engine/persistence/data_directory.h"
 #include "engine/persistence/disk_guard.h"
+#include "engine/persistence/disk_meter.h"
 #include "engine/persistence/log_catalog.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
@@ -90,7 +91,9 @@ void SaveScheduler::RunMaintenance() {
       case Task::kNone:
         break;
       case Task::kSave:
+        disk_guard_->limit().meter().BeginLoan(ReserveLoan::kSnapshot);
         RunSave(options);
+        disk_guard_->limit().meter().EndLoan(ReserveLoan::kSnapshot);
         break;
       case Task::kTurnLogOff:
         runner_.TurnLogOff();
@@ -156,7 +159,7 @@ void SaveScheduler::RunSave(const SaveOptions& options) {
   core_.Report(LogLevel::kNotice, fmt::format("{} started", runner_.Name()));
   const Result<RewriteOutcome> outcome =
       made ? runner_.Run(*save, options) : std::unexpected(made.error());
-  core_.log().congested().store(false, std::memory_order_relaxed);
+  if (!directory_.has_tier()) core_.log().congested().store(false, std::memory_order_relaxed);
   if (outcome && *outcome == RewriteOutcome::kDone) disk_guard_->limit().NoteSnapshot();
 
   const MutexLock lock(mutex_);

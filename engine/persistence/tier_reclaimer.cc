@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "engine/core/core.h"
@@ -75,17 +76,21 @@ bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
 }
 
 Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) {
-  snapshot::PiecewiseCompaction compaction(tier_.live_tier());
+  snapshot::PiecewiseCompaction compaction(tier_.live_tier(), hooks.room);
   const auto step = [&]() -> Status {
     HF_TRY_STATUS(hooks.go_on());
     return compaction.KeepUp();
   };
   const uint64_t before = Keys();
   const bool enough = HF_TRY(Drop(budget.KeysToDrop(before, LiveBytes(before, budget)), step));
-  HF_TRY_STATUS(LandDeletions(step));
-  HF_TRY_STATUS(Sweep(budget, step));
+  // On a disk that is too full for these steps, the compaction may still free something.
+  Status swept = LandDeletions(step);
+  if (swept || swept.error().code == ErrorCode::kNoSpace)
+    swept = Sweep(hooks.sweeps_hints ? 0 : budget.limit / kHintsPartOfLimit, step);
+  if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
   const uint64_t keys = Keys();
-  HF_TRY_STATUS(compaction.Run(budget.PieceBytes(), hooks.between));
+  HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, hooks.between));
+  HF_TRY_STATUS(std::move(swept));
   const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
   HF_CHECK(layout.unmerged_bytes <= layout.bytes);
   compacted_ = {.keys = keys, .bytes = layout.bytes - layout.unmerged_bytes};
@@ -130,14 +135,14 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
   return {};
 }
 
-Status TierReclaimer::Sweep(const DiskBudget& budget, const std::function<Status()>& step) {
+Status TierReclaimer::Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step) {
   uint64_t value_id = 0;
   do {
     value_id = HF_TRY(AfterSnapshot([&] { return tier_.Sweep(value_id, kValuesPerStep); }, step));
     HF_TRY_STATUS(step());
   } while (value_id != 0);
   HF_TRY_STATUS(AfterSnapshot([&] { return tier_.SweepPieces(); }, step));
-  if (tier_.live_tier().Layout().hint_bytes < budget.limit / kHintsPartOfLimit) return {};
+  if (tier_.live_tier().Layout().hint_bytes <= least_hint_bytes) return {};
   std::string hint;
   do {
     hint = HF_TRY(

@@ -5,7 +5,7 @@
 // Only a compaction shows how much of the tier is live. So the number of keys to delete follows
 // from the bytes per key that the previous round found, and the first round deletes nothing.
 //
-// Owned by the DiskLimit. One thread, which holds no lock. After an error the round can be
+// Owned by the DiskReclaim. One thread, which holds no lock. After an error the round can be
 // repeated.
 #pragma once
 
@@ -25,8 +25,11 @@ class Execution;
 class TierReclaimer {
  public:
   struct Hooks {
+    uint64_t piece_bytes = 0;         // One step of the compaction rewrites about so much.
+    bool sweeps_hints = false;        // Expiry hints are checked even if they take little space.
     std::function<Status()> go_on;    // called often; an error ends the round
     std::function<Status()> between;  // called after each piece, and may wait for a snapshot
+    std::function<Result<uint64_t>(uint64_t)> room;  // See PiecewiseCompaction::MakeRoom.
   };
 
   explicit TierReclaimer(Execution& execution);
@@ -47,7 +50,7 @@ class TierReclaimer {
   uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
   Result<bool> Drop(uint64_t keys, const std::function<Status()>& step);
   Status LandDeletions(const std::function<Status()>& step);
-  Status Sweep(const DiskBudget& budget, const std::function<Status()>& step);
+  Status Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step);
 
   Execution& execution_;
   Core& core_;

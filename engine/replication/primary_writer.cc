@@ -50,6 +50,10 @@ bool HasNoEffect(const PreparedCommand& command) {
          !command.entry->Has(commands::kTellsOthers);
 }
 
+bool AddsNoData(const PreparedCommand& command) {
+  return command.entry->Has(commands::kFrees) || !command.entry->Has(commands::kWrite);
+}
+
 // MONITOR and the slow log show it as the address of the client.
 std::string AddressOfPrimary(Core& core, const PrimaryPosition& position) {
   if (position.primary) return position.primary->Text();
@@ -176,6 +180,7 @@ PrimaryWriter::Slice PrimaryWriter::NextSlice(const aof::LogBatch& batch, size_t
 Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
                                  const PositionAfter& after, const Waiting& waiting) {
   thread_.BeginTurn();
+  bool frees = true;
   if (slice.end > slice.begin) {
     const aof::LogGroup& last = batch.groups[slice.end - 1];
     const size_t first_command = batch.groups[slice.begin].first_command;
@@ -184,8 +189,10 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
     for (size_t i = first_command; i < end_command; ++i)
       HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(commands_[i]));
     ReadAhead(batch, first_command, end_command);
+    frees = std::ranges::all_of(
+        std::span(commands_).subspan(first_command, end_command - first_command), AddsNoData);
   }
-  HF_TRY_STATUS(Enter(slice.bytes, waiting));
+  HF_TRY_STATUS(Enter(slice.bytes, frees, waiting));
   const bool may_end_early =
       thread_.batch.rules().spills && !thread_.batch.budget().FarAboveLimit();
   size_t done = slice.begin;
@@ -223,12 +230,12 @@ void PrimaryWriter::ReadAhead(const aof::LogBatch& batch, size_t first_command,
 }
 
 // Waits until the store takes writes, and begins the steps.
-Status PrimaryWriter::Enter(uint64_t bytes, const Waiting& waiting) {
+Status PrimaryWriter::Enter(uint64_t bytes, bool frees, const Waiting& waiting) {
   while (true) {
     if (!thread_.role.TryLead())
       return MakeError(ErrorCode::kUnavailable, "this node no longer leads the cluster");
     std::string reason;
-    if (IsAdmitted(bytes, reason)) {
+    if (IsAdmitted(bytes, frees, reason)) {
       LetReadersIn();
       thread_.script.Hold(thread_.execution.script_scheduler().TryTake());
       if (thread_.script.held()) break;
@@ -257,22 +264,23 @@ void PrimaryWriter::LetReadersIn() {
 }
 
 // A command of the primary cannot be refused, so the writer waits where a client would get an
-// error.
-bool PrimaryWriter::IsAdmitted(uint64_t bytes, std::string& reason) {
+// error. Deletions pass a full disk, as those of a client do.
+bool PrimaryWriter::IsAdmitted(uint64_t bytes, bool frees, std::string& reason) {
   constexpr uint64_t kNoteBytes = 512;
   LogHandle& log = thread_.core.log();
   const aof::AdmissionState state = log.AdmitsAll()
                                         ? aof::AdmissionState::kOpen
-                                        : log.Admission(false, 2 * bytes + kNoteBytes, claim_);
+                                        : log.Admission(frees, 2 * bytes + kNoteBytes, claim_);
   if (state == aof::AdmissionState::kRefused) reason = log.RefusalText();
-  if (reason.empty() && bytes > 0)
-    reason = thread_.core.write_verdict().Refusal({.writes = false, .grows = true});
+  WriteVerdict& verdict = thread_.core.write_verdict();
+  if (reason.empty() && !frees) reason = verdict.Refusal({.writes = false, .grows = true});
   const ColdTier* tier = thread_.execution.cold_tier();
-  if (reason.empty() && tier != nullptr && tier->Failing() &&
+  if (reason.empty() && !frees && tier != nullptr && tier->Failing() &&
       thread_.batch.budget().FarAboveLimit())
     reason = "memory is full, and the cold tier cannot be written: " + tier->WriteError().message;
   return reason.empty() && state == aof::AdmissionState::kOpen &&
-         (!thread_.batch.paused() || is_awaited_()) && (tier == nullptr || !tier->HoldsWriters());
+         (!thread_.batch.paused() || is_awaited_()) &&
+         (frees || !verdict.CountsBytes() || verdict.TryAdmit(bytes));
 }
 
 Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group) {

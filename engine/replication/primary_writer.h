@@ -74,8 +74,8 @@ class PrimaryWriter {
   Status ApplySlice(const aof::LogBatch& batch, Slice& slice, const PositionAfter& after,
                     const Waiting& waiting);
   void ReadAhead(const aof::LogBatch& batch, size_t first_command, size_t end_command);
-  Status Enter(uint64_t bytes, const Waiting& waiting);
-  bool IsAdmitted(uint64_t bytes, std::string& reason);
+  Status Enter(uint64_t bytes, bool frees, const Waiting& waiting);
+  bool IsAdmitted(uint64_t bytes, bool frees, std::string& reason);
   void LetReadersIn();
   Status RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group);
   Status RunCommand(int database, const PreparedCommand& command, UnixMs now_ms);

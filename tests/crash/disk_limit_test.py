@@ -141,6 +141,36 @@ def case_log_of_a_cache_near_the_limit(binary, folder):
                    and client.command("SET", "a", "b") == "OK")
 
 
+def case_peak(binary, folder):
+    """Much of the data is only in memory, so each snapshot writes much at once."""
+    limit, value = 100 * MEGABYTE, os.urandom(MEGABYTE)
+    with start(binary, folder, DROPS + ["--maxmemory", "40mb"], limit) as server:
+        with server.connect(timeout_s=60) as client:
+            for first in range(0, 24_000, 200):
+                client.pipeline([("SET", n, value[n * 37:n * 37 + 8000])
+                                 for n in range(first, first + 200)])
+                taken = field(client, "disk_bytes")
+                expect("%d bytes on disk" % taken, taken <= 1.25 * limit)
+
+
+def case_compact(binary, folder):
+    with start(binary, folder, [], limit=0) as server, server.connect(timeout_s=60) as client:
+        def files():
+            stats = [os.lstat(os.path.join(where, name)) for where, _, names in os.walk(folder)
+                     for name in names if name.endswith(".sst") and "checkpoint" in where]
+            return sum({stat.st_ino: stat.st_size for stat in stats}.values())
+        client.pipeline([("SET", "small%d" % n, n) for n in range(20_000)])
+        client.pipeline([new_string(n) for n in range(1000)])
+        client.pipeline([("RPUSH", "list", os.urandom(4000)) for _ in range(1000)])
+        client.must("COMPACT")
+        expect("the data is on disk", files() > 11 * MEGABYTE)
+        client.pipeline([("DEL", "key%d" % n) for n in range(1, 1000)] + [("LPOP", "list", 990)])
+        client.must("COMPACT")
+        expect("%d bytes are left" % files(), files() < 2 * MEGABYTE)
+        expect("both are counted", field(client, "compactions") == 2)
+        expect("the rest is kept", client.must("DBSIZE") == 20_002)
+
+
 def main():
     return run_suite(__doc__, cases_in(globals()))
 

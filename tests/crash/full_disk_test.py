@@ -79,9 +79,10 @@ class Client:
 
 
 def allocated_bytes(folder):
-    """What the files below it take on the disk."""
+    """What the files below it take on the disk, apart from the reserve."""
     return sum(os.lstat(os.path.join(where, name)).st_blocks * 512
-               for where, _, names in os.walk(folder) for name in names)
+               for where, _, names in os.walk(folder) for name in names
+               if name != "holdfast.reserve")
 
 
 class Case:
@@ -112,6 +113,22 @@ class Case:
 
     def client(self):
         return Client(self.server, self.problems)
+
+    def fill(self, client):
+        """The neighbour takes the free space, and new keys take what the server can make. Returns
+        the number of these keys."""
+        self.neighbour.fill()
+        keys, last_change = 0, time.monotonic()
+        while time.monotonic() < last_change + 1.5:
+            if client.ask("SET", "more:%d" % keys, self.rng.randbytes(50000)) == "OK":
+                keys += 1
+            elif b"compaction_in_progress:0" in client.ask("INFO", "tiering"):
+                time.sleep(0.05)
+                continue
+            last_change = time.monotonic()
+        self.neighbour.fill()
+        client.until(REFUSED, "PERSIST", "no such key")
+        return keys
 
     def restart(self):
         self.server.kill()
@@ -145,11 +162,7 @@ def deletes(case, _):
         client.expect("OK", "SET", "key:%d" % number, "v" * 1000)
     for number in range(100):
         client.expect("OK", "SET", "brief:%d" % number, "v", "PX", "1500")
-    case.neighbour.fill()
-    time.sleep(1)
-    more = 0  # until what was filled ahead is used up
-    while client.ask("SET", "more:%d" % more, "v" * 1000) == "OK":
-        more += 1
+    more = case.fill(client)
     client.expect(REFUSED, "SET", "more", "v" * 1000)
     client.expect(1, "DEL", "key:0")
     client.expect(2, "UNLINK", "key:1", "key:2")
@@ -170,26 +183,18 @@ def deletes(case, _):
 
 
 def reserve(case, _):
-    """When the reserve is used up what frees space is refused as well, at once."""
+    """Deletions that take as much of the log as the data did are all accepted."""
     client = case.client()
     names = ["%05d" % number + "x" * 3000 for number in range(4000)]
     for name in names:
         client.expect("OK", "SET", name, "v")
+    client.until("OK", "COMPACT")  # The reserve is whole only between snapshots.
     case.neighbour.fill()
-    time.sleep(1)
-    left = len(names)
-    for name in names:
-        reply = client.ask("DEL", name)
-        if isinstance(reply, ReplyError):
-            break
-        left -= 1
-    if left == len(names):
-        case.problems.append("no DEL worked on the full disk: %r" % reply)
-    if left:
-        client.expect(REFUSED, "DEL", names[-1])
-    client.expect(left, "DBSIZE")
+    for name in names[1:]:
+        client.expect(1, "DEL", name)
+    client.expect(1, "DBSIZE")
     client = case.restart()
-    client.expect(left, "DBSIZE")
+    client.until(1, "DBSIZE")
     case.neighbour.make_room()
     client.until("OK", "SET", "again", "yes")
 
@@ -430,11 +435,8 @@ def operator(case, _):
     client = case.client()
     for number in range(3000):
         client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
+    keys = 3000 + case.fill(client)
     digest = client.ask("DEBUG", "DIGEST")
-    case.neighbour.fill()
-    time.sleep(1)
-    while client.ask("SET", "more", "") == "OK":
-        pass
     client.expect(REFUSED, "SWAPDB", 0, 1)
     client.expect(REFUSED, "MOVE", "key:1", 1)
     client.expect(REFUSED, "EXPIRE", "key:1", 1)
@@ -445,7 +447,7 @@ def operator(case, _):
                     ("CONFIG", "SET", "appendonly", "no"), ("CONFIG", "SET", "appendonly", "yes"),
                     ("CONFIG", "SET", "appendfsync", "always"), ("INFO",), ("DBSIZE",)]:
         client.ask(*command)
-    client.expect(3000, "DBSIZE")
+    client.expect(keys, "DBSIZE")
     case.neighbour.make_room()
     client.until("OK", "SET", "more", "yes")
     client.until("OK", "SAVE")
@@ -459,7 +461,7 @@ def operator(case, _):
     if time.monotonic() - started > 2 * LIMIT_S:
         case.problems.append("the server does not stop on a full disk")
     case.server.start()
-    case.client().expect(2999, "DBSIZE")
+    case.client().expect(keys - 1, "DBSIZE")
 
 
 def first_data(case, _):

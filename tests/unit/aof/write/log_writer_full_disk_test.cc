@@ -176,6 +176,27 @@ TEST_F(LogWriterFullDiskTest, WhatIsRetainedFitsOnAFullDisk) {
   EXPECT_TRUE(ReadLog(*cut).payload == all_);
 }
 
+// Another program takes the space of the zeros, so the copy would only fit in place of the
+// original.
+TEST_F(LogWriterFullDiskTest, AKillDuringARepairLosesNoAcknowledgedWrite) {
+  for (int i = 0; i < 100; ++i) Append();
+  log().WriterTurn();
+  ASSERT_EQ(log().covered(), log().tail());
+  small_.set_capacity(small_.Used() - log().Stats().filled_bytes + (uint64_t{24} << 10));
+  const size_t first = disk_.operations();
+  disk_.FailAt({.calls = sim::kSync});
+  log().SyncTurn();
+  harness_.clock.AdvanceMs(1000);
+  log().SyncTurn();
+  MakeRoom();
+  EXPECT_EQ(log().Stats().recoveries, 1u) << log().RefusalReason();
+  for (size_t operation = first; operation <= disk_.operations(); ++operation) {
+    const auto killed =
+        disk_.AfterPowerCut({.operation = operation, .data = sim::PowerCut::Data::kKeepAll});
+    ASSERT_TRUE(ReadLog(*killed).payload == all_) << "killed at operation " << operation;
+  }
+}
+
 // A snapshot is what makes room for such a log, and needs a new file first. There is less free than
 // what is to be kept in reserve of a log so long.
 TEST(LogWriterNoSpaceTest, ALogThatFilledTheDiskCanBeCut) {

@@ -1,9 +1,11 @@
-// The arithmetic of max-disk, with a limit of 1000 MB.
+// The arithmetic of max-disk, with a limit of 1000 MB, and that of the volume.
 #include "engine/persistence/disk_budget.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
+
+#include "engine/persistence/volume_budget.h"
 
 namespace holdfast {
 namespace {
@@ -29,8 +31,8 @@ TEST(DiskBudget, NothingIsDueFarBelowTheLimit) {
 }
 
 TEST(DiskBudget, RoomIsMadeAheadOfTheLimit) {
-  EXPECT_FALSE(BudgetWith(true, 750, 150, 50).CompactionDue());
-  EXPECT_TRUE(BudgetWith(true, 810, 210, 50).CompactionDue());
+  EXPECT_FALSE(BudgetWith(true, 740, 140, 50).CompactionDue());
+  EXPECT_TRUE(BudgetWith(true, 760, 160, 50).CompactionDue());
   EXPECT_TRUE(BudgetWith(false, 950, 60, 0).CompactionDue());
   EXPECT_FALSE(BudgetWith(true, 700, 100, 100).SnapshotDue(false));
   EXPECT_TRUE(BudgetWith(true, 700, 100, 130).SnapshotDue(false));
@@ -61,6 +63,62 @@ TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
   DiskBudget failing = BudgetWith(false, 800, 0, 300);
   failing.can_reclaim = false;
   EXPECT_EQ(failing.Admission(), DiskAdmission::kRefused);
+}
+
+TEST(DiskBudget, WorkThatIsStillToBeWrittenCountsInAdvance) {
+  DiskBudget budget = BudgetWith(true, 800, 100, 50);
+  EXPECT_EQ(budget.Allowance(), 40 * kMb);
+  EXPECT_EQ(budget.RoomForCompaction(), 350 * kMb);
+  budget.usage.compacting = 100 * kMb;
+  budget.usage.pending = 210 * kMb;
+  EXPECT_EQ(budget.Admission(), DiskAdmission::kHeld);
+  EXPECT_TRUE(budget.SnapshotDue(true));
+  EXPECT_EQ(budget.RoomForCompaction(), 40 * kMb);
+}
+
+// The store holds the reserve that it wants, and `free_mb` are free beside it.
+VolumeBudget VolumeWith(uint64_t tier_mb, uint64_t pending_mb, uint64_t free_mb) {
+  VolumeBudget volume{{.total = tier_mb * kMb,
+                       .tier = tier_mb * kMb,
+                       .pending = pending_mb * kMb,
+                       .free = 500 * kMb}};
+  volume.usage.reserve = volume.ReserveTarget(ReserveLoan::kNone);
+  volume.usage.free = free_mb * kMb;
+  return volume;
+}
+
+DiskAdmission AdmissionOn(const VolumeBudget& volume) {
+  return DiskBudget{.limit = volume.Limit(), .usage = volume.usage, .spare = volume.Spare()}
+      .Admission();
+}
+
+TEST(VolumeBudget, ASmallStoreOnALargeVolumeClaimsNothing) {
+  const VolumeBudget volume = VolumeWith(100, 50, 20'000);
+  EXPECT_FALSE(volume.Tight());
+  EXPECT_EQ(volume.ReserveTarget(ReserveLoan::kNone), 0u);
+  EXPECT_EQ(VolumeWith(3200, 50, 20'000).ReserveTarget(ReserveLoan::kNone), 100 * kMb);
+}
+
+TEST(VolumeBudget, WritesStopWhileTheReserveIsWhole) {
+  EXPECT_EQ(AdmissionOn(VolumeWith(800, 50, 100)), DiskAdmission::kOpen);
+  const VolumeBudget full = VolumeWith(800, 0, 0);
+  EXPECT_EQ(AdmissionOn(full), DiskAdmission::kRefused);
+  EXPECT_GT(full.ReserveTarget(ReserveLoan::kNone), 100 * kMb);
+  EXPECT_FALSE(full.DeletionsMustWait());
+  EXPECT_GT(full.RoomForCompaction(), 40 * kMb);
+}
+
+TEST(VolumeBudget, ALoanCoversTheSnapshotButNotTheRoomForDeletions) {
+  const VolumeBudget full = VolumeWith(800, 200, 0);
+  EXPECT_GT(full.usage.reserve - full.ReserveTarget(ReserveLoan::kCompaction), 300 * kMb);
+  EXPECT_GT(full.ReserveTarget(ReserveLoan::kCompaction), 10 * kMb);
+}
+
+TEST(VolumeBudget, DeletionsWaitBeforeTheyUseUpTheRoomForCompacting) {
+  VolumeBudget volume = VolumeWith(800, 0, 0);
+  volume.usage.reserve = 50 * kMb;
+  EXPECT_TRUE(volume.DeletionsMustWait());
+  EXPECT_GT(volume.RoomForCompaction(), 0u);
 }
 
 TEST(DiskBudget, KeptCheckpointsLeaveLessRoomAndCauseNoSnapshots) {

@@ -103,6 +103,30 @@ TEST_F(PiecewiseCompactionTest, LongValuesAreRewrittenInSmallSteps) {
   ExpectSmallSteps(100, 90'000);
 }
 
+// Each table replaces the rows of the one before, so an order that is wrong would bring those back.
+TEST_F(PiecewiseCompactionTest, WithLittleRoomTheOldestTablesAreMergedFirst) {
+  constexpr uint64_t kKeys = 200;
+  constexpr uint64_t kRoom = 1'000'000;
+  for (size_t bytes = 4000; bytes < 4006; ++bytes) Put(kKeys, bytes);
+  EraseEveryFourth(kKeys);
+  uint64_t steps = 0;
+  PiecewiseCompaction compaction(*tier_, [&](uint64_t wanted) -> Result<uint64_t> {
+    steps += wanted > kRoom ? 1 : 0;
+    return kRoom;
+  });
+  EXPECT_LE(Finish(compaction), kRoom);
+  EXPECT_GE(steps, 5u);
+  EXPECT_EQ(tier_->Layout().unmerged_bytes, 0u);
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    const ColdKey key = KeyAt(i);
+    const auto read = tier_->Read({&key, 1}, ReadDepth::kValue);
+    ASSERT_TRUE(read) << read.error().message;
+    const auto& value = read->front();
+    ASSERT_EQ(value.has_value(), i % 4 != 0) << i;
+    ASSERT_TRUE(!value || value->payload == ValueAt(i, 4005)) << i;
+  }
+}
+
 TEST_F(PiecewiseCompactionTest, LandedFilesDoNotPileUpDuringThePause) {
   PiecewiseCompaction compaction(*tier_);
   for (int i = 0; i < 40; ++i) {

@@ -1,0 +1,64 @@
+// Measures the files of a store and the volume that they lie on, and keeps the reserve file at the
+// size that the VolumeBudget asks for. A file that several directories share counts once.
+//
+// The DiskLimit owns it. Any thread that holds no lock may call it. Nothing here fails: if a
+// measurement cannot be taken, the previous one stays.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "engine/persistence/disk_budget.h"
+#include "engine/persistence/volume_budget.h"
+#include "engine/support/mutex.h"
+
+namespace holdfast {
+
+class Core;
+class DataDirectory;
+class SaveScheduler;
+
+class DiskMeter {
+ public:
+  DiskMeter(Core& core, const DataDirectory& directory, const SaveScheduler& scheduler)
+      : core_(core), directory_(directory), scheduler_(scheduler) {}
+
+  void Measure() HF_EXCLUDES(measuring_mutex_, mutex_);
+  // Returns the last measurement. It may be called under any lock.
+  DiskUsage usage() const HF_EXCLUDES(mutex_);
+  // Whether the free space alone has made the volume tight, or has changed much while it is. This
+  // is much cheaper than Measure.
+  bool FreeSpaceHasChanged() const;
+  // A store that has no log, no `save` rules and no checkpoint frees nothing by a snapshot.
+  bool SnapshotsHelp(const DiskUsage& usage) const;
+
+  // The reserve is lent to a snapshot or a compaction between these two calls, which may nest.
+  // BeginLoan can take a quarter of a second.
+  void BeginLoan(ReserveLoan loan) HF_EXCLUDES(loan_mutex_);
+  void EndLoan(ReserveLoan loan) HF_EXCLUDES(loan_mutex_);
+  bool lends() const { return lends_.load(); }
+
+ private:
+  uint64_t PendingBytes() const;
+  std::optional<DiskUsage> MeasureFiles() const;
+  void MeasureVolume(DiskUsage& usage) const;
+  bool AnotherProgramTakesFreedSpace() HF_REQUIRES(loan_mutex_);
+
+  Core& core_;
+  const DataDirectory& directory_;
+  const SaveScheduler& scheduler_;
+  std::atomic<bool> lends_{false};
+  std::atomic<bool> compacts_{false};
+
+  // The mutexes are locked in this order.
+  Mutex loan_mutex_;
+  int loans_ HF_GUARDED_BY(loan_mutex_) = 0;
+  std::chrono::steady_clock::time_point next_probe_ HF_GUARDED_BY(loan_mutex_);
+  Mutex measuring_mutex_;  // It keeps an older measurement from replacing a newer one.
+  mutable Mutex mutex_;
+  DiskUsage usage_ HF_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast

@@ -1,0 +1,98 @@
+#include "engine/persistence/volume_budget.h"
+
+#include <algorithm>
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t kVolumeMegabyte = uint64_t{1} << 20;
+constexpr uint64_t kPlentyOfFreeBytes = 1024 * kVolumeMegabyte;
+// A snapshot of an empty data set takes less than this.
+constexpr uint64_t kEmptySnapshotBytes = kVolumeMegabyte / 2;
+
+constexpr uint64_t ExcessOver(uint64_t bytes, uint64_t bound) {
+  return bytes - std::min(bytes, bound);
+}
+
+}  // namespace
+
+// A step rewrites at least one table, and after it has met a full disk RocksDB wants twice the
+// size of a job to be free. The share of the tier bounds the number of passes over it.
+uint64_t VolumeBudget::ForCompaction() const {
+  constexpr uint64_t kPartOfTier = 8;
+  return kVolumeMegabyte + usage.tier / kPartOfTier + 2 * usage.largest_table;
+}
+
+uint64_t VolumeBudget::ForDeletions() const {
+  constexpr uint64_t kPartOfTier = 64;
+  return std::min(kVolumeMegabyte + usage.tier / kPartOfTier, 16 * kVolumeMegabyte);
+}
+
+// This much stays free while writes are accepted, for the log to grow and for evictions.
+uint64_t VolumeBudget::Slack() const {
+  constexpr uint64_t kPartOfTier = 32;
+  return std::min(2 * kVolumeMegabyte + usage.tier / kPartOfTier, 256 * kVolumeMegabyte);
+}
+
+// A tier on another file system has no reserve there, so its free space counts alone.
+uint64_t VolumeBudget::Available() const {
+  return std::min(usage.free + usage.reserve + usage.preallocated,
+                  usage.free_for_tier + usage.copied);
+}
+
+bool VolumeBudget::Tight() const {
+  return Available() < kPlentyOfFreeBytes + 2 * usage.total + 4 * usage.pending;
+}
+
+uint64_t VolumeBudget::Limit() const {
+  const uint64_t kept_free = usage.copied + ForCompaction() + ForDeletions() + Slack();
+  return std::max<uint64_t>(ExcessOver(usage.total + Available(), kept_free), 1);
+}
+
+uint64_t VolumeBudget::Spare() const { return ForCompaction() / 2; }
+
+uint64_t VolumeBudget::RoomForCompaction() const {
+  return ExcessOver(Available(), usage.preallocated + ForSnapshot() + ForDeletions()) / 2;
+}
+
+uint64_t VolumeBudget::ReserveTarget(ReserveLoan loan) const {
+  constexpr uint64_t kPartOnLargeVolume = 32;
+  constexpr uint64_t kLeastOnLargeVolume = 4 * kVolumeMegabyte;
+  constexpr uint64_t kPartOfTolerance = 16;
+  uint64_t wanted = Needed();
+  if (!Tight()) {
+    wanted = usage.total / kPartOnLargeVolume;
+    if (wanted < kLeastOnLargeVolume) return 0;
+  }
+  const uint64_t both = usage.free + usage.reserve;
+  if (loan != ReserveLoan::kNone) {
+    // After FLUSHALL, a snapshot is worth more than the room for further deletions.
+    const bool last_resort = usage.pending < kEmptySnapshotBytes && both < 2 * ForDeletions();
+    const uint64_t floor =
+        last_resort ? std::min(ForDeletions(), ExcessOver(both, kVolumeMegabyte)) : ForDeletions();
+    const uint64_t lent = ForSnapshot() + usage.pending / 4 + Slack() +
+                          (loan == ReserveLoan::kCompaction ? ForCompaction() : 0);
+    return std::min(wanted, std::max(ExcessOver(both, lent), std::min(floor, usage.reserve)));
+  }
+  // The file is not resized for every small change of the data.
+  const uint64_t tolerance = wanted / kPartOfTolerance;
+  if (usage.reserve >= wanted && usage.reserve <= wanted + 2 * tolerance && usage.free >= Slack())
+    return usage.reserve;
+  const uint64_t possible = ExcessOver(both, Slack());
+  return std::min(wanted + tolerance, std::max(possible, std::min(wanted, usage.reserve)));
+}
+
+bool VolumeBudget::DeletionsMustWait() const { return Available() < Needed() - Spare(); }
+
+bool VolumeBudget::Exhausted() const {
+  return std::min(usage.free, usage.free_for_tier) < Slack() / 2 || DeletionsMustWait();
+}
+
+bool VolumeBudget::RewriteDue() const {
+  constexpr uint64_t kLeastPart = 8;
+  const uint64_t obsolete = ExcessOver(usage.outside, usage.pending);
+  return obsolete > usage.outside / kLeastPart &&
+         obsolete > ExcessOver(Limit(), usage.outside + usage.pending);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,51 @@
+// The arithmetic of the volume on which a store lies: how much space the store needs to get out of
+// a full disk by deleting, how much of that it holds in its reserve file, and how large its files
+// may therefore become.
+//
+// The store needs room for its next snapshot, for one step of a compaction, and for logging
+// deletions. The remaining space is the limit of a DiskBudget, which works as it does for
+// `max-disk`.
+//
+// It is a plain value, and nothing here fails.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/persistence/disk_budget.h"
+
+namespace holdfast {
+
+enum class ReserveLoan : uint8_t { kNone, kSnapshot, kCompaction };
+
+struct VolumeBudget {
+  DiskUsage usage = {};
+
+  // Whether the volume may fill up soon, or could not hold a second copy of the data for long.
+  bool Tight() const;
+  // The store's files, with what the next snapshot adds, may take so much. It is never 0.
+  uint64_t Limit() const;
+  // Compactions may use so much beyond that limit before writers have to wait for them.
+  uint64_t Spare() const;
+  // So many bytes may one step of a compaction write now.
+  uint64_t RoomForCompaction() const;
+  // The size that the reserve file should have. During a loan, it gives up what the borrower
+  // needs beyond the free space, except the part for logging deletions.
+  uint64_t ReserveTarget(ReserveLoan loan) const;
+  // Deletions have used much of the space that is needed to apply them to the tier.
+  bool DeletionsMustWait() const;
+  // Too little is free even for writes that add no data.
+  bool Exhausted() const;
+  // For a store without a tier: a rewrite would shrink the log by at least an eighth, and by more
+  // than the log may still grow.
+  bool RewriteDue() const;
+
+ private:
+  uint64_t ForSnapshot() const { return usage.pending + usage.copied; }
+  uint64_t ForCompaction() const;
+  uint64_t ForDeletions() const;
+  uint64_t Needed() const { return ForSnapshot() + ForCompaction() + ForDeletions(); }
+  uint64_t Slack() const;
+  uint64_t Available() const;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,305 @@
+#!/usr/bin/env python3
+"""Deleting always frees the disk. Each case fills a small volume until writes are refused, deletes
+most of the data in one way, and expects writes to resume without any other action.
+
+It mounts file systems, so without root it is skipped.
+
+  deleting_frees_test.py --only pops                    one case
+  deleting_frees_test.py --only cycles --seconds 1800   fill and drain the disk for half an hour
+  deleting_frees_test.py --volume ext4 --megabytes 300  another kind and size of volume
+"""
+
+import contextlib
+import os
+import sys
+import threading
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
+
+from cases import cases_in, eventually, expect, option, run_suite  # noqa: E402
+from server_process import ServerProcess  # noqa: E402
+from skips import skip  # noqa: E402
+from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
+
+PATIENCE_S = 90
+SIZE = 2000
+
+
+class Store:
+    """A server on a volume that is three times as large as its memory limit."""
+
+    def __init__(self, options, volume, folder):
+        self.volume = volume
+        self.capacity = volume.megabytes * MEGABYTE
+        self.neighbour = Neighbour(volume)
+        self.data = os.path.join(volume.path, "data")
+        os.mkdir(self.data)
+        self.server = ServerProcess(options.server, ["--maxmemory", self.capacity // 3],
+                                    folder=self.data, start=False)
+        self.server.log_path = os.path.join(folder, "server-output.txt")
+        self.client = None
+        self.options = options
+
+    def start(self, *flags):
+        self.server.flags += [str(flag) for flag in flags]
+        self.client = self.server.start().connect(timeout_s=PATIENCE_S)
+        return self
+
+    def restart(self):
+        self.server.kill()
+        return self.start()
+
+    def field(self, name):
+        return int(self.client.must("INFO", "tiering").split(b"\n%s:" % name.encode())[1].split()[0])
+
+    def send(self, commands, batch=100):
+        """Returns for each command whether it ran. The only error may be a full disk."""
+        ran = []
+        for at in range(0, len(commands), batch):
+            for reply in self.client.pipeline(commands[at:at + batch]):
+                expect("an unexpected error: %r" % reply[:200],
+                       not reply.startswith(b"-") or reply.startswith(b"-MISCONF "))
+                ran.append(not reply.startswith(b"-"))
+        return ran
+
+    def fill(self, command, first=0):
+        """Sends command(n) until none has been accepted for a second. Returns the accepted n."""
+        accepted, last_success = [], time.monotonic()
+        while time.monotonic() < last_success + 1:
+            numbers = range(first, first + 100)
+            first += 100
+            some = [n for n, ran in zip(numbers, self.send([command(n) for n in numbers])) if ran]
+            accepted += some
+            if some:
+                last_success = time.monotonic()
+            else:
+                time.sleep(0.1)
+        return accepted
+
+    def fill_all(self, command):
+        """Another program then takes the space that the store has left free."""
+        accepted = self.fill(command)
+        expect("only %d commands were accepted" % len(accepted),
+               len(accepted) * SIZE > self.capacity // 3)
+        self.await_idle()
+        self.neighbour.fill()
+        return accepted
+
+    def await_idle(self):
+        eventually("the compaction ends", lambda: self.field("compaction_in_progress") == 0,
+                   PATIENCE_S)
+
+    def delete(self, commands):
+        expect("no deletion is refused", all(self.send(commands)))
+
+    def expect_writes(self):
+        """A sixth of the volume can be written without one refusal."""
+        def takes_writes():
+            ran = all(self.send([("SET", "probe:%d" % n, os.urandom(self.capacity // 600))])[0]
+                      for n in range(100))
+            if not ran:
+                time.sleep(0.2)
+            return ran
+        eventually("writes resume", takes_writes, PATIENCE_S)
+        self.delete([("DEL", "probe:%d" % n) for n in range(100)])
+
+
+def most(numbers):
+    return [n for index, n in enumerate(numbers) if index % 10 != 0]
+
+
+def key(n):
+    return "page:%0100d" % n
+
+
+def new_string(n):
+    return ("SET", key(n), os.urandom(SIZE))
+
+
+def delete_strings(store, restarts=False):
+    numbers = store.fill_all(new_string)
+    if restarts:
+        store.restart()
+    store.delete([("DEL", key(n)) for n in most(numbers)])
+    store.expect_writes()
+    return len(numbers) - len(most(numbers))
+
+
+def case_keys_after_a_restart(store):
+    left = delete_strings(store.start(), restarts=True)
+    expect("the other keys are kept", store.restart().client.must("DBSIZE") == left)
+
+
+def case_without_a_log(store):
+    delete_strings(store.start("--appendonly", "no"))
+
+
+def case_kept_checkpoints(store):
+    store.start("--snapshot-keep", 3)
+    numbers = store.fill(new_string)
+    store.await_idle()
+    store.neighbour.fill()
+    store.delete([("DEL", key(n)) for n in most(numbers)])
+    store.expect_writes()
+
+
+def case_without_a_tier(store):
+    delete_strings(store.start("--eviction-action", "drop", "--maxmemory", 0))
+
+
+def case_tier_on_another_volume(store):
+    with contextlib.closing(Volume("tmpfs", 2 * store.volume.megabytes)) as other:
+        os.symlink(other.path, os.path.join(store.data, "live-tier"))
+        numbers = store.start().fill(new_string)
+        store.await_idle()
+        store.neighbour.fill()
+        store.delete([("DEL", key(n)) for n in most(numbers)])
+        store.expect_writes()
+        store.server.kill()
+
+
+def case_pops_and_trims(store):
+    def add(n):
+        value = os.urandom(SIZE)
+        return [("RPUSH", "list", value), ("SADD", "set", value), ("XADD", "stream", "*", "f", value),
+                ("HSET", "hash", n, value)][n % 4]
+    numbers = store.start().fill_all(add)
+    pops = len(numbers) // 4 * 9 // 100
+    store.delete([("LPOP", "list", 10), ("SPOP", "set", 10)] * pops
+                 + [("XTRIM", "stream", "MAXLEN", pops)]
+                 + [("HDEL", "hash", n) for n in most([n for n in numbers if n % 4 == 3])])
+    store.expect_writes()
+
+
+def case_transactions_and_scripts(store):
+    numbers = most(store.start().fill_all(new_string))
+    store.delete([command for n in numbers[0::2] for command in
+                  (("MULTI",), ("UNLINK", key(n)), ("EXEC",))])
+    store.delete([("EVAL", "return redis.call('DEL', KEYS[1])", 1, key(n)) for n in numbers[1::2]])
+    store.expect_writes()
+
+
+def case_flushall_of_long_values(store):
+    store.start().fill(lambda n: ("SET", n, os.urandom(100_000)) if n % 10 == 0 else new_string(n))
+    store.await_idle()
+    store.neighbour.fill()
+    store.restart().delete([("FLUSHALL",)])
+    store.expect_writes()
+
+
+def case_a_program_that_goes_on_filling(store):
+    """It takes all space that becomes free, which must not be the whole reserve."""
+    numbers = store.start().fill_all(new_string)
+    stop = threading.Event()
+
+    def fill():
+        while not stop.wait(0.01):
+            store.neighbour.fill()
+    thread = threading.Thread(target=fill)
+    thread.start()
+    try:
+        store.delete([("DEL", key(n)) for n in numbers[:100]])
+        store.client.command("SAVE")
+    finally:
+        stop.set()
+        thread.join()
+    store.delete([("DEL", key(n)) for n in most(numbers)])
+    store.expect_writes()
+
+
+def case_flushall_when_deletions_have_no_room(store):
+    """The other program has taken all that the reserve lent, and deletions have used the rest."""
+    names = ["%05d" % n + os.urandom(2000).hex() for n in range(1500)]
+    store.start().delete([("SET", name, 1) for name in names])
+    store.server.kill()
+    with open(os.path.join(store.data, "holdfast.reserve"), "wb") as reserve:
+        reserve.write(bytes(MEGABYTE))
+    store.neighbour.fill()
+    ran = store.start().send([("DEL", name) for name in names])
+    expect("the deletions use up the room", ran[0] and not ran[-1])
+    eventually("FLUSHALL runs", lambda: store.send([("FLUSHALL",)])[0], PATIENCE_S)
+    eventually("writes resume", lambda: store.send([new_string(0)])[0], PATIENCE_S)
+
+
+def case_replica(store):
+    """The primary's deletions reach a replica whose disk is full."""
+    with ServerProcess(store.options.server, ["--appendonly", "no", "--save", ""]) as primary:
+        with primary.connect() as client:
+            def replica_has_all():
+                return store.client.command("DBSIZE") == client.must("DBSIZE")
+            client.must("SET", "first", 1)
+            store.start().client.must("REPLICAOF", "127.0.0.1", primary.port)
+            eventually("the replica synchronizes", replica_has_all, PATIENCE_S)
+            count = store.capacity // 2 // SIZE
+            for first in range(0, count, 100):
+                client.pipeline([new_string(n) for n in range(first, first + 100)])
+            eventually("the replica catches up", replica_has_all, PATIENCE_S)
+            store.client.must("COMPACT")
+            store.neighbour.fill()
+            eventually("the disk is full", lambda: store.field("disk_full") == 1, PATIENCE_S)
+            client.pipeline([("DEL", key(n)) for n in most(range(count))])
+            client.pipeline([new_string(n) for n in range(count, count + count // 3)])
+            eventually("the replica applies everything", replica_has_all, PATIENCE_S)
+
+
+def case_cycles(store):
+    """The disk is filled and drained again and again. A third of the keys expire by themselves."""
+    deadline = time.monotonic() + store.options.seconds
+    store.start()
+    kept = {}
+    for cycle in range(sys.maxsize):
+        size, first = SIZE // (1 + cycle % 3), cycle * 10_000_000
+        values = {}
+
+        def add(n):
+            values[n] = os.urandom(size)
+            return [("SET", key(n), values[n]), ("SET", key(n), values[n], "PX", 4000),
+                    ("RPUSH", "jobs", values[n])][n % 3]
+        numbers = store.fill(add, first)
+        used = store.field("disk_bytes")
+        if cycle % 2 == 1:
+            store.await_idle()
+            store.neighbour.fill()
+        if cycle % 4 >= 2:
+            store.restart()
+        for n, value in kept.items():
+            expect("an acknowledged write is kept", store.client.must("GET", key(n)) == value)
+        strings = [n for n in numbers if n % 3 == 0]
+        store.delete([("DEL", key(n)) for n in [*kept, *most(strings)]]
+                     + [("LPOP", "jobs", 50)] * (len(numbers) // 150))
+        kept = {n: values[n] for n in strings[::10]}
+        started = time.monotonic()
+        store.expect_writes()
+        store.neighbour.make_room()
+        if store.options.seconds:
+            print("  cycle %d: %d writes took %d MB, and writes resumed after %.1f s"
+                  % (cycle, len(numbers), used // MEGABYTE, time.monotonic() - started), flush=True)
+        if time.monotonic() > deadline:
+            return
+
+
+def run(case, options, folder):
+    try:
+        volume = Volume(options.volume, options.megabytes)
+    except Skipped as skipped:
+        return skip(options.volume, str(skipped))
+    with contextlib.closing(volume):
+        store = Store(options, volume, folder)
+        try:
+            return case(store)
+        except BaseException:
+            print(store.server.output()[-3000:])
+            raise
+        finally:
+            store.server.kill()
+
+
+OPTIONS = [
+    option("--seconds", type=float, default=0, help="for which the case `cycles` goes on"),
+    option("--volume", choices=["tmpfs", "ext4"], default="tmpfs"),
+    option("--megabytes", type=int, default=32, help="the size of the volume"),
+]
+
+if __name__ == "__main__":
+    sys.exit(run_suite(__doc__, cases_in(globals()), run, options=OPTIONS))

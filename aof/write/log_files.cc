@@ -471,6 +471,8 @@ Result<bool> LogFiles::Fill() {
   // The kernel reports a lost page once, to whoever syncs next: it may have been a frame's.
   if (!more && sync_failed) return Fail(std::move(more).error(), true);
   if (more && *more) return more;
+  // Deletions wait for more of the reserve file only if space is what the fill lacked.
+  if (!more && more.error().code != ErrorCode::kNoSpace) room_.Look(0);
   room_.NoteFilled(target, !more);
   if (more) {
     wants_fill_.store(false, std::memory_order_relaxed);

@@ -68,8 +68,6 @@ uint64_t LogRoom::Target(uint64_t ahead) const {
 void LogRoom::NoteFilled(uint64_t target, bool failed) {
   wanted_.store(0, std::memory_order_relaxed);
   for_deletions_.store(0, std::memory_order_relaxed);
-  // If even borrowed space could not be filled, deletions are refused until the next attempt.
-  if (failed) borrowable_.store(0, std::memory_order_relaxed);
   low_mark_.store(target / 4 * 3, std::memory_order_relaxed);
   // A large frame may have raised the reserve since the target was computed. A target that is too
   // low therefore means a full disk only if the disk has no room for more.

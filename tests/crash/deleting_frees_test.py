@@ -11,6 +11,7 @@ It mounts file systems, so without root it is skipped.
 
 import contextlib
 import os
+import signal
 import sys
 import threading
 import time
@@ -38,7 +39,9 @@ class Store:
         self.server = ServerProcess(options.server, ["--maxmemory", self.capacity // 3],
                                     folder=self.data, start=False)
         self.server.log_path = os.path.join(folder, "server-output.txt")
+        self.reserve = os.path.join(self.data, "holdfast.reserve")
         self.client = None
+        self.refusal = None
         self.options = options
 
     def start(self, *flags):
@@ -51,7 +54,8 @@ class Store:
         return self.start()
 
     def field(self, name):
-        return int(self.client.must("INFO", "tiering").split(b"\n%s:" % name.encode())[1].split()[0])
+        info = self.client.must("INFO", "tiering")
+        return int(info.split(b"\n%s:" % name.encode())[1].split()[0])
 
     def send(self, commands, batch=100):
         """Returns for each command whether it ran. The only error may be a full disk."""
@@ -61,6 +65,8 @@ class Store:
                 expect("an unexpected error: %r" % reply[:200],
                        not reply.startswith(b"-") or reply.startswith(b"-MISCONF "))
                 ran.append(not reply.startswith(b"-"))
+                if not ran[-1]:
+                    self.refusal = reply
         return ran
 
     def fill(self, command, first=0):
@@ -82,16 +88,28 @@ class Store:
         accepted = self.fill(command)
         expect("only %d commands were accepted" % len(accepted),
                len(accepted) * SIZE > self.capacity // 3)
-        self.await_idle()
-        self.neighbour.fill()
+        self.take_free_space()
         return accepted
 
-    def await_idle(self):
-        eventually("the compaction ends", lambda: self.field("compaction_in_progress") == 0,
-                   PATIENCE_S)
+    def take_free_space(self):
+        """The neighbour fills the disk at a moment when the reserve is not lent out."""
+        def filled():
+            info = self.client.must("INFO", "tiering", "persistence")
+            if b"compaction_in_progress:1" in info or b"rdb_bgsave_in_progress:1" in info:
+                return False
+            self.server.process.send_signal(signal.SIGSTOP)
+            try:
+                whole = os.path.getsize(self.reserve) > self.capacity // 10
+                if whole:
+                    self.neighbour.fill()
+                return whole
+            finally:
+                self.server.process.send_signal(signal.SIGCONT)
+        eventually("the reserve is whole", filled, PATIENCE_S)
 
     def delete(self, commands):
-        expect("no deletion is refused", all(self.send(commands)))
+        ran = self.send(commands)
+        expect("%d commands were refused: %r" % (ran.count(False), self.refusal), all(ran))
 
     def expect_writes(self):
         """A sixth of the volume can be written without one refusal."""
@@ -138,8 +156,7 @@ def case_without_a_log(store):
 def case_kept_checkpoints(store):
     store.start("--snapshot-keep", 3)
     numbers = store.fill(new_string)
-    store.await_idle()
-    store.neighbour.fill()
+    store.take_free_space()
     store.delete([("DEL", key(n)) for n in most(numbers)])
     store.expect_writes()
 
@@ -152,8 +169,7 @@ def case_tier_on_another_volume(store):
     with contextlib.closing(Volume("tmpfs", 2 * store.volume.megabytes)) as other:
         os.symlink(other.path, os.path.join(store.data, "live-tier"))
         numbers = store.start().fill(new_string)
-        store.await_idle()
-        store.neighbour.fill()
+        store.take_free_space()
         store.delete([("DEL", key(n)) for n in most(numbers)])
         store.expect_writes()
         store.server.kill()
@@ -162,8 +178,8 @@ def case_tier_on_another_volume(store):
 def case_pops_and_trims(store):
     def add(n):
         value = os.urandom(SIZE)
-        return [("RPUSH", "list", value), ("SADD", "set", value), ("XADD", "stream", "*", "f", value),
-                ("HSET", "hash", n, value)][n % 4]
+        return [("RPUSH", "list", value), ("SADD", "set", value),
+                ("XADD", "stream", "*", "f", value), ("HSET", "hash", n, value)][n % 4]
     numbers = store.start().fill_all(add)
     pops = len(numbers) // 4 * 9 // 100
     store.delete([("LPOP", "list", 10), ("SPOP", "set", 10)] * pops
@@ -182,8 +198,7 @@ def case_transactions_and_scripts(store):
 
 def case_flushall_of_long_values(store):
     store.start().fill(lambda n: ("SET", n, os.urandom(100_000)) if n % 10 == 0 else new_string(n))
-    store.await_idle()
-    store.neighbour.fill()
+    store.take_free_space()
     store.restart().delete([("FLUSHALL",)])
     store.expect_writes()
 
@@ -213,7 +228,7 @@ def case_flushall_when_deletions_have_no_room(store):
     names = ["%05d" % n + os.urandom(2000).hex() for n in range(1500)]
     store.start().delete([("SET", name, 1) for name in names])
     store.server.kill()
-    with open(os.path.join(store.data, "holdfast.reserve"), "wb") as reserve:
+    with open(store.reserve, "wb") as reserve:
         reserve.write(bytes(MEGABYTE))
     store.neighbour.fill()
     ran = store.start().send([("DEL", name) for name in names])
@@ -259,8 +274,7 @@ def case_cycles(store):
         numbers = store.fill(add, first)
         used = store.field("disk_bytes")
         if cycle % 2 == 1:
-            store.await_idle()
-            store.neighbour.fill()
+            store.take_free_space()
         if cycle % 4 >= 2:
             store.restart()
         for n, value in kept.items():

@@ -182,7 +182,7 @@ Status PiecewiseCompaction::KeepUp() {
     if (levels[0].files.size() < kFilesWorthMerging) continue;
     int level = 1;
     uint64_t bytes = levels[0].size + levels[1].size;
-    for (uint64_t room = kLevelGrowth * levels[0].size; bytes > room && level < kStagingLevel;
+    for (uint64_t room = kLevelGrowth * levels[0].size; bytes > room && level < kStagingLevel - 1;
          room *= kLevelGrowth)
       bytes += levels[static_cast<size_t>(++level)].size;
     if (bytes > HF_TRY(RoomFor(0))) continue;
@@ -211,6 +211,8 @@ Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status
     std::array<Staged, kFamilies> staged;
     HF_TRY_STATUS(AlignWithBottom());
     for (const size_t family : left) staged[family] = HF_TRY(Stage(family, last_sequence));
+    // RocksDB would copy the whole staging level in one job to merge new files into it.
+    for (const Family family : {kRows, kChunks}) SetPaused(family, true);
     HF_TRY_STATUS(between());
     for (const size_t family : left) {
       HF_TRY_STATUS(MergeStaged(family, staged[family], piece_bytes, between));
@@ -219,6 +221,7 @@ Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status
     }
     std::erase_if(left, [&staged](size_t family) { return staged[family].complete; });
   }
+  for (size_t family = 0; family < kFamilies; ++family) SetPaused(family, false);
   const auto after_job = [&]() -> Status {
     HF_TRY_STATUS(between());
     HF_TRY(RoomFor(std::max(piece_bytes, TablesOf(tier_).largest_bytes)));
@@ -312,6 +315,7 @@ Status PiecewiseCompaction::MergeStaged(size_t family, const Staged& staged, uin
     HF_TRY_STATUS(merged);
     HF_CHECK(piece.last_key > done);
     done = piece.last_key;
+    HF_TRY_STATUS(KeepUp());
     HF_TRY_STATUS(between());
   }
 }

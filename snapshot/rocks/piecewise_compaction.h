@@ -4,7 +4,7 @@
 //   1. While this object exists, the caller may delete many rows. RocksDB would answer that with a
 //      full compaction, so its automatic compactions are paused. KeepUp replaces them.
 //   2. Run merges everything above the bottom level into the staging level, in tables that line up
-//      with those of the bottom level. Automatic compactions resume.
+//      with those of the bottom level. Automatic compactions run during that job.
 //   3. Run merges the staging level into the bottom level, a few tables at a time. Between two
 //      pieces the caller can release the checkpoint that still links the old tables.
 //      If the disk has no room for all of step 2, both steps are repeated, oldest tables first.

@@ -21,11 +21,12 @@ constexpr std::string_view kNoSpaceText = "No space left on device";  // Redis's
 
 uint64_t PieceOf(uint64_t missing) { return std::clamp(missing, kMinFillBytes, kMaxFillBytes); }
 
-// Deletions leave enough of the reserve file for the snapshot that follows FLUSHALL.
+// Deletions leave so much for the snapshot that follows FLUSHALL, in the reserve file or free.
+constexpr uint64_t kKeptForFlushBytes = uint64_t{512} << 10;
+
 uint64_t BorrowableBytes(const LogEnvironment& environment) {
-  constexpr uint64_t kKeptBytes = uint64_t{512} << 10;
   const uint64_t held = environment.reserve_file != nullptr ? environment.reserve_file->bytes() : 0;
-  return held - std::min(held, kKeptBytes);
+  return held - std::min(held, kKeptForFlushBytes);
 }
 
 }  // namespace
@@ -486,8 +487,15 @@ Result<bool> LogFiles::Fill() {
 // A file system that does not tell is taken for a large one: filling shows when it is full.
 void LogFiles::LookAtDisk() {
   room_.SetMostRetained(ring_.bound());
-  room_.Look(environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX),
-             BorrowableBytes(environment_));
+  uint64_t free = environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX);
+  // A short log fills too little ahead to be in the way of a snapshot.
+  const ReserveFile* reserve = environment_.reserve_file;
+  if (reserve != nullptr && reserve->is_open() && log_bytes() > 2 * kKeptForFlushBytes) {
+    const uint64_t kept = kKeptForFlushBytes - std::min(kKeptForFlushBytes, reserve->bytes());
+    const uint64_t for_flush = FilledAhead() < kMinFillBytes ? 2 * kMinFillBytes : 0;
+    free = std::max(free - std::min(free, kept), std::min(free, for_flush));
+  }
+  room_.Look(free, BorrowableBytes(environment_));
 }
 
 Place LogFiles::PlaceFor(uint64_t bytes, bool frees) const {

@@ -151,6 +151,8 @@ bool DiskMeter::AnotherProgramTakesFreedSpace() {
   const DiskUsage before = usage();
   if (before.free >= kProbeBytes / 2) return false;
   if (std::chrono::steady_clock::now() < next_probe_) return true;
+  // Repeated probes must not use up the part that no loan would get.
+  if (VolumeBudget{before}.ReserveTarget(ReserveLoan::kCompaction) >= before.reserve) return true;
   directory_.reserve().Release(kProbeBytes);
   std::this_thread::sleep_for(kProbeTime);
   Measure();

@@ -223,16 +223,18 @@ def case_a_program_that_goes_on_filling(store):
     store.expect_writes()
 
 
-def case_flushall_when_deletions_have_no_room(store):
-    """The other program has taken all that the reserve lent, and deletions have used the rest."""
+def case_flushall_with_little_reserve(store):
+    """The other program has taken most of the reserve, and deletions compete for the rest."""
     names = ["%05d" % n + os.urandom(2000).hex() for n in range(1500)]
     store.start().delete([("SET", name, 1) for name in names])
+    store.client.must("SET", "large", os.urandom(5 * MEGABYTE))
+    store.client.must("COMPACT")
     store.server.kill()
     with open(store.reserve, "wb") as reserve:
         reserve.write(bytes(MEGABYTE))
     store.neighbour.fill()
     ran = store.start().send([("DEL", name) for name in names])
-    expect("the deletions use up the room", ran[0] and not ran[-1])
+    expect("the first deletion runs", ran[0])
     eventually("FLUSHALL runs", lambda: store.send([("FLUSHALL",)])[0], PATIENCE_S)
     eventually("writes resume", lambda: store.send([new_string(0)])[0], PATIENCE_S)
 

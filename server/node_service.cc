@@ -26,10 +26,11 @@
 
 namespace holdfast::server {
 
-// A node's files are never repaired in place, because the other members count on what it stored.
+// The node has not been able to repair itself.
 std::string NodeAdvice(const Error& error, const config::Config& config) {
   if (error.code != ErrorCode::kCorruption) return WithAdvice(error, config).message;
-  if (error.message.contains("cluster replace")) return error.message;
+  if (error.message.contains("cluster replace") || error.message.contains("--skip-damaged"))
+    return error.message;
   return error.message +
          "; if a majority of the members is intact, empty the data directory and use "
          "'holdfast-server cluster replace'";

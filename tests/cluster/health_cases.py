@@ -87,12 +87,6 @@ def case_a_leader_with_a_failing_disk_steps_aside(stage):
         expect_others_serve(reason)
         os.unlink(link)
     expect_healthy_again(cluster, faulty)
-    faulty.retry("DEBUG", "SPILL")
-    faulty.save()
-    damage_tables(faulty)
-    expect_others_serve("cluster replace")
-    wait_for("the damaged node refuses the leadership",
-             lambda: "has a problem" in faulty.command("CLUSTER", "FAILOVER"))
 
 
 def case_a_leader_whose_only_follower_hangs_does_not_hold_its_clients(stage):
@@ -125,7 +119,7 @@ def case_a_damaged_snapshot_is_not_sent_for_ever(stage):
     only.save()
     damage_tables(only)
     newcomer = cluster.join(wait=False)
-    wait_for("the sender finds the damage", lambda: "cluster replace" in problem_of(only))
+    wait_for("the sender finds the damage", lambda: "--skip-damaged" in problem_of(only))
     wait_for("the newcomer is told", lambda: "snapshot is damaged" in problem_of(newcomer))
     expect("the newcomer does not claim to serve", newcomer.info()["cluster_state"] == "fail")
     expect("the only voter serves what it can", only.retry("SET", "key", 1) == "OK")
@@ -181,6 +175,8 @@ def case_a_leader_that_refuses_writes_steps_aside(stage):
     leader = cluster.leader()
     with snapshots_fail(leader):
         expect_steps_aside(cluster, leader, "snapshots fail")
+        wait_for("the node refuses the leadership",
+                 lambda: "has a problem" in leader.command("CLUSTER", "FAILOVER"))
     leader.save()
     expect_healthy_again(cluster, leader)
 

@@ -21,6 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 FRAMER = "server/cluster/raft/framer.cc"
 LEADERSHIP = "server/cluster/raft/leadership.cc"
 LOG = "server/cluster/raft/replicated_log.cc"
+REPLICA = "server/cluster/raft/replica.cc"
 ROLE = "server/cluster/raft/store_role.cc"
 GATE = "engine/execution/role_gate.cc"
 LOG_HANDLE = "engine/core/log_handle.cc"
@@ -80,6 +81,9 @@ RULES = [
            "log == nullptr || true")]),
     Rule("C10", "A read that finds a key expired waits for its deletion", "come back",
          [(GATE, "deleted = thread_.role.HasDueKeys()", "deleted = false")]),
+    Rule("C11", "A node votes as if it still had the entries that it has lost",
+         f"{OLD_READ}|{DIVERGED}|two different entries|a node has failed",
+         [(REPLICA, ".lost_end = lost_end}", ".lost_end = std::nullopt}")]),
 ]
 
 

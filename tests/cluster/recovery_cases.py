@@ -138,21 +138,18 @@ def flip_a_bit_in(node, needle):
     return expect("the log of %s has the write" % node, False)
 
 
-def case_13_damaged_log_is_replaced(stage):
+def case_13_a_node_without_its_votes_is_replaced(stage):
     cluster = stage.own_cluster()
     leader = cluster.leader()
-    leader.retry("SET", "key", "a value that gets damaged")
-    for number in range(10):
-        leader.retry("SET", "later", number)
-        cluster.expect_equal_digests()
+    leader.retry("SET", "key", "value")
     damaged = cluster.followers()[0]
     damaged.kill()
-    flip_a_bit_in(damaged, b"a value that gets damaged")
+    os.remove(os.path.join(damaged.folder, "appendonlydir", "raft", "raft.vote"))
     expect_failed_start(damaged, "cluster replace")
     cluster.discard(damaged)
     successor = cluster.replace(damaged)
     cluster.transfer(successor)
-    expect("the value is intact", successor.retry("GET", "key") == b"a value that gets damaged")
+    expect("the value is intact", successor.retry("GET", "key") == b"value")
     cluster.expect_equal_digests()
 
 

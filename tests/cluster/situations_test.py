@@ -21,6 +21,7 @@ import peer_port_cases
 import primary_cases
 import reachability_cases
 import recovery_cases
+import repair_cases
 import restore_cases
 import routing_cases
 import safety_cases
@@ -29,7 +30,7 @@ from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
            restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases,
-           export_cases, routing_cases)
+           export_cases, routing_cases, repair_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

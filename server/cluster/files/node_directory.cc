@@ -22,6 +22,7 @@
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
+#include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
@@ -309,6 +310,16 @@ Status AppendRecoveryNotes(const StoreParts& parts, RaftLog& log, const Member& 
   // A lost vote does no harm, because no node of the old cluster talks to the new one.
   if (const auto votes = VoteFile::Open(files, directory))
     term = std::max(term, votes->vote().term);
+  // The notes are then higher than any lost entry, so the node may lead again.
+  if (const auto lost = HF_TRY(ReadLostEnd(LogOptionsOfDirectory(parts)))) {
+    term = std::max(term, lost->term);
+    if (parts.logger != nullptr) {
+      parts.logger->Write(LogLevel::kWarning,
+                          fmt::format("This node's log was damaged after entry {}. The new cluster "
+                                      "lacks the later writes.",
+                                      log.last_index()));
+    }
+  }
   ++term;
   HF_TRY_STATUS(VoteFile::Create(files, directory, {.term = term, .voted_for = self.id}));
   Members members = log.MembersAt(log.last_index()).members;

@@ -130,6 +130,10 @@ std::string IncomingDirectory(const config::Config& config) {
   return aof::JoinPath(ManifestDirectory(config), "raft.incoming");
 }
 
+std::string DamagedDirectory(const config::Config& config) {
+  return aof::JoinPath(config.Text("dir"), "damaged");
+}
+
 std::string NodeFilePath(const config::Config& config) {
   return NodeFileBeside(ManifestPath(config));
 }

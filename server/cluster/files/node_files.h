@@ -52,6 +52,8 @@ std::string RaftDirectoryBeside(const std::string& manifest_path);
 std::string NodeFileBeside(const std::string& manifest_path);
 // The directory in which a checkpoint from another node is collected.
 std::string IncomingDirectory(const config::Config& config);
+// <dir>/damaged, in which a node keeps the damaged files that it has replaced.
+std::string DamagedDirectory(const config::Config& config);
 std::string NodeFilePath(const config::Config& config);
 // <dir>/<appenddirname>, which has the manifest and the checkpoints.
 std::string ManifestDirectory(const config::Config& config);

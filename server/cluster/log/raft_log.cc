@@ -117,9 +117,15 @@ class SegmentedRaftLog final : public RaftLog {
       }
       // The file may have been cut or removed on purpose. Then the next round starts over.
       const MutexLock lock(mutex_);
-      if (reading.removals == removals_) return entries;
+      if (reading.removals != removals_) continue;
+      if (!damage_ && entries.error().code == ErrorCode::kCorruption) damage_ = entries.error();
+      return entries;
     }
     return std::move(reading.entries);
+  }
+  std::optional<Error> damage() const override {
+    const MutexLock lock(mutex_);
+    return damage_;
   }
 
  private:
@@ -253,6 +259,7 @@ class SegmentedRaftLog final : public RaftLog {
   uint64_t unchanged_up_to_ HF_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t removals_ HF_GUARDED_BY(mutex_) = 0;  // It counts truncations and drops.
   aof::SyncTimes sync_times_ HF_GUARDED_BY(mutex_);
+  mutable std::optional<Error> damage_ HF_GUARDED_BY(mutex_);
   // These describe the writer as the last Flush left it.
   uint64_t index_on_disk_ HF_GUARDED_BY(mutex_);
   uint64_t oldest_on_disk_ HF_GUARDED_BY(mutex_) = 0;

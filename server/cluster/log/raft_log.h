@@ -113,6 +113,8 @@ class RaftLog {
   // It fails with kNotFound if `first` is not in the log.
   virtual Result<std::vector<Entry>> Read(uint64_t first, uint64_t last,
                                           uint64_t most_bytes) const = 0;
+  // The first damage that Read has found. The log must then be closed and salvaged.
+  virtual std::optional<Error> damage() const = 0;
   // The size in the files of the entries after `index`. With 0 it is the size of the whole log.
   // For entries that are not synced yet it is an estimate.
   virtual uint64_t BytesAfter(uint64_t index) const = 0;

@@ -181,18 +181,38 @@ Result<std::optional<FrameCursor::Frame>> FrameCursor::Next() {
   return frame;
 }
 
-Result<bool> FrameCursor::FindProofOfSync(uint64_t index) {
+Result<std::optional<uint64_t>> FrameCursor::FindHeader(uint64_t from, aof::FrameHeader& header) {
   constexpr std::string_view kStart = "#HF:i=";
   // The pieces overlap, so each header is whole in one of them.
-  for (uint64_t from = offset_;; from += kCursorBufferBytes - aof::kMaxAnnotationBytes) {
-    const std::string_view piece = HF_TRY(Peek(from, kCursorBufferBytes));
+  while (true) {
+    const std::string_view piece = HF_TRY(Peek(from, 2 * aof::kMaxAnnotationBytes));
     for (size_t at = piece.find(kStart); at != std::string_view::npos;
          at = piece.find(kStart, at + 1)) {
       const auto parsed = aof::ParseFrameHeader(piece.substr(at), file_id_);
-      if (parsed && parsed->header.synced >= index) return true;
+      if (!parsed) continue;
+      header = parsed->header;
+      return from + at;
     }
-    if (piece.size() < kCursorBufferBytes) return false;
+    if (buffer_ends_file_) return std::nullopt;
+    from += piece.size() - aof::kMaxAnnotationBytes;
   }
+}
+
+Result<bool> FrameCursor::FindProofOfSync(uint64_t index) {
+  aof::FrameHeader header;
+  for (uint64_t from = offset_;;) {
+    const std::optional<uint64_t> found = HF_TRY(FindHeader(from, header));
+    if (!found || header.synced >= index) return found.has_value();
+    from = *found + 1;
+  }
+}
+
+Result<std::optional<aof::FrameHeader>> FrameCursor::SkipToNextHeader() {
+  aof::FrameHeader header;
+  const std::optional<uint64_t> found = HF_TRY(FindHeader(offset_ + 1, header));
+  if (!found) return std::nullopt;
+  offset_ = *found;
+  return header;
 }
 
 }  // namespace holdfast::cluster

@@ -86,9 +86,13 @@ class FrameCursor {
   Result<std::optional<Frame>> Next();
   // Whether a valid header anywhere after offset() says that the entry `index` was synced.
   Result<bool> FindProofOfSync(uint64_t index);
+  // Advances to the next valid header after offset(), and returns it. Its payload may be damaged.
+  Result<std::optional<aof::FrameHeader>> SkipToNextHeader();
   uint64_t offset() const { return offset_; }
 
  private:
+  // Returns the offset of the first valid header from `from` on, and stores it in `header`.
+  Result<std::optional<uint64_t>> FindHeader(uint64_t from, aof::FrameHeader& header);
   // Returns the buffered bytes from `offset` on: at least `least`, unless the file ends first.
   Result<std::string_view> Peek(uint64_t offset, size_t least);
 

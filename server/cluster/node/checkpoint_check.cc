@@ -39,6 +39,11 @@ std::string CheckpointCheck::damage() const {
   return damage_;
 }
 
+void CheckpointCheck::ForgetDamage() {
+  const MutexLock lock(mutex_);
+  damage_.clear();
+}
+
 // The path is empty if the node has no checkpoint yet. The metadata is not read, because it may be
 // the damaged part.
 Result<std::string> CheckpointCheck::NewestPath() const {
@@ -49,6 +54,10 @@ Result<std::string> CheckpointCheck::NewestPath() const {
 }
 
 bool CheckpointCheck::RunIfDue(const std::function<bool()>& keep_going) {
+  if (urgent_.exchange(false)) {
+    Request();
+    next_run_ms_ = INT64_MIN;
+  }
   if ((!requested_.load() && damage().empty()) || parts_.clock->MonotonicMs() < next_run_ms_)
     return false;
   next_run_ms_ = parts_.clock->MonotonicMs() + kVerificationPauseMs;
@@ -61,7 +70,7 @@ bool CheckpointCheck::RunIfDue(const std::function<bool()>& keep_going) {
     }
     return false;
   }
-  if (*path == corrupt_path_) return false;
+  if (*path == corrupt_path_ && !damage().empty()) return false;
   const auto progress = [&keep_going](uint64_t, uint64_t) -> Status {
     if (keep_going()) return {};
     return MakeError(ErrorCode::kUnavailable, "the node is stopping");
@@ -79,7 +88,7 @@ bool CheckpointCheck::RunIfDue(const std::function<bool()>& keep_going) {
   if (!verified && verified.error().code == ErrorCode::kCorruption) corrupt_path_ = *path;
   const MutexLock lock(mutex_);
   damage_ = verified ? std::string() : verified.error().message;
-  return verified.has_value();
+  return verified.has_value() && !urgent_.load();
 }
 
 }  // namespace holdfast::cluster

@@ -26,6 +26,10 @@ class CheckpointCheck {
   // Only the raft thread calls this.
   void NoteRequest(NodeId from, const ChunkRequest& request);
   void Request() { requested_.store(true); }
+  // The next verification begins without a pause, and one that is under way does not count.
+  void RequestNow() { urgent_.store(true); }
+  // A verified checkpoint has replaced the damaged one.
+  void ForgetDamage();
   // Returns what is wrong with the checkpoint, or an empty text.
   std::string damage() const;
 
@@ -45,6 +49,7 @@ class CheckpointCheck {
 
   const StoreParts parts_;
   std::atomic<bool> requested_{false};
+  std::atomic<bool> urgent_{false};
   std::map<NodeId, Fetcher> fetchers_;  // The raft thread uses this.
   // The thread that calls RunIfDue uses these three.
   int64_t next_run_ms_ = INT64_MIN;

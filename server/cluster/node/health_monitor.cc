@@ -21,20 +21,18 @@ namespace {
 
 // A longer gap means that the whole process was paused, which says nothing about the disk.
 constexpr int64_t kLongestAssessmentGapMs = 1000;
-constexpr std::string_view kRepairAdvice =
-    "replace this node with `holdfast-server cluster replace`, or restore a backup if no other "
-    "node has the data";
+// A read that has failed for this long counts as damage, such as a bad sector.
+constexpr int64_t kFailingReadPatienceMs = 5000;
+constexpr int64_t kRequestedSnapshotPauseMs = 5000;
+constexpr char kLacksEntries[] =
+    "its log was damaged, and it waits for a leader to send the lost entries again; if no leader "
+    "can be elected, use `holdfast-server cluster recover` on the node with the newest entry";
 
 // Of several impairments, the worst counts.
 void Impair(Health& health, Impairment impairment, std::string reason) {
   if (impairment <= health.impairment) return;
   health.impairment = impairment;
   health.reason = std::move(reason);
-}
-
-void ImpairIfDamaged(Health& health, std::string_view what, std::string_view damage) {
-  if (!damage.empty())
-    Impair(health, Impairment::kDamaged, fmt::format("{} ({}); {}", what, damage, kRepairAdvice));
 }
 
 void ImpairIfStalled(Health& health, const config::Config& config, std::string_view what,
@@ -52,6 +50,7 @@ HealthMonitor::HealthMonitor(const StoreParts& parts,
     : parts_(parts),
       certificate_problem_(std::move(certificate_problem)),
       checkpoint_check_(parts),
+      repair_(parts, checkpoint_check_),
       assessed_ms_(parts.clock->MonotonicMs()) {}
 
 HealthMonitor::~HealthMonitor() {
@@ -70,20 +69,25 @@ Status HealthMonitor::Start() {
 void HealthMonitor::SetStore(Store* store) {
   const MutexLock lock(store_mutex_);
   store_ = store;
-  if (store != nullptr && !tier_damage_.empty()) checkpoint_check_.Request();
 }
 
-Health HealthMonitor::Assess() {
+Health HealthMonitor::Assess(bool lacks_entries) {
   const int64_t now_ms = parts_.clock->MonotonicMs();
   const int64_t gap_ms = now_ms - std::exchange(assessed_ms_, now_ms);
   const int64_t stalled_ms = disk_watch_.LongestStallMs(std::min(gap_ms, kLongestAssessmentGapMs));
   Health health;
+  std::string damage = repair_.Problem();
+  const bool wants_snapshot = repair_.WantsSnapshot();
   bool changed = false;
   {
     const MutexLock lock(mutex_);
     health = checked_;
+    health.wants_snapshot = wants_snapshot;
+    if (!damage.empty()) Impair(health, Impairment::kDamaged, std::move(damage));
+    if (lacks_entries) Impair(health, Impairment::kDamaged, kLacksEntries);
     ImpairIfStalled(health, *parts_.config, "the disk has not answered", stalled_ms);
-    changed = std::exchange(assessed_, health).impairment != health.impairment;
+    const Health before = std::exchange(assessed_, health);
+    changed = before.impairment != health.impairment || before.wants_snapshot != wants_snapshot;
   }
   if (!changed || parts_.logger == nullptr) return health;
   if (health.impairment == Impairment::kNone) {
@@ -118,10 +122,7 @@ void HealthMonitor::Run() {
     return Pause(0);
   };
   do {
-    if (checkpoint_check_.RunIfDue(keep_going)) {
-      const MutexLock lock(store_mutex_);
-      tier_damage_.clear();
-    }
+    if (checkpoint_check_.RunIfDue(keep_going)) repair_.NoteSoundCheckpoint();
     CheckIfDue();
   } while (Pause(kIntervalMs));
 }
@@ -133,8 +134,7 @@ void HealthMonitor::CheckIfDue() {
   next_check_ms_ = now_ms + kIntervalMs / 2;
   const DiskWatch::Operation operation(disk_watch_);
   Health health = CheckStore();
-  ImpairIfDamaged(health, "its snapshot is damaged", checkpoint_check_.damage());
-  ImpairIfDamaged(health, "its cold tier cannot be read", RepeatFailedRead());
+  CheckReads(health);
   if (std::string problem = certificate_problem_(); !problem.empty())
     Impair(health, Impairment::kRefusesCommands, std::move(problem));
   const Result<uint64_t> free_bytes = parts_.file_system->FreeBytes(RaftDirectory(*parts_.config));
@@ -148,9 +148,13 @@ Health HealthMonitor::CheckStore() {
   Health health;
   const MutexLock lock(store_mutex_);
   ColdTier* tier = store_ != nullptr ? store_->cold_tier() : nullptr;
-  if (tier != nullptr) tier_damage_ = tier->Damage().value_or(tier_damage_);
-  ImpairIfDamaged(health, "its cold tier is damaged", tier_damage_);
+  if (const auto damage = tier != nullptr ? tier->Damage() : std::nullopt)
+    repair_.NoteDamagedStore(*damage);
   if (store_ == nullptr) return health;
+  if (snapshot_requested_.exchange(false) && parts_.clock->MonotonicMs() >= next_snapshot_ms_) {
+    next_snapshot_ms_ = parts_.clock->MonotonicMs() + kRequestedSnapshotPauseMs;
+    static_cast<void>(store_->log().StartSave(/*schedule=*/false));
+  }
   if (const ScriptScheduler& scripts = store_->execution().script_scheduler(); scripts.RunsLong()) {
     ImpairIfStalled(health, *parts_.config, "a script has been running",
                     std::min(scripts.ElapsedNs() / kNanosecondsInMs,
@@ -174,10 +178,28 @@ Health HealthMonitor::CheckStore() {
   return health;
 }
 
+void HealthMonitor::CheckReads(Health& health) {
+  const std::string error = RepeatFailedRead();
+  if (error.empty()) return reads_fail_since_ms_.reset();
+  Impair(health, Impairment::kDamaged, fmt::format("its cold tier cannot be read ({})", error));
+  const int64_t now_ms = parts_.clock->MonotonicMs();
+  if (!reads_fail_since_ms_) reads_fail_since_ms_ = now_ms;
+  if (now_ms - *reads_fail_since_ms_ < kFailingReadPatienceMs) return;
+  reads_fail_since_ms_.reset();
+  repair_.NoteDamagedStore(error);
+}
+
+std::string HealthMonitor::FindDamage(Store& store) {
+  ColdTier* tier = store.cold_tier();
+  const std::optional<std::string> damage = tier != nullptr ? tier->Damage() : std::nullopt;
+  return damage ? *damage : RepeatFailedRead();
+}
+
 // A follower reads little, so only repeating the read shows whether the disk has recovered. Returns
 // the error, or an empty text.
 std::string HealthMonitor::RepeatFailedRead() {
   constexpr size_t kMostBytes = size_t{4} << 20;
+  const MutexLock lock(read_mutex_);
   if (!failed_read_) failed_read_ = disk_watch_.TakeFailedRead();
   if (!failed_read_) return {};
   if (const auto file = parts_.file_system->Open(failed_read_->path, {})) {

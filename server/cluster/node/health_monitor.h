@@ -6,6 +6,7 @@
 // except where noted.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "server/cluster/node/checkpoint_check.h"
+#include "server/cluster/node/self_repair.h"
 #include "server/cluster/raft/health.h"
 
 namespace holdfast {
@@ -39,34 +41,44 @@ class HealthMonitor {
   // `store` may be null. The previous store is not used after this has returned.
   void SetStore(Store* store);
   // Only the raft thread calls this. It reports a change to the operator's log.
-  Health Assess();
+  Health Assess(bool lacks_entries);
+  // Returns the damage that the store has met, or an empty text. It may wait for the disk.
+  std::string FindDamage(Store& store);
+  // The store is to take a snapshot soon.
+  void RequestSnapshot() { snapshot_requested_.store(true); }
   // Returns the result of the last Assess.
   Health health() const;
 
   DiskWatch& disk_watch() { return disk_watch_; }
   CheckpointCheck& checkpoint_check() { return checkpoint_check_; }
+  SelfRepair& repair() { return repair_; }
 
  private:
   void Run();
   bool Pause(int64_t time_ms);
   void CheckIfDue();
   Health CheckStore();
+  void CheckReads(Health& health);
   std::string RepeatFailedRead();
 
   const StoreParts parts_;
   const std::function<std::string()> certificate_problem_;
   DiskWatch disk_watch_;
   CheckpointCheck checkpoint_check_;
+  SelfRepair repair_;
+  std::atomic<bool> snapshot_requested_{false};
   int64_t assessed_ms_;  // The raft thread uses this.
-  // The monitor's thread uses these three.
+  // The monitor's thread uses these four.
   int64_t next_check_ms_ = INT64_MIN;
   int64_t resumed_ms_ = 0;  // The process has not been suspended since this time.
-  std::optional<DiskWatch::FailedRead> failed_read_;
+  int64_t next_snapshot_ms_ = INT64_MIN;
+  std::optional<int64_t> reads_fail_since_ms_;
+
+  Mutex read_mutex_;
+  std::optional<DiskWatch::FailedRead> failed_read_ HF_GUARDED_BY(read_mutex_);
 
   Mutex store_mutex_;
   Store* store_ HF_GUARDED_BY(store_mutex_) = nullptr;
-  // The next store may have the same tables, so this stays until the checkpoint has been verified.
-  std::string tier_damage_ HF_GUARDED_BY(store_mutex_);
 
   mutable Mutex mutex_;
   CondVar stop_requested_;

@@ -14,6 +14,7 @@
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
+#include "server/cluster/files/empty_store_files.h"
 #include "server/cluster/node/health_monitor.h"
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/node/raft_thread.h"
@@ -158,29 +159,26 @@ class RunningNode final : public Node {
   Result<Store*> OpenStore(const std::function<Status(Store&)>& prepare) override {
     HF_CHECK(store_ == nullptr);
     HF_TRY_STATUS(raft_->InstallSnapshot());
-    auto role = std::make_shared<StoreRole>(StoreRoleOptions{
-        .node = this,
-        .config = parts_.config,
-        .clock = parts_.clock,
-        .snapshot_index = HF_TRY(ReadSnapshotIndex(*parts_.file_system, *parts_.config)),
-        .wake_raft = [this] { raft_->Wake(); },
-        .wake_store = [this] { store_wakeup_.Notify(); }});
-    StoreParts parts = parts_;
-    parts.role = role.get();
-    std::unique_ptr<Store> store = HF_TRY(Store::Create(parts));
-    HF_TRY_STATUS(store->Recover());
+    OpenedStore opened = HF_TRY(OpenOwnOrEmptyStore());
+    std::shared_ptr<StoreRole>& role = opened.role;
+    std::unique_ptr<Store>& store = opened.store;
     if (prepare) HF_TRY_STATUS(prepare(*store));
     HF_TRY_STATUS(retained_.GiveModulesTo(*store));
     HF_TRY_STATUS(retained_.GiveUsersTo(*store));
     HF_TRY_STATUS(WithThreads([&]() -> Status {
       store_thread_.emplace(*store, *role, store_wakeup_, callbacks_,
-                            [this] { return raft_->HasSnapshot(); });
+                            StoreQuestions{.why_discard = [this] { return WhyDiscard(); },
+                                           .survives =
+                                               [this, failed = store.get()](const Error& error) {
+                                                 return SurviveFailedApply(*failed, error);
+                                               }});
       return {};
     }));
     store_ = std::move(store);
     monitor_.SetStore(store_.get());
     stores_opened_.fetch_add(1, std::memory_order_relaxed);
     SetRole(std::move(role));
+    monitor_.repair().NoteOpenedStore();
     return store_.get();
   }
 
@@ -281,6 +279,65 @@ class RunningNode final : public Node {
   }
 
  private:
+  struct OpenedStore {
+    std::shared_ptr<StoreRole> role;
+    std::unique_ptr<Store> store;  // It is destroyed before its role.
+  };
+
+  Result<OpenedStore> OpenOwnOrEmptyStore() {
+    if (monitor_.repair().BeginOpening()) {
+      static_cast<void>(empty_files_.Remove());
+      Result<OpenedStore> own = CreateStore(/*stands_in=*/false);
+      if (own || !MeansDamage(own.error())) return own;
+      HF_TRY_STATUS(BeginRepair(WithoutAdvice(own.error().message)));
+    }
+    HF_TRY_STATUS(empty_files_.Prepare(identity_));
+    return CreateStore(/*stands_in=*/true);
+  }
+
+  Result<OpenedStore> CreateStore(bool stands_in) {
+    StoreParts parts = parts_;
+    if (stands_in) parts.file_system = &empty_files_;
+    const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+    OpenedStore opened;
+    opened.role = std::make_shared<StoreRole>(
+        StoreRoleOptions{.node = this,
+                         .config = parts_.config,
+                         .clock = parts_.clock,
+                         .snapshot_index = snapshot_index,
+                         .wake_raft = [this] { raft_->Wake(); },
+                         .wake_store = [this] { store_wakeup_.Notify(); },
+                         .stands_in = stands_in});
+    parts.role = opened.role.get();
+    opened.store = HF_TRY(Store::Create(parts));
+    HF_TRY_STATUS(opened.store->Recover());
+    return opened;
+  }
+
+  // The store cannot be used. That ends a node whose data no other voter has.
+  Status BeginRepair(const std::string& damage) {
+    const ClusterView view = raft_->board().View();
+    const bool is_alone = !view.members.empty() && !raft_->LacksEntries() &&
+                          std::ranges::none_of(view.members, [this](const MemberView& member) {
+                            return member.votes && member.id != identity_.id;
+                          });
+    if (is_alone)
+      return MakeError(ErrorCode::kCorruption, fmt::format("{}; {}", damage, kSalvageAdvice));
+    monitor_.repair().NoteUnusableStore(damage);
+    return {};
+  }
+
+  // The store's thread calls these two.
+  std::string_view WhyDiscard() {
+    if (raft_->HasSnapshot()) return "The store is reopened from the snapshot that has arrived";
+    if (!monitor_.repair().WantsNewStore([this] { return Leader().is_self; })) return {};
+    return "The store is reopened, because it is damaged and the node's snapshot is sound";
+  }
+  Status SurviveFailedApply(Store& store, const Error& error) {
+    const std::string damage = monitor_.FindDamage(store);
+    return damage.empty() ? std::unexpected(error) : BeginRepair(damage);
+  }
+
   Status Transfer(uint64_t id, bool forced) {
     const ClusterView view = View();
     if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
@@ -325,7 +382,8 @@ class RunningNode final : public Node {
   mutable Mutex mutex_;
   std::shared_ptr<StoreRole> role_ HF_GUARDED_BY(mutex_);
   std::string forwarding_problem_ HF_GUARDED_BY(mutex_);
-  // Only the owner uses the next three.
+  // Only the owner uses the next four.
+  EmptyStoreFiles empty_files_{parts_};
   RetainedState retained_;
   std::unique_ptr<Store> store_;
   std::optional<StoreThread> store_thread_;

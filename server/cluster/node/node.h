@@ -1,8 +1,8 @@
 // One node of a cluster: its log, its links, its raft thread, and the store that follows the log.
 //
 // The node outlives its stores. A store is replaced when it holds writes that were not committed,
-// and when a snapshot arrives. One thread, the owner, calls OpenStore and CloseStore in turn.
-// Any thread may call the other methods.
+// when it is damaged, and when a snapshot arrives. One thread, the owner, calls OpenStore and
+// CloseStore in turn. Any thread may call the other methods.
 #pragma once
 
 #include <chrono>
@@ -31,7 +31,7 @@ struct NodeCallbacks {
   std::function<void(uint64_t term)> on_leadership;
   // It takes ownership of the socket of a twin, whose TLS handshake has not begun.
   std::function<void(int fd, std::string peer_address)> on_twin;
-  // The node cannot go on, because its log is damaged or cannot be applied.
+  // The node cannot go on, because it cannot apply its log or has damage that it cannot repair.
   std::function<void(const Error& error)> on_failure;
 };
 
@@ -44,7 +44,7 @@ class Node : public commands::ClusterNode {
 
   // Installs a snapshot that has arrived, and opens a store at the newest checkpoint, with the
   // users and modules of the previous store. `prepare` runs before the log is applied to it, and
-  // may add commands. The node owns the store.
+  // may add commands. The node owns the store. It is empty while a damaged checkpoint is replaced.
   virtual Result<Store*> OpenStore(const std::function<Status(Store&)>& prepare) = 0;
   // No executor or session of the store is left.
   virtual Status CloseStore() = 0;

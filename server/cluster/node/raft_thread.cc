@@ -1,5 +1,7 @@
 #include "server/cluster/node/raft_thread.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <asio/post.hpp>
 #include <chrono>
@@ -11,6 +13,7 @@
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
+#include "server/cluster/files/checkpoint_replacement.h"
 #include "server/cluster/node/node_settings.h"
 
 namespace holdfast::cluster {
@@ -102,6 +105,12 @@ Result<uint64_t> RaftThread::DurableSnapshotIndex() const {
   return index;
 }
 
+// The node keeps voting and storing entries if it cannot read its checkpoint's metadata.
+Result<uint64_t> RaftThread::IndexToOpenLogAt() const {
+  Result<uint64_t> index = DurableSnapshotIndex();
+  return index || !MeansDamage(index.error()) ? index : FindLogBase(LogOptions());
+}
+
 // Deletes the log before the snapshot if space is short. Returns whether there is enough now.
 bool RaftThread::MakeRoom(bool disk_was_full) {
   HF_CHECK(replica_ == nullptr);
@@ -119,13 +128,18 @@ bool RaftThread::MakeRoom(bool disk_was_full) {
 Status RaftThread::OpenReplica() {
   HF_CHECK(replica_ == nullptr);
   const StoreParts& parts = options_.parts;
-  const uint64_t snapshot_index = HF_TRY(DurableSnapshotIndex());
+  const uint64_t snapshot_index = HF_TRY(IndexToOpenLogAt());
+  const SalvageOptions salvage{.damaged_directory = DamagedDirectory(*parts.config),
+                               .id = options_.identity.id,
+                               .has_joined = !options_.identity.seeds.empty(),
+                               .known_end = damaged_log_end_};
   auto replica = HF_TRY(Replica::Open({.id = options_.identity.id,
                                        .config = parts.config,
                                        .clock = parts.clock,
                                        .network = mesh_.get(),
                                        .host = this,
-                                       .log = LogOptions()},
+                                       .log = LogOptions(),
+                                       .salvage = salvage},
                                       snapshot_index));
   HF_TRY_STATUS(WithThreads([&]() -> Status {
     flusher_.emplace(replica->log(), options_.monitor->disk_watch(), [this] { Wake(); });
@@ -135,20 +149,36 @@ Status RaftThread::OpenReplica() {
   replica_->SetStore(store_);
   if (retired_) replica_->Retire();
   problem_.reset();
+  damaged_log_end_.reset();
+  lacks_entries_ = replica_->consensus().lost_end().has_value();
   return {};
+}
+
+void RaftThread::NoteSalvagedLog(const Error& damage, const std::string& set_aside_in) {
+  if (options_.parts.logger == nullptr) return;
+  options_.parts.logger->Write(
+      LogLevel::kWarning,
+      fmt::format("This node's log is damaged ({}). It keeps the intact entries, and gets those "
+                  "that it needs from the leader. The damaged files are in {}",
+                  WithoutAdvice(damage.message), set_aside_in));
 }
 
 // The store is told first, because the flusher may be waiting for the disk.
 void RaftThread::CloseReplica() {
+  if (replica_ != nullptr) {
+    log_index_ = replica_->consensus().snapshot_index();
+    if (replica_->log()->damage()) damaged_log_end_ = SyncedEnd(*replica_->log());
+  }
   replica_.reset();
   flusher_.reset();
 }
 
 void RaftThread::StepAside(const Error& error) {
+  const bool salvages = replica_ != nullptr && replica_->log()->damage();
   CloseReplica();
-  problem_ = error;
+  problem_ = salvages ? Error{ErrorCode::kUnavailable, WithoutAdvice(error.message)} : error;
   checked_ms_ = options_.parts.clock->MonotonicMs();
-  if (error.code == ErrorCode::kCorruption) options_.on_failure(error);
+  if (problem_->code == ErrorCode::kCorruption) options_.on_failure(error);
 }
 
 void RaftThread::Wake() {
@@ -193,8 +223,10 @@ void RaftThread::Retire() {
 }
 
 void RaftThread::OnSnapshot(const LogPoint& snapshot) {
-  if (replica_ != nullptr && replica_->consensus().commit_index() >= snapshot.index) {
-    // The node has caught up from the log meanwhile.
+  // The node may have caught up from the log meanwhile, or may have deleted the log that follows.
+  if (replica_ != nullptr && (options_.monitor->repair().WantsSnapshot()
+                                  ? replica_->log()->base_index() > snapshot.index
+                                  : replica_->consensus().commit_index() >= snapshot.index)) {
     static_cast<void>(aof::RemoveCheckpointDirectory(*options_.parts.file_system,
                                                      IncomingDirectory(*options_.parts.config)));
     return transfer_->Resume();
@@ -211,13 +243,44 @@ Status RaftThread::InstallSnapshot() {
     HF_CHECK(store_ == nullptr);
     if (!arrived_) return;
     CloseReplica();
-    installed = InstallCheckpoint(options_.parts, *std::exchange(arrived_, std::nullopt));
-    if (installed) ++snapshots_installed_;
+    const LogPoint snapshot = *std::exchange(arrived_, std::nullopt);
+    if (ReplacesOwnCheckpoint(snapshot)) {
+      ReplaceOwnCheckpoint(snapshot);
+    } else {
+      installed = InstallCheckpoint(options_.parts, snapshot);
+      if (installed) ++snapshots_installed_;
+    }
     has_snapshot_.store(false);
     transfer_->Resume();
     if (const Status opened = OpenReplica(); !opened) StepAside(opened.error());
   });
   return installed;
+}
+
+// A node whose log has lost entries may need a snapshot that is older than its own.
+bool RaftThread::ReplacesOwnCheckpoint(const LogPoint& snapshot) const {
+  const Result<uint64_t> own_index = DurableSnapshotIndex();
+  return !options_.monitor->repair().Damage().empty() ||
+         (own_index ? lacks_entries_ && *own_index > snapshot.index
+                    : MeansDamage(own_index.error()));
+}
+
+// After an error the node goes on with the files that it has, and asks for a snapshot again.
+void RaftThread::ReplaceOwnCheckpoint(const LogPoint& snapshot) {
+  SelfRepair& repair = options_.monitor->repair();
+  const auto set_aside_in = ReplaceCheckpoint(options_.parts, {.identity = options_.identity,
+                                                               .base = snapshot,
+                                                               .log_index = log_index_,
+                                                               .damage = repair.Damage()});
+  if (set_aside_in) {
+    ++snapshots_installed_;
+    repair.NoteReplacedCheckpoint(*set_aside_in);
+    health_.wants_snapshot = false;
+  } else if (options_.parts.logger != nullptr) {
+    options_.parts.logger->Write(LogLevel::kWarning,
+                                 "The snapshot that has arrived could not be installed: " +
+                                     WithoutAdvice(set_aside_in.error().message));
+  }
 }
 
 void RaftThread::OnMessage(NodeId from, Message message) {
@@ -280,7 +343,8 @@ void RaftThread::Turn() {
   turned_ms_.store(now_ms, std::memory_order_relaxed);
   if (now_ms - assessed_ms_ >= HealthMonitor::kIntervalMs) {
     assessed_ms_ = now_ms;
-    health_ = options_.monitor->Assess();
+    if (replica_ != nullptr) lacks_entries_ = replica_->consensus().lost_end().has_value();
+    health_ = options_.monitor->Assess(lacks_entries_);
   }
   if (now_ms - checked_ms_ >= kCheckIntervalMs) RunPeriodicChecks();
   if (replica_ != nullptr) {

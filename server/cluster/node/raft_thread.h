@@ -3,7 +3,9 @@
 //
 // If the log cannot be written, the replica is closed, so that the node acknowledges nothing and
 // leads no longer. It is opened again from the disk once there is room, for which the log before
-// the snapshot is deleted. Any thread may call the public methods, but the callbacks must not.
+// the snapshot is deleted. A damaged log is salvaged when the replica is opened.
+//
+// Any thread may call the public methods, but the callbacks must not.
 #pragma once
 
 #include <asio/executor_work_guard.hpp>
@@ -58,6 +60,8 @@ class RaftThread final : private ReplicaHost {
   // It does nothing unless a snapshot has arrived. No store may be open.
   Status InstallSnapshot();
   bool HasSnapshot() const { return has_snapshot_.load(); }
+  // Whether the log has lost entries to damage, and has not received them again yet.
+  bool LacksEntries() const { return lacks_entries_.load(); }
   const StatusBoard& board() const { return board_; }
   // The thread has last begun a turn at this time. It runs one at least twice a second.
   int64_t turned_ms() const { return turned_ms_.load(std::memory_order_relaxed); }
@@ -72,10 +76,13 @@ class RaftThread final : private ReplicaHost {
   JoinRequest OwnJoinRequest() const override;
   std::vector<NodeId> SeedIds() const override { return mesh_->SeedIds(); }
   const Health& health() const override { return health_; }
+  void RequestSnapshot() override { options_.monitor->RequestSnapshot(); }
+  void NoteSalvagedLog(const Error& damage, const std::string& set_aside_in) override;
 
   Status OpenParts();
   RaftLogOptions LogOptions() const;
   Result<uint64_t> DurableSnapshotIndex() const;
+  Result<uint64_t> IndexToOpenLogAt() const;
   bool MakeRoom(bool disk_was_full);
   Status OpenReplica();
   void CloseReplica();
@@ -85,6 +92,8 @@ class RaftThread final : private ReplicaHost {
   void OnChunkRequest(NodeId from, ChunkRequest request);
   bool NeedsUpgrade(NodeId peer) const;
   void OnSnapshot(const LogPoint& snapshot);
+  bool ReplacesOwnCheckpoint(const LogPoint& snapshot) const;
+  void ReplaceOwnCheckpoint(const LogPoint& snapshot);
   void Turn();
   void RunPeriodicChecks();
   void Publish();
@@ -97,6 +106,7 @@ class RaftThread final : private ReplicaHost {
   asio::steady_timer timer_{context_};
   std::atomic<bool> turn_posted_{false};
   std::atomic<bool> has_snapshot_{false};
+  std::atomic<bool> lacks_entries_{false};
   std::atomic<int64_t> turned_ms_;
   StatusBoard board_;
 
@@ -109,6 +119,8 @@ class RaftThread final : private ReplicaHost {
   std::optional<LogFlusher> flusher_;
   std::optional<Error> problem_;  // This is why the node stands aside.
   std::optional<LogPoint> arrived_;
+  std::optional<EntryId> damaged_log_end_;  // The log ended here when damage was found in it.
+  uint64_t log_index_ = 0;                  // The closed log can be opened at this index.
   std::vector<Member> peers_;
   Health health_;
   int64_t assessed_ms_ = 0;

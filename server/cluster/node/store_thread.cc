@@ -10,12 +10,12 @@
 namespace holdfast::cluster {
 
 StoreThread::StoreThread(Store& store, StoreRole& role, aof::Wakeup& wakeup,
-                         const NodeCallbacks& callbacks, std::function<bool()> must_discard)
+                         const NodeCallbacks& callbacks, StoreQuestions questions)
     : store_(store),
       role_(role),
       wakeup_(wakeup),
       callbacks_(callbacks),
-      must_discard_(std::move(must_discard)),
+      questions_(std::move(questions)),
       thread_(NewThread([this] { Run(); })) {}
 
 StoreThread::~StoreThread() {
@@ -24,14 +24,14 @@ StoreThread::~StoreThread() {
   thread_.join();
 }
 
-void StoreThread::ReportReopening() const {
+void StoreThread::ReportReopening(std::string_view reason) const {
   Core& core = store_.core();
   if (role_.log().met_oversized_record()) {
     core.Report(LogLevel::kWarning,
                 "The store is reopened, to undo a command that has written more than a cluster "
                 "can replicate at once");
-  } else if (must_discard_()) {
-    core.Report(LogLevel::kNotice, "The store is reopened from the snapshot that has arrived");
+  } else if (!reason.empty()) {
+    core.Report(LogLevel::kNotice, reason);
   } else {
     core.Report(LogLevel::kNotice,
                 "The store is reopened, because this node has lost the leadership while commands "
@@ -46,10 +46,13 @@ void StoreThread::Run() {
   StoreEffects effects(store_, callbacks_.on_leadership);
   while (!stopping_.load(std::memory_order_acquire)) {
     const Result<bool> worked = role_.Turn(effects);
-    if (!worked || must_discard_()) role_.Discard(effects);
-    if (!worked) return callbacks_.on_failure(worked.error());
+    const std::string_view reason =
+        worked ? questions_.why_discard() : "The store is closed, because it cannot apply the log";
+    if (!reason.empty()) role_.Discard(effects);
+    if (const Status survived = worked ? Status() : questions_.survives(worked.error()); !survived)
+      return callbacks_.on_failure(survived.error());
     if (role_.phase() == StoreRole::Phase::kDiscarded) {
-      ReportReopening();
+      ReportReopening(reason);
       return callbacks_.on_store_obsolete();
     }
     if (!*worked) wakeup_.Wait(role_.NeedsPolling() ? kPoll : kIdle);

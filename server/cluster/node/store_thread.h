@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <functional>
+#include <string_view>
 #include <thread>
 
 #include "aof/write/wakeup.h"
@@ -13,25 +14,32 @@
 
 namespace holdfast::cluster {
 
+// The store's thread asks its node these questions.
+struct StoreQuestions {
+  // Returns the line for the log if the store is no longer wanted, and otherwise an empty text.
+  std::function<std::string_view()> why_discard;
+  // An entry could not be applied. Returns the error that ends the node, unless it repairs itself.
+  std::function<Status(const Error&)> survives;
+};
+
 class StoreThread {
  public:
-  // The role notifies `wakeup`. `must_discard` says whether the store is no longer wanted. The
-  // constructor throws if no thread can be started.
+  // The role notifies `wakeup`. The constructor throws if no thread can be started.
   StoreThread(Store& store, StoreRole& role, aof::Wakeup& wakeup, const NodeCallbacks& callbacks,
-              std::function<bool()> must_discard);
+              StoreQuestions questions);
   ~StoreThread();
   StoreThread(const StoreThread&) = delete;
   StoreThread& operator=(const StoreThread&) = delete;
 
  private:
   void Run();
-  void ReportReopening() const;
+  void ReportReopening(std::string_view reason) const;
 
   Store& store_;
   StoreRole& role_;
   aof::Wakeup& wakeup_;
   const NodeCallbacks& callbacks_;
-  const std::function<bool()> must_discard_;
+  const StoreQuestions questions_;
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

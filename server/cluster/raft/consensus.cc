@@ -47,11 +47,15 @@ Status Consensus::Start() {
   // libraft makes a single voter the leader without a new term. It could then give other contents
   // to entries that it had sent to a joining node but had not synced before it crashed.
   if (IsOnlyVoter()) vote = {vote.term + 1, id()};
+  // Only an entry of a later term is beyond such an end, so this makes the leader begin one.
+  if (lost_end_ && lost_end_->index == EntryId::kAnyIndex && vote.term <= lost_end_->term)
+    vote = {lost_end_->term + 1, 0};
   core_->SetTime(clock_.raft_ms());
-  return CarryOut(core_->Start(vote, log_, snapshot_index_));
+  return CarryOut(core_->Start(vote, log_, snapshot_index_, /*may_lead=*/!lost_end_));
 }
 
 bool Consensus::IsOnlyVoter() const {
+  if (lost_end_) return false;  // The lost entries may have added voters.
   const Member* self = members_.members.Find(id());
   return self != nullptr && self->votes && members_.members.CountVoters() == 1;
 }
@@ -129,7 +133,7 @@ Status Consensus::Receive(NodeId from, const AppendResult& result) {
       result.last_index < core_->MatchIndex(from)) {
     return MakeError(ErrorCode::kUnavailable,
                      fmt::format("the member {:016x} has lost entries that it had confirmed; its "
-                                 "directory may be a copy or an older state",
+                                 "log was damaged, or its directory is a copy or an older state",
                                  from));
   }
   return CarryOut(core_->Receive(from, result));
@@ -138,6 +142,7 @@ Status Consensus::Receive(NodeId from, const AppendResult& result) {
 Status Consensus::Receive(NodeId from, RequestVote request) {
   // A request that disrupts the leader comes from a transfer, which has ended the leader's lease.
   if (clock_.Promised() && !request.disrupts_leader) return {};
+  if (lost_end_ && EntryId{request.last_term, request.last_index} < *lost_end_) return {};
   // libraft would keep refusing votes until it misses the leader itself.
   if (leader_ == 0) request.disrupts_leader = true;
   const Vote before = votes_.vote();
@@ -153,7 +158,8 @@ Status Consensus::Receive(NodeId from, const VoteResult& result) {
 }
 
 Status Consensus::Receive(NodeId from, const TimeoutNow& order) {
-  if (retired_ || impairment_ == Impairment::kStalled || !IsLeader(from, order.term)) return {};
+  if (retired_ || lost_end_ || impairment_ == Impairment::kStalled || !IsLeader(from, order.term))
+    return {};
   return CarryOut(core_->Receive(from, order));
 }
 
@@ -206,7 +212,7 @@ int64_t Consensus::NextAdvanceMs() const {
   int64_t wait_ms = clock_.heartbeat_ms();
   if (core_->timeout_ms() > clock_.raft_ms())
     wait_ms = std::min(wait_ms, static_cast<int64_t>(core_->timeout_ms() - clock_.raft_ms()));
-  if (const auto leap_at_ms = clock_.leap_at_ms(); leap_at_ms && !DefersToOthers())
+  if (const auto leap_at_ms = clock_.leap_at_ms(); leap_at_ms && !lost_end_ && !DefersToOthers())
     wait_ms = std::clamp<int64_t>(*leap_at_ms - now_ms_, 1, wait_ms);
   return now_ms_ + wait_ms;
 }
@@ -271,13 +277,17 @@ void Consensus::SendMessages(CoreUpdate& update) {
     } else if (const auto* message = std::get_if<Message>(&content)) {
       options_.network->Send(to, *message);
     } else {
-      const LogPoint snapshot{snapshot_index_, log_.TermOf(snapshot_index_),
-                              log_.MembersAt(snapshot_index_).members};
-      options_.network->Send(to, SnapshotOffer{term(), log_.base_index(), snapshot});
+      OfferSnapshot(to);
     }
   }
   // A range of one term must not be sent in a later one, when the log may have other entries.
   if (!leads()) static_cast<void>(SendEntries());
+}
+
+void Consensus::OfferSnapshot(NodeId to) {
+  const LogPoint snapshot{snapshot_index_, log_.TermOf(snapshot_index_),
+                          log_.MembersAt(snapshot_index_).members};
+  options_.network->Send(to, SnapshotOffer{term(), log_.base_index(), snapshot});
 }
 
 Status Consensus::Commit(uint64_t index) {

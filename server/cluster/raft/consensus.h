@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
+#include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/raft_log.h"
 #include "server/cluster/log/vote_file.h"
 #include "server/cluster/raft/election_clock.h"
@@ -31,6 +33,7 @@ struct ConsensusOptions {
   int64_t election_timeout_ms = 0;
   uint64_t seed = 0;
   uint64_t window_bytes = kDefaultWindowBytes;
+  std::optional<EntryId> lost_end = std::nullopt;  // See ReadLostEnd.
 };
 
 class Consensus {
@@ -64,6 +67,10 @@ class Consensus {
   void SetImpairment(Impairment impairment) { impairment_ = impairment; }
   // The node is about to stop, and starts no election any more.
   void Retire() { retired_ = true; }
+  // The synced log has reached lost_end().
+  void ForgetLostEnd() { lost_end_.reset(); }
+  // Offers this leader's checkpoint to a follower.
+  void OfferSnapshot(NodeId to);
 
   // ---- for a leader that is not transferring
   // The entry gets the index log().last_index().
@@ -80,6 +87,8 @@ class Consensus {
   uint64_t commit_index() const { return commit_index_; }  // It never moves back.
   uint64_t snapshot_index() const { return snapshot_index_; }
   Impairment impairment() const { return impairment_; }
+  // While this is set, the node does not campaign, and votes only for a log that reaches it (C11).
+  const std::optional<EntryId>& lost_end() const { return lost_end_; }
   // Whether so many entries wait in memory for their sync that the node should take no more.
   bool HasSyncBacklog() const {
     return log_.BytesAfter(log_.synced_index()) >= 2 * options_.window_bytes;
@@ -106,7 +115,7 @@ class Consensus {
   void SendMessages(CoreUpdate& update);
   Status Commit(uint64_t index);
   bool DefersToOthers() const;
-  bool MayCampaign() const { return !DefersToOthers() && !clock_.Promised(); }
+  bool MayCampaign() const { return !lost_end_ && !DefersToOthers() && !clock_.Promised(); }
 
   const ConsensusOptions options_;
   RaftLog& log_;
@@ -119,6 +128,7 @@ class Consensus {
   NodeId leader_ = 0;
   uint64_t snapshot_index_;
   uint64_t commit_index_;
+  std::optional<EntryId> lost_end_ = options_.lost_end;
   bool retired_ = false;
   Impairment impairment_ = Impairment::kNone;
   uint64_t had_leader_ms_ = 0;  // The node has last known a leader at this time of libraft's clock.

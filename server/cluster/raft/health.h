@@ -23,6 +23,7 @@ struct Health {
   Impairment impairment = Impairment::kNone;
   std::string reason = {};           // It is empty unless the node is impaired.
   uint64_t free_bytes = UINT64_MAX;  // This much is free on the volume of the log.
+  bool wants_snapshot = false;       // The node cannot use its own checkpoint.
 };
 
 struct FollowerCondition {
@@ -30,6 +31,8 @@ struct FollowerCondition {
   bool forces_transfer = false;  // The follower's request for the leadership is a forced one.
   // Version 0.3.0 lacks this flag, and refuses the checkpoints that list features.
   bool lacks_checkpoint_features = false;
+  bool wants_snapshot = false;
+  bool wants_newer_snapshot = false;  // The follower's log begins after the one that was offered.
 };
 
 // The condition is sent in `snapshot_done_bytes` while no snapshot is being received. Older
@@ -37,13 +40,17 @@ struct FollowerCondition {
 inline constexpr uint64_t kImpairmentBits = 0xff;
 inline constexpr uint64_t kForcesTransferBit = 0x100;
 inline constexpr uint64_t kReadsCheckpointFeaturesBit = 0x200;
+inline constexpr uint64_t kWantsSnapshotBit = 0x400;
+inline constexpr uint64_t kWantsNewerSnapshotBit = 0x800;
 
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {
   if (report.snapshot_total_bytes != 0) return;
   report.snapshot_done_bytes =
       static_cast<uint64_t>(condition.impairment) |
       (condition.forces_transfer ? kForcesTransferBit : 0) |
-      (condition.lacks_checkpoint_features ? 0 : kReadsCheckpointFeaturesBit);
+      (condition.lacks_checkpoint_features ? 0 : kReadsCheckpointFeaturesBit) |
+      (condition.wants_snapshot ? kWantsSnapshotBit : 0) |
+      (condition.wants_newer_snapshot ? kWantsNewerSnapshotBit : 0);
 }
 
 // Removes the condition from the report, and returns it.
@@ -54,7 +61,9 @@ inline FollowerCondition TakeCondition(FollowerReport& report) {
   constexpr auto kWorst = static_cast<uint64_t>(Impairment::kStalled);
   return {.impairment = static_cast<Impairment>(std::min(bits & kImpairmentBits, kWorst)),
           .forces_transfer = (bits & kForcesTransferBit) != 0,
-          .lacks_checkpoint_features = (bits & kReadsCheckpointFeaturesBit) == 0};
+          .lacks_checkpoint_features = (bits & kReadsCheckpointFeaturesBit) == 0,
+          .wants_snapshot = (bits & kWantsSnapshotBit) != 0,
+          .wants_newer_snapshot = (bits & kWantsNewerSnapshotBit) != 0};
 }
 
 }  // namespace holdfast::cluster

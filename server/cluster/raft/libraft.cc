@@ -237,7 +237,8 @@ class LibraftCore final : public RaftCore {
     now_ms_ = now_ms;
   }
 
-  Result<CoreUpdate> Start(const Vote& vote, const RaftLog& log, uint64_t snapshot_index) override {
+  Result<CoreUpdate> Start(const Vote& vote, const RaftLog& log, uint64_t snapshot_index,
+                           bool may_lead) override {
     const uint64_t base = log.base_index();
     HF_CHECK(base <= snapshot_index && snapshot_index <= log.last_index());
     std::vector<raft_entry> entries(log.last_index() - base);
@@ -259,7 +260,11 @@ class LibraftCore final : public RaftCore {
     raft_event event = NewEvent(RAFT_START);
     event.start = {vote.term, vote.voted_for, snapshot_index != 0 ? &metadata : nullptr,
                    base + 1,  entries.data(), static_cast<unsigned>(entries.size())};
-    return Step(event);
+    // The library does not elect a node that it takes for no member.
+    const raft_id id = std::exchange(raft_.id, may_lead ? raft_.id : ~raft_.id);
+    Result<CoreUpdate> update = Step(event);
+    raft_.id = id;
+    return update;
   }
 
   Result<CoreUpdate> Receive(NodeId from, const Message& message) override {

@@ -60,8 +60,9 @@ class RaftCore {
   virtual void SetTime(uint64_t now_ms) = 0;
 
   // An error of a step means that the cluster's history contradicts this node's.
-  virtual Result<CoreUpdate> Start(const Vote& vote, const RaftLog& log,
-                                   uint64_t snapshot_index) = 0;
+  // The only voter becomes the leader at once, unless `may_lead` is false.
+  virtual Result<CoreUpdate> Start(const Vote& vote, const RaftLog& log, uint64_t snapshot_index,
+                                   bool may_lead) = 0;
   // The message is one of libraft's five. Only the first of its entries may be a members note.
   virtual Result<CoreUpdate> Receive(NodeId from, const Message& message) = 0;
   virtual Result<CoreUpdate> Timeout() = 0;

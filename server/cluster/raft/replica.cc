@@ -27,6 +27,28 @@ uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) 
   return low;
 }
 
+// It lowers `snapshot_index` if the salvaged log does not reach that entry.
+Result<std::unique_ptr<RaftLog>> OpenOrSalvageLog(const ReplicaOptions& options,
+                                                  uint64_t& snapshot_index) {
+  if (!options.salvage || snapshot_index == 0) return RaftLog::Open(options.log, snapshot_index);
+  // Opening the log would take damage at its very end for an interrupted write.
+  Error damage{ErrorCode::kCorruption,
+               "an entry in " + options.log.directory +
+                   " cannot be read; replace this node with `holdfast-server cluster replace`"};
+  if (!options.salvage->known_end) {
+    auto log = RaftLog::Open(options.log, snapshot_index);
+    if (log || log.error().code != ErrorCode::kCorruption) return log;
+    damage = std::move(log).error();
+  }
+  const auto salvaged = HF_TRY(SalvageRaftLog(options.log, snapshot_index, *options.salvage));
+  if (!salvaged) return std::unexpected(std::move(damage));
+  if (!salvaged->set_aside_in.empty())
+    options.host->NoteSalvagedLog(damage, salvaged->set_aside_in);
+  HF_CHECK(salvaged->snapshot_index <= snapshot_index);
+  snapshot_index = salvaged->snapshot_index;
+  return RaftLog::Open(options.log, snapshot_index);
+}
+
 }  // namespace
 
 Replica::Replica(ReplicaOptions options, std::shared_ptr<RaftLog> log,
@@ -47,14 +69,16 @@ Replica::~Replica() {
 Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
                                                uint64_t snapshot_index) {
   VoteFile votes = HF_TRY(VoteFile::Open(*options.log.file_system, options.log.directory));
-  std::shared_ptr<RaftLog> log = HF_TRY(RaftLog::Open(options.log, snapshot_index));
+  std::shared_ptr<RaftLog> log = HF_TRY(OpenOrSalvageLog(options, snapshot_index));
+  const std::optional<EntryId> lost_end = HF_TRY(ReadLostEnd(options.log));
   auto consensus = HF_TRY(Consensus::Open(
       {.id = options.id,
        .clock = options.clock,
        .network = options.network,
        .election_timeout_ms = options.config->Integer("cluster-election-timeout-ms"),
        .seed = options.log.random->NextRandom(),
-       .window_bytes = options.window_bytes},
+       .window_bytes = options.window_bytes,
+       .lost_end = lost_end},
       *log, std::move(votes), snapshot_index));
   return std::unique_ptr<Replica>(new Replica(options, std::move(log), std::move(consensus)));
 }
@@ -136,7 +160,7 @@ Status Replica::Dispatch(NodeId from, Message message) {
   } else if (const auto* answer = std::get_if<ProbeResult>(&message)) {
     if (leadership_) leadership_->rounds().Receive(from, *answer);
   } else if (const auto* report = std::get_if<FollowerReport>(&message)) {
-    if (leadership_) leadership_->roster().Receive(from, *report);
+    Answer(from, *report);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     return Answer(from, *offer);
   } else if (auto* refusal = std::get_if<Refusal>(&message)) {
@@ -168,10 +192,27 @@ Status Replica::Answer(NodeId from, const SnapshotOffer& offer) {
   if (!consensus_->IsLeader(from, offer.term)) return {};
   const uint64_t stored = std::min(consensus_->commit_index(), log_->synced_index());
   options_.network->Send(from, AppendResult{.term = offer.term, .last_index = stored});
-  if (stored > offer.log_base_index || stored >= offer.snapshot.index) return {};
+  const bool repairs = options_.host->health().wants_snapshot;
+  if (repairs) offered_index_ = offer.snapshot.index;
+  if (stored > offer.log_base_index || stored >= offer.snapshot.index) {
+    // The node keeps its log, so that it forgets no entry that it has acknowledged.
+    if (repairs && offer.snapshot.index >= log_->base_index())
+      options_.host->FetchSnapshot(from, offer.snapshot);
+    return {};
+  }
   options_.host->FetchSnapshot(from, offer.snapshot);
   // The snapshot needs space, and the old log of a node that is this far behind helps nobody.
   return consensus_->DropLogBefore(consensus_->snapshot_index());
+}
+
+// A leader whose own checkpoint is damaged has nothing to offer.
+void Replica::Answer(NodeId from, const FollowerReport& report) {
+  if (!leadership_) return;
+  leadership_->roster().Receive(from, report);
+  const FollowerCondition condition = leadership_->roster().Of(from).condition;
+  if (!condition.wants_snapshot || options_.host->health().wants_snapshot) return;
+  consensus_->OfferSnapshot(from);
+  if (condition.wants_newer_snapshot) options_.host->RequestSnapshot();
 }
 
 // A request travels at most two hops: from a joining node to a member, and from there on.
@@ -217,6 +258,8 @@ Status Replica::Turn() {
 }
 
 Status Replica::RunTurn() {
+  if (std::optional<Error> damage = log_->damage()) return std::unexpected(*std::move(damage));
+  HF_TRY_STATUS(EndLossIfRegained());
   if (leadership_) HF_TRY_STATUS(leadership_->KeepFollowersAlive());
   HF_TRY_STATUS(consensus_->Advance());
   FollowLeadership();
@@ -233,17 +276,32 @@ Status Replica::RunTurn() {
   return {};
 }
 
+// A log that is at least as high as the lost one has all of its committed entries.
+Status Replica::EndLossIfRegained() {
+  const std::optional<EntryId>& lost_end = consensus_->lost_end();
+  if (!lost_end || SyncedEnd(*log_) < *lost_end) return {};
+  HF_TRY_STATUS(ForgetLostEnd(options_.log));
+  consensus_->ForgetLostEnd();
+  return {};
+}
+
 // Once in a heartbeat, a node reports its progress and repeats what it wants of the leader.
 Status Replica::TalkToLeader() {
   const int64_t now_ms = consensus_->now_ms();
   if (reported_ms_ > now_ms - consensus_->clock().heartbeat_ms() && !requests_.due()) return {};
   reported_ms_ = now_ms;
   const NodeId leader = consensus_->leader();
+  const bool wants_snapshot = options_.host->health().wants_snapshot;
+  if (!wants_snapshot || leadership_) offered_index_.reset();
   if (leader != 0 && !leadership_) {
     FollowerReport report{.term = consensus_->term(),
                           .applied_index = retired_ ? 0 : AppliedIndex()};
     options_.host->FillReport(report);
-    AddCondition(report, {consensus_->impairment(), requests_.forces_transfer()});
+    AddCondition(
+        report, {.impairment = consensus_->impairment(),
+                 .forces_transfer = requests_.forces_transfer(),
+                 .wants_snapshot = wants_snapshot,
+                 .wants_newer_snapshot = offered_index_.value_or(UINT64_MAX) < log_->base_index()});
     options_.network->Send(leader, report);
   }
   for (const Message& request : requests_.Take()) HF_TRY_STATUS(PassToLeader(options_.id, request));
@@ -281,12 +339,13 @@ Status Replica::TrimLog() {
 }
 
 // The log before a snapshot stays for members that are behind, up to a limit. It stays beyond that
-// limit for one that is fetching an older snapshot, which would otherwise never catch up. But it
-// never takes more space than it leaves free, because this node can do without it.
+// limit for one that is fetching an older snapshot, which would otherwise never catch up, and while
+// this node is fetching one. But it never takes more space than it leaves free.
 uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const {
   const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
   const uint64_t retained = std::max(needed, FirstRetained(*log_, snapshot_index, most_bytes));
-  const uint64_t wanted = std::min(retained, options_.host->OldestSentIndex().value_or(retained));
+  const uint64_t wanted = std::min({retained, options_.host->OldestSentIndex().value_or(retained),
+                                    offered_index_.value_or(retained)});
   const uint64_t old_bytes = log_->BytesBetween(0, snapshot_index);
   const uint64_t half = options_.host->health().free_bytes / 2 + old_bytes / 2;
   const uint64_t room = half - std::min(half, kSpaceReserveBytes);

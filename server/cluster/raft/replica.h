@@ -41,6 +41,10 @@ class ReplicaHost {
   virtual JoinRequest OwnJoinRequest() const = 0;
   virtual std::vector<NodeId> SeedIds() const = 0;
   virtual const Health& health() const = 0;
+  // A follower needs a newer snapshot than this leader has. The call is repeated until it has one.
+  virtual void RequestSnapshot() {}
+  // Replica::Open has found this damage in the log, and has moved files to that directory.
+  virtual void NoteSalvagedLog(const Error& /*damage*/, const std::string& /*set_aside_in*/) {}
 };
 
 struct ReplicaOptions {
@@ -51,11 +55,13 @@ struct ReplicaOptions {
   ReplicaHost* host = nullptr;
   RaftLogOptions log;
   uint64_t window_bytes = kDefaultWindowBytes;
+  std::optional<SalvageOptions> salvage = std::nullopt;  // Without it, a damaged log is an error.
 };
 
 class Replica {
  public:
-  // `snapshot_index` is the newest entry in the node's checkpoint, or 0 if it has none.
+  // `snapshot_index` is the newest entry in the node's checkpoint, or 0 if it has none. If the log
+  // has been salvaged, the consensus may begin with a lower one.
   static Result<std::unique_ptr<Replica>> Open(const ReplicaOptions& options,
                                                uint64_t snapshot_index);
   // It tells the store that the node takes no part in the cluster any more.
@@ -94,8 +100,10 @@ class Replica {
   Status Dispatch(NodeId from, Message message);
   void Answer(NodeId from, const Probe& probe);
   Status Answer(NodeId from, const SnapshotOffer& offer);
+  void Answer(NodeId from, const FollowerReport& report);
   Status PassToLeader(NodeId from, const Message& request);
   Status RunTurn();
+  Status EndLossIfRegained();
   Status TalkToLeader();
   Status NoteSnapshot();
   Status TrimLog();
@@ -115,6 +123,8 @@ class Replica {
   int64_t reported_ms_ = INT64_MIN;
   int64_t trimmed_ms_ = INT64_MIN;
   uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
+  // While the node wants a snapshot, this is the index of the last one that it was offered.
+  std::optional<uint64_t> offered_index_;
   // The leader had committed this much at that time. The store is as fresh once it has applied it.
   struct Freshness {
     int64_t time_ms = 0;

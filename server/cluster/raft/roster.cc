@@ -17,7 +17,10 @@ void Roster::Receive(NodeId from, const FollowerReport& report) {
   if (report.applied_index > follower.report.applied_index)
     follower.progressed_ms = consensus_.now_ms();
   follower.report = report;
+  const Impairment before = follower.condition.impairment;
   follower.condition = TakeCondition(follower.report);
+  // A report has no room for the condition while a snapshot is being received.
+  if (report.snapshot_total_bytes != 0) follower.condition.impairment = before;
 }
 
 void Roster::Sample() {

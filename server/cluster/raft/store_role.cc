@@ -130,11 +130,14 @@ Result<bool> StoreRole::Follow(const RaftStatus& status, RoleEffects& effects) {
     return false;
   }
   // The script lock is not fair, and a snapshot would wait for as long as entries keep coming.
-  if (status.log == nullptr || log_.CutIsWanted()) return false;
+  if (status.log == nullptr || log_.CutIsWanted() || options_.stands_in) return false;
   const uint64_t applied = log_.reached_index();
   if (applied < status.commit_index) {
-    const std::vector<Entry> entries =
-        HF_TRY(status.log->Read(applied + 1, status.commit_index, kApplyBytes));
+    const auto read = status.log->Read(applied + 1, status.commit_index, kApplyBytes);
+    // The raft thread salvages the log, and the leader then sends these entries again.
+    if (!read && status.log->damage()) return false;
+    if (!read) return std::unexpected(read.error());
+    const std::vector<Entry>& entries = *read;
     HF_CHECK(!entries.empty() && applied + entries.size() <= status.commit_index);
     uint64_t bytes = 0;
     for (const Entry& entry : entries) bytes += entry.payload.size();

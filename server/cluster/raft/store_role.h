@@ -56,6 +56,7 @@ struct StoreRoleOptions {
   uint64_t snapshot_index = 0;  // The store opens with the entries up to here.
   std::function<void()> wake_raft;
   std::function<void()> wake_store;  // Turn has to be called.
+  bool stands_in = false;            // The store is empty, and neither follows nor leads.
 };
 
 class StoreRole final : public ClusterRole {

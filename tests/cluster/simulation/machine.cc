@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "server/cluster/log/segment_file.h"
 
 namespace holdfast::cluster::simulation {
 namespace {
@@ -114,6 +115,49 @@ void Machine::FailDisk(const sim::Fault& fault, bool cuts_power, Micros until) {
 void Machine::SetHealth(Health health, Micros until) {
   health_ = std::move(health);
   health_returns_at_ = until;
+  health_.wants_snapshot = checkpoint_is_damaged_;
+  if (checkpoint_is_damaged_) health_.impairment = Impairment::kDamaged;
+}
+
+// Damage at the very end of the log shows only to a node that was running when it happened.
+void Machine::DamageLog(Micros until) {
+  if (replica_ == nullptr || replica_->log()->NeedsFlush() || disk_heals_at_ != kNever) return;
+  Dice& dice = world_.dice();
+  const std::vector<SegmentName> names = ListSegments(LogOptions()).value();
+  if (names.empty()) return;
+  const SegmentName name = names[dice.Below(names.size())];
+  const bool is_lost = names.size() > 1 && name != names.front() && dice.Percent(20);
+  if (!is_lost && (name == names.back() || dice.Percent(30)))
+    damaged_log_end_ = SyncedEnd(*replica_->log());
+  Crash(until);
+  log_is_damaged_ = had_damaged_log_ = true;
+  const std::string path = SegmentPath(LogOptions(), name);
+  if (is_lost) {
+    HF_CHECK(disk_->Unlink(path) && disk_->SyncDirectory(kRaftDirectory));
+    return;
+  }
+  const auto file = disk_->Open(path, {.write = true}).value();
+  const uint64_t offset = dice.Below(file->Size().value());
+  char byte = 0;
+  HF_CHECK(file->ReadAt(offset, {&byte, 1}).has_value());
+  byte = static_cast<char>(byte ^ 1);
+  const std::string_view parts[] = {{&byte, 1}};
+  HF_CHECK(file->WriteAt(offset, parts) && file->Sync());
+}
+
+void Machine::DamageCheckpoint() {
+  checkpoint_is_damaged_ = checkpoint_.index != 0;
+  SetHealth({}, kNever);
+}
+
+bool Machine::IsDamaged() {
+  return checkpoint_is_damaged_ || log_is_damaged_ ||
+         ReadLostEnd(LogOptions()).value_or(EntryId{}).has_value();
+}
+
+void Machine::NoteSalvagedLog(const Error& damage, const std::string& /*set_aside_in*/) {
+  ++world_.counts().salvaged_logs;
+  world_.Trace(id_, "salvages its log: " + damage.message);
 }
 
 void Machine::OpenReplica() {
@@ -126,10 +170,16 @@ void Machine::OpenReplica() {
                                 .network = &endpoint_,
                                 .host = this,
                                 .log = LogOptions(),
-                                .window_bytes = window_bytes_},
+                                .window_bytes = window_bytes_,
+                                .salvage = SalvageOptions{.damaged_directory = "/damaged",
+                                                          .id = id_,
+                                                          .has_joined = true,
+                                                          .known_end = damaged_log_end_}},
                                checkpoint_.index);
   if (!replica) return StepAside(replica.error());
   replica_ = *std::move(replica);
+  log_is_damaged_ = false;
+  damaged_log_end_.reset();
   world_.Trace(id_, "opens its log from " + std::to_string(replica_->log()->base_index()) + " to " +
                         std::to_string(replica_->log()->last_index()));
   replica_->SetStore(store_ != nullptr ? store_->role() : nullptr);
@@ -142,6 +192,10 @@ void Machine::StepAside(const Error& error) {
   replica_.reset();
   reopen_at_ = world_.now() + kReopenPause;
   if (error.message.contains("only voter")) return;  // It has to begin a new term.
+  const auto was_damaged = [](const auto& entry) { return entry.second->had_damaged_log_; };
+  if (error.message.contains("has lost entries") &&
+      std::ranges::any_of(around_.machines, was_damaged))
+    return;
   if (error.code != ErrorCode::kIoError && error.code != ErrorCode::kNoSpace)
     return world_.Fail("a node has failed: " + error.message);
   ++world_.counts().disk_failures;
@@ -175,9 +229,13 @@ void Machine::StepOwner() {
 }
 
 void Machine::ReopenStore() {
+  if (transfer_ && transfer_->arrived && replica_ == nullptr && IsDamaged()) transfer_.reset();
   if (transfer_ && transfer_->arrived) {
+    const bool replaces = IsDamaged();
+    const uint64_t log_index = replaces ? replica_->consensus().snapshot_index() : 0;
     replica_.reset();
-    const Status installed = InstallCheckpoint(*transfer_);
+    const Status installed =
+        replaces ? ReplaceCheckpoint(*transfer_, log_index) : InstallCheckpoint(*transfer_);
     transfer_.reset();
     if (!installed) return StepAside(installed.error());
     OpenReplica();
@@ -199,6 +257,21 @@ Status Machine::InstallCheckpoint(const Transfer& transfer) {
   checkpoint_ = transfer.checkpoint;
   ++world_.counts().installed_snapshots;
   world_.Trace(id_, "installs the snapshot of entry " + std::to_string(base.index));
+  return {};
+}
+
+// The same for the real ReplaceCheckpoint.
+Status Machine::ReplaceCheckpoint(const Transfer& transfer, uint64_t log_index) {
+  const LogPoint& base = transfer.base;
+  auto log = HF_TRY(RaftLog::Open(LogOptions(), log_index));
+  if (base.index < log->base_index()) return {};
+  const uint64_t term = std::exchange(log, nullptr)->TermOf(base.index);
+  if (term != base.term) HF_TRY_STATUS(RaftLog::Reset(LogOptions(), base));
+  checkpoint_ = transfer.checkpoint;
+  checkpoint_is_damaged_ = false;
+  SetHealth({}, kNever);
+  ++world_.counts().replaced_checkpoints;
+  world_.Trace(id_, "replaces its checkpoint by that of entry " + std::to_string(base.index));
   return {};
 }
 
@@ -261,8 +334,8 @@ void Machine::FetchSnapshot(NodeId from, const LogPoint& snapshot) {
 void Machine::StepTransfer() {
   if (!transfer_ || transfer_->arrived) return;
   const NodeId from = transfer_->from;
-  const bool caught_up =
-      replica_ != nullptr && replica_->consensus().commit_index() >= transfer_->base.index;
+  const bool caught_up = !checkpoint_is_damaged_ && replica_ != nullptr &&
+                         replica_->consensus().commit_index() >= transfer_->base.index;
   if (caught_up || !around_.links.Connected(id_, from) || around_.links.IsCut(from, id_))
     return transfer_.reset();
   transfer_->arrived = true;

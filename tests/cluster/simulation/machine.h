@@ -59,6 +59,13 @@ class Machine final : private ReplicaHost {
   void SetHealth(Health health, Micros until);
   void SkewWallClock(int64_t skew_ms) { clock_.set_skew_ms(skew_ms); }
 
+  // ---- faults that the node repairs by itself
+  // The node crashes, and one of its segments gets a flipped bit or is lost.
+  void DamageLog(Micros until);
+  // The node only asks for another checkpoint. Its own one keeps working.
+  void DamageCheckpoint();
+  bool IsDamaged();
+
  private:
   struct Transfer {
     NodeId from = 0;
@@ -73,6 +80,7 @@ class Machine final : private ReplicaHost {
   JoinRequest OwnJoinRequest() const override { return {id_, AddressOf(id_), replaces_}; }
   std::vector<NodeId> SeedIds() const override;
   const Health& health() const override { return health_; }
+  void NoteSalvagedLog(const Error& damage, const std::string& set_aside_in) override;
 
   RaftLogOptions LogOptions();
   void UseDisk(std::unique_ptr<sim::SimulatedFileSystem> disk);
@@ -80,6 +88,7 @@ class Machine final : private ReplicaHost {
   void OpenReplica();
   void StepAside(const Error& error);
   Status InstallCheckpoint(const Transfer& transfer);
+  Status ReplaceCheckpoint(const Transfer& transfer, uint64_t log_index);
   void ReopenStore();
   void RunRaftTurn(Micros horizon);
   void Observe();
@@ -106,9 +115,13 @@ class Machine final : private ReplicaHost {
   Thread disk_thread_;
   Thread transfer_thread_;
 
-  // These two survive the process.
+  // These survive the process.
   std::unique_ptr<sim::SimulatedFileSystem> disk_;
   Checkpoint checkpoint_;
+  bool checkpoint_is_damaged_ = false;
+  bool log_is_damaged_ = false;  // It has not been salvaged yet.
+  bool had_damaged_log_ = false;
+  std::optional<EntryId> damaged_log_end_;
 
   bool running_ = false;
   Micros restart_at_ = kNever;  // It is set while the node is retired.

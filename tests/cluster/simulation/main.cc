@@ -105,6 +105,8 @@ bool ReportCounts(const Progress& progress) {
       {"crashes", counts.crashes},
       {"power cuts", counts.power_cuts},
       {"disk failures", counts.disk_failures},
+      {"salvaged logs", counts.salvaged_logs},
+      {"replaced checkpoints", counts.replaced_checkpoints},
       {"changes of the members", counts.member_changes}};
   bool enough = true;
   for (const auto& [name, count] : rows) {

@@ -33,6 +33,10 @@ Machine& AnyOf(const Machines& machines, Dice& dice) {
   return *std::next(machines.begin(), static_cast<int>(dice.Below(machines.size())))->second;
 }
 
+bool IsAnyDamaged(const Machines& machines) {
+  return std::ranges::any_of(machines, [](const auto& entry) { return entry.second->IsDamaged(); });
+}
+
 Impairment AnyImpairment(Dice& dice) {
   return dice.OneOf({Impairment::kNone, Impairment::kAtDiskLimit, Impairment::kRefusesCommands,
                      Impairment::kDamaged, Impairment::kStalled});
@@ -53,7 +57,7 @@ class Operator {
   bool IsDone() const { return joining_.empty() && leaving_ == 0; }
 
   void BeginChange() {
-    if (!IsDone()) return;
+    if (!IsDone() || IsAnyDamaged(machines_)) return;
     // A node that was removed has kept running until now.
     std::erase_if(machines_, [this](const auto& entry) { return !members().Find(entry.first); });
     Dice& dice = around_.world.dice();
@@ -121,6 +125,7 @@ class Nemesis {
     AddNetworkFaults();
     AddProcessFaults();
     AddDiskFaults();
+    AddDamage(changes);
     Add("has its wall clock set", [this](Machine& machine, Micros) {
       machine.SkewWallClock(dice_.Between(-2000, 2000) * dice_.OneOf({1, 1, 1000}));
     });
@@ -233,6 +238,20 @@ class Nemesis {
     });
   }
 
+  // The other voters have to be a majority, or the cluster may need an operator.
+  void AddDamage(const Operator& changes) {
+    const auto is_safe = [this, &changes](const Machine& machine) {
+      return changes.IsDone() && changes.members().CountVoters() >= 3 &&
+             changes.members().Find(machine.id()) != nullptr && !IsAnyDamaged(machines_);
+    };
+    Add("may have a damaged log", [is_safe](Machine& machine, Micros until) {
+      if (is_safe(machine)) machine.DamageLog(until);
+    });
+    Add("may have a damaged checkpoint", [is_safe](Machine& machine, Micros) {
+      if (is_safe(machine)) machine.DamageCheckpoint();
+    });
+  }
+
   World& world_;
   Dice& dice_;
   Links& links_;
@@ -268,6 +287,7 @@ class Scenario {
     load_.stall_percent = 0;
     load_.write_percent = 50;
     Await("a change of the members does not finish", [this] { return operator_.IsDone(); });
+    Await("a damaged node is not repaired", [this] { return !IsAnyDamaged(machines_); });
     if (world_.dice().Percent(15)) ImpairForGood();
     const uint64_t written = world_.counts().acknowledged_writes;
     Await("the cluster acknowledges no write",

@@ -36,6 +36,8 @@ struct Counts {
   uint64_t crashes = 0;
   uint64_t power_cuts = 0;
   uint64_t disk_failures = 0;
+  uint64_t salvaged_logs = 0;
+  uint64_t replaced_checkpoints = 0;
   uint64_t member_changes = 0;
 };
 

@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <memory>
 #include <string>
@@ -125,6 +126,25 @@ void ExpectSubscriptionWorks(Db& listener, DbSession& publisher) {
     ASSERT_EQ(::poll(&watched, 1, 60'000), 1);
     EXPECT_EQ(subscription->Next(std::chrono::minutes(1)).value().value().channel, channel);
   }
+}
+
+TEST_F(EmbeddedNodeTest, ANodeWithADamagedCheckpointRepairsItselfFromItsPeers) {
+  ASSERT_EQ(OpenAll(), "");
+  ASSERT_TRUE(Eventually(
+      [&] { return nodes_[0]->NewSession()->Execute({"SET", "key", "value"}).text == "OK"; }));
+  nodes_[2].reset();
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(Path("2"))) {
+    if (entry.path().filename() == "HOLDFAST") std::ofstream(entry.path()) << "damaged";
+  }
+  ASSERT_EQ(Open(2, OptionsOf(2)), "");
+  EXPECT_TRUE(Eventually([&] {
+    const auto session = nodes_[2]->NewSession();
+    const std::string info = session->Execute({"CLUSTER", "INFO"}).text;
+    session->Execute({"READONLY"});
+    return info.contains("raft_snapshots_installed:1") && info.contains("cluster_state:ok") &&
+           session->Execute({"GET", "key"}).text == "value";
+  }));
+  EXPECT_TRUE(std::filesystem::exists(Path("2/damaged/checkpoint/HOLDFAST")));
 }
 
 TEST_F(EmbeddedNodeTest, SessionsWorkOnEveryNodeAndAcrossAHandover) {

@@ -15,6 +15,7 @@
 
 #include "aof/read/group_parser.h"
 #include "aof/read/log_reader.h"
+#include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/sim/test_seed.h"
@@ -316,6 +317,84 @@ class RaftLogTest : public testing::Test {
   RaftLogOptions options_ = SmallLogOptions(disk_, ids_);
   std::unique_ptr<RaftLog> log_;
 };
+
+// The log has the entries 3 to 11 in three segments, and the checkpoint ends at entry 7.
+class LogSalvageTest : public RaftLogTest {
+ protected:
+  static constexpr uint64_t kSnapshot = 7;
+  static constexpr EntryId kEnd = {1, 11};
+
+  void SetUp() override {
+    RaftLogTest::SetUp();
+    options_.segment_bytes = 530;
+    options_.fill_bytes = 0;
+    ASSERT_TRUE(Open(2) && VoteFile::Create(disk_, "/raft", {1, 0}));
+    Write(9, 1);
+    ASSERT_TRUE(disk_.Contents(Path(3)) && !disk_.Contents(Path(4)));
+  }
+  std::unique_ptr<SimulatedFileSystem> WithFlippedBit(const std::string& path, size_t at) {
+    auto disk = disk_.AfterPowerCut({.operation = disk_.operations()});
+    std::string damaged = *disk_.Contents(path);
+    damaged[at] = static_cast<char>(damaged[at] ^ (1 << (at % 8)));
+    disk->SetContents(path, damaged);
+    return disk;
+  }
+  // Opens the log as a node does, and checks that it has its end or knows what it has lost.
+  void ExpectRecovery(SimulatedFileSystem& disk) {
+    const RaftLogOptions options = SmallLogOptions(disk, ids_);
+    auto log = RaftLog::Open(options, kSnapshot);
+    if (!log && log.error().code == ErrorCode::kUnsupported) return;
+    if (!log) {
+      const auto salvaged = SalvageRaftLog(options, kSnapshot, {"/damaged", 9, true});
+      ASSERT_TRUE(salvaged && *salvaged);
+      log = RaftLog::Open(options, (*salvaged)->snapshot_index);
+    }
+    ASSERT_TRUE(log) << log.error().message;
+    EXPECT_GE(ReadLostEnd(options).value().value_or(SyncedEnd(**log)), kEnd);
+    for (uint64_t index = (*log)->base_index() + 1; index <= (*log)->last_index(); ++index)
+      EXPECT_EQ((*log)->Read(index, index, 1).value()[0].payload, LoggedCommand(index, 1));
+  }
+};
+
+TEST_F(LogSalvageTest, NoFlippedBitMakesTheNodeForgetTheEndOfItsLog) {
+  for (const std::string& path : {Path(1), Path(2), Path(3)}) {
+    const std::string sound = *disk_.Contents(path);
+    const size_t end = path == Path(3) ? sound.rfind("#HF:i=") : sound.size();
+    for (size_t at = 0; at < end && !HasFailure(); ++at) {
+      SCOPED_TRACE(path + " " + std::to_string(at));
+      const auto disk = WithFlippedBit(path, at);
+      ExpectRecovery(*disk);
+      // The checkpoint has all entries of the first segment.
+      if (path == Path(1)) {
+        EXPECT_FALSE(ReadLostEnd(SmallLogOptions(*disk, ids_)).value());
+      }
+    }
+  }
+}
+
+TEST_F(LogSalvageTest, ASalvageCanBeInterruptedAnywhere) {
+  const auto disk = WithFlippedBit(Path(2), disk_.Contents(Path(2))->rfind("DEL"));
+  ExpectRecovery(*disk);
+  EXPECT_EQ(ReadLostEnd(SmallLogOptions(*disk, ids_)).value(), kEnd);
+  const auto again = WithFlippedBit(Path(2), disk_.Contents(Path(2))->rfind("DEL"));
+  const size_t first = again->operations();
+  ASSERT_TRUE(SalvageRaftLog(SmallLogOptions(*again, ids_), kSnapshot, {"/damaged", 9, true}));
+  for (size_t operation = first; operation <= again->operations(); ++operation)
+    ForEachLogPowerCut(*again, operation, [this](auto& cut) { ExpectRecovery(cut); });
+}
+
+TEST_F(LogSalvageTest, ALostNewestSegmentMayHaveHadAnyEntry) {
+  ASSERT_TRUE(disk_.Unlink(Path(3)));
+  ExpectRecovery(disk_);
+  EXPECT_EQ(ReadLostEnd(options_).value(), (EntryId{1, EntryId::kAnyIndex}));
+}
+
+TEST_F(LogSalvageTest, TheOnlyVoterGivesUpNoEntry) {
+  const auto disk = WithFlippedBit(Path(2), disk_.Contents(Path(2))->rfind("DEL"));
+  const std::vector<std::string> paths = disk->Paths();
+  EXPECT_FALSE(SalvageRaftLog(SmallLogOptions(*disk, ids_), kSnapshot, {"/damaged", 3}).value());
+  EXPECT_EQ(disk->Paths(), paths);
+}
 
 TEST_F(RaftLogTest, AFlippedBitIsDamageUnlessItIsInTheLastBatch) {
   options_.segment_bytes = 530;

@@ -22,7 +22,8 @@ def files_of(node, *pattern):
 
 
 def checkpoint_files(node, pattern):
-    folder = os.path.dirname(files_of(node, "appendonlydir", "appendonly*", "HOLDFAST")[-1])
+    folder = max(files_of(node, "appendonlydir", "*.checkpoint"),
+                 key=lambda path: int(path.split(".")[-2]))
     return sorted(glob.glob(os.path.join(folder, pattern)), key=os.path.getsize, reverse=True)
 
 
@@ -96,8 +97,12 @@ def case_a_damaged_snapshot_is_replaced_from_a_peer(stage):
         for number in range(count):
             cluster.leader().retry("SETRANGE", "fill:%d" % number, 0, value_of(number, VALUE_SIZE))
 
-    for damage in (damage_under_the_log,
-                   lambda: overwrite(checkpoint_files(node, "HOLDFAST")[0], 20),
+    def damage_the_small_files():
+        for path in checkpoint_files(node, "[A-Z]*"):
+            with open(path, "wb") as file:
+                file.write(b"damaged!")
+
+    for damage in (damage_under_the_log, damage_the_small_files,
                    lambda: overwrite(checkpoint_files(node, "*.sst")[0], -8),
                    lambda: os.remove(checkpoint_files(node, "*.sst")[0])):
         node.kill()
@@ -140,12 +145,16 @@ def case_nodes_that_are_all_damaged_keep_their_files_and_serve(stage):
         expect("%s keeps its files" % node, not files_of(node, "damaged"))
         node.kill()
     table = checkpoint_files(leader, "*.sst")[0]
+    with open(table, "rb") as file:
+        footer = file.read()[-8:]
     overwrite(table, -8)
     leader.start()
     wait_for("a node without a store names the remedy", lambda: REMEDY in problem_of(leader))
     leader.stop()
     expect("it keeps its files too", os.path.exists(table))
+    overwrite(table, -8, footer)
     leader.tool("recover", "--force-single")
+    overwrite(table, -8)
     expect_failed_start(leader, REMEDY)
 
 

@@ -14,6 +14,7 @@ import time
 import nodes  # noqa: F401 (It extends the module path.)
 import export_cases
 import feature_cases
+import full_disk_cases
 import health_cases
 import monitoring_cases
 import operation_cases
@@ -30,7 +31,7 @@ from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
            restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases,
-           export_cases, routing_cases, repair_cases)
+           export_cases, routing_cases, repair_cases, full_disk_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

@@ -7,7 +7,7 @@
 namespace holdfast::cluster {
 
 EmptyStoreFiles::EmptyStoreFiles(const StoreParts& parts)
-    : files_(*parts.file_system),
+    : ForwardingFiles(*parts.file_system),
       random_(*parts.random),
       manifest_path_(ManifestPath(*parts.config)),
       hidden_(ManifestDirectory(*parts.config)),

@@ -5,19 +5,16 @@
 // node's files. The node owns this object, and it outlives the store. Any thread may call it.
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <string>
-#include <vector>
 
 #include "engine/core/core.h"
-#include "holdfast/file_system.h"
 #include "holdfast/result.h"
+#include "server/cluster/files/forwarding_files.h"
 #include "server/cluster/files/node_files.h"
 
 namespace holdfast::cluster {
 
-class EmptyStoreFiles final : public FileSystem {
+class EmptyStoreFiles final : public ForwardingFiles {
  public:
   explicit EmptyStoreFiles(const StoreParts& parts);
 
@@ -26,40 +23,9 @@ class EmptyStoreFiles final : public FileSystem {
   // Removes the scratch directory, if there is one.
   Status Remove();
 
-  Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
-    return files_.Open(Redirect(path), mode);
-  }
-  Status Rename(const std::string& from, const std::string& to) override {
-    return files_.Rename(Redirect(from), Redirect(to));
-  }
-  Status Unlink(const std::string& path) override { return files_.Unlink(Redirect(path)); }
-  Status RemoveDirectory(const std::string& path) override {
-    return files_.RemoveDirectory(Redirect(path));
-  }
-  Status SyncDirectory(const std::string& directory) override {
-    return files_.SyncDirectory(Redirect(directory));
-  }
-  Status CreateDirectory(const std::string& path) override {
-    return files_.CreateDirectory(Redirect(path));
-  }
-  Result<std::vector<std::string>> List(const std::string& directory) override {
-    return files_.List(Redirect(directory));
-  }
-  Result<bool> Exists(const std::string& path) override { return files_.Exists(Redirect(path)); }
-  Result<bool> IsDirectory(const std::string& path) override {
-    return files_.IsDirectory(Redirect(path));
-  }
-  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return files_.Lock(Redirect(path));
-  }
-  Result<uint64_t> FreeBytes(const std::string& directory) override {
-    return files_.FreeBytes(Redirect(directory));
-  }
-
  private:
-  std::string Redirect(const std::string& path) const;
+  std::string Redirect(const std::string& path) const override;
 
-  FileSystem& files_;
   RandomSource& random_;
   const std::string manifest_path_;
   const std::string hidden_;

@@ -49,6 +49,12 @@ class SegmentedRaftLog final : public RaftLog {
     if (index_.segments().size() != segments) ++removals_;
   }
 
+  void LimitSegments(uint64_t bytes) override {
+    HF_CHECK(bytes > 0);
+    const MutexLock lock(mutex_);
+    segment_bytes_ = std::min(bytes, options_.segment_bytes);
+  }
+
   bool NeedsFlush() const override {
     const MutexLock lock(mutex_);
     if (index_.segments().empty()) return false;
@@ -189,12 +195,12 @@ class SegmentedRaftLog final : public RaftLog {
     HF_CHECK(synced <= writer_->last_index());
     FlushWork work;
     work.oldest_kept = index_.segments().front().name.sequence;
-    uint64_t room = writer_->Room();
+    uint64_t room = writer_->Room(segment_bytes_);
     const bool truncated = synced < writer_->last_index();
     if (truncated || (room == 0 && synced < index_.last_index())) {
       work.new_base = {synced, index_.TermOf(synced), index_.MembersAt(synced).members};
       work.end_offset = index_.SyncedOffset();
-      room = options_.segment_bytes;
+      room = segment_bytes_;
     }
     uint64_t bytes = 0;
     for (uint64_t next = synced + 1; next <= index_.last_index(); ++next) {
@@ -255,6 +261,7 @@ class SegmentedRaftLog final : public RaftLog {
 
   mutable Mutex mutex_;
   LogIndex index_ HF_GUARDED_BY(mutex_);
+  uint64_t segment_bytes_ HF_GUARDED_BY(mutex_) = options_.segment_bytes;
   // No entry up to this index has been truncated since the current Flush began.
   uint64_t unchanged_up_to_ HF_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t removals_ HF_GUARDED_BY(mutex_) = 0;  // It counts truncations and drops.

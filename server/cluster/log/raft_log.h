@@ -92,6 +92,8 @@ class RaftLog {
   // Gives up whole segments, oldest first, as long as all their entries are synced and below
   // `index`. The newest segment stays. base_index() changes at once, and Flush removes the files.
   virtual void DropBefore(uint64_t index) = 0;
+  // Segments end at this size if it is below `segment_bytes`, so that DropBefore can free more.
+  virtual void LimitSegments(uint64_t bytes) = 0;
 
   // ---- by the disk thread
   virtual bool NeedsFlush() const = 0;

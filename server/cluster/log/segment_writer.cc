@@ -30,8 +30,8 @@ SegmentWriter::SegmentWriter(const RaftLogOptions& options, const LogIndex& inde
   HF_CHECK(file_ != nullptr);
 }
 
-uint64_t SegmentWriter::Room() const {
-  const uint64_t room = options_.segment_bytes - std::min(options_.segment_bytes, end_);
+uint64_t SegmentWriter::Room(uint64_t segment_bytes) const {
+  const uint64_t room = segment_bytes - std::min(segment_bytes, end_);
   // Every segment takes at least one entry.
   return last_index_ == segments_.back().base_index ? std::max<uint64_t>(room, 1) : room;
 }

@@ -23,8 +23,8 @@ class SegmentWriter {
   // The newest entry in the files, which may have been truncated in memory since.
   uint64_t last_index() const { return last_index_; }
   uint64_t oldest_sequence() const { return segments_.front().name.sequence; }
-  // The bytes that the newest segment can take before it is full.
-  uint64_t Room() const;
+  // The bytes that the newest segment can take before it has this size.
+  uint64_t Room(uint64_t segment_bytes) const;
   bool WantsFill() const;
 
   // Begins a segment after the entry `base`, which ends at `end_offset` of the segment that holds

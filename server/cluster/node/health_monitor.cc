@@ -9,6 +9,8 @@
 
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/persistence/disk_budget.h"
+#include "engine/persistence/disk_meter.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
@@ -23,7 +25,7 @@ namespace {
 constexpr int64_t kLongestAssessmentGapMs = 1000;
 // A read that has failed for this long counts as damage, such as a bad sector.
 constexpr int64_t kFailingReadPatienceMs = 5000;
-constexpr int64_t kRequestedSnapshotPauseMs = 5000;
+constexpr int64_t kRequestedSnapshotPauseMs = 1000;
 constexpr char kLacksEntries[] =
     "its log was damaged, and it waits for a leader to send the lost entries again; if no leader "
     "can be elected, use `holdfast-server cluster recover` on the node with the newest entry";
@@ -51,6 +53,7 @@ HealthMonitor::HealthMonitor(const StoreParts& parts,
       certificate_problem_(std::move(certificate_problem)),
       checkpoint_check_(parts),
       repair_(parts, checkpoint_check_),
+      log_files_(parts),
       assessed_ms_(parts.clock->MonotonicMs()) {}
 
 HealthMonitor::~HealthMonitor() {
@@ -63,6 +66,7 @@ HealthMonitor::~HealthMonitor() {
 }
 
 Status HealthMonitor::Start() {
+  log_files_.OpenReserve();
   return StartThread(thread_, [this] { Run(); });
 }
 
@@ -171,11 +175,29 @@ Health HealthMonitor::CheckStore() {
            "its cold tier cannot be written: " + error.message);
     if (error.code == ErrorCode::kNoSpace) health.free_bytes = 0;
   }
-  if (!verdict.Refusal({.grows = true}).empty())
-    Impair(health, Impairment::kAtDiskLimit, "its data takes more space than max-disk allows");
-  // A snapshot may need more than is free, and a quota does not show in the free space.
-  if (store_->log().scheduler().DiskWasFull()) health.free_bytes = 0;
+  CheckSpace(*store_, health);
   return health;
+}
+
+void HealthMonitor::CheckSpace(Store& store, Health& health) {
+  DiskLimit& limit = store.log().disk_guard().limit();
+  const std::string_view refusal = store.core().write_verdict().Refusal({.grows = true});
+  if (refusal.starts_with("MAXDISK")) {
+    Impair(health, Impairment::kAtDiskLimit, "its data takes more space than max-disk allows");
+  } else if (!refusal.empty()) {
+    Impair(health, Impairment::kAtDiskLimit,
+           "it takes only deletions: No space left on device; delete keys or free disk space");
+  }
+  if (const DiskBudget volume = limit.Budgets().volume; volume.limit != 0) {
+    const DiskAdmission admission = volume.Admission();
+    health.data_room = admission >= DiskAdmission::kHeld ? 0 : volume.Allowance();
+    health.disk_is_full =
+        admission == DiskAdmission::kRefused || (health.data_room == 0 && !refusal.empty());
+  }
+  // A snapshot may need more than is free, and a quota does not show in the free space.
+  if (store.log().scheduler().DiskWasFull()) health.free_bytes = 0;
+  // The space that the store has released for a snapshot or a compaction is not for the log.
+  if (!limit.meter().lends()) log_files_.Refill();
 }
 
 void HealthMonitor::CheckReads(Health& health) {

@@ -17,6 +17,7 @@
 #include "engine/support/disk_watch.h"
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
+#include "server/cluster/files/reserved_log_files.h"
 #include "server/cluster/node/checkpoint_check.h"
 #include "server/cluster/node/self_repair.h"
 #include "server/cluster/raft/health.h"
@@ -52,12 +53,14 @@ class HealthMonitor {
   DiskWatch& disk_watch() { return disk_watch_; }
   CheckpointCheck& checkpoint_check() { return checkpoint_check_; }
   SelfRepair& repair() { return repair_; }
+  FileSystem& log_files() { return log_files_; }
 
  private:
   void Run();
   bool Pause(int64_t time_ms);
   void CheckIfDue();
   Health CheckStore();
+  void CheckSpace(Store& store, Health& health);
   void CheckReads(Health& health);
   std::string RepeatFailedRead();
 
@@ -66,6 +69,7 @@ class HealthMonitor {
   DiskWatch disk_watch_;
   CheckpointCheck checkpoint_check_;
   SelfRepair repair_;
+  ReservedLogFiles log_files_;
   std::atomic<bool> snapshot_requested_{false};
   int64_t assessed_ms_;  // The raft thread uses this.
   // The monitor's thread uses these four.

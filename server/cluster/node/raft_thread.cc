@@ -21,9 +21,9 @@ namespace {
 
 constexpr int64_t kCheckIntervalMs = 500;
 constexpr int64_t kPublishIntervalMs = 5;
-// A node whose disk was full comes back only with this much room, so that it does not fail again
-// right after it has been elected.
-constexpr uint64_t kLeastFreeBytes = uint64_t{2} << 20;
+// A node whose log could not be written comes back only with this much room, including the log's
+// reserve, so that it does not fail again right after it has been elected.
+constexpr uint64_t kLeastFreeBytes = uint64_t{256} << 10;
 
 }  // namespace
 
@@ -91,7 +91,7 @@ Status RaftThread::OpenParts() {
 
 RaftLogOptions RaftThread::LogOptions() const {
   const StoreParts& parts = options_.parts;
-  return {.file_system = parts.file_system,
+  return {.file_system = &options_.monitor->log_files(),
           .random = parts.random,
           .directory = RaftDirectory(*parts.config),
           .clock = parts.clock};
@@ -332,6 +332,17 @@ std::optional<uint64_t> RaftThread::OldestCheckpointIndex() const {
   const StoreParts& parts = options_.parts;
   if (parts.config->Integer("snapshot-keep") == 1) return std::nullopt;
   return ReadOldestSnapshotIndex(*parts.file_system, *parts.config);
+}
+
+// The monitor's figure is too old to go by once the disk is nearly full.
+uint64_t RaftThread::LogRoom() const {
+  constexpr uint64_t kPlentyOfBytes = uint64_t{128} << 20;
+  constexpr uint64_t kKeptForElectionsBytes = uint64_t{256} << 10;
+  if (health_.free_bytes >= kPlentyOfBytes) return UINT64_MAX;
+  const Result<uint64_t> free_bytes =
+      options_.monitor->log_files().FreeBytes(RaftDirectory(*options_.parts.config));
+  if (!free_bytes || *free_bytes >= kPlentyOfBytes) return UINT64_MAX;
+  return *free_bytes - std::min(*free_bytes, kKeptForElectionsBytes);
 }
 
 JoinRequest RaftThread::OwnJoinRequest() const {

@@ -76,6 +76,7 @@ class RaftThread final : private ReplicaHost {
   JoinRequest OwnJoinRequest() const override;
   std::vector<NodeId> SeedIds() const override { return mesh_->SeedIds(); }
   const Health& health() const override { return health_; }
+  uint64_t LogRoom() const override;
   void RequestSnapshot() override { options_.monitor->RequestSnapshot(); }
   void NoteSalvagedLog(const Error& damage, const std::string& set_aside_in) override;
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <string>
 
@@ -13,7 +14,7 @@ namespace holdfast::cluster {
 // A higher value is worse. The values are sent to other nodes, and are never renumbered.
 enum class Impairment : uint8_t {
   kNone = 0,
-  kAtDiskLimit = 1,      // Only writes that add data are refused, as `max-disk` demands.
+  kAtDiskLimit = 1,      // Only writes that add data are refused, for `max-disk` or a full disk.
   kRefusesCommands = 2,  // All writes fail, or no client can be forwarded to the node.
   kDamaged = 3,          // Some of the data cannot be read.
   kStalled = 4,          // The disk or a script holds up the clients.
@@ -24,6 +25,8 @@ struct Health {
   std::string reason = {};           // It is empty unless the node is impaired.
   uint64_t free_bytes = UINT64_MAX;  // This much is free on the volume of the log.
   bool wants_snapshot = false;       // The node cannot use its own checkpoint.
+  uint64_t data_room = UINT64_MAX;   // The store's volume can take this many more bytes of data.
+  bool disk_is_full = false;         // The store would refuse data, and is making no room for it.
 };
 
 struct FollowerCondition {
@@ -33,6 +36,8 @@ struct FollowerCondition {
   bool lacks_checkpoint_features = false;
   bool wants_snapshot = false;
   bool wants_newer_snapshot = false;  // The follower's log begins after the one that was offered.
+  uint64_t data_room = UINT64_MAX;    // It is rounded down to a power of two when it is sent.
+  bool disk_is_full = false;
 };
 
 // The condition is sent in `snapshot_done_bytes` while no snapshot is being received. Older
@@ -42,6 +47,19 @@ inline constexpr uint64_t kForcesTransferBit = 0x100;
 inline constexpr uint64_t kReadsCheckpointFeaturesBit = 0x200;
 inline constexpr uint64_t kWantsSnapshotBit = 0x400;
 inline constexpr uint64_t kWantsNewerSnapshotBit = 0x800;
+inline constexpr uint64_t kDiskIsFullBit = 0x1000;
+// These bits are 0 if the room is not limited, and otherwise one more than its number of bits.
+inline constexpr int kDataRoomShift = 16;
+inline constexpr uint64_t kDataRoomBits = 0x3f;
+
+inline uint64_t EncodeDataRoom(uint64_t room) {
+  const uint64_t code = static_cast<uint64_t>(std::bit_width(room)) + 1;
+  return code > kDataRoomBits ? 0 : code;
+}
+
+inline uint64_t DecodeDataRoom(uint64_t code) {
+  return code == 0 ? UINT64_MAX : (uint64_t{1} << (code - 1)) / 2;
+}
 
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {
   if (report.snapshot_total_bytes != 0) return;
@@ -50,7 +68,9 @@ inline void AddCondition(FollowerReport& report, const FollowerCondition& condit
       (condition.forces_transfer ? kForcesTransferBit : 0) |
       (condition.lacks_checkpoint_features ? 0 : kReadsCheckpointFeaturesBit) |
       (condition.wants_snapshot ? kWantsSnapshotBit : 0) |
-      (condition.wants_newer_snapshot ? kWantsNewerSnapshotBit : 0);
+      (condition.wants_newer_snapshot ? kWantsNewerSnapshotBit : 0) |
+      (condition.disk_is_full ? kDiskIsFullBit : 0) |
+      (EncodeDataRoom(condition.data_room) << kDataRoomShift);
 }
 
 // Removes the condition from the report, and returns it.
@@ -63,7 +83,9 @@ inline FollowerCondition TakeCondition(FollowerReport& report) {
           .forces_transfer = (bits & kForcesTransferBit) != 0,
           .lacks_checkpoint_features = (bits & kReadsCheckpointFeaturesBit) == 0,
           .wants_snapshot = (bits & kWantsSnapshotBit) != 0,
-          .wants_newer_snapshot = (bits & kWantsNewerSnapshotBit) != 0};
+          .wants_newer_snapshot = (bits & kWantsNewerSnapshotBit) != 0,
+          .data_room = DecodeDataRoom((bits >> kDataRoomShift) & kDataRoomBits),
+          .disk_is_full = (bits & kDiskIsFullBit) != 0};
 }
 
 }  // namespace holdfast::cluster

@@ -11,6 +11,7 @@
 
 #include "holdfast/result.h"
 #include "server/cluster/raft/consensus.h"
+#include "server/cluster/raft/disk_room.h"
 #include "server/cluster/raft/framer.h"
 #include "server/cluster/raft/messages.h"
 #include "server/cluster/raft/roster.h"
@@ -41,6 +42,7 @@ class Leadership {
   // Whether that member is at least as healthy as this node.
   bool MayLead(NodeId id) const { return ImpairmentOf(id) <= consensus_.impairment(); }
   Rounds& rounds() { return rounds_; }
+  DiskRoom& disk_room() { return disk_room_; }
   Roster& roster() { return roster_; }
   const Roster& roster() const { return roster_; }
 
@@ -72,6 +74,7 @@ class Leadership {
   uint64_t barrier_index_ = 0;
   Rounds rounds_;
   Roster roster_;
+  DiskRoom disk_room_{consensus_, roster_};
   std::optional<Framer> framer_;
   std::optional<HandOver> hand_over_;
   int64_t next_hand_over_ms_ = INT64_MIN;

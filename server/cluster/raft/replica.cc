@@ -11,6 +11,12 @@ namespace {
 
 // No log from before the snapshot is kept unless twice this much would be free without it.
 constexpr uint64_t kSpaceReserveBytes = uint64_t{32} << 20;
+// Even on a full disk, this much stays for members that are a little behind, because they may have
+// no room for a snapshot. A leader keeps more for those that it knows to be catching up.
+constexpr uint64_t kLagBytes = uint64_t{1} << 20;
+constexpr uint64_t kLiveLagBytes = uint64_t{16} << 20;
+// A log that has less room than this is freed by a snapshot.
+constexpr uint64_t kLowLogRoomBytes = uint64_t{2} << 20;
 
 // Returns the first entry that fits into `most_bytes` of log before `index`.
 uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) {
@@ -64,6 +70,7 @@ Replica::~Replica() {
   if (store_ == nullptr) return;
   store_->log().SetDurableIndex(0, log_->sync_times());
   store_->Publish({});
+  store_->log().SetSpaceVerdict({});
 }
 
 Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
@@ -132,6 +139,7 @@ Status Replica::Dispatch(NodeId from, Message message) {
   if (auto* append = std::get_if<AppendEntries>(&message)) {
     const uint64_t term = append->term;
     const uint64_t commit_index = append->commit_index;
+    DropEntriesWithoutRoom(*append);
     HF_TRY_STATUS(consensus_->Receive(from, std::move(*append)));
     note_contact(term, commit_index);
   } else if (const auto* result = std::get_if<AppendResult>(&message)) {
@@ -171,6 +179,35 @@ Status Replica::Dispatch(NodeId from, Message message) {
     return PassToLeader(from, message);
   }
   return {};
+}
+
+// A write that fails would close the log, and the store could then take no snapshot to free it. The
+// leader sends the dropped entries again.
+void Replica::DropEntriesWithoutRoom(AppendEntries& append) {
+  constexpr uint64_t kFrameHeaderBytes = 100;
+  if (append.entries.empty()) return;
+  const uint64_t room = options_.host->LogRoom();
+  if (room == UINT64_MAX) return log_full_since_ms_.reset();
+  uint64_t bytes = log_->BytesAfter(log_->synced_index());
+  size_t taken = 0;
+  for (const Entry& entry : append.entries) {
+    if (log_->TermOf(append.previous_index + taken + 1) != entry.term)
+      bytes += entry.payload.size() + kFrameHeaderBytes;
+    if (bytes > room) break;
+    ++taken;
+  }
+  const bool all_fit = taken == append.entries.size();
+  if (all_fit || append.previous_index + taken > log_->last_index()) {
+    // An entry that does not follow the log will be rejected, so it shows nothing.
+    if (append.previous_index <= log_->last_index()) log_full_since_ms_.reset();
+  } else if (!log_full_since_ms_) {
+    log_full_since_ms_ = consensus_->now_ms();
+  }
+  append.entries.resize(taken);
+}
+
+bool Replica::LogStaysFull() const {
+  return log_full_since_ms_ && consensus_->now_ms() - *log_full_since_ms_ >= kFullLogPatienceMs;
 }
 
 // A node that is still in the leader's term has not voted for a successor.
@@ -271,6 +308,8 @@ Status Replica::RunTurn() {
   if (retired_) leadership_->Leave();
   InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.
   HF_TRY_STATUS(leadership_->Turn(store_.get()));
+  if (store_ != nullptr)
+    store_->log().SetSpaceVerdict(leadership_->disk_room().Judge(options_.host->LogRoom()));
   HF_TRY_STATUS(consensus_->SendEntries());
   leadership_->SendNotices();
   return {};
@@ -291,17 +330,21 @@ Status Replica::TalkToLeader() {
   if (reported_ms_ > now_ms - consensus_->clock().heartbeat_ms() && !requests_.due()) return {};
   reported_ms_ = now_ms;
   const NodeId leader = consensus_->leader();
-  const bool wants_snapshot = options_.host->health().wants_snapshot;
+  const Health& health = options_.host->health();
+  const bool wants_snapshot = health.wants_snapshot;
   if (!wants_snapshot || leadership_) offered_index_.reset();
+  if (leadership_) log_full_since_ms_.reset();
   if (leader != 0 && !leadership_) {
     FollowerReport report{.term = consensus_->term(),
                           .applied_index = retired_ ? 0 : AppliedIndex()};
     options_.host->FillReport(report);
-    AddCondition(
-        report, {.impairment = consensus_->impairment(),
-                 .forces_transfer = requests_.forces_transfer(),
-                 .wants_snapshot = wants_snapshot,
-                 .wants_newer_snapshot = offered_index_.value_or(UINT64_MAX) < log_->base_index()});
+    AddCondition(report,
+                 {.impairment = LogStaysFull() ? Impairment::kStalled : consensus_->impairment(),
+                  .forces_transfer = requests_.forces_transfer(),
+                  .wants_snapshot = wants_snapshot,
+                  .wants_newer_snapshot = offered_index_.value_or(UINT64_MAX) < log_->base_index(),
+                  .data_room = health.data_room,
+                  .disk_is_full = health.disk_is_full || LogStaysFull()});
     options_.network->Send(leader, report);
   }
   for (const Message& request : requests_.Take()) HF_TRY_STATUS(PassToLeader(options_.id, request));
@@ -326,8 +369,7 @@ Status Replica::NoteSnapshot() {
       index > std::min(consensus_->commit_index(), log_->synced_index()))
     return {};
   const uint64_t needed =
-      std::min(leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_,
-               options_.host->OldestCheckpointIndex().value_or(index));
+      std::min(LeastStoredIndex(), options_.host->OldestCheckpointIndex().value_or(index));
   return consensus_->NoteSnapshot(index, FirstKeptIndex(index, needed));
 }
 
@@ -335,6 +377,14 @@ Status Replica::NoteSnapshot() {
 Status Replica::TrimLog() {
   if (trimmed_ms_ > consensus_->now_ms() - consensus_->clock().heartbeat_ms()) return {};
   trimmed_ms_ = consensus_->now_ms();
+  // Only whole segments are freed, so they get smaller as the disk fills.
+  constexpr uint64_t kLeastSegmentBytes = uint64_t{256} << 10;
+  constexpr uint64_t kSegmentsInFreeSpace = 8;
+  log_->LimitSegments(
+      std::max(options_.host->health().free_bytes / kSegmentsInFreeSpace, kLeastSegmentBytes));
+  if ((log_full_since_ms_ || options_.host->LogRoom() < kLowLogRoomBytes) &&
+      AppliedIndex() > consensus_->snapshot_index())
+    options_.host->RequestSnapshot();
   return consensus_->DropLogBefore(FirstKeptIndex(consensus_->snapshot_index(), /*needed=*/0));
 }
 
@@ -349,7 +399,16 @@ uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const
   const uint64_t old_bytes = log_->BytesBetween(0, snapshot_index);
   const uint64_t half = options_.host->health().free_bytes / 2 + old_bytes / 2;
   const uint64_t room = half - std::min(half, kSpaceReserveBytes);
-  return std::max(wanted, FirstRetained(*log_, snapshot_index, room));
+  uint64_t for_lag = std::max(LeastStoredIndex(), FirstRetained(*log_, snapshot_index, kLagBytes));
+  if (leadership_) {
+    for_lag = std::min(for_lag, std::max(leadership_->roster().LeastIndexOfLiveMembers(),
+                                         FirstRetained(*log_, snapshot_index, kLiveLagBytes)));
+  }
+  return std::max(wanted, std::min(for_lag, FirstRetained(*log_, snapshot_index, room)));
+}
+
+uint64_t Replica::LeastStoredIndex() const {
+  return leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_;
 }
 
 uint64_t Replica::AppliedIndex() const {
@@ -369,7 +428,10 @@ void Replica::InformStore() {
   }
   store_->Publish(status);
   store_->log().SetDurableIndex(std::min(commit_index, log_->synced_index()), log_->sync_times());
-  if (!leadership_) store_->log().UpdateAdmission(/*throttled=*/false);
+  if (!leadership_) {
+    store_->log().UpdateAdmission(/*throttled=*/false);
+    store_->log().SetSpaceVerdict({});
+  }
   if (awaited_ && store_->log().reached_index() >= awaited_->index)
     store_->SetFreshAt(std::exchange(awaited_, std::nullopt)->time_ms);
 }
@@ -398,6 +460,7 @@ void Replica::Describe(commands::ClusterView& view) const {
   const bool refused = refused_ms_ > consensus_->now_ms() - 4 * consensus_->clock().timeout_ms();
   const bool matters = view.leader_id == 0 || view.leader_id == refused_by_;
   view.problem = refused && matters ? refusal_ : std::string();
+  if (LogStaysFull()) view.problem = "its log has no room: No space left on device";
   view.members.clear();
   for (const Member& member : members.list) {
     commands::MemberView& described = view.members.emplace_back();

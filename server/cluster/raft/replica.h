@@ -41,7 +41,9 @@ class ReplicaHost {
   virtual JoinRequest OwnJoinRequest() const = 0;
   virtual std::vector<NodeId> SeedIds() const = 0;
   virtual const Health& health() const = 0;
-  // A follower needs a newer snapshot than this leader has. The call is repeated until it has one.
+  // The log can take this many more bytes. It is UINT64_MAX unless the disk is nearly full.
+  virtual uint64_t LogRoom() const { return UINT64_MAX; }
+  // A new snapshot is needed, for a follower or to free the log. The call is repeated meanwhile.
   virtual void RequestSnapshot() {}
   // Replica::Open has found this damage in the log, and has moved files to that directory.
   virtual void NoteSalvagedLog(const Error& /*damage*/, const std::string& /*set_aside_in*/) {}
@@ -103,12 +105,15 @@ class Replica {
   void Answer(NodeId from, const FollowerReport& report);
   Status PassToLeader(NodeId from, const Message& request);
   Status RunTurn();
+  void DropEntriesWithoutRoom(AppendEntries& append);
+  bool LogStaysFull() const;
   Status EndLossIfRegained();
   Status TalkToLeader();
   Status NoteSnapshot();
   Status TrimLog();
   uint64_t FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const;
   void InformStore();
+  uint64_t LeastStoredIndex() const;
   uint64_t AppliedIndex() const;
 
   const ReplicaOptions options_;
@@ -123,6 +128,8 @@ class Replica {
   int64_t reported_ms_ = INT64_MIN;
   int64_t trimmed_ms_ = INT64_MIN;
   uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
+  std::optional<int64_t>
+      log_full_since_ms_;  // The follower has had no room for entries since then.
   // While the node wants a snapshot, this is the index of the last one that it was offered.
   std::optional<uint64_t> offered_index_;
   // The leader had committed this much at that time. The store is as fresh once it has applied it.

@@ -33,15 +33,20 @@ ReplicatedLog::ReplicatedLog(uint64_t index, std::function<void()> wake)
 
 ReplicatedLog::~ReplicatedLog() { ReturnSlot(marker_slot_); }
 
-aof::AdmissionState ReplicatedLog::Admission(bool /*frees*/, uint64_t /*bytes*/,
+aof::AdmissionState ReplicatedLog::Admission(bool frees, uint64_t /*bytes*/,
                                              aof::PlaceClaim& /*claim*/) {
-  const uint32_t bits = admission_.load(std::memory_order_acquire);
-  if ((bits & kGivenUp) != 0) return aof::AdmissionState::kRefused;
+  const uint32_t bits = admission_.load(std::memory_order_acquire) & ~(frees ? kDataBits : 0);
+  if ((bits & (kGivenUp | kDataIsRefused | kDeletionsAreRefused)) != 0)
+    return aof::AdmissionState::kRefused;
   return bits != 0 ? aof::AdmissionState::kWait : aof::AdmissionState::kOpen;
 }
 
 std::string ReplicatedLog::RefusalReason() const {
-  return "CLUSTERDOWN This node is no longer the leader";
+  if ((admission_.load(std::memory_order_acquire) & kGivenUp) != 0)
+    return "CLUSTERDOWN This node is no longer the leader";
+  return "MISCONF Errors writing to the cluster's log: No space left on device; delete keys or "
+         "free "
+         "disk space on the nodes whose status says so, and writes resume by themselves";
 }
 
 std::string ReplicatedLog::UnsavedReason() const {
@@ -70,6 +75,18 @@ void ReplicatedLog::UpdateAdmission(bool throttled) {
   if (throttled) admission_.fetch_or(kThrottled, std::memory_order_acq_rel);
   if ((before & opened) == 0) return;
   admission_.fetch_and(~(before & opened), std::memory_order_acq_rel);
+  NotifyWaiters();
+}
+
+void ReplicatedLog::SetSpaceVerdict(SpaceVerdict verdict) {
+  using enum aof::AdmissionState;
+  const uint32_t bits = (verdict.data == kWait ? kDataWaits : 0) |
+                        (verdict.data == kRefused ? kDataIsRefused : 0) |
+                        (verdict.deletions == kWait ? kDeletionsWait : 0) |
+                        (verdict.deletions == kRefused ? kDeletionsAreRefused : 0);
+  const uint32_t changed = (admission_.load(std::memory_order_acquire) & kSpaceBits) ^ bits;
+  if (changed == 0) return;
+  admission_.fetch_xor(changed, std::memory_order_acq_rel);  // No other thread changes these bits.
   NotifyWaiters();
 }
 

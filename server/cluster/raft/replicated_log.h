@@ -22,6 +22,12 @@ using aof::LogPosition;
 
 class ReplicatedLog final : public aof::LogFront {
  public:
+  // What the disk space of the nodes allows.
+  struct SpaceVerdict {
+    aof::AdmissionState data = aof::AdmissionState::kOpen;
+    aof::AdmissionState deletions = aof::AdmissionState::kOpen;
+  };
+
   // The store has the entries up to `index`. `wake` makes the raft thread look at this log.
   ReplicatedLog(uint64_t index, std::function<void()> wake);
   ~ReplicatedLog() override;
@@ -62,6 +68,7 @@ class ReplicatedLog final : public aof::LogFront {
   void Cover(LogPosition position);
   // Writers wait while the ring is full or `throttled` is set.
   void UpdateAdmission(bool throttled);
+  void SetSpaceVerdict(SpaceVerdict verdict);
   void SetSynced(LogPosition position) { synced_.store(position, std::memory_order_release); }
   // Wakes the commands that wait for a change of the role, or for replicas.
   void NotifyWaiters() { watermark_.NotifyAdmission(); }
@@ -89,6 +96,12 @@ class ReplicatedLog final : public aof::LogFront {
   static constexpr uint32_t kFull = 1;
   static constexpr uint32_t kThrottled = 2;
   static constexpr uint32_t kGivenUp = 4;
+  static constexpr uint32_t kDataWaits = 8;
+  static constexpr uint32_t kDataIsRefused = 16;
+  static constexpr uint32_t kDeletionsWait = 32;
+  static constexpr uint32_t kDeletionsAreRefused = 64;
+  static constexpr uint32_t kDataBits = kDataWaits | kDataIsRefused;
+  static constexpr uint32_t kSpaceBits = kDataBits | kDeletionsWait | kDeletionsAreRefused;
 
   struct Cut {
     aof::RotationPoint point;

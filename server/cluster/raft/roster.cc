@@ -73,4 +73,15 @@ uint64_t Roster::LeastStoredIndex() const {
   return least;
 }
 
+uint64_t Roster::LeastIndexOfLiveMembers() const {
+  uint64_t least = consensus_.log().last_index();
+  for (const Member& member : consensus_.members().members.list) {
+    if (member.id != consensus_.id() && IsResponsive(member.id) &&
+        consensus_.core().MatchIndex(member.id) >= consensus_.log().base_index() &&
+        Of(member.id).condition.impairment != Impairment::kStalled)
+      least = std::min(least, consensus_.core().MatchIndex(member.id));
+  }
+  return least;
+}
+
 }  // namespace holdfast::cluster

@@ -80,6 +80,7 @@ class Machine final : private ReplicaHost {
   JoinRequest OwnJoinRequest() const override { return {id_, AddressOf(id_), replaces_}; }
   std::vector<NodeId> SeedIds() const override;
   const Health& health() const override { return health_; }
+  uint64_t LogRoom() const override { return health_.free_bytes == 0 ? 300 : UINT64_MAX; }
   void NoteSalvagedLog(const Error& damage, const std::string& set_aside_in) override;
 
   RaftLogOptions LogOptions();

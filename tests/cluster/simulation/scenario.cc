@@ -216,8 +216,9 @@ class Nemesis {
 
   void AddDiskFaults() {
     Add("has a slow sync", &Machine::StallDisk);
-    Add("is short of space",
-        [](Machine& machine, Micros until) { machine.SetHealth({.free_bytes = 0}, until); });
+    Add("is short of space", [](Machine& machine, Micros until) {
+      machine.SetHealth({.free_bytes = 0, .data_room = 0}, until);
+    });
     Add("has a full disk", [this](Machine& machine, Micros until) {
       machine.FailDisk({.calls = sim::kWrite,
                         .for_ever = true,

@@ -134,7 +134,8 @@ TEST_F(EmbeddedNodeTest, ANodeWithADamagedCheckpointRepairsItselfFromItsPeers) {
       [&] { return nodes_[0]->NewSession()->Execute({"SET", "key", "value"}).text == "OK"; }));
   nodes_[2].reset();
   for (const auto& entry : std::filesystem::recursive_directory_iterator(Path("2"))) {
-    if (entry.path().filename() == "HOLDFAST") std::ofstream(entry.path()) << "damaged";
+    if (entry.path().parent_path().extension() == ".checkpoint")
+      std::ofstream(entry.path()) << "damaged";
   }
   ASSERT_EQ(Open(2, OptionsOf(2)), "");
   EXPECT_TRUE(Eventually([&] {
@@ -144,7 +145,7 @@ TEST_F(EmbeddedNodeTest, ANodeWithADamagedCheckpointRepairsItselfFromItsPeers) {
     return info.contains("raft_snapshots_installed:1") && info.contains("cluster_state:ok") &&
            session->Execute({"GET", "key"}).text == "value";
   }));
-  EXPECT_TRUE(std::filesystem::exists(Path("2/damaged/checkpoint/HOLDFAST")));
+  EXPECT_FALSE(std::filesystem::is_empty(Path("2/damaged/checkpoint")));
 }
 
 TEST_F(EmbeddedNodeTest, SessionsWorkOnEveryNodeAndAcrossAHandover) {

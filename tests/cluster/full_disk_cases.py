@@ -1,0 +1,95 @@
+"""Deleting frees the disks of a cluster, whichever of them are full."""
+
+import os
+
+from nodes import TRANSIENT, is_error, wait_for
+import skips
+from cases import expect
+from small_volume import Neighbour, Skipped, Volume
+from workload import value_of
+
+BLOCK = 128 << 10
+FLAGS = ["--maxmemory", "8mb"]
+
+
+def form_on_volumes(stage, sizes):
+    """Returns a cluster and its volumes, or None. A size of None stands for the ordinary disk."""
+    volumes = []
+    try:
+        for size in sizes:
+            volumes.append(size and Volume("tmpfs", size))
+            if size:
+                stage.defer(volumes[-1].close)
+    except Skipped as reason:
+        skips.skip("tmpfs", str(reason))
+        return None, None
+    cluster = stage.own_cluster(size=0, flags=FLAGS)
+    cluster.form([cluster.new_node(folder=volume and os.path.join(volume.path, "data"))
+                  for volume in volumes])
+    return cluster, volumes
+
+
+def write_blocks(node, most):
+    """Writes until data is refused, and returns the number of blocks."""
+    for number in range(most):
+        def attempt():
+            reply = node.command("SET", "block:%d" % number, value_of(number, BLOCK))
+            return not is_error(reply, *TRANSIENT) and reply
+        reply = wait_for("block %d gets an answer" % number, attempt)
+        if reply != "OK":
+            expect("the refusal names the cause: " + reply, "No space left" in reply)
+            return number
+    return most
+
+
+def has_reserve(node):
+    info = node.server_info("tiering")
+    return info["disk_reserve_bytes"] > 2 << 20 and not info["compaction_in_progress"]
+
+
+def expect_deleting_helps(cluster, count):
+    """Deletes all blocks but the first, and expects that every node takes data again."""
+    node = cluster.nodes[0]
+    for number in range(1, count):
+        node.retry("DEL", "block:%d" % number)
+    for member in cluster.nodes:
+        wait_for("%s has room again" % member, lambda: member.info().get("raft_problem") == ""
+                 and member.server_info("tiering")["disk_full"] == 0)
+    wait_for("writes return", lambda: node.command("SET", "new", value_of(1, BLOCK)) == "OK")
+    expect("the first block is intact", node.retry("GET", "block:0") == value_of(0, BLOCK))
+    cluster.expect_equal_digests()
+
+
+def case_deleting_frees_the_disks_of_the_followers(stage):
+    """The leader has plenty of room, so only the reports of its followers stop the data."""
+    cluster, _ = form_on_volumes(stage, (None, 32, 32))
+    if not cluster:
+        return
+    cluster.transfer(cluster.nodes[0])
+    count = write_blocks(cluster.nodes[0], 400)
+    expect("the data is refused after %d blocks" % count, 50 < count < 256)
+    expect_deleting_helps(cluster, count)
+
+
+def case_deleting_frees_disks_that_another_program_has_filled(stage):
+    cluster, volumes = form_on_volumes(stage, (64, 64, 64))
+    if not cluster:
+        return
+    count = write_blocks(cluster.leader(), 60)
+    expect("the blocks fit", count == 60)
+    cluster.expect_equal_digests()
+    for node, volume in zip(cluster.nodes, volumes):
+        node.save()
+        wait_for("%s has its reserve" % node, lambda: has_reserve(node))
+    for node, volume in zip(cluster.nodes, volumes):
+        wait_for("%s names the cause" % node, lambda: Neighbour(volume).fill()
+                 or "No space left" in node.info().get("raft_problem", ""))
+    expect("data is refused", write_blocks(cluster.leader(), 1) == 0)
+    # These deletions take more log than its reserve holds.
+    for number in range(48):
+        cluster.nodes[0].retry("DEL", "block:%d" % (1 + number), value_of(number, BLOCK))
+    for node, volume in zip(cluster.nodes, volumes):
+        node.kill()
+        Neighbour(volume).fill()
+    cluster.settle()
+    expect_deleting_helps(cluster, count)

@@ -47,7 +47,27 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The files of {{ $labels.instance }} take more space than max-disk allows."
+          summary: "The files of {{ $labels.instance }} take more space than max-disk or the disk allows."
+
+      - alert: HoldfastKeysDamaged
+        expr: holdfast_cold_damaged_keys > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged keys that it has not been able to rebuild."
+
+      - alert: HoldfastTableDamaged
+        expr: increase(holdfast_cold_damaged_tables_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged file, so its disk may be failing."
+
+      - alert: HoldfastScrubIdle
+        expr: increase(holdfast_cold_scrubbed_bytes_total[1d]) == 0 and holdfast_cold_keys > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not check its cold keys. See cold-scrub-rate."
 
       - alert: HoldfastSnapshotOld
         expr: >-

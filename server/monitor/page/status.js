@@ -37,9 +37,10 @@ function problemsOf({info, members, why_not_ready: whyNotReady}) {
     info.aof_last_write_status === 0 && "The log cannot be written, so writes are refused.",
     info.rdb_last_bgsave_status === 0 && "The last snapshot failed.",
     info.cold_last_landing_status === 0 && "The cold tier cannot be written.",
-    info.disk_full && "The files take more space than max-disk allows.",
+    info.disk_full && "The files take more space than max-disk or the disk allows.",
     info.master_link_status === "down" && !info.cluster_enabled && "The link to the primary is down.",
     info.master_link_error,
+    info.cold_damaged_keys > 0 && !info.cluster_enabled && "Some keys are damaged. DAMAGE LIST names them.",
     info.raft_problem,
     ...(members ?? []).map((member) => !member.connected && `There is no link to ${member.address}.`),
   ].filter(Boolean);
@@ -75,6 +76,9 @@ function showFigures({info}) {
      info.maxmemory > 0 ? "of " + format.bytes(info.maxmemory) : "no limit"],
     ["Disk", format.bytes(info.disk_bytes),
      info.aof_enabled ? format.bytes(info.aof_current_size) + " of log" : "the log is off"],
+    ...info.cold_scrubbed_bytes === undefined ? [] : [
+      ["Damaged keys", format.whole(info.cold_damaged_keys),
+       `${format.whole(info.cold_rebuilt_keys)} rebuilt, ${format.bytes(info.cold_scrubbed_bytes)} scrubbed`]],
     ["Clients", format.whole(info.connected_clients), format.whole(info.blocked_clients) + " blocked"],
   ];
   byId("figures").replaceChildren(...figures.map(([name, value, note]) => {

@@ -78,6 +78,7 @@ Result<std::string> ReplaceCheckpoint(const StoreParts& parts,
       aof::ReadManifest(files, ManifestPath(config)).value_or(aof::Manifest{});
   const bool keeps_log = HF_TRY(ContinueLogFrom(parts, replacement.log_index, base));
 
+  HF_CHECK(replacement.identity.cluster_id != 0);
   aof::Manifest manifest;
   manifest.cluster = {.cluster_id = replacement.identity.cluster_id,
                       .group_id = replacement.identity.group_id};

@@ -121,6 +121,7 @@ class LogSurvey {
     LogPoint base;
     const OpenSegment opened = HF_TRY(ReadSegmentHead(options_, segment.name, base));
     FrameCursor cursor(*opened.file, opened.head.file_id, opened.head.first_offset);
+    HF_CHECK(base.index >= kLeastBaseIndex);
     segment.last = {base.term, base.index};
     segment.end_offset = cursor.offset();
     while (!next_base || segment.last.index < next_base->index) {
@@ -165,6 +166,7 @@ bool KnowsOtherVoter(const Members& members, const SalvageOptions& salvage) {
 Result<std::string> SetSegmentsAside(const RaftLogOptions& options, const std::string& parent,
                                      std::span<const SegmentName> all,
                                      std::span<const SurveyedSegment> kept, bool cuts) {
+  HF_CHECK(kept.size() <= all.size() && (!cuts || !kept.empty()));
   FileSystem& files = *options.file_system;
   std::string directory =
       aof::JoinPath(parent, fmt::format("raft-{:016x}", options.random->NextRandom()));
@@ -234,6 +236,7 @@ Result<std::optional<SalvagedLog>> SalvageRaftLog(const RaftLogOptions& options,
                                                   const SalvageOptions& salvage) {
   HF_CHECK(snapshot_index >= kLeastBaseIndex && !salvage.damaged_directory.empty());
   const Vote vote = HF_TRY(VoteFile::Open(*options.file_system, options.directory)).vote();
+  HF_CHECK(options.random != nullptr && salvage.id != 0);
   const std::optional<EntryId> recorded = HF_TRY(ReadLostEnd(options));
   const std::vector<SegmentName> all = HF_TRY(ListSegments(options));
   LogSurvey survey(options);

@@ -245,6 +245,7 @@ Status Consensus::CarryOut(Result<CoreUpdate> update, std::span<const Entry> ent
   HF_CHECK(vote.term >= term());
   if (vote.term != term() || (core_->state() != RaftState::kFollower) || leader_ == id())
     leader_ = leads() ? id() : 0;
+  HF_CHECK(!leads() || !lost_end_);  // C11
   if (leads()) clock_.CancelLeap();
   if (vote != votes_.vote()) HF_TRY_STATUS(votes_.Store(vote));
   StoreEntries(*update, entries);
@@ -285,6 +286,7 @@ void Consensus::SendMessages(CoreUpdate& update) {
 }
 
 void Consensus::OfferSnapshot(NodeId to) {
+  HF_CHECK(log_.base_index() <= snapshot_index_);
   const LogPoint snapshot{snapshot_index_, log_.TermOf(snapshot_index_),
                           log_.MembersAt(snapshot_index_).members};
   options_.network->Send(to, SnapshotOffer{term(), log_.base_index(), snapshot});

@@ -14,6 +14,7 @@ import time
 import nodes  # noqa: F401 (It extends the module path.)
 import export_cases
 import feature_cases
+import full_disk_cases
 import health_cases
 import monitoring_cases
 import operation_cases
@@ -21,6 +22,7 @@ import peer_port_cases
 import primary_cases
 import reachability_cases
 import recovery_cases
+import repair_cases
 import restore_cases
 import routing_cases
 import safety_cases
@@ -29,7 +31,7 @@ from stage import Stage
 
 MODULES = (safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
            restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases,
-           export_cases, routing_cases)
+           export_cases, routing_cases, repair_cases, full_disk_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

@@ -49,6 +49,12 @@ class SegmentedRaftLog final : public RaftLog {
     if (index_.segments().size() != segments) ++removals_;
   }
 
+  void LimitSegments(uint64_t bytes) override {
+    HF_CHECK(bytes > 0);
+    const MutexLock lock(mutex_);
+    segment_bytes_ = std::min(bytes, options_.segment_bytes);
+  }
+
   bool NeedsFlush() const override {
     const MutexLock lock(mutex_);
     if (index_.segments().empty()) return false;
@@ -117,9 +123,15 @@ class SegmentedRaftLog final : public RaftLog {
       }
       // The file may have been cut or removed on purpose. Then the next round starts over.
       const MutexLock lock(mutex_);
-      if (reading.removals == removals_) return entries;
+      if (reading.removals != removals_) continue;
+      if (!damage_ && entries.error().code == ErrorCode::kCorruption) damage_ = entries.error();
+      return entries;
     }
     return std::move(reading.entries);
+  }
+  std::optional<Error> damage() const override {
+    const MutexLock lock(mutex_);
+    return damage_;
   }
 
  private:
@@ -183,12 +195,12 @@ class SegmentedRaftLog final : public RaftLog {
     HF_CHECK(synced <= writer_->last_index());
     FlushWork work;
     work.oldest_kept = index_.segments().front().name.sequence;
-    uint64_t room = writer_->Room();
+    uint64_t room = writer_->Room(segment_bytes_);
     const bool truncated = synced < writer_->last_index();
     if (truncated || (room == 0 && synced < index_.last_index())) {
       work.new_base = {synced, index_.TermOf(synced), index_.MembersAt(synced).members};
       work.end_offset = index_.SyncedOffset();
-      room = options_.segment_bytes;
+      room = segment_bytes_;
     }
     uint64_t bytes = 0;
     for (uint64_t next = synced + 1; next <= index_.last_index(); ++next) {
@@ -249,10 +261,12 @@ class SegmentedRaftLog final : public RaftLog {
 
   mutable Mutex mutex_;
   LogIndex index_ HF_GUARDED_BY(mutex_);
+  uint64_t segment_bytes_ HF_GUARDED_BY(mutex_) = options_.segment_bytes;
   // No entry up to this index has been truncated since the current Flush began.
   uint64_t unchanged_up_to_ HF_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t removals_ HF_GUARDED_BY(mutex_) = 0;  // It counts truncations and drops.
   aof::SyncTimes sync_times_ HF_GUARDED_BY(mutex_);
+  mutable std::optional<Error> damage_ HF_GUARDED_BY(mutex_);
   // These describe the writer as the last Flush left it.
   uint64_t index_on_disk_ HF_GUARDED_BY(mutex_);
   uint64_t oldest_on_disk_ HF_GUARDED_BY(mutex_) = 0;

@@ -9,6 +9,8 @@
 
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/persistence/disk_budget.h"
+#include "engine/persistence/disk_meter.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
@@ -21,20 +23,18 @@ namespace {
 
 // A longer gap means that the whole process was paused, which says nothing about the disk.
 constexpr int64_t kLongestAssessmentGapMs = 1000;
-constexpr std::string_view kRepairAdvice =
-    "replace this node with `holdfast-server cluster replace`, or restore a backup if no other "
-    "node has the data";
+// A read that has failed for this long counts as damage, such as a bad sector.
+constexpr int64_t kFailingReadPatienceMs = 5000;
+constexpr int64_t kRequestedSnapshotPauseMs = 1000;
+constexpr char kLacksEntries[] =
+    "its log was damaged, and it waits for a leader to send the lost entries again; if no leader "
+    "can be elected, use `holdfast-server cluster recover` on the node with the newest entry";
 
 // Of several impairments, the worst counts.
 void Impair(Health& health, Impairment impairment, std::string reason) {
   if (impairment <= health.impairment) return;
   health.impairment = impairment;
   health.reason = std::move(reason);
-}
-
-void ImpairIfDamaged(Health& health, std::string_view what, std::string_view damage) {
-  if (!damage.empty())
-    Impair(health, Impairment::kDamaged, fmt::format("{} ({}); {}", what, damage, kRepairAdvice));
 }
 
 void ImpairIfStalled(Health& health, const config::Config& config, std::string_view what,
@@ -52,6 +52,8 @@ HealthMonitor::HealthMonitor(const StoreParts& parts,
     : parts_(parts),
       certificate_problem_(std::move(certificate_problem)),
       checkpoint_check_(parts),
+      repair_(parts, checkpoint_check_),
+      log_files_(parts),
       assessed_ms_(parts.clock->MonotonicMs()) {}
 
 HealthMonitor::~HealthMonitor() {
@@ -64,26 +66,32 @@ HealthMonitor::~HealthMonitor() {
 }
 
 Status HealthMonitor::Start() {
+  log_files_.OpenReserve();
   return StartThread(thread_, [this] { Run(); });
 }
 
 void HealthMonitor::SetStore(Store* store) {
   const MutexLock lock(store_mutex_);
   store_ = store;
-  if (store != nullptr && !tier_damage_.empty()) checkpoint_check_.Request();
 }
 
-Health HealthMonitor::Assess() {
+Health HealthMonitor::Assess(bool lacks_entries) {
   const int64_t now_ms = parts_.clock->MonotonicMs();
   const int64_t gap_ms = now_ms - std::exchange(assessed_ms_, now_ms);
   const int64_t stalled_ms = disk_watch_.LongestStallMs(std::min(gap_ms, kLongestAssessmentGapMs));
   Health health;
+  std::string damage = repair_.Problem();
+  const bool wants_snapshot = repair_.WantsSnapshot();
   bool changed = false;
   {
     const MutexLock lock(mutex_);
     health = checked_;
+    health.wants_snapshot = wants_snapshot;
+    if (!damage.empty()) Impair(health, Impairment::kDamaged, std::move(damage));
+    if (lacks_entries) Impair(health, Impairment::kDamaged, kLacksEntries);
     ImpairIfStalled(health, *parts_.config, "the disk has not answered", stalled_ms);
-    changed = std::exchange(assessed_, health).impairment != health.impairment;
+    const Health before = std::exchange(assessed_, health);
+    changed = before.impairment != health.impairment || before.wants_snapshot != wants_snapshot;
   }
   if (!changed || parts_.logger == nullptr) return health;
   if (health.impairment == Impairment::kNone) {
@@ -118,10 +126,7 @@ void HealthMonitor::Run() {
     return Pause(0);
   };
   do {
-    if (checkpoint_check_.RunIfDue(keep_going)) {
-      const MutexLock lock(store_mutex_);
-      tier_damage_.clear();
-    }
+    if (checkpoint_check_.RunIfDue(keep_going)) repair_.NoteSoundCheckpoint();
     CheckIfDue();
   } while (Pause(kIntervalMs));
 }
@@ -133,8 +138,7 @@ void HealthMonitor::CheckIfDue() {
   next_check_ms_ = now_ms + kIntervalMs / 2;
   const DiskWatch::Operation operation(disk_watch_);
   Health health = CheckStore();
-  ImpairIfDamaged(health, "its snapshot is damaged", checkpoint_check_.damage());
-  ImpairIfDamaged(health, "its cold tier cannot be read", RepeatFailedRead());
+  CheckReads(health);
   if (std::string problem = certificate_problem_(); !problem.empty())
     Impair(health, Impairment::kRefusesCommands, std::move(problem));
   const Result<uint64_t> free_bytes = parts_.file_system->FreeBytes(RaftDirectory(*parts_.config));
@@ -148,9 +152,13 @@ Health HealthMonitor::CheckStore() {
   Health health;
   const MutexLock lock(store_mutex_);
   ColdTier* tier = store_ != nullptr ? store_->cold_tier() : nullptr;
-  if (tier != nullptr) tier_damage_ = tier->Damage().value_or(tier_damage_);
-  ImpairIfDamaged(health, "its cold tier is damaged", tier_damage_);
+  if (const auto damage = tier != nullptr ? tier->Damage() : std::nullopt)
+    repair_.NoteDamagedStore(*damage);
   if (store_ == nullptr) return health;
+  if (snapshot_requested_.exchange(false) && parts_.clock->MonotonicMs() >= next_snapshot_ms_) {
+    next_snapshot_ms_ = parts_.clock->MonotonicMs() + kRequestedSnapshotPauseMs;
+    static_cast<void>(store_->log().StartSave(/*schedule=*/false));
+  }
   if (const ScriptScheduler& scripts = store_->execution().script_scheduler(); scripts.RunsLong()) {
     ImpairIfStalled(health, *parts_.config, "a script has been running",
                     std::min(scripts.ElapsedNs() / kNanosecondsInMs,
@@ -167,17 +175,53 @@ Health HealthMonitor::CheckStore() {
            "its cold tier cannot be written: " + error.message);
     if (error.code == ErrorCode::kNoSpace) health.free_bytes = 0;
   }
-  if (!verdict.Refusal({.grows = true}).empty())
-    Impair(health, Impairment::kAtDiskLimit, "its data takes more space than max-disk allows");
-  // A snapshot may need more than is free, and a quota does not show in the free space.
-  if (store_->log().scheduler().DiskWasFull()) health.free_bytes = 0;
+  CheckSpace(*store_, health);
   return health;
+}
+
+void HealthMonitor::CheckSpace(Store& store, Health& health) {
+  DiskLimit& limit = store.log().disk_guard().limit();
+  const std::string_view refusal = store.core().write_verdict().Refusal({.grows = true});
+  if (refusal.starts_with("MAXDISK")) {
+    Impair(health, Impairment::kAtDiskLimit, "its data takes more space than max-disk allows");
+  } else if (!refusal.empty()) {
+    Impair(health, Impairment::kAtDiskLimit,
+           "it takes only deletions: No space left on device; delete keys or free disk space");
+  }
+  if (const DiskBudget volume = limit.Budgets().volume; volume.limit != 0) {
+    const DiskAdmission admission = volume.Admission();
+    health.data_room = admission >= DiskAdmission::kHeld ? 0 : volume.Allowance();
+    health.disk_is_full =
+        admission == DiskAdmission::kRefused || (health.data_room == 0 && !refusal.empty());
+  }
+  // A snapshot may need more than is free, and a quota does not show in the free space.
+  if (store.log().scheduler().DiskWasFull()) health.free_bytes = 0;
+  // The space that the store has released for a snapshot or a compaction is not for the log.
+  if (!limit.meter().lends()) log_files_.Refill();
+}
+
+void HealthMonitor::CheckReads(Health& health) {
+  const std::string error = RepeatFailedRead();
+  if (error.empty()) return reads_fail_since_ms_.reset();
+  Impair(health, Impairment::kDamaged, fmt::format("its cold tier cannot be read ({})", error));
+  const int64_t now_ms = parts_.clock->MonotonicMs();
+  if (!reads_fail_since_ms_) reads_fail_since_ms_ = now_ms;
+  if (now_ms - *reads_fail_since_ms_ < kFailingReadPatienceMs) return;
+  reads_fail_since_ms_.reset();
+  repair_.NoteDamagedStore(error);
+}
+
+std::string HealthMonitor::FindDamage(Store& store) {
+  ColdTier* tier = store.cold_tier();
+  const std::optional<std::string> damage = tier != nullptr ? tier->Damage() : std::nullopt;
+  return damage ? *damage : RepeatFailedRead();
 }
 
 // A follower reads little, so only repeating the read shows whether the disk has recovered. Returns
 // the error, or an empty text.
 std::string HealthMonitor::RepeatFailedRead() {
   constexpr size_t kMostBytes = size_t{4} << 20;
+  const MutexLock lock(read_mutex_);
   if (!failed_read_) failed_read_ = disk_watch_.TakeFailedRead();
   if (!failed_read_) return {};
   if (const auto file = parts_.file_system->Open(failed_read_->path, {})) {

@@ -11,6 +11,12 @@ namespace {
 
 // No log from before the snapshot is kept unless twice this much would be free without it.
 constexpr uint64_t kSpaceReserveBytes = uint64_t{32} << 20;
+// Even on a full disk, this much stays for members that are a little behind, because they may have
+// no room for a snapshot. A leader keeps more for those that it knows to be catching up.
+constexpr uint64_t kLagBytes = uint64_t{1} << 20;
+constexpr uint64_t kLiveLagBytes = uint64_t{16} << 20;
+// A log that has less room than this is freed by a snapshot.
+constexpr uint64_t kLowLogRoomBytes = uint64_t{2} << 20;
 
 // Returns the first entry that fits into `most_bytes` of log before `index`.
 uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) {
@@ -25,6 +31,28 @@ uint64_t FirstRetained(const RaftLog& log, uint64_t index, uint64_t most_bytes) 
     }
   }
   return low;
+}
+
+// It lowers `snapshot_index` if the salvaged log does not reach that entry.
+Result<std::unique_ptr<RaftLog>> OpenOrSalvageLog(const ReplicaOptions& options,
+                                                  uint64_t& snapshot_index) {
+  if (!options.salvage || snapshot_index == 0) return RaftLog::Open(options.log, snapshot_index);
+  // Opening the log would take damage at its very end for an interrupted write.
+  Error damage{ErrorCode::kCorruption,
+               "an entry in " + options.log.directory +
+                   " cannot be read; replace this node with `holdfast-server cluster replace`"};
+  if (!options.salvage->known_end) {
+    auto log = RaftLog::Open(options.log, snapshot_index);
+    if (log || log.error().code != ErrorCode::kCorruption) return log;
+    damage = std::move(log).error();
+  }
+  const auto salvaged = HF_TRY(SalvageRaftLog(options.log, snapshot_index, *options.salvage));
+  if (!salvaged) return std::unexpected(std::move(damage));
+  if (!salvaged->set_aside_in.empty())
+    options.host->NoteSalvagedLog(damage, salvaged->set_aside_in);
+  HF_CHECK(salvaged->snapshot_index <= snapshot_index);
+  snapshot_index = salvaged->snapshot_index;
+  return RaftLog::Open(options.log, snapshot_index);
 }
 
 }  // namespace
@@ -42,19 +70,22 @@ Replica::~Replica() {
   if (store_ == nullptr) return;
   store_->log().SetDurableIndex(0, log_->sync_times());
   store_->Publish({});
+  store_->log().SetSpaceVerdict({});
 }
 
 Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
                                                uint64_t snapshot_index) {
   VoteFile votes = HF_TRY(VoteFile::Open(*options.log.file_system, options.log.directory));
-  std::shared_ptr<RaftLog> log = HF_TRY(RaftLog::Open(options.log, snapshot_index));
+  std::shared_ptr<RaftLog> log = HF_TRY(OpenOrSalvageLog(options, snapshot_index));
+  const std::optional<EntryId> lost_end = HF_TRY(ReadLostEnd(options.log));
   auto consensus = HF_TRY(Consensus::Open(
       {.id = options.id,
        .clock = options.clock,
        .network = options.network,
        .election_timeout_ms = options.config->Integer("cluster-election-timeout-ms"),
        .seed = options.log.random->NextRandom(),
-       .window_bytes = options.window_bytes},
+       .window_bytes = options.window_bytes,
+       .lost_end = lost_end},
       *log, std::move(votes), snapshot_index));
   return std::unique_ptr<Replica>(new Replica(options, std::move(log), std::move(consensus)));
 }
@@ -108,6 +139,7 @@ Status Replica::Dispatch(NodeId from, Message message) {
   if (auto* append = std::get_if<AppendEntries>(&message)) {
     const uint64_t term = append->term;
     const uint64_t commit_index = append->commit_index;
+    DropEntriesWithoutRoom(*append);
     HF_TRY_STATUS(consensus_->Receive(from, std::move(*append)));
     note_contact(term, commit_index);
   } else if (const auto* result = std::get_if<AppendResult>(&message)) {
@@ -136,7 +168,7 @@ Status Replica::Dispatch(NodeId from, Message message) {
   } else if (const auto* answer = std::get_if<ProbeResult>(&message)) {
     if (leadership_) leadership_->rounds().Receive(from, *answer);
   } else if (const auto* report = std::get_if<FollowerReport>(&message)) {
-    if (leadership_) leadership_->roster().Receive(from, *report);
+    Answer(from, *report);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     return Answer(from, *offer);
   } else if (auto* refusal = std::get_if<Refusal>(&message)) {
@@ -147,6 +179,35 @@ Status Replica::Dispatch(NodeId from, Message message) {
     return PassToLeader(from, message);
   }
   return {};
+}
+
+// A write that fails would close the log, and the store could then take no snapshot to free it. The
+// leader sends the dropped entries again.
+void Replica::DropEntriesWithoutRoom(AppendEntries& append) {
+  constexpr uint64_t kFrameHeaderBytes = 100;
+  if (append.entries.empty()) return;
+  const uint64_t room = options_.host->LogRoom();
+  if (room == UINT64_MAX) return log_full_since_ms_.reset();
+  uint64_t bytes = log_->BytesAfter(log_->synced_index());
+  size_t taken = 0;
+  for (const Entry& entry : append.entries) {
+    if (log_->TermOf(append.previous_index + taken + 1) != entry.term)
+      bytes += entry.payload.size() + kFrameHeaderBytes;
+    if (bytes > room) break;
+    ++taken;
+  }
+  const bool all_fit = taken == append.entries.size();
+  if (all_fit || append.previous_index + taken > log_->last_index()) {
+    // An entry that does not follow the log will be rejected, so it shows nothing.
+    if (append.previous_index <= log_->last_index()) log_full_since_ms_.reset();
+  } else if (!log_full_since_ms_) {
+    log_full_since_ms_ = consensus_->now_ms();
+  }
+  append.entries.resize(taken);
+}
+
+bool Replica::LogStaysFull() const {
+  return log_full_since_ms_ && consensus_->now_ms() - *log_full_since_ms_ >= kFullLogPatienceMs;
 }
 
 // A node that is still in the leader's term has not voted for a successor.
@@ -168,10 +229,27 @@ Status Replica::Answer(NodeId from, const SnapshotOffer& offer) {
   if (!consensus_->IsLeader(from, offer.term)) return {};
   const uint64_t stored = std::min(consensus_->commit_index(), log_->synced_index());
   options_.network->Send(from, AppendResult{.term = offer.term, .last_index = stored});
-  if (stored > offer.log_base_index || stored >= offer.snapshot.index) return {};
+  const bool repairs = options_.host->health().wants_snapshot;
+  if (repairs) offered_index_ = offer.snapshot.index;
+  if (stored > offer.log_base_index || stored >= offer.snapshot.index) {
+    // The node keeps its log, so that it forgets no entry that it has acknowledged.
+    if (repairs && offer.snapshot.index >= log_->base_index())
+      options_.host->FetchSnapshot(from, offer.snapshot);
+    return {};
+  }
   options_.host->FetchSnapshot(from, offer.snapshot);
   // The snapshot needs space, and the old log of a node that is this far behind helps nobody.
   return consensus_->DropLogBefore(consensus_->snapshot_index());
+}
+
+// A leader whose own checkpoint is damaged has nothing to offer.
+void Replica::Answer(NodeId from, const FollowerReport& report) {
+  if (!leadership_) return;
+  leadership_->roster().Receive(from, report);
+  const FollowerCondition condition = leadership_->roster().Of(from).condition;
+  if (!condition.wants_snapshot || options_.host->health().wants_snapshot) return;
+  consensus_->OfferSnapshot(from);
+  if (condition.wants_newer_snapshot) options_.host->RequestSnapshot();
 }
 
 // A request travels at most two hops: from a joining node to a member, and from there on.
@@ -217,6 +295,8 @@ Status Replica::Turn() {
 }
 
 Status Replica::RunTurn() {
+  if (std::optional<Error> damage = log_->damage()) return std::unexpected(*std::move(damage));
+  HF_TRY_STATUS(EndLossIfRegained());
   if (leadership_) HF_TRY_STATUS(leadership_->KeepFollowersAlive());
   HF_TRY_STATUS(consensus_->Advance());
   FollowLeadership();
@@ -228,8 +308,19 @@ Status Replica::RunTurn() {
   if (retired_) leadership_->Leave();
   InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.
   HF_TRY_STATUS(leadership_->Turn(store_.get()));
+  if (store_ != nullptr)
+    store_->log().SetSpaceVerdict(leadership_->disk_room().Judge(options_.host->LogRoom()));
   HF_TRY_STATUS(consensus_->SendEntries());
   leadership_->SendNotices();
+  return {};
+}
+
+// A log that is at least as high as the lost one has all of its committed entries.
+Status Replica::EndLossIfRegained() {
+  const std::optional<EntryId>& lost_end = consensus_->lost_end();
+  if (!lost_end || SyncedEnd(*log_) < *lost_end) return {};
+  HF_TRY_STATUS(ForgetLostEnd(options_.log));
+  consensus_->ForgetLostEnd();
   return {};
 }
 
@@ -239,11 +330,21 @@ Status Replica::TalkToLeader() {
   if (reported_ms_ > now_ms - consensus_->clock().heartbeat_ms() && !requests_.due()) return {};
   reported_ms_ = now_ms;
   const NodeId leader = consensus_->leader();
+  const Health& health = options_.host->health();
+  const bool wants_snapshot = health.wants_snapshot;
+  if (!wants_snapshot || leadership_) offered_index_.reset();
+  if (leadership_) log_full_since_ms_.reset();
   if (leader != 0 && !leadership_) {
     FollowerReport report{.term = consensus_->term(),
                           .applied_index = retired_ ? 0 : AppliedIndex()};
     options_.host->FillReport(report);
-    AddCondition(report, {consensus_->impairment(), requests_.forces_transfer()});
+    AddCondition(report,
+                 {.impairment = LogStaysFull() ? Impairment::kStalled : consensus_->impairment(),
+                  .forces_transfer = requests_.forces_transfer(),
+                  .wants_snapshot = wants_snapshot,
+                  .wants_newer_snapshot = offered_index_.value_or(UINT64_MAX) < log_->base_index(),
+                  .data_room = health.data_room,
+                  .disk_is_full = health.disk_is_full || LogStaysFull()});
     options_.network->Send(leader, report);
   }
   for (const Message& request : requests_.Take()) HF_TRY_STATUS(PassToLeader(options_.id, request));
@@ -268,8 +369,7 @@ Status Replica::NoteSnapshot() {
       index > std::min(consensus_->commit_index(), log_->synced_index()))
     return {};
   const uint64_t needed =
-      std::min(leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_,
-               options_.host->OldestCheckpointIndex().value_or(index));
+      std::min(LeastStoredIndex(), options_.host->OldestCheckpointIndex().value_or(index));
   return consensus_->NoteSnapshot(index, FirstKeptIndex(index, needed));
 }
 
@@ -277,20 +377,38 @@ Status Replica::NoteSnapshot() {
 Status Replica::TrimLog() {
   if (trimmed_ms_ > consensus_->now_ms() - consensus_->clock().heartbeat_ms()) return {};
   trimmed_ms_ = consensus_->now_ms();
+  // Only whole segments are freed, so they get smaller as the disk fills.
+  constexpr uint64_t kLeastSegmentBytes = uint64_t{256} << 10;
+  constexpr uint64_t kSegmentsInFreeSpace = 8;
+  log_->LimitSegments(
+      std::max(options_.host->health().free_bytes / kSegmentsInFreeSpace, kLeastSegmentBytes));
+  if ((log_full_since_ms_ || options_.host->LogRoom() < kLowLogRoomBytes) &&
+      AppliedIndex() > consensus_->snapshot_index())
+    options_.host->RequestSnapshot();
   return consensus_->DropLogBefore(FirstKeptIndex(consensus_->snapshot_index(), /*needed=*/0));
 }
 
 // The log before a snapshot stays for members that are behind, up to a limit. It stays beyond that
-// limit for one that is fetching an older snapshot, which would otherwise never catch up. But it
-// never takes more space than it leaves free, because this node can do without it.
+// limit for one that is fetching an older snapshot, which would otherwise never catch up, and while
+// this node is fetching one. But it never takes more space than it leaves free.
 uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const {
   const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
   const uint64_t retained = std::max(needed, FirstRetained(*log_, snapshot_index, most_bytes));
-  const uint64_t wanted = std::min(retained, options_.host->OldestSentIndex().value_or(retained));
+  const uint64_t wanted = std::min({retained, options_.host->OldestSentIndex().value_or(retained),
+                                    offered_index_.value_or(retained)});
   const uint64_t old_bytes = log_->BytesBetween(0, snapshot_index);
   const uint64_t half = options_.host->health().free_bytes / 2 + old_bytes / 2;
   const uint64_t room = half - std::min(half, kSpaceReserveBytes);
-  return std::max(wanted, FirstRetained(*log_, snapshot_index, room));
+  uint64_t for_lag = std::max(LeastStoredIndex(), FirstRetained(*log_, snapshot_index, kLagBytes));
+  if (leadership_) {
+    for_lag = std::min(for_lag, std::max(leadership_->roster().LeastIndexOfLiveMembers(),
+                                         FirstRetained(*log_, snapshot_index, kLiveLagBytes)));
+  }
+  return std::max(wanted, std::min(for_lag, FirstRetained(*log_, snapshot_index, room)));
+}
+
+uint64_t Replica::LeastStoredIndex() const {
+  return leadership_ ? leadership_->roster().LeastStoredIndex() : least_stored_index_;
 }
 
 uint64_t Replica::AppliedIndex() const {
@@ -310,7 +428,10 @@ void Replica::InformStore() {
   }
   store_->Publish(status);
   store_->log().SetDurableIndex(std::min(commit_index, log_->synced_index()), log_->sync_times());
-  if (!leadership_) store_->log().UpdateAdmission(/*throttled=*/false);
+  if (!leadership_) {
+    store_->log().UpdateAdmission(/*throttled=*/false);
+    store_->log().SetSpaceVerdict({});
+  }
   if (awaited_ && store_->log().reached_index() >= awaited_->index)
     store_->SetFreshAt(std::exchange(awaited_, std::nullopt)->time_ms);
 }
@@ -339,6 +460,7 @@ void Replica::Describe(commands::ClusterView& view) const {
   const bool refused = refused_ms_ > consensus_->now_ms() - 4 * consensus_->clock().timeout_ms();
   const bool matters = view.leader_id == 0 || view.leader_id == refused_by_;
   view.problem = refused && matters ? refusal_ : std::string();
+  if (LogStaysFull()) view.problem = "its log has no room: No space left on device";
   view.members.clear();
   for (const Member& member : members.list) {
     commands::MemberView& described = view.members.emplace_back();

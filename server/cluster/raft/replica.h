@@ -41,6 +41,12 @@ class ReplicaHost {
   virtual JoinRequest OwnJoinRequest() const = 0;
   virtual std::vector<NodeId> SeedIds() const = 0;
   virtual const Health& health() const = 0;
+  // The log can take this many more bytes. It is UINT64_MAX unless the disk is nearly full.
+  virtual uint64_t LogRoom() const { return UINT64_MAX; }
+  // A new snapshot is needed, for a follower or to free the log. The call is repeated meanwhile.
+  virtual void RequestSnapshot() {}
+  // Replica::Open has found this damage in the log, and has moved files to that directory.
+  virtual void NoteSalvagedLog(const Error& /*damage*/, const std::string& /*set_aside_in*/) {}
 };
 
 struct ReplicaOptions {
@@ -51,11 +57,13 @@ struct ReplicaOptions {
   ReplicaHost* host = nullptr;
   RaftLogOptions log;
   uint64_t window_bytes = kDefaultWindowBytes;
+  std::optional<SalvageOptions> salvage = std::nullopt;  // Without it, a damaged log is an error.
 };
 
 class Replica {
  public:
-  // `snapshot_index` is the newest entry in the node's checkpoint, or 0 if it has none.
+  // `snapshot_index` is the newest entry in the node's checkpoint, or 0 if it has none. If the log
+  // has been salvaged, the consensus may begin with a lower one.
   static Result<std::unique_ptr<Replica>> Open(const ReplicaOptions& options,
                                                uint64_t snapshot_index);
   // It tells the store that the node takes no part in the cluster any more.
@@ -94,13 +102,18 @@ class Replica {
   Status Dispatch(NodeId from, Message message);
   void Answer(NodeId from, const Probe& probe);
   Status Answer(NodeId from, const SnapshotOffer& offer);
+  void Answer(NodeId from, const FollowerReport& report);
   Status PassToLeader(NodeId from, const Message& request);
   Status RunTurn();
+  void DropEntriesWithoutRoom(AppendEntries& append);
+  bool LogStaysFull() const;
+  Status EndLossIfRegained();
   Status TalkToLeader();
   Status NoteSnapshot();
   Status TrimLog();
   uint64_t FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const;
   void InformStore();
+  uint64_t LeastStoredIndex() const;
   uint64_t AppliedIndex() const;
 
   const ReplicaOptions options_;
@@ -115,6 +128,10 @@ class Replica {
   int64_t reported_ms_ = INT64_MIN;
   int64_t trimmed_ms_ = INT64_MIN;
   uint64_t least_stored_index_ = 0;  // Every member has stored this much, says the leader.
+  std::optional<int64_t>
+      log_full_since_ms_;  // The follower has had no room for entries since then.
+  // While the node wants a snapshot, this is the index of the last one that it was offered.
+  std::optional<uint64_t> offered_index_;
   // The leader had committed this much at that time. The store is as fresh once it has applied it.
   struct Freshness {
     int64_t time_ms = 0;

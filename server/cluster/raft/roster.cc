@@ -17,7 +17,10 @@ void Roster::Receive(NodeId from, const FollowerReport& report) {
   if (report.applied_index > follower.report.applied_index)
     follower.progressed_ms = consensus_.now_ms();
   follower.report = report;
+  const Impairment before = follower.condition.impairment;
   follower.condition = TakeCondition(follower.report);
+  // A report has no room for the condition while a snapshot is being received.
+  if (report.snapshot_total_bytes != 0) follower.condition.impairment = before;
 }
 
 void Roster::Sample() {
@@ -67,6 +70,17 @@ uint64_t Roster::LeastStoredIndex() const {
   uint64_t least = consensus_.log().last_index();
   for (const Member& member : consensus_.members().members.list)
     least = std::min(least, consensus_.core().MatchIndex(member.id));
+  return least;
+}
+
+uint64_t Roster::LeastIndexOfLiveMembers() const {
+  uint64_t least = consensus_.log().last_index();
+  for (const Member& member : consensus_.members().members.list) {
+    if (member.id != consensus_.id() && IsResponsive(member.id) &&
+        consensus_.core().MatchIndex(member.id) >= consensus_.log().base_index() &&
+        Of(member.id).condition.impairment != Impairment::kStalled)
+      least = std::min(least, consensus_.core().MatchIndex(member.id));
+  }
   return least;
 }
 

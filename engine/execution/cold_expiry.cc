@@ -25,13 +25,16 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
     auto headers = std::make_shared<keyspace::LoadSet>(nullptr);
     WantHeaders(*hints, *headers);
     headers->ReadInPlace(core_.keyspace());
+    const size_t deleted_before = deleted_;
     more = Delete(writer, *hints);
     headers->Release(core_.keyspace());
     writer.thread.EndTurn();
     // A checkpoint that is being made has the rows of what was deleted just now (R8): it needs the
     // hints as well.
-    more = more && !core_.keyspace().write_back().HoldsNewWrites() && !dealt_with_.empty() &&
-           tier->ForgetHints(dealt_with_).has_value();
+    if (core_.keyspace().write_back().HoldsNewWrites()) break;
+    const bool forgotten = !dealt_with_.empty() && tier->ForgetHints(dealt_with_).has_value();
+    // On a full disk the hints cannot be removed, but deleting keys is what makes room.
+    more = more && (forgotten || deleted_ > deleted_before);
     if (core_.clock().MonotonicNs() - started_ns > budget_ns) break;
   }
   return deleted_;
@@ -56,8 +59,9 @@ bool ColdExpiry::Delete(BackgroundWriter& writer, std::span<const keyspace::Cold
     if (!writer.remover.MayExpire()) return false;
     const ExpiryResult expiry = writer.remover.DeleteExpiredIn(hint.space, hint.name);
     if (expiry == ExpiryResult::kUnreadable) continue;
-    dealt_with_.push_back(hint);
-    // Of a hash whose fields expire more may be due: it is in memory now, and the cycle goes on.
+    // A hash with more due fields keeps its hint, because it may return to the tier with the same
+    // one. While it is in memory, the expire cycle goes on with it.
+    if (expiry != ExpiryResult::kMoreDue) dealt_with_.push_back(hint);
     if (expiry != ExpiryResult::kNotDue) ++deleted_;
   }
   return true;

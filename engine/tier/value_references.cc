@@ -50,6 +50,12 @@ bool ValueReferences::Held(uint64_t value_id) {
   return false;
 }
 
+uint64_t ValueReferences::CountHeld() {
+  const std::lock_guard lock(mutex_);
+  ForgetUnheld();
+  return references_.size();
+}
+
 // Each costs a look for each that came since the last time, at most.
 void ValueReferences::ForgetUnheld() {
   std::erase_if(references_, [](const auto& named) { return !named.second->Shared(); });

@@ -32,6 +32,8 @@ class ValueReferences {
   BlockRef To(const snapshot::ColdHeader& header);
   // Somebody has a reference to the value.
   bool Held(uint64_t value_id);
+  // The number of values that somebody has a reference to. It looks at each of them.
+  uint64_t CountHeld();
   // Of this; the blocks are counted where they are held.
   uint64_t MemoryBytes() const;
 

@@ -1,29 +1,71 @@
 #include "snapshot/rocks/expiry_index.h"
 
+#include <algorithm>
+#include <memory>
 #include <mutex>
+#include <numeric>
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/field_expiry.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/value_reader.h"
 
 namespace holdfast::snapshot {
+namespace {
+
+// The search looks beyond the due hints to learn when the next one is due. It passes at most this
+// many tombstones there.
+constexpr uint64_t kMostSkippedHints = 256;
+
+Status CheckHintSize(std::string_view hint) {
+  if (hint.size() >= sizeof(uint64_t)) return {};
+  return MakeError(ErrorCode::kCorruption, "an entry in the expiry index is too short");
+}
+
+// Returns the iterator's hint. If that is not before `end`, it may return a lower key that is not
+// before `end` either.
+Result<std::string> SettleOnHint(rocksdb::Iterator& hints, std::string_view end) {
+  constexpr std::string_view kDoing = "looking for cold keys that expire";
+  while (hints.status().IsIncomplete()) {
+    std::string next;
+    HF_TRY_STATUS(FromRocks(hints.GetProperty("rocksdb.iterator.internal-key", &next), kDoing));
+    next.push_back('\0');
+    if (next >= end) return next;
+    hints.Seek(ToSlice(next));
+  }
+  HF_TRY_STATUS(FromRocks(hints.status(), kDoing));
+  if (!hints.Valid()) return std::string(ExpiryCursor::kEnd);
+  HF_TRY_STATUS(CheckHintSize(ToView(hints.key())));
+  return hints.key().ToString();
+}
+
+}  // namespace
 
 Result<std::vector<LiveTier::ExpiryHint>> ExpiryIndex::DueHints(UnixMs now_ms, size_t at_most) {
-  HF_CHECK(now_ms >= 0);
-  const std::string behind = BigEndianKey(static_cast<uint64_t>(now_ms) + 1);
-  const rocksdb::Slice bound = ToSlice(behind);
-  const auto row = database_.Iterate(kExpiries, &bound);
+  const MutexLock lock(database_.expiry.search_mutex());
+  ExpiryCursor& cursor = database_.expiry.cursor();
   std::vector<ExpiryHint> hints;
-  for (row->SeekToFirst(); row->Valid() && hints.size() < at_most; row->Next()) {
-    const std::string_view key = ToView(row->key());
-    if (key.size() < sizeof(uint64_t))
-      return MakeError(ErrorCode::kCorruption, "an entry in the expiry index is too short");
-    HF_CHECK(FromBigEndian(key) <= static_cast<uint64_t>(now_ms));
-    hints.push_back({static_cast<UnixMs>(FromBigEndian(key)),
-                     HF_TRY(WithWholeName(key.substr(sizeof(uint64_t))))});
+  const std::optional<std::string> from = cursor.Begin(now_ms);
+  if (!from) return hints;
+  const std::string end = BigEndianKey(static_cast<uint64_t>(now_ms) + 1);
+  rocksdb::ReadOptions options = database_.read;
+  options.ignore_range_deletions = true;
+  options.max_skippable_internal_keys = kMostSkippedHints;
+  const std::unique_ptr<rocksdb::Iterator> row(
+      database_.db->NewIterator(options, database_.family(kExpiries)));
+  row->Seek(ToSlice(*from));
+  std::string next = HF_TRY(SettleOnHint(*row, end));
+  const std::string first = next;
+  while (next < end && hints.size() < at_most) {
+    HF_CHECK(FromBigEndian(next) <= static_cast<uint64_t>(now_ms));
+    hints.push_back({static_cast<UnixMs>(FromBigEndian(next)),
+                     HF_TRY(WithWholeName(std::string_view(next).substr(sizeof(uint64_t))))});
+    row->Next();
+    next = HF_TRY(SettleOnHint(*row, end));
   }
-  HF_TRY_STATUS(FromRocks(row->status(), "looking for cold keys that expire"));
+  cursor.Advance(hints.empty() ? ExpiryCursor::kEnd : first, std::move(next), now_ms);
   return hints;
 }
 
@@ -54,41 +96,82 @@ Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
   return landing.Ingest();
 }
 
-// The hint for a field of a hash cannot be checked against the header of the row, so it stays.
-Result<std::vector<std::string>> ExpiryIndex::StaleAmong(std::vector<std::string> hints) {
-  std::vector<std::string> stale;
-  for (std::string& hint : hints) {
-    if (hint.size() < sizeof(uint64_t))
-      return MakeError(ErrorCode::kCorruption, "an entry in the expiry index is too short");
-    const std::string_view place = std::string_view(hint).substr(sizeof(uint64_t));
-    if (const auto row = HF_TRY(rows_.ReadAt(place))) {
-      const ColdHeader& header = row->header;
-      if (header.fields_expire || static_cast<uint64_t>(header.expiry_ms) == FromBigEndian(hint))
-        continue;
+// Returns nothing if the times cannot be learned without reading a whole collection.
+Result<std::optional<ExpiryIndex::RowTimes>> ExpiryIndex::TimesAt(std::string_view place) {
+  const auto row = HF_TRY(rows_.ReadAt(place));
+  if (!row) return RowTimes();
+  if (!row->header.fields_expire) return RowTimes{.key_ms = row->header.expiry_ms};
+  ColdKey key = HF_TRY(KeyAtPlace(place));
+  if (!row->name.empty()) key.name = row->name;
+  const auto hash = HF_TRY(ValueReader(database_).Read({&key, 1}, ReadDepth::kRow))[0];
+  if (!hash || !hash->header.fields_expire) return std::nullopt;
+  if (hash->collection != nullptr) {
+    return RowTimes{hash->header.expiry_ms,
+                    memtable::FirstExpiry(memtable::CollectionView(*hash->collection))};
+  }
+  if (hash->header.value_id != 0) return std::nullopt;
+  HF_TRY_STATUS(CheckInlineRun(hash->header, hash->payload));
+  return RowTimes{hash->header.expiry_ms,
+                  memtable::FirstExpiry(memtable::CollectionView(hash->payload))};
+}
+
+// Returns indexes. Each row is read once, in the order of the rows. A row that cannot be read keeps
+// its hints, and does not hold up the others.
+std::vector<size_t> ExpiryIndex::StaleAmong(std::span<const std::string> hints) {
+  const auto place_of = [&](size_t i) {
+    return std::string_view(hints[i]).substr(sizeof(uint64_t));
+  };
+  std::vector<size_t> order(hints.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  std::ranges::sort(order, {}, place_of);
+  std::vector<size_t> stale;
+  std::optional<RowTimes> times;
+  for (size_t at = 0; at < order.size(); ++at) {
+    if (at == 0 || place_of(order[at]) != place_of(order[at - 1])) {
+      const auto read = TimesAt(place_of(order[at]));
+      if (!read) database_.errors->Note(read.error());
+      times = read.value_or(std::nullopt);
     }
-    stale.push_back(std::move(hint));
+    const auto hint_ms = static_cast<UnixMs>(FromBigEndian(hints[order[at]]));
+    // A partly cold hash knows its first time only as exactly as a double does.
+    if (times && hint_ms != times->key_ms &&
+        static_cast<double>(hint_ms) != static_cast<double>(times->first_field_ms))
+      stale.push_back(order[at]);
   }
   return stale;
 }
 
 Result<std::string> ExpiryIndex::SweepHints(const std::string& from, size_t at_most) {
+  return HF_TRY(Sweep(from, at_most)).next;
+}
+
+Result<ExpiryIndex::Swept> ExpiryIndex::Sweep(const std::string& from, size_t at_most) {
   HF_CHECK(at_most > 0);
   std::vector<std::string> hints;
   const auto hint = database_.Iterate(kExpiries, nullptr);
   for (hint->Seek(ToSlice(from)); hint->Valid() && hints.size() < at_most; hint->Next())
-    hints.emplace_back(ToView(hint->key()));
+    HF_TRY_STATUS(CheckHintSize(hints.emplace_back(ToView(hint->key()))));
   HF_TRY_STATUS(FromRocks(hint->status(), "looking for stale entries in the expiry index"));
-  std::string next(hint->Valid() ? ToView(hint->key()) : std::string_view());
-  hints = HF_TRY(StaleAmong(std::move(hints)));
+  Swept swept{.next = std::string(hint->Valid() ? ToView(hint->key()) : std::string_view()),
+              .kept = hints.size()};
+  const ExpiryTracker::Watch watch(database_.expiry, hints);
+  {
+    // N7: once the mutex was free, the rows of all hints that landed before the watch are visible.
+    const std::lock_guard lock(database_.landing_mutex);
+    if (!database_.MayDelete()) return SnapshotIsLinking();
+  }
+  const std::vector<size_t> stale = StaleAmong(hints);
   Landing landing(database_);
-  // A row may have landed with the same hint since then, so they are checked again under the lock.
   const std::lock_guard lock(database_.landing_mutex);
   if (!database_.MayDelete()) return SnapshotIsLinking();
-  hints = HF_TRY(StaleAmong(std::move(hints)));
-  for (const std::string& stale : hints) landing.Erase(kExpiries, stale);
+  for (const size_t index : stale) {
+    if (watch.HasLanded(index)) continue;
+    landing.Erase(kExpiries, hints[index]);
+    --swept.kept;
+  }
   HF_TRY_STATUS(landing.Write());
   HF_TRY_STATUS(landing.Ingest());
-  return next;
+  return swept;
 }
 
 }  // namespace holdfast::snapshot

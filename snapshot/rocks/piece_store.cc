@@ -57,9 +57,17 @@ std::shared_ptr<memtable::StoredValue> PieceStore::Value(uint64_t value_id) {
   }
   std::weak_ptr<memtable::StoredValue>& known = values_[value_id];
   std::shared_ptr<memtable::StoredValue> value = known.lock();
-  if (value == nullptr)
-    known = value = std::make_shared<memtable::StoredValue>(value_id, shared_from_this());
+  if (value != nullptr) return value;
+  ++values_made_;
+  known = value = std::make_shared<memtable::StoredValue>(value_id, shared_from_this());
   return value;
+}
+
+uint64_t PieceStore::Releases() const {
+  const MutexLock lock(mutex_);
+  uint64_t releases = values_made_;
+  for (const auto& [value_id, value] : values_) releases -= value.expired() ? 0 : 1;
+  return releases;
 }
 
 bool PieceStore::IsHeld(uint64_t value_id) const {

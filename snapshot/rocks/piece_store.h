@@ -35,6 +35,8 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   // All callers get the same object for as long as one of them keeps it.
   std::shared_ptr<memtable::StoredValue> Value(uint64_t value_id);
   bool IsHeld(uint64_t value_id) const;
+  // How often a value has stopped being held. It looks at all values that are.
+  uint64_t Releases() const;
 
   // Holds the trees that a paged row names. This is in time only if the row is still current
   // afterwards.
@@ -47,7 +49,7 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   // disk. The caller holds a reference to the value.
   std::shared_ptr<memtable::Collection> OpenChunks(uint64_t value_id, uint64_t length);
 
-  // Only the thread that lands pieces takes numbers.
+  // Only one landing at a time takes numbers.
   uint64_t TakeNumber();
   uint64_t NextNumber() const override { return next_number_.load(); }
   Result<std::vector<memtable::TreePart>> Read(const memtable::TreeHold& hold,
@@ -88,6 +90,7 @@ class PieceStore : public memtable::PieceSource, public std::enable_shared_from_
   mutable Mutex mutex_;
   std::map<uint64_t, std::weak_ptr<memtable::StoredValue>> values_ HF_GUARDED_BY(mutex_);
   size_t prune_at_ HF_GUARDED_BY(mutex_) = 0;
+  uint64_t values_made_ HF_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast::snapshot

@@ -290,7 +290,7 @@ Status KeyRemover::MakeRoomForReplay(const PreparedCommand& command) {
 }
 
 // Locks the key, and reads its header first if it is cold. With a `space`, it also sets the key's
-// database. With `only_cold`, a key that is in memory counts as absent.
+// database. With `only_cold`, a key that is wholly in memory counts as absent.
 KeyRemover::Lookup KeyRemover::LockWithHeader(KeyHandle& key,
                                               std::optional<keyspace::SpaceId> space,
                                               bool only_cold, LockedShards& locks) {
@@ -302,7 +302,8 @@ KeyRemover::Lookup KeyRemover::LockWithHeader(KeyHandle& key,
     if (key.database < 0) return Lookup::kNoSuchKey;
     if (!KeyLoader::MayBeCold({&key, 1})) return only_cold ? Lookup::kNoSuchKey : Lookup::kLocked;
     const memtable::Table* table = key.shard->table(key.database);
-    if (only_cold && table != nullptr && table->Find(key.ref) != nullptr) return Lookup::kNoSuchKey;
+    const memtable::Entry* entry = only_cold && table != nullptr ? table->Find(key.ref) : nullptr;
+    if (entry != nullptr && !IsPartlyCold(*entry)) return Lookup::kNoSuchKey;
     thread_.loader.ClearWanted();
     thread_.loader.Want(key, keyspace::Need::kHeader, PlanDueFields);
     if (!thread_.loader.FetchInPlace(locks)) return Lookup::kUnreadable;

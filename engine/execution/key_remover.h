@@ -64,8 +64,12 @@ class KeyRemover {
   // a deletion now, the expire cycle does it later. In a cluster, RoleGate has this job.
   void DeleteFoundExpired();
 
-  // Deletes a cold key. Returns false if the key is not cold, or cannot be read.
+  // Deletes a key that is cold or partly cold. Returns false if it is neither, or cannot be read.
   bool DropCold(keyspace::SpaceId space, std::string_view name);
+  // Whether the entry is a collection with cold pages, or only a reference to a long value.
+  static bool IsPartlyCold(const memtable::Entry& entry) {
+    return entry.reference() != nullptr || (entry.object() != nullptr && entry.IsPartial());
+  }
   // A key must not be deleted while the log cannot record that.
   bool MayDrop() const;
   // Whether a round of the expire cycle may go on.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "engine/core/core.h"
@@ -12,6 +13,7 @@
 #include "engine/core/primary_position.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/replayer.h"
+#include "engine/persistence/bulk_load.h"
 #include "engine/persistence/replay_failures.h"
 #include "engine/persistence/replay_worker.h"
 
@@ -74,25 +76,31 @@ class Dealer {
  public:
   Dealer(Execution& execution, const std::vector<aof::LogSource>& sources, size_t workers,
          const ReplayProgress* progress)
-      : execution_(execution), sources_(sources), failures_(execution.core()) {
+      : execution_(execution),
+        sources_(sources),
+        failures_(execution.core()),
+        bulk_(execution,
+              {.drain = [this] { return Drain(); },
+               .apply = [this](aof::LogBatch batch) { return DealSorted(std::move(batch)); },
+               .log = nullptr,
+               .proceed = [progress] { return CheckNotCancelled(progress); }}) {
     for (size_t i = 0; i < workers; ++i)
       workers_.push_back(std::make_unique<ReplayWorker>(execution, sources, progress));
     shares_.resize(workers);
   }
 
   Status Deal(const std::shared_ptr<const aof::LogBatch>& batch) {
-    for (ReplayShare& share : shares_) {
-      share.batch = batch;
-      share.failures = &failures_;
-    }
+    batch_ = batch;
+    source_ = batch->source;
     for (const aof::LogGroup& group : batch->groups) {
       for (const aof::LogCommand& command : batch->Commands(group)) {
-        HF_TRY_STATUS(DealCommand(*batch, group, command));
+        if (!HF_TRY(bulk_.Take(command.database, batch->Args(command))))
+          HF_TRY_STATUS(DealCommand(*batch, group, command));
+        execution_.core().position().Observe(batch->Args(command));
       }
     }
-    for (size_t i = 0; i < workers_.size(); ++i) {
-      if (!shares_[i].items.empty()) workers_[i]->Deal(std::exchange(shares_[i], {}));
-    }
+    SendShares();
+    batch_.reset();
     return {};
   }
 
@@ -102,7 +110,7 @@ class Dealer {
   }
 
   Status Finish() {
-    Status result;
+    Status result = Failed() ? Status() : bulk_.Finish();
     for (const auto& worker : workers_) {
       if (Status finished = worker->Finish(); !finished && result) result = finished;
     }
@@ -111,6 +119,33 @@ class Dealer {
   }
 
  private:
+  void SendShares() {
+    for (size_t i = 0; i < workers_.size(); ++i) {
+      if (shares_[i].items.empty()) continue;
+      shares_[i].batch = batch_;
+      shares_[i].failures = &failures_;
+      workers_[i]->Deal(std::exchange(shares_[i], {}));
+    }
+  }
+
+  Status Drain() {
+    SendShares();
+    for (const auto& worker : workers_) worker->Drain();
+    return {};
+  }
+
+  // Deals the commands that the bulk load gives back, in the middle of another batch.
+  Status DealSorted(aof::LogBatch sorted) {
+    SendShares();
+    sorted.source = source_;
+    auto interrupted = std::exchange(batch_, std::make_shared<aof::LogBatch>(std::move(sorted)));
+    for (const aof::LogGroup& group : batch_->groups)
+      HF_TRY_STATUS(DealCommand(*batch_, group, batch_->Commands(group).front()));
+    SendShares();
+    batch_ = std::move(interrupted);
+    return {};
+  }
+
   Status DealCommand(const aof::LogBatch& batch, const aof::LogGroup& group,
                      const aof::LogCommand& logged) {
     ReplayItem item;
@@ -121,7 +156,6 @@ class Dealer {
     const std::string& file = sources_[batch.source].path;
     HF_TRY_STATUS(
         ResolveLogged(execution_.core(), item.command, item.database, file, group.offset));
-    execution_.core().position().Observe(item.command.args);
     if (ChangesNoData(item.command)) return {};
     if (item.command.entry->one_key) {
       shares_[WorkerOf(*item.command.key.shard)].items.push_back(std::move(item));
@@ -164,6 +198,9 @@ class Dealer {
   std::vector<std::unique_ptr<ReplayWorker>> workers_;
   std::vector<ReplayShare> shares_;
   std::vector<commands::KeyPosition> positions_;
+  std::shared_ptr<const aof::LogBatch> batch_;  // The items of the shares refer to it.
+  size_t source_ = 0;
+  BulkLoad bulk_;
 };
 
 }  // namespace

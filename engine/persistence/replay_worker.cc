@@ -67,6 +67,11 @@ void ReplayWorker::Deal(ReplayShare share) {
   changed_.notify_all();
 }
 
+void ReplayWorker::Drain() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return queue_.empty() && held_bytes_ == 0; });
+}
+
 Status ReplayWorker::Finish() {
   {
     const std::lock_guard lock(mutex_);

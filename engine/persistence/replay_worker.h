@@ -34,6 +34,8 @@ class ReplayWorker {
 
   // Waits while too much is queued.
   void Deal(ReplayShare share);
+  // Waits until all that was dealt has been applied.
+  void Drain();
   // Applies what is queued, then ends the thread.
   Status Finish();
   bool failed() const { return failed_.load(std::memory_order_relaxed); }

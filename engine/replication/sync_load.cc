@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "engine/core/change_feed.h"
+#include "engine/replication/sync_applier.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
 namespace holdfast {
@@ -42,16 +43,17 @@ Status SyncLoad::Run(File& file, const SyncLabel& label, const PrimaryWriter::Wa
   const PrimaryPosition incomplete{
       .primary = writer_.position().primary, .incomplete = true, .database = label.tag};
   HF_TRY_STATUS(Clear(incomplete, reporting));
+  SyncApplier applier(writer_, incomplete, reporting);
   for (aof::LogBatch batch; HF_TRY(rdb->Next(batch)); batch.Clear()) {
     if (!waiting({})) return MakeError(ErrorCode::kUnavailable, "cancelled");
-    // NOLINTNEXTLINE(performance-no-automatic-move): a captured variable cannot be moved.
-    HF_TRY_STATUS(writer_.Apply(batch, [&incomplete](size_t) { return incomplete; }, reporting));
+    HF_TRY_STATUS(applier.Apply(batch));
     control_.UpdateFigures([&rdb](commands::LinkFigures& figures) {
       figures.rdb_done_bytes = rdb->offset();
       figures.error.clear();
     });
     progress_.Update(rdb->offset());
   }
+  HF_TRY_STATUS(applier.Finish());
   const PrimaryPosition whole{.primary = incomplete.primary,
                               .id = label.id,
                               .offset = label.offset,

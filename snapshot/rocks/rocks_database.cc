@@ -61,7 +61,7 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   table.index_block_restart_interval = kIndexRestartInterval;
   table.format_version = 5;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kFilterBits));
-  // Filters and indexes stay in memory with their open files, never in competition with blocks.
+  // Filters and indexes stay in memory with their open files. IndexMemory limits their size.
   table.cache_index_and_filter_blocks = false;
   rocksdb::Options made;
   made.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -75,6 +75,9 @@ rocksdb::Options MakeOptions(const LiveTierOptions& options,
   // times as often as runs that are merged when there are as many of one size.
   made.compaction_style = rocksdb::kCompactionStyleUniversal;
   made.compaction_options_universal.max_size_amplification_percent = kStalePercent;
+  // By default RocksDB would compact everything at once when a table is 30 days old.
+  made.ttl = 0;
+  made.periodic_compaction_seconds = 0;
   made.level0_file_num_compaction_trigger = kMostRuns;
   made.target_file_size_base = options.table_bytes;
   made.compression = rocksdb::kLZ4Compression;
@@ -185,7 +188,13 @@ std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
   rocksdb::Options rows = OptionsForRows(options);
   if (row_compression != nullptr) rows = row_compression->Configured(std::move(rows));
   descriptors[kRows].options = rocksdb::ColumnFamilyOptions(rows);
-  descriptors.push_back(piece_family->Descriptor());
+  for (rocksdb::ColumnFamilyDescriptor& descriptor : descriptors) {
+    auto& factory = descriptor.options.table_factory;
+    if (index_memory != nullptr) factory = index_memory->Configured(factory);
+  }
+  // Pieces are found through their own offsets, so RocksDB's index of them is seldom needed.
+  auto& of_pieces = descriptors.emplace_back(piece_family->Descriptor()).options.table_factory;
+  of_pieces = WithIndexOnDemand(*of_pieces);
   return descriptors;
 }
 
@@ -229,7 +238,9 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
   database->options.env = database->env.get();
   database->options.rate_limiter = database->limiter;
   database->options.sst_partitioner_factory = database->cuts;
-  database->options.listeners = {LowersCompactions(), database->errors, database->row_compression};
+  database->index_memory = std::make_shared<IndexMemory>(options.memory_limit, kFilterBits);
+  database->options.listeners = {LowersCompactions(), database->errors, database->row_compression,
+                                 database->index_memory};
   database->piece_family =
       std::make_unique<PieceFamily>(database->options, database->codec->pieces());
   database->piece_family->tables().SetMemoryLimit(options.memory_limit);
@@ -260,6 +271,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::Open(const LiveTierOptions& 
       std::make_unique<PieceCleaner>(*database, options.table_bytes, options.zstd);
   database->replaced_rows.NoteCheckpoint(database->RowTables());
   database->spill = std::make_unique<SpillLog>(*database, options);
+  database->index_memory->Attach(*database->db, database->families);
   return database;
 }
 
@@ -321,6 +333,7 @@ TierDatabase::~TierDatabase() {
   if (limiter != nullptr) limiter->LetGo();
   rocksdb::CancelAllBackgroundWork(db.get(), false);
   full_compaction.reset();
+  if (index_memory != nullptr) index_memory->Stop();
   // No job of RocksDB's still has what goes now.
   rocksdb::CancelAllBackgroundWork(db.get(), true);
   if (env != nullptr) env->WaitForJoin();

@@ -19,6 +19,7 @@
 #include "snapshot/rocks/background_errors.h"
 #include "snapshot/rocks/compaction_limiter.h"
 #include "snapshot/rocks/full_compaction.h"
+#include "snapshot/rocks/index_memory.h"
 #include "snapshot/rocks/known_references.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/low_priority.h"
@@ -114,6 +115,7 @@ struct TierDatabase {
   rocksdb::ReadOptions read;
   std::shared_ptr<RowCodec> codec = std::make_shared<RowCodec>();
   std::shared_ptr<RowCompression> row_compression;  // It is null in a database that is only read.
+  std::shared_ptr<IndexMemory> index_memory;        // So is this.
   std::shared_ptr<MemoryFiles> notes;
   std::atomic<int64_t> cpu_ns{0};  // The environment's threads add to it, so it outlives them.
   std::unique_ptr<rocksdb::Env> env;

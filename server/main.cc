@@ -42,6 +42,7 @@
 #include "server/net/server.h"
 #include "server/net/tls_dialer.h"
 #include "server/node_service.h"
+#include "server/process/container_check.h"
 #include "server/process/file_limit.h"
 #include "server/process/pid_file.h"
 #include "server/process/process_settings.h"
@@ -125,6 +126,7 @@ holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog
   if (!lowered.empty()) log.Write(LogLevel::kWarning, lowered);
   for (const std::string& finding : holdfast::server::CheckMachine(config, files))
     log.Write(LogLevel::kWarning, finding);
+  holdfast::server::WarnIfContainerIsTooSmall(config, log);
   std::string inert;
   for (const std::string& setting : config.InertSettings()) inert += " '" + setting + "'";
   if (!inert.empty())
@@ -319,8 +321,9 @@ int main(int argc, char** argv) {
   const holdfast::server::CrashReport crash_report(config, log);
   const auto level =
       config.AfterChange({"loglevel"}, [&log](const Config& now) { log.SetLevel(LevelOf(now)); });
-  const auto memory = config.AfterChange({"maxmemory"}, [](const Config& now) {
+  const auto memory = config.AfterChange({"maxmemory"}, [&log](const Config& now) {
     holdfast::server::FollowMemoryLimit(static_cast<uint64_t>(now.Integer("maxmemory")));
+    holdfast::server::WarnIfContainerIsTooSmall(now, log);
   });
   holdfast::server::FollowMemoryLimit(static_cast<uint64_t>(config.Integer("maxmemory")));
   Supervisor supervisor(config, log);

@@ -123,7 +123,8 @@ commands::StoreMemory ProcessHost::Memory() {
       memory.clients += connection->QueryBufferBytes() + connection->QueryBufferFreeBytes();
     }
   });
-  memory.clients += store_.core().pubsub().SharedBytes();
+  memory.clients +=
+      store_.core().pubsub().SharedBytes() + store_.keyspace().tracking().bytes.load();
   const commands::ScriptFigures scripts = store_.services().script_control->Figures();
   memory.scripts =
       scripts.text_bytes + scripts.machine_bytes + store_.services().functions->Counts().code_bytes;

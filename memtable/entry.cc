@@ -6,6 +6,7 @@
 #include "memtable/collection.h"
 #include "memtable/entry_builder.h"
 #include "memtable/paged_string.h"
+#include "memtable/relocator.h"
 #include "memtable/stream_items.h"
 #include "memtable/value_reference.h"
 
@@ -275,6 +276,14 @@ void EntryBuilder::SetBlock(Entry* entry, CountedBlock* block, bool raw, size_t&
 char* EntryBuilder::InlineBytes(Entry* entry) {
   HF_CHECK(entry->form() == ValueForm::kInline);
   return entry->bytes() + entry->ValueOffset();
+}
+
+Entry* EntryBuilder::Relocate(Entry* entry, Relocator& relocator) {
+  if (CountedBlock* block = entry->block())
+    entry->Store(entry->ValueOffset(), relocator.MoveBlock(block));
+  if (Collection* object = entry->object())
+    entry->Store(entry->ValueOffset(), relocator.MoveCollection(object, entry->key()));
+  return static_cast<Entry*>(relocator.MoveBytes(entry, entry->OwnBytes()));
 }
 
 void EntryBuilder::Destroy(Entry* entry) {

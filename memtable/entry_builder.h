@@ -12,6 +12,8 @@
 
 namespace holdfast::memtable {
 
+class Relocator;
+
 // A value on its way into an entry.
 // What a value takes in its entry.
 inline size_t ValueBytes(ValueForm form, size_t inline_length) {
@@ -87,6 +89,10 @@ class EntryBuilder {
   static char* SpliceRun(Entry*& entry, size_t at, size_t erased, size_t inserted);
   // In the place of the run.
   static void SetObject(Entry*& entry, std::unique_ptr<Collection> object);
+
+  // Offers the entry and its value to the relocator, and returns the entry's new address. Its
+  // ticket and its allocated size stay the same.
+  static Entry* Relocate(Entry* entry, Relocator& relocator);
 
   // With its blocks.
   static void Destroy(Entry* entry);

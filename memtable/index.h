@@ -27,6 +27,8 @@
 
 namespace holdfast::memtable {
 
+class Relocator;
+
 class Index {
  public:
   Index(uint32_t shared_order_bits, Reclaimer* reclaimer);
@@ -68,6 +70,9 @@ class Index {
   // segments were merged. Some hundred entries, of which it computes and sorts nothing. Returns
   // where the next segment begins, kOrderEnd after the last.
   KeyOrder VisitSegment(KeyOrder start, const std::function<void(Entry&)>& visit) const;
+  // Does the same, but offers the entries and the segment's info to the relocator. The buckets fill
+  // a page of their own, so moving them would gain nothing.
+  KeyOrder RelocateSegment(KeyOrder start, Relocator& relocator);
 
   // Searches the segment at the expiry cursor, if it is due, moves the cursor on, and returns how
   // many entries it reported.

@@ -8,6 +8,7 @@
 #include "holdfast/check.h"
 #include "holdfast/memory.h"
 #include "memtable/index.h"
+#include "memtable/relocator.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -237,6 +238,31 @@ void Index::Merge(const Leaf& left, const Leaf& right) {
   for (const TaggedEntry& tagged : entries) {
     Resettle(merged, PositionOf(*tagged.entry, merged), tagged);
   }
+}
+
+KeyOrder Index::RelocateSegment(KeyOrder start, Relocator& relocator) {
+  const std::optional<uint64_t> position = FirstPosition(start);
+  if (!position) return kOrderEnd;
+  const Leaf leaf = Descend(*position);
+  for (uint32_t b = 0; b < kBuckets; ++b) {
+    PrefetchAhead(leaf, b);
+    Bucket& bucket = leaf.buckets[b];
+    for (uint64_t used = bucket.Load().Used(); used != 0; used &= used - 1) {
+      const uint32_t lane = TagWord::FirstLane(used);
+      bucket.entries[lane].store(relocator.MoveEntry(bucket.At(lane)), std::memory_order_relaxed);
+    }
+  }
+  for (TaggedEntry& spilled : std::span(leaf.info->spilled, leaf.info->spilled_size))
+    spilled.entry = relocator.MoveEntry(spilled.entry);
+  auto* info = static_cast<SegmentInfo*>(relocator.MoveBytes(leaf.info, sizeof(SegmentInfo)));
+  if (leaf.links == nullptr) {
+    root_info_ = info;
+  } else {
+    std::fill_n(InfosOf(leaf.links, leaf.width) + LinkIndex(leaf.position, leaf.base, leaf.width),
+                size_t{1} << (leaf.base + leaf.width - leaf.depth), info);
+  }
+  const uint64_t end = leaf.position + leaf.span();
+  return end == 0 ? kOrderEnd : OrderAt(end);
 }
 
 Bucket* Index::NewSegment() {

@@ -150,6 +150,10 @@ class Table {
   KeyOrder VisitStretch(KeyOrder start, const Visit& visit) const {
     return index_.VisitSegment(start, visit);
   }
+  // Offers the allocations of that stretch to the relocator (relocator.h), and returns the same.
+  KeyOrder RelocateStretch(KeyOrder start, Relocator& relocator) {
+    return index_.RelocateSegment(start, relocator);
+  }
   // Neighbours at a random place, for eviction to choose from: see Index::Sample.
   size_t Sample(uint64_t seed, bool expiring_only, std::span<Entry*> out) const {
     return index_.Sample(seed, expiring_only, out);

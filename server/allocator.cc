@@ -19,9 +19,15 @@
 // All threads share one arena. Entries are allocated by whichever thread writes or loads a key, and
 // are evicted in no relation to that. With several arenas, each would keep half-empty pages that
 // the others cannot use. Threads take small blocks from their own caches, so they seldom need the
-// arena's locks. The environment variable MALLOC_CONF overrides these settings.
+// arena's locks.
+//
+// By default jemalloc adds a page to each block of 16 KiB or more, to vary its alignment. That
+// would add up to a quarter to the resident size of such values, which no limit counts.
+//
+// The environment variable MALLOC_CONF overrides these settings.
 extern "C" const char* const malloc_conf;
-extern "C" const char* const malloc_conf = "thp:always,background_thread:true,narenas:1";
+extern "C" const char* const malloc_conf =
+    "thp:always,background_thread:true,narenas:1,cache_oblivious:false";
 
 // Another allocator (that of a sanitizer) has none.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_size,

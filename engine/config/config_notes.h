@@ -49,7 +49,8 @@ inline constexpr std::string_view kRedisTests = "These exist only for Redis's ow
 inline constexpr std::string_view kNoRdb =
     "A snapshot is not an RDB file. Those that are sent or exported always have a checksum.";
 inline constexpr std::string_view kFreedLater = "Large values are always freed in the background.";
-inline constexpr std::string_view kNoDefragmentation = "The server does not defragment memory.";
+inline constexpr std::string_view kFixedDefragEffort =
+    "Defragmentation works with a constant effort, in steps of a fixed size.";
 inline constexpr std::string_view kOwnPace = "Background tasks schedule themselves.";
 
 inline constexpr WithoutEffect kWithoutEffect[] = {
@@ -88,13 +89,9 @@ inline constexpr WithoutEffect kWithoutEffect[] = {
     {"lazyfree-lazy-expire", kFreedLater},
     {"lazyfree-lazy-user-del", kFreedLater},
     {"activerehashing", "Hash tables grow one small segment at a time."},
-    {"activedefrag", kNoDefragmentation},
-    {"active-defrag-ignore-bytes", kNoDefragmentation},
-    {"active-defrag-threshold-lower", kNoDefragmentation},
-    {"active-defrag-threshold-upper", kNoDefragmentation},
-    {"active-defrag-cycle-min", kNoDefragmentation},
-    {"active-defrag-cycle-max", kNoDefragmentation},
-    {"active-defrag-max-scan-fields", kNoDefragmentation},
+    {"active-defrag-threshold-upper", kFixedDefragEffort},
+    {"active-defrag-cycle-min", kFixedDefragEffort},
+    {"active-defrag-max-scan-fields", kFixedDefragEffort},
     {"hz", kOwnPace},
     {"dynamic-hz", kOwnPace},
     {"active-expire-effort", kOwnPace},

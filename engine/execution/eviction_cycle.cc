@@ -4,6 +4,7 @@
 
 #include "engine/core/core.h"
 #include "engine/execution/background_writer.h"
+#include "engine/execution/defragmenter.h"
 #include "engine/execution/execution.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -85,6 +86,7 @@ void EvictionCycle::Loop() {
       if (stop_) return;
       wanted_.store(false, std::memory_order_relaxed);
     }
+    execution_.defragmenter().Wake();  // Eviction leaves holes in the allocator's pages.
     writer.thread.BeginTurn();
     RestateIfAsked(writer);
     core_.keyspace().FreeDiscarded();

@@ -5,12 +5,14 @@
 #include "engine/core/core.h"
 #include "engine/execution/added_commands.h"
 #include "engine/execution/applier.h"
+#include "engine/execution/defragmenter.h"
 #include "engine/execution/eviction_cycle.h"
 #include "engine/execution/expire_cycle.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/execution/offload.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/keyspace/eviction_action.h"
+#include "engine/tier/cold_tier.h"
 
 namespace holdfast {
 
@@ -19,8 +21,10 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
       tier_(tier),
       services_(services),
       large_key_warnings_(core),
+      tier_memory_warning_(core),
       drop_action_(std::make_unique<keyspace::DropAction>()),
       spill_action_(std::make_unique<keyspace::SpillAction>()),
+      defragmenter_(std::make_unique<Defragmenter>(core)),
       eviction_cycle_(std::make_unique<EvictionCycle>(*this)),
       expire_cycle_(std::make_unique<ExpireCycle>(*this)),
       added_commands_(std::make_unique<AddedCommands>(*this)),
@@ -37,14 +41,19 @@ Execution::~Execution() = default;
 void Execution::Start(std::function<void()> look) {
   expire_cycle_->Start([this, look = std::move(look)] {
     script_scheduler_->FollowMemoryLimit();
+    defragmenter_->Wake();
+    if (tier_ != nullptr)
+      tier_memory_warning_.Look(tier_->MemoryBytes(), eviction_cycle_->Exhausted());
     look();
   });
   eviction_cycle_->Start();
+  defragmenter_->Start();
 }
 
 void Execution::Stop() {
   script_scheduler_->Stop();
   offload_->Stop();
+  defragmenter_->Stop();
   applier_.reset();  // its executor gives back its place in the log, which closes next
   expire_cycle_->Stop();
   eviction_cycle_->Stop();

@@ -1,6 +1,6 @@
 // What the Executors of one store share beside its Core: the tier that cold keys are read from,
 // what becomes of keys that memory has no room for, the threads that run what an I/O thread must
-// not wait for, and the cycles of eviction and expiry. Owned by the Store.
+// not wait for, and the cycles of eviction, expiry and defragmentation. Owned by the Store.
 #pragma once
 
 #include <functional>
@@ -11,6 +11,7 @@
 #include "engine/execution/local_expiries.h"
 #include "engine/execution/memory_stall.h"
 #include "engine/execution/overdue_waiters.h"
+#include "engine/execution/tier_memory_warning.h"
 
 namespace holdfast {
 
@@ -22,6 +23,7 @@ class AddedCommands;
 class Applier;
 class ColdTier;
 class Core;
+class Defragmenter;
 class EvictionCycle;
 class ExpireCycle;
 class LibraryKeeper;
@@ -51,6 +53,7 @@ class Execution {
   AddedCommands& added_commands() { return *added_commands_; }
   Applier& applier() { return *applier_; }
   EvictionCycle& eviction_cycle() { return *eviction_cycle_; }
+  Defragmenter& defragmenter() { return *defragmenter_; }
   ExpireCycle& expire_cycle() { return *expire_cycle_; }
   LocalExpiries& local_expiries() { return local_expiries_; }
   MemoryStall& memory_stall() { return memory_stall_; }
@@ -67,9 +70,11 @@ class Execution {
   LocalExpiries local_expiries_;
   MemoryStall memory_stall_;
   LargeKeyWarnings large_key_warnings_;
+  TierMemoryWarning tier_memory_warning_;
   OverdueWaiters overdue_waiters_;
   std::unique_ptr<keyspace::EvictionAction> drop_action_;
   std::unique_ptr<keyspace::EvictionAction> spill_action_;
+  std::unique_ptr<Defragmenter> defragmenter_;  // It outlives the two cycles, which wake it.
   std::unique_ptr<EvictionCycle> eviction_cycle_;
   std::unique_ptr<ExpireCycle> expire_cycle_;
   std::unique_ptr<AddedCommands> added_commands_;

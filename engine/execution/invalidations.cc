@@ -143,9 +143,7 @@ void Invalidations::Tell(uint64_t reader, bool by_itself, Flags wanted, const Bl
 
 void LimitReaders(keyspace::Keyspace& keyspace, commands::Clients& clients, int64_t most,
                   uint64_t random) {
-  const auto full = [&] {
-    return most != 0 && std::cmp_greater(keyspace.tracking().keys.load(), most);
-  };
+  const auto full = [&] { return keyspace.tracking().Overfull(most); };
   if (!full()) [[likely]]
     return;
   Invalidations invalidations(clients);

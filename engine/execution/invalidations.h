@@ -65,8 +65,8 @@ class Invalidations {
 };
 
 // tracking-table-max-keys may have become less: forgets keys, and tells who has read them, until no
-// more than so many are remembered (0: no limit). Which ones is up to `random`. By a thread that
-// holds no lock.
+// more than so many are remembered (0: no limit) and they fit into their part of the memory limit.
+// Which ones is up to `random`. By a thread that holds no lock.
 void LimitReaders(keyspace::Keyspace& keyspace, commands::Clients& clients, int64_t most,
                   uint64_t random);
 

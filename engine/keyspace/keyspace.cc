@@ -175,6 +175,7 @@ void Keyspace::ResetCounters(LockedShards& locks) {
     });
   }
   advice_.ResetCounts();
+  defrag_.Reset();
 }
 
 uint64_t Keyspace::AllocatedBytes(LockedShards& locks) {

@@ -15,6 +15,7 @@
 
 #include "engine/keyspace/cache_advice.h"
 #include "engine/keyspace/cold_store.h"
+#include "engine/keyspace/defrag_counters.h"
 #include "engine/keyspace/exact_counts.h"
 #include "engine/keyspace/paging.h"
 #include "engine/keyspace/read_ahead_allowance.h"
@@ -63,6 +64,7 @@ class Keyspace {
   ReadAheadAllowance& read_ahead() { return read_ahead_; }
   CacheAdvice& advice() { return advice_; }
   Paging& paging() { return paging_; }
+  DefragCounters& defrag() { return defrag_; }
   WriteBack& write_back() { return write_back_; }
   ExactCounts& exact_counts() { return exact_counts_; }
   const ExactCounts& exact_counts() const { return exact_counts_; }
@@ -181,7 +183,8 @@ class Keyspace {
   std::atomic<bool> others_wait_{false};
   std::atomic<int64_t> let_in_at_ns_{0};  // of the steady clock
   std::atomic<uint64_t> next_ticket_{1};
-  TrackingTotals tracking_;
+  TrackingTotals tracking_{.budget = &budget_};
+  DefragCounters defrag_;
   std::vector<SpaceId> spaces_;  // by database
   SpaceId next_space_ = 0;
 };

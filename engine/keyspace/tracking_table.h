@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/keyspace/interest.h"
+#include "eviction/memory_budget.h"
 #include "holdfast/text.h"
 
 namespace holdfast::keyspace {
@@ -22,6 +23,12 @@ namespace holdfast::keyspace {
 struct TrackingTotals {
   std::atomic<uint64_t> keys{0};
   std::atomic<uint64_t> readers{0};  // a client counts once for each key
+  std::atomic<uint64_t> bytes{0};
+  eviction::MemoryBudget* budget = nullptr;  // The bytes count in it.
+
+  // Whether keys must be forgotten. `most_keys` is tracking-table-max-keys, or 0 for no limit. The
+  // tables cannot be evicted, so they also get only a part of the memory limit.
+  bool Overfull(int64_t most_keys) const;
 };
 
 class TrackingTable {
@@ -41,12 +48,14 @@ class TrackingTable {
   size_t keys() const { return readers_.size(); }
 
  private:
-  void Count(int64_t keys, int64_t readers);
+  void Count(int64_t keys, int64_t readers, int64_t bytes);
+  int64_t BucketBytes() const;
 
   Interest& interest_;
   TrackingTotals* totals_ = nullptr;
   Readers readers_;
   int64_t all_readers_ = 0;
+  int64_t bytes_ = 0;
 };
 
 }  // namespace holdfast::keyspace

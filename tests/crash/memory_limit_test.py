@@ -4,8 +4,9 @@
     python3 tests/crash/memory_limit_test.py [--server PATH] [--only NAME]
 
 Each case meets the limit in another way: by evicting large collections, by changing or reading cold
-keys in pipelines, transactions and scripts, and by importing more than memory holds. The cases
-judge bytes and replies, not times.
+keys in pipelines, transactions and scripts, and by importing more than memory holds. Others check
+the formula for the resident size while the sizes of values change. The cases judge bytes and
+replies, not times. $HOLDFAST_DRIFT_MB sets the `maxmemory` of those cases.
 """
 
 import os
@@ -25,6 +26,16 @@ LIMITED = ["--maxmemory", LIMIT]
 MOST_USED = LIMIT + 4 * MB
 VALUE = random.Random(1).randbytes(40000)
 COLD_KEYS = 1000
+DRIFT_LIMIT = int(os.environ.get("HOLDFAST_DRIFT_MB", "64")) * MB
+POPULATES = ["--enable-debug-command", "yes"]
+NO_FILES = ["--appendonly", "no", "--save", ""]
+# It sets 500 keys, of which every tenth gets the TTL ARGV[4] and the others ARGV[3], unless 0.
+SET_BATCH = """local value = string.rep('x', ARGV[1])
+for n = ARGV[2], ARGV[2] + 499 do
+  local key, ttl = ARGV[1] .. ':' .. n, n % 10 == 0 and ARGV[4] or ARGV[3]
+  redis.call('SET', key, value)
+  if ttl ~= '0' then redis.call('EXPIRE', key, ttl) end
+end"""
 
 
 def figure(client, name):
@@ -274,6 +285,122 @@ def case_volatile_ttl(start):
                              for n in range(count)], 200)
         kept = client.must("EXISTS", *("day%d" % n for n in range(3500)))
         expect("%d of 3500 long-lived keys are left" % kept, kept >= 3450)
+
+
+def expect_resident_size(server, limit):
+    """This is the formula of docs/eviction.md."""
+    peak = server.peak_rss_bytes()
+    expect("the process took %d MB with maxmemory %d MB" % (peak // MB, limit // MB),
+           peak <= limit + limit // 8 + 64 * MB)
+
+
+def drift(server, ttls=(0, 0)):
+    """Fills the memory with ever larger values, while every tenth key stays in use."""
+    touches = []
+    with server.connect() as client:
+        for size in (800, 1700, 3400):
+            batches = DRIFT_LIMIT // size // 500
+            for batch in range(batches):
+                first = batch * 500
+                touches.append(["TOUCH", *("%d:%d" % (size, first + n) for n in range(0, 500, 10))])
+                client.must("EVAL", SET_BATCH, 0, size, first, *ttls)
+                client.pipeline(touches if batch % (batches // 3) == 0 else touches[-1:] * 2)
+        expect("keys were moved", figure(client, "active_defrag_key_hits") > 0)
+        expect_resident_size(server, DRIFT_LIMIT)
+        return client.must("MGET", *touches[0][1:])
+
+
+def case_growing_values_that_spill(start):
+    kept = drift(start("--maxmemory", DRIFT_LIMIT, *NO_FILES))
+    expect("the values are kept", set(kept) == {b"x" * 800})
+
+
+def case_growing_values_that_are_dropped(start):
+    server = start("--maxmemory", DRIFT_LIMIT, "--eviction-action", "drop", "--maxmemory-policy",
+                   "volatile-ttl", *NO_FILES)
+    kept = drift(server, (1000, 9000))
+    expect("keys that expire last are kept", set(kept) - {None} == {b"x" * 800})
+    with server.connect() as client:
+        used = figure(client, "used_memory")
+        expect("only %d MB are in use" % (used // MB), used > 0.9 * DRIFT_LIMIT)
+
+
+def case_thinned_collections(start):
+    """Copies of one collection are changed in turn, so their pages are mixed in the allocator."""
+    fill = """local item = string.rep('x', ARGV[2])
+    for n = 1, ARGV[3] do
+      for copy = 0, 9 do
+        if ARGV[1] == 'RPUSH' then redis.call('RPUSH', KEYS[1] .. copy, item .. n)
+        elseif ARGV[1] == 'XADD' then redis.call('XADD', KEYS[1] .. copy, n, 'field', item)
+        else redis.call(ARGV[1], KEYS[1] .. copy, n, item .. n) end
+      end
+    end"""
+    server = start("--maxmemory", DRIFT_LIMIT, "--eviction-action", "drop", *NO_FILES)
+    dumps = {}
+    with server.connect() as client:
+        for command, size, items in (("RPUSH", 1100, 200), ("HSET", 2300, 100), ("ZADD", 4700, 20),
+                                     ("XADD", 9500, 20), ("RPUSH", 6800, 2)):
+            names = []
+            while figure(client, "used_memory") < 0.85 * DRIFT_LIMIT:
+                for _ in range(1 + 20 // items):
+                    names.append("%d:%d:" % (size, len(names)))
+                    client.must("EVAL", fill, 1, names[-1], command, size, items)
+            client.must("DEL", *(name + str(copy) for name in names for copy in range(1, 10)))
+            dumps.update({name + "0": client.must("DUMP", name + "0") for name in names})
+        expect_resident_size(server, DRIFT_LIMIT)
+        expect("no collection has changed",
+               all(client.must("DUMP", name) == dump for name, dump in dumps.items()))
+
+
+def case_defragmenting_without_a_limit(start):
+    def waste():
+        return figure(client, "allocator_active") - figure(client, "allocator_allocated")
+    with start("--eviction-action", "drop", *NO_FILES, *POPULATES).connect() as client:
+        client.must("DEBUG", "POPULATE", 40000, "key", 700)
+        client.must("DEL", *("key:%d" % n for n in range(40000) if n % 10 != 0))
+        before = waste()
+        expect("nothing is moved by default", figure(client, "active_defrag_hits") == 0)
+        client.must("CONFIG", "SET", "activedefrag", "yes", "active-defrag-ignore-bytes", "4mb")
+        eventually("the waste of %d bytes shrinks" % before, lambda: waste() < before / 3)
+        eventually("the work ends", lambda: figure(client, "active_defrag_running") == 0)
+        expect("the keys are kept", client.must("STRLEN", "key:39990") == 700)
+
+
+def case_tracking_many_keys(start):
+    server = start("--eviction-action", "drop", "--maxmemory-policy", "allkeys-lru", *LIMITED)
+    with server.connect() as client, server.connect() as reader:
+        run_all(client, [["SET", "k%d" % n, VALUE] for n in range(100)])
+        before = figure(client, "used_memory")
+        reader.must("CLIENT", "TRACKING", "ON")
+        run_all(reader, [["EXISTS", "%01000d" % n] for n in range(12000)])
+        tracked = figure(client, "tracking_total_keys")
+        expect("%d keys are tracked" % tracked, 500 < tracked < 1100)
+        expect("they count", figure(client, "used_memory") - before > 1000 * tracked)
+        expect("no key was evicted for them", client.must("DBSIZE") == 100)
+
+
+def case_indexes_beyond_the_limit(start):
+    """The filters and indexes of these keys would take most of the memory."""
+    keys = 1000000
+    flags = [*NO_FILES, *POPULATES, "--warmup", "no"]
+    server = start(*flags)
+    with server.connect(timeout_s=300) as client:
+        client.must("DEBUG", "POPULATE", keys)
+        client.must("SAVE")
+    server.kill()
+    server = start(*flags, "--compaction-rate-limit", "1kb")
+    with server.connect(timeout_s=300) as client:
+        eventually("the indexes are counted", lambda: figure(client, "cold_memory_bytes") > 2 * MB)
+        client.must("CONFIG", "SET", "maxmemory", 3 * MB)
+        eventually("the log warns", lambda: "raise maxmemory to at least" in server.output(), 60)
+        client.must("CONFIG", "SET", "compaction-rate-limit", 0)
+        eventually("they are paged", lambda: figure(client, "cold_memory_bytes") < 1.5 * MB, 120)
+        client.must("CONFIG", "SET", "maxmemory", 5 * MB)  # The hash tables need 1 MB too.
+        numbers = range(0, keys, 997)
+        replies, _ = run_all(client, [["GET", "key:%d" % n] for n in numbers])
+        expect("the values are right", replies == [b"value:%d" % n for n in numbers])
+        expect("a write is accepted", client.must("APPEND", "key:7", "!") == len("value:7!"))
+        expect("all keys are there", client.must("DBSIZE") == keys)
 
 
 def run_case(case, options, folder):

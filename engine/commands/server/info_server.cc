@@ -1,5 +1,5 @@
 // INFO's Server, Clients, Memory and CPU sections. A field about a feature that Holdfast does not
-// have (fork, defragmentation) has the value that Redis reports when that feature was never used.
+// have (such as fork) has the value that Redis reports when that feature was never used.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -151,7 +151,8 @@ constexpr InfoFieldSpec kMemory[] = {
     {"mem_cluster_links", kBytesGauge, 0},
     {"mem_aof_buffer", kBytesGauge, [](View v) { return v.log.pending_bytes; }},
     {"mem_allocator", kPlainText, [](View v) { return v.allocator.name; }},
-    {"active_defrag_running", kFlagGauge, 0},
+    {"active_defrag_running", kFlagGauge,
+     [](View v) { return v.services->keyspace->defrag().running.load(); }},
     {"lazyfree_pending_objects", kCountGauge, 0},
     {"lazyfreed_objects", kEventCounter, 0},
 };

@@ -65,7 +65,7 @@ void Notifier::TrackReader(const commands::CommandContext& context) {
     key.shard->readers.Add(key.name(), context.session.id);
   }
   const int64_t most = core_.config().Integer("tracking-table-max-keys");
-  if (most == 0 || std::cmp_less_equal(core_.keyspace().tracking().keys.load(), most)) return;
+  if (!core_.keyspace().tracking().Overfull(most)) return;
   too_many_readers_ = true;
   if (pending_ == Pending::kNothing) pending_ = Pending::kDelivery;
 }

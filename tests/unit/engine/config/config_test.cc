@@ -396,9 +396,10 @@ TEST(Config, ThePathOfTheConfFileIsAbsolute) {
 
 TEST(Config, OnlyInertSettingsAreNamed) {
   Config config;
-  EXPECT_EQ(SetText(config, {{"masterauth", "secret"}, {"activedefrag", "yes"}, {"timeout", "3"}}),
-            "OK");
-  EXPECT_THAT(config.InertSettings(), ElementsAre("activedefrag yes"));
+  EXPECT_EQ(
+      SetText(config, {{"masterauth", "secret"}, {"activerehashing", "no"}, {"timeout", "3"}}),
+      "OK");
+  EXPECT_THAT(config.InertSettings(), ElementsAre("activerehashing no"));
 }
 
 TEST(Config, WhatIsSetWithoutEffectIsLogged) {
@@ -409,12 +410,12 @@ TEST(Config, WhatIsSetWithoutEffectIsLogged) {
   } log;
   Config config;
   config.ReportTo(log);
-  EXPECT_EQ(SetText(config, {{"activedefrag", "yes"}, {"timeout", "3"}}), "OK");
+  EXPECT_EQ(SetText(config, {{"activerehashing", "no"}, {"timeout", "3"}}), "OK");
   EXPECT_EQ(SetText(config, {{"repl-diskless-sync-delay", "2"}}), "OK");
   EXPECT_EQ(SetText(config, {{"repl-diskless-sync-delay", "5"}}), "OK");  // its default
   EXPECT_THAT(
       log.lines,
-      ElementsAre("this parameter is accepted but has no effect: 'activedefrag yes'",
+      ElementsAre("this parameter is accepted but has no effect: 'activerehashing no'",
                   "this parameter is accepted but has no effect: 'repl-diskless-sync-delay 2'"));
 }
 

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "holdfast/check.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -64,6 +65,16 @@ bool EndsLater(const PageTree& expiries, UnixMs due_ms) {
   return TimeOf(FirstRunBelow(*last, height).data() + kRunHeaderBytes) > due_ms;
 }
 
+// SCAN and KEYS ask this without a plan, and cannot fail for one key. If the page of the last time
+// cannot be read, the hash counts as present, and commands on it report the error.
+bool AllColdTimesAreDue(const Collection& hash, UnixMs due_ms) {
+  Collection copy(hash);
+  TreeWindow window(copy, {});
+  uint64_t due = 0;
+  const Status read = RunInWindows([&] { due = FieldsDue(CollectionView(copy), due_ms); });
+  return read && due == hash.pages.items();
+}
+
 void Fill(PageTree& expiries, const PageOrder& order, std::string_view item) {
   PageFiller filler(expiries, order);
   filler.Add(item);
@@ -117,8 +128,10 @@ uint64_t FieldsDue(const CollectionView& hash, UnixMs due_ms) {
 bool AllAreDue(const CollectionView& hash, UnixMs due_ms) {
   if (hash.size() == 0) return false;
   if (const Collection* large = hash.object()) {
-    return large->second.items() == large->pages.items() && !EndsLater(large->second, due_ms) &&
-           FieldsDue(hash, due_ms) == hash.size();
+    if (large->second.items() != large->pages.items() || EndsLater(large->second, due_ms))
+      return false;
+    if (large->second.HasColdParts()) return AllColdTimesAreDue(*large, due_ms);
+    return FieldsDue(hash, due_ms) == hash.size();
   }
   for (const char* item : ItemsIn(hash.pack(), kHashItem)) {
     if (!IsDue(item, due_ms)) return false;

@@ -4,6 +4,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/field_expiry.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -221,7 +222,7 @@ uint64_t ScanPages(const PageTree& pages, const PageOrder& order, uint64_t curso
   uint64_t last = 0;
   const std::optional<uint64_t> hash = HashAtCursor(cursor);
   if (!hash) return 0;
-  for (auto place = pages.FindKey(*hash); place; pages.Next(place)) {
+  for (auto place = pages.FindKey(*hash); place; NextPage(pages, place)) {
     ItemsInOrder(pages.page(place), order, page);
     for (const PlacedItem& placed : page) {
       const uint64_t position = placed.key >> kCursorShift;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -189,6 +190,7 @@ uint64_t EraseEqual(CollectionEditor& list, std::string_view element, uint64_t i
     const uint64_t gone = EraseEqualInRun(list, spot, code, most - erased, from);
     erased += gone;
     if (erased == most) return erased;
+    SlideWindow(list.view());
     if (from == ListEnd::kRight) {
       if (page_begin == 0) return erased;
       index = page_begin - 1;
@@ -220,7 +222,8 @@ void ListWalk::Enter(std::string_view run, size_t index) {
 bool ListWalk::EnterNext() {
   if (!place_) return false;
   const bool right = towards_ == ListEnd::kRight;
-  if (!(right ? large_->pages.Next(place_) : large_->pages.Previous(place_))) return false;
+  if (!(right ? NextPage(large_->pages, place_) : PreviousPage(large_->pages, place_)))
+    return false;
   const std::string_view run = large_->pages.page(place_);
   Enter(run, right ? 0 : ItemsOfRun(run) - size_t{1});
   return true;

@@ -6,14 +6,15 @@
 
 #include "holdfast/check.h"
 #include "memtable/pack_limits.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 
 MemberList MemberList::Of(std::span<const CollectionView> sets, const PageOrder& order,
                           Combination combination) {
   MemberList list;
-  combination(sets, order, [&list](size_t set, const char* member) {
-    list.Add(set, member);
+  combination(sets, order, [&](size_t set, const char* member) {
+    list.Add(set, KeepElement(sets[set], member));
     return true;
   });
   list.Arrange(sets);

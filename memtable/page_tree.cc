@@ -6,6 +6,7 @@
 #include "memtable/child_search.h"
 #include "memtable/run.h"
 #include "memtable/stored_value.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -45,6 +46,7 @@ CountedBlock* PageTree::UsePage(const Place& place) const {
 
 void* PageTree::Fault(const Place& place) const {
   if (probed_) throw Miss{this, ItemsBefore(place)};
+  if (window_ != nullptr) window_->Read(*this, place);
   return Faulted(LeafOf(place), place.last().node->level).child().below;
 }
 
@@ -53,9 +55,12 @@ const TreePart& PageTree::Faulted(const Child& cold, uint8_t height) const {
   const PieceRef piece = RefOf(cold, height, hold_->kind());
   if (faulted_ == nullptr) faulted_ = std::make_unique<std::map<uint64_t, TreePart>>();
   auto found = faulted_->find(piece.number);
-  if (found == faulted_->end())
-    found = faulted_->emplace(piece.number, hold_->source().Fault(*hold_, piece)).first;
-  return found->second;
+  if (found != faulted_->end()) return found->second;
+  if (window_ != nullptr) {
+    window_->ReadPieces(*this, {&piece, 1});
+    return faulted_->at(piece.number);
+  }
+  return faulted_->emplace(piece.number, hold_->source().Fault(*hold_, piece)).first->second;
 }
 
 // The parent belongs to this tree alone.

@@ -10,6 +10,7 @@
 // in memory. A command's plan brings in the pages that it needs beforehand (page_wants.h). Should a
 // function here reach a cold child all the same, it reads the piece on the calling thread. That is
 // a *fault*: the result is right, but the caller waits for the disk with its locks held.
+// A tree that has a window (page_window.h) reads through it instead, and that read may throw.
 //
 // A tree belongs to one thread at a time (a collection's: who holds its shard's lock); trees that
 // share nodes may belong to different threads.
@@ -30,6 +31,7 @@
 namespace holdfast::memtable {
 
 class TreeHold;
+class TreeWindow;
 
 class PageTree {
  public:
@@ -44,6 +46,7 @@ class PageTree {
    private:
     friend class PageTree;
     friend class TreeResidency;
+    friend class TreeWindow;
     struct Step {
       Node* node;
       size_t index;
@@ -77,6 +80,8 @@ class PageTree {
   uint64_t allocated_bytes() const { return totals_.bytes; }
   // Null unless the tree is backed by the tier.
   const std::shared_ptr<const TreeHold>& hold() const { return hold_; }
+  // Null unless a command works on this tree in a window. A copy has none.
+  TreeWindow* window() const { return window_; }
   // Whether the tier has the tree as it is now.
   bool IsStored() const { return empty() || PieceMark(RootNode()).landed(); }
   const Child& root() const { return root_; }
@@ -168,6 +173,7 @@ class PageTree {
 
  private:
   friend class TreeResidency;
+  friend class TreeWindow;
   static constexpr size_t kMostChildren = kMostTreeChildren;
   static constexpr size_t kThinNode = kMostChildren / 4;
   static constexpr size_t kMergedNode = kMostChildren * 3 / 4;
@@ -263,6 +269,7 @@ class PageTree {
   mutable std::shared_ptr<const TreeHold> hold_;  // Copying a tree may give it a floor (N5).
   // What faults have read, by number. Readers must not change nodes, which others may share.
   mutable std::unique_ptr<std::map<uint64_t, TreePart>> faulted_;
+  TreeWindow* window_ = nullptr;
   bool probed_ = false;
 };
 

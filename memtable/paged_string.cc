@@ -6,6 +6,7 @@
 #include "holdfast/check.h"
 #include "memtable/paged_items.h"
 #include "memtable/tree_residency.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 
@@ -19,7 +20,7 @@ void ForEachStretch(const PageTree& pages, uint64_t first, uint64_t end, const T
     if (!take(first, bytes)) return;
     first += bytes.size();
     if (first == end) return;
-    HF_CHECK(pages.Next(place));
+    HF_CHECK(NextPage(pages, place));
   }
 }
 

@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/hashed_items.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -44,7 +45,7 @@ class Walk {
   }
   void Next() {
     HF_DCHECK(!done());
-    if (++next_ < page_.size() || pages_ == nullptr || !pages_->Next(place_)) return;
+    if (++next_ < page_.size() || pages_ == nullptr || !NextPage(*pages_, place_)) return;
     ItemsInOrder(pages_->page(place_), order_, page_);
     next_ = 0;
   }
@@ -97,6 +98,7 @@ class Merge {
 };
 
 bool LooksUp(const CollectionView& set, const PageOrder& order, const PlacedItem& member) {
+  SlideWindow(set);
   return HasName(set, order, ElementText(ReadElement(member.item)).view());
 }
 

@@ -9,6 +9,8 @@
 
 #include "holdfast/check.h"
 #include "memtable/pack_limits.h"
+#include "memtable/tree_residency.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -79,6 +81,56 @@ void ForgetScore(Collection& large, const HashSeed& seed, std::string_view membe
   const auto bytes = static_cast<size_t>(NextItem(found.item, kByName) - found.item);
   SplicePage(large.second, found.place, at, bytes, 0, -1);
   SettlePage(large.second, OrderOfMembers(seed), found.place, at);
+}
+
+// Erases the members from `first` to `last` in one pass over all pages of the second tree.
+void ForgetScoresBetween(Collection& large, const HashSeed& seed, const ScoredName& first,
+                         const ScoredName& last) {
+  PageTree& names = large.second;
+  std::string kept;
+  for (uint64_t rank = 0; rank < names.items(); SlideWindow(CollectionView(large))) {
+    uint64_t index = rank;
+    PageTree::Place place = names.AtRank(index);
+    const std::string_view run = names.page(place);
+    int erased = 0;
+    kept.clear();
+    for (const char* item : ItemsIn(run, kByName)) {
+      const ScoredName member{.score = ReadScore(item + ElementBytes(item)), .name = item};
+      if (StandsBefore(member, first) || StandsBefore(last, member)) {
+        kept.append(item, NextItem(item, kByName));
+      } else {
+        ++erased;
+      }
+    }
+    rank += ItemsOfRun(run) - index - static_cast<uint64_t>(erased);
+    if (erased == 0) continue;
+    const size_t bytes = run.size() - kRunHeaderBytes;
+    kept.copy(SplicePage(names, place, kRunHeaderBytes, bytes, kept.size(), -erased), kept.size());
+    SettlePage(names, OrderOfMembers(seed), place, kRunHeaderBytes);
+  }
+}
+
+// Names lie in random pages. If there are more names than pages, looking for each of them would
+// read and write most pages several times, because a window keeps only a few.
+void ForgetScoresInWindow(Collection& large, const HashSeed& seed, const PositionRange& range) {
+  const CollectionView set(large);
+  const uint64_t before = large.second.items();
+  const uint64_t pages = large.second.pages() + ColdBytes(large.second) / kMostPageBytes;
+  if (range.size() < pages / 2) {
+    ForEachIn(set, range, false, [&](const ScoredName& member) {
+      ForgetScore(large, seed, ElementText(member.member()).view());
+    });
+  } else {
+    const auto kept_at = [&](uint64_t rank) {
+      ScoredName kept;
+      ForEachIn(set, {.first = rank, .end = rank + 1}, false, [&](const ScoredName& member) {
+        kept = {.score = member.score, .name = KeepElement(set, member.name)};
+      });
+      return kept;
+    };
+    ForgetScoresBetween(large, seed, kept_at(range.first), kept_at(range.end - 1));
+  }
+  HF_CHECK(large.second.items() + range.size() == before);
 }
 
 // ---- changes of the first
@@ -231,7 +283,7 @@ void ForEachIn(const CollectionView& set, const PositionRange& range, bool backw
     TakeItems(page, {.first = first, .end = first + here}, backwards, take);
     left -= here;
     if (left == 0) return;
-    HF_CHECK(backwards ? pages.Previous(place) : pages.Next(place));
+    HF_CHECK(backwards ? PreviousPage(pages, place) : NextPage(pages, place));
     at = backwards ? ItemsOfRun(pages.page(place)) - uint64_t{1} : 0;
   }
 }
@@ -263,6 +315,10 @@ bool ErasingRemakesMembers(uint64_t erased, uint64_t size) {
 void EraseRange(CollectionEditor& set, const PositionRange& range) {
   HF_CHECK(range.end <= set.view().size());
   Collection* const large = set.object();
+  if (WindowOf(set.view()) != nullptr) [[unlikely]] {
+    ForgetScoresInWindow(*large, set.order().seed, range);
+    return set.EraseItems(range.first, range.size());
+  }
   const uint64_t staying = set.view().size() - range.size();
   const bool remakes = ErasingRemakesMembers(range.size(), set.view().size());
   if (large != nullptr && !remakes) {

@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/pack_limits.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -157,6 +158,24 @@ void EraseOldCopy(CollectionEditor& stream, uint32_t group, const PendingEntry& 
   // While a payload is decoded, an entry has a number that no consumer can have.
   if (before.consumer != taker && before.consumer <= kMostNumber)
     EraseIfPresent(stream, RecordKey::Indexed(group, before.consumer, before.id));
+}
+
+// Erases a consumer's entries from the list of its group, some at a time. The index keeps them.
+void ErasePendingInWindow(CollectionEditor& stream, const StreamConsumer& consumer) {
+  constexpr uint64_t kMostIds = 4096;
+  std::vector<StreamId> ids;
+  for (uint64_t left = consumer.pending; left > 0; left -= ids.size()) {
+    ConsumerPendingWalk walk(stream.view(), consumer,
+                             ids.empty() ? StreamId() : *ids.back().Next());
+    ids.clear();
+    for (PendingEntry entry; ids.size() < std::min(left, kMostIds) && walk.Next(entry);)
+      ids.push_back(entry.id);
+    HF_CHECK(!ids.empty());
+    for (const StreamId& id : ids) {
+      EraseIfPresent(stream, RecordKey::Pending(consumer.group, id));
+      SlideWindow(stream.view());
+    }
+  }
 }
 
 // The lowest that none of them has, once the highest was given away.
@@ -352,11 +371,15 @@ void CountOffPending(CollectionEditor& stream, uint32_t group, uint32_t consumer
 void EraseConsumer(CollectionEditor& stream, StreamGroup& group, const StreamConsumer& consumer) {
   HF_CHECK(group.consumers > 0 && group.pending >= consumer.pending);
   std::vector<StreamId> pending;
-  ConsumerPendingWalk walk(stream.view(), consumer);
-  for (PendingEntry entry; walk.Next(entry);) pending.push_back(entry.id);
-  HF_CHECK(pending.size() == consumer.pending);
   const std::string name(consumer.name);
-  if (!pending.empty()) {
+  if (WindowOf(stream.view()) != nullptr) {
+    ErasePendingInWindow(stream, consumer);
+  } else {
+    ConsumerPendingWalk walk(stream.view(), consumer);
+    for (PendingEntry entry; walk.Next(entry);) pending.push_back(entry.id);
+    HF_CHECK(pending.size() == consumer.pending);
+  }
+  if (consumer.pending > 0) {
     const auto [from, to] = IndexOfConsumer(consumer);
     EraseRecords(stream, RecordsBefore(stream.view(), from), RecordsBefore(stream.view(), to));
   }
@@ -368,7 +391,7 @@ void EraseConsumer(CollectionEditor& stream, StreamGroup& group, const StreamCon
   }
   for (const StreamId& id : pending) EraseIfPresent(stream, RecordKey::Pending(group.number, id));
   --group.consumers;
-  group.pending -= pending.size();
+  group.pending -= consumer.pending;
 }
 
 // ---- pending entries
@@ -428,7 +451,7 @@ std::optional<PendingEntry> LastPending(const CollectionView& stream, uint32_t g
 }
 
 bool PendingWalk::Next(PendingEntry& entry) {
-  const std::string_view record = records_.Next();
+  const std::string_view record = records_.NextSliding();
   if (record.empty() || TagOf(record) != RecordTag::kPending ||
       NumberAt(record, kGroupAt) != group_)
     return false;
@@ -466,7 +489,7 @@ ConsumerPendingWalk::ConsumerPendingWalk(const CollectionView& stream,
 
 bool ConsumerPendingWalk::Next(PendingEntry& entry) {
   while (unseen_ > 0) {
-    const std::string_view record = records_->Next();
+    const std::string_view record = records_->NextSliding();
     if (!IsPendingEntry(record) || last_.Compare(record) > 0) break;
     entry = PendingEntry::Of(record);
     if (entry.consumer != consumer_) continue;

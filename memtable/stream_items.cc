@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/stream_parts.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -263,6 +264,7 @@ class TrimCounter {
     while (plan_.end() < stream_.size() && !IsShortEnough(0)) {
       if (cut.next == cut.run.data() + cut.run.size()) {
         if (TakeColdPart()) continue;
+        SlideWindow(stream_);
         cut = CutAtRank(stream_, plan_.end());
       }
       if (!TakeBlock(RecordOf(cut.next))) break;

@@ -8,6 +8,7 @@
 #include "memtable/record_order.h"
 #include "memtable/stream_block.h"
 #include "memtable/stream_parts.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -390,6 +391,15 @@ std::string_view RecordWalk::Next() {
   HF_DCHECK(!record.empty());
   next_ = record.data() + record.size();
   return record;
+}
+
+std::string_view RecordWalk::NextSliding() {
+  if (place_ && next_ == run_.data() + run_.size()) {
+    if (!NextPage(large_->pages, place_)) return {};
+    run_ = large_->pages.page(place_);
+    next_ = run_.data() + kRunHeaderBytes;
+  }
+  return Next();
 }
 
 std::string_view RecordWalk::Previous() {

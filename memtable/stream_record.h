@@ -177,6 +177,8 @@ class RecordWalk {
       : large_(stream.object()), place_(cut.place), run_(cut.run), next_(cut.next) {}
   std::string_view Next();      // empty: there are no more
   std::string_view Previous();  // the one before where the walk stands
+  // The same as Next, but it may slide the stream's window (tree_window.h).
+  std::string_view NextSliding();
 
  private:
   const Collection* const large_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -24,7 +25,8 @@ class TrimFinder {
     found_.trimmed = whole.entries;
     if (whole.end() < stream_.size()) {
       RecordWalk blocks(stream_, CutAtRank(stream_, whole.end()));
-      for (auto block = blocks.Next(); !block.empty() && Examine(block);) block = blocks.Next();
+      for (auto block = blocks.Next(); !block.empty() && Examine(block);)
+        block = blocks.NextSliding();
     }
     if (found_.trimmed > 0) DescribeFront();
     return std::move(found_);
@@ -109,6 +111,7 @@ void EraseAllPending(CollectionEditor& stream, const StreamRemoval::OfGroup& pen
     const auto erased = ErasePending(stream, group->number, id);
     HF_CHECK(erased.has_value());
     CountOffPending(stream, group->number, erased->consumer, 1);
+    SlideWindow(stream.view());
   }
   group->pending -= pending.ids.size();
   PutGroup(stream, *group);
@@ -150,15 +153,20 @@ StreamRemoval FindTrimmed(const CollectionView& stream, const StreamHead& head,
 void FindPendingOfTrimmed(const CollectionView& stream, StreamRemoval& removal) {
   HF_CHECK(removal.entries.empty() && removal.pending.empty());
   if (removal.trimmed == 0) return;
+  // The names are copied first, because the walks may slide a window.
+  std::vector<uint32_t> numbers;
   for (const StreamGroup& group : GroupsOf(stream)) {
     if (group.pending == 0) continue;
-    std::vector<StreamId> ids;
-    PendingWalk walk(stream, group.number, removal.first);
-    for (PendingEntry entry; walk.Next(entry) && entry.id <= removal.last;) {
-      if (HasEntry(stream, entry.id)) ids.push_back(entry.id);
-    }
-    if (!ids.empty()) removal.pending.push_back({std::string(group.name), std::move(ids)});
+    numbers.push_back(group.number);
+    removal.pending.push_back({std::string(group.name), {}});
   }
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    PendingWalk walk(stream, numbers[i], removal.first);
+    for (PendingEntry entry; walk.Next(entry) && entry.id <= removal.last;) {
+      if (HasEntry(stream, entry.id)) removal.pending[i].ids.push_back(entry.id);
+    }
+  }
+  std::erase_if(removal.pending, [](const auto& group) { return group.ids.empty(); });
 }
 
 // The trim comes first, because its plan holds ranks, which the other steps change.
@@ -171,6 +179,7 @@ void ApplyRemoval(CollectionEditor& stream, StreamHead& head, const StreamRemova
   for (const StreamId& id : removal.entries) {
     const bool erased = EraseEntry(stream, head, id);
     HF_CHECK(erased);
+    SlideWindow(stream.view());
   }
   for (const StreamRemoval::OfGroup& pending : removal.pending) EraseAllPending(stream, pending);
 }

@@ -245,6 +245,25 @@ void TreeResidency::Shed(uint64_t& hand, ShedResult& result) {
   ShedNode(place, result);
 }
 
+void TreeResidency::ShedBelow(TreeChild& holder, ShedResult& result) {
+  tree_.Unshare(holder);
+  auto& node = *static_cast<TreeNode*>(holder.below);
+  for (size_t i = 0; i < node.count; ++i) {
+    TreeChild& child = node.children()[i];
+    if (child.cold()) continue;
+    if (node.level > 0) ShedBelow(child, result);
+    if (PieceMark::Of(child, node.level).landed())
+      EvictChild(node, i, tree_.hold_->kind(), tree_.totals_, result);
+  }
+}
+
+void TreeResidency::ShedAll() {
+  if (tree_.empty()) return;
+  HF_CHECK(tree_.hold_ != nullptr);
+  ShedResult result;
+  ShedBelow(tree_.root_, result);
+}
+
 // ---- whole trees
 
 PieceRef RootRefOf(const PageTree& tree) {

@@ -57,6 +57,8 @@ class TreeResidency {
   // Evicts what it can from the lowest node at the rank `hand`, and moves the hand behind that
   // node.
   void Shed(uint64_t& hand, ShedResult& result);
+  // Evicts all parts that have landed, except the root.
+  void ShedAll();
   // Frees what faults have read.
   void ForgetFaults() { tree_.faulted_.reset(); }
   // While this is on, the tree throws PageTree::Miss instead of faulting.
@@ -67,6 +69,7 @@ class TreeResidency {
   bool FindGap(PageTree::Place& place, TreeNode* node, uint64_t first, uint64_t end) const;
   void UnsharePath(PageTree::Place& place);
   void ShedPages(PageTree::Place& place, ShedResult& result);
+  void ShedBelow(TreeChild& holder, ShedResult& result);
   void ShedNode(PageTree::Place& place, ShedResult& result);
 
   PageTree& tree_;

@@ -196,6 +196,11 @@ struct CommandContext {
   // whether it wants to run again for it. Null: it can do neither.
   std::shared_ptr<PreparedWork>* prepared = nullptr;
   bool run_again = false;
+  // A plan has left cold pages to the handler, which must use a window (shared/windows.h).
+  bool in_window = false;
+  // If it is set, it gets the error of a failed read in a window. A replay must tell that from a
+  // command that is refused.
+  Status* window_status = nullptr;
   // A handler that has to know of keys which nobody could name beforehand, and does not, puts all
   // of them here that may be cold, having changed nothing and replied nothing: it runs again once
   // they are at hand. Not inside EXEC, which sees to that itself or leaves it to the handler to

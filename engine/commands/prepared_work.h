@@ -24,6 +24,9 @@ struct PreparedWork {
   virtual ~PreparedWork() = default;
 
   int tries = 0;
+  // The next run is to be a step of its own: other clients cannot use its shards until it has
+  // ended, but their threads are not blocked.
+  bool needs_step = false;
 };
 
 enum class WorkStep : uint8_t {

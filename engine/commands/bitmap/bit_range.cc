@@ -6,7 +6,7 @@
 #include "engine/commands/bitmap/bits.h"
 #include "engine/commands/bitmap/handlers.h"
 #include "engine/commands/shared/argument_reader.h"
-#include "engine/commands/shared/range_reply.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/string/access.h"
 #include "engine/commands/string/byte_ranges.h"
 
@@ -114,19 +114,20 @@ auto BitFinder(const BitRange& range, bool one, std::optional<uint64_t>& found) 
   };
 }
 
-// Counts without keeping the cold pages, because a bitmap may be larger than memory.
-void CountWhileWalking(CommandContext& ctx, const memtable::Collection& string,
-                       const BitRange& range) {
-  uint64_t ones = 0;
-  uint64_t offset = FirstByte(range);
-  const auto count = [&](ReplySink&, const memtable::CollectionView& page, const auto& part) {
-    const auto bytes = memtable::BytesOfStringPage(page.pack()).substr(part.first, part.size());
-    ones += CountOnes(bytes, PartIn(range, offset, bytes));
-    offset += bytes.size();
-    return true;
-  };
-  const auto announce = [&] { ctx.reply.Integer(static_cast<int64_t>(ones)); };
-  WalkAndAnswer(ctx, string, RanksOf(range), announce, count);
+// `answer(reply, walk)` gets a function that passes the bytes of the range to a TakeStretch.
+template <typename Answer>
+void AnswerFromBits(CommandContext& ctx, const Entry& entry, const BitRange& range,
+                    const Answer& answer) {
+  if (entry.object() == nullptr || !NeedsWindow(ctx, memtable::CollectionView(&entry))) {
+    return answer(ctx.reply, [&](const memtable::TakeStretch& take) {
+      ForEachStretch(entry, FirstByte(range), EndByte(range), take);
+    });
+  }
+  AnswerInWindow(ctx, [&](ReplySink& reply, const memtable::CollectionView& string) {
+    answer(reply, [&](const memtable::TakeStretch& take) {
+      memtable::ForEachStretch(string.object()->pages, FirstByte(range), EndByte(range), take);
+    });
+  });
 }
 
 }  // namespace
@@ -134,8 +135,7 @@ void CountWhileWalking(CommandContext& ctx, const memtable::Collection& string,
 void PlanBitCount(PlanContext& plan) {
   const auto limits = LimitsOfCount(plan);
   if (!limits) return;
-  if (const auto range = RangeOf(*limits, plan.view.size()))
-    WantRangeToAnswer(plan, RanksOf(*range));
+  if (const auto range = RangeOf(*limits, plan.view.size())) WantOrUseWindow(plan, RanksOf(*range));
 }
 
 // An absent key is answered before the other arguments are looked at, as Redis does.
@@ -147,16 +147,14 @@ void BitCount(CommandContext& ctx) {
   if (!limits) return;
   const auto range = RangeOf(*limits, entry->StringLength());
   if (!range) return ctx.reply.Integer(0);
-  const memtable::Collection* paged = entry->object();
-  if (paged != nullptr && MayWalk(ctx) && ColdBytesExceed(paged->pages, RanksOf(*range), 0))
-    return CountWhileWalking(ctx, *paged, *range);
-  uint64_t ones = 0;
-  ForEachStretch(*entry, FirstByte(*range), EndByte(*range),
-                 [&](uint64_t offset, std::string_view bytes) {
-                   ones += CountOnes(bytes, PartIn(*range, offset, bytes));
-                   return true;
-                 });
-  ctx.reply.Integer(static_cast<int64_t>(ones));
+  AnswerFromBits(ctx, *entry, *range, [&](ReplySink& reply, const auto& walk) {
+    uint64_t ones = 0;
+    walk([&](uint64_t offset, std::string_view bytes) {
+      ones += CountOnes(bytes, PartIn(*range, offset, bytes));
+      return true;
+    });
+    reply.Integer(static_cast<int64_t>(ones));
+  });
 }
 
 // The search is repeated here, in windows that double until one has the bit.
@@ -169,7 +167,7 @@ void PlanBitPos(PlanContext& plan) {
   uint64_t window = memtable::kStringPageBytes;
   for (uint64_t first = FirstByte(*range); !found && first < EndByte(*range); window *= 2) {
     const uint64_t end = std::min(first + window, EndByte(*range));
-    if (!WantBytes(plan, first, end)) return;
+    if (!WantOrUseWindow(plan, {.first = first, .end = end})) return;
     memtable::ForEachStretch(plan.view.object()->pages, std::exchange(first, end), end,
                              BitFinder(*range, *one, found));
   }
@@ -186,12 +184,14 @@ void BitPos(CommandContext& ctx) {
   const size_t length = entry->StringLength();
   const auto range = RangeOf(*limits, length);
   if (!range) return ctx.reply.Integer(-1);
-  std::optional<uint64_t> found;
-  ForEachStretch(*entry, FirstByte(*range), EndByte(*range), BitFinder(*range, *one, found));
-  if (found) return ctx.reply.Integer(static_cast<int64_t>(*found));
-  // Behind the end are zeros, for who did not say where to stop.
-  const bool open = ctx.args.size() < 5;
-  ctx.reply.Integer(open && !*one ? static_cast<int64_t>(length * kBitsPerByte) : -1);
+  AnswerFromBits(ctx, *entry, *range, [&](ReplySink& reply, const auto& walk) {
+    std::optional<uint64_t> found;
+    walk(BitFinder(*range, *one, found));
+    if (found) return reply.Integer(static_cast<int64_t>(*found));
+    // Behind the end are zeros, for who did not say where to stop.
+    const bool open = ctx.args.size() < 5;
+    reply.Integer(open && !*one ? static_cast<int64_t>(length * kBitsPerByte) : -1);
+  });
 }
 
 }  // namespace holdfast::commands

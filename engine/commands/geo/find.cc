@@ -37,14 +37,17 @@ void Answer(CommandContext& ctx, const SearchRequest& request,
   }
 }
 
-void Store(CommandContext& ctx, const KeyHandle& target, const std::vector<FoundMember>& found,
-           bool distances, std::string_view event) {
+NewValue SetOfFound(const CommandContext& ctx, const std::vector<FoundMember>& found,
+                    bool distances) {
   std::vector<ScoredName> members;
   members.reserve(found.size());
   for (const FoundMember& each : found)
     members.push_back({distances ? each.distance : each.member.score, each.member.name});
   std::ranges::sort(members, memtable::StandsBefore);
-  NewValue made = NewSortedSet(ctx, members);
+  return NewSortedSet(ctx, members);
+}
+
+void Store(CommandContext& ctx, const KeyHandle& target, NewValue made, std::string_view event) {
   if (ctx.access.ForWrite(target) != nullptr) ctx.LogEffect({"DEL", target.name()});
   StoreValue(ctx, target, ValueType::kSortedSet, std::move(made), event);
   LogWhole(ctx, target);
@@ -60,10 +63,9 @@ geo::MemberScores ScoresIn(const CommandContext& ctx, const CollectionView& set)
 void Find(CommandContext& ctx, SearchForm form, size_t source) {
   // Who stores meets all keys as a writer, so that the DEL of an expired one is logged first. And
   // what is found lies in the source until the next change.
-  const bool may_store = ctx.keys.size() > 1;
-  if (may_store) {
-    for (const KeyHandle& each : ctx.keys) ctx.access.ForWrite(each);
-  }
+  // A search in a window has to run again first, so it must log nothing yet.
+  const bool may_store = ctx.keys.size() > 1 && !ctx.in_window;
+  if (may_store) EndExpired(ctx);
   const KeyHandle& key = ctx.keys[source];
   const Entry* entry = may_store ? ctx.access.ReadForWrite(key) : ctx.access.Read(key);
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kSortedSet)) return;
@@ -74,13 +76,24 @@ void Find(CommandContext& ctx, SearchForm form, size_t source) {
   const auto positions = geo::PositionsAround(places.views()[0], request->shape);
   uint64_t near = 0;
   for (const memtable::PositionRange& range : positions) near += range.size();
-  if (!request->target && !places.ReadyToAnswer(near)) return;
-  const auto found = geo::FindMembers(places.views()[0], positions, *request);
-  if (!request->target) return Answer(ctx, *request, found);
+  const auto search = [&](const CollectionView& set) {
+    return geo::FindMembers(set, positions, *request);
+  };
+  if (!request->target) {
+    std::vector<FoundMember> found;
+    if (places.Search(near, [&] { found = search(places.view()); })) Answer(ctx, *request, found);
+    return;
+  }
+  const auto make = [&](std::span<const CollectionView> sets) {
+    return SetOfFound(ctx, search(sets[0]), request->store_distances);
+  };
+  auto made = places.MakeValue(/*items=*/0, make);
+  if (!made) return;
+  if (ctx.in_window) EndExpired(ctx);
   // Options may name several keys; the last one counts.
   const auto target = std::ranges::find(ctx.keys, ctx.args[*request->target], &KeyHandle::name);
   HF_CHECK(target != ctx.keys.end());
-  Store(ctx, *target, found, request->store_distances,
+  Store(ctx, *target, *std::move(made),
         form == SearchForm::kSearchStore ? "geosearchstore" : "georadiusstore");
 }
 

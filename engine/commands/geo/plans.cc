@@ -6,6 +6,7 @@
 #include "engine/commands/geo/cover.h"
 #include "engine/commands/geo/place_arguments.h"
 #include "engine/commands/geo/search.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/wants.h"
 
 namespace holdfast::commands {
@@ -27,12 +28,23 @@ void WantUntilFound(PlanContext& plan, std::span<const PositionRange> cells,
   for (const PositionRange& cell : cells) {
     for (uint64_t at = cell.first; at < cell.end;) {
       const PositionRange window{.first = at, .end = std::min(cell.end, at + width)};
-      if (!WantRange(plan, window)) return;
+      if (!WantOrUseWindow(plan, {.first = window.first, .end = window.end})) return;
       if (!geo::FindIn(plan.view, window, request.shape, request.count, found)) return;
       if (window.size() == width) width *= 2;
       at = window.end;
     }
   }
+}
+
+// The cells share the room.
+void WantCells(PlanContext& plan, std::span<const PositionRange> cells) {
+  plan.in_window = std::ranges::any_of(cells, [&](const PositionRange& cell) {
+    return memtable::ColdBytesExceed(plan.view.object()->pages,
+                                     {.first = cell.first, .end = cell.end},
+                                     plan.most_searched_bytes / cells.size());
+  });
+  if (plan.in_window) return;
+  for (const PositionRange& cell : cells) WantRange(plan, cell);
 }
 
 void PlanSearch(PlanContext& plan, SearchForm form) {
@@ -51,9 +63,9 @@ void PlanSearch(PlanContext& plan, SearchForm form) {
     const auto end = WantCut(plan, {.score = scores.max});
     if (!first || !end) continue;
     cells.push_back({.first = *first, .end = *end});
-    if (!request->any) WantRange(plan, cells.back());
   }
-  if (request->any && cells.size() == around.size()) WantUntilFound(plan, cells, *request);
+  if (cells.size() < around.size()) return;
+  request->any ? WantUntilFound(plan, cells, *request) : WantCells(plan, cells);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "engine/commands/shared/list_encoding.h"
 #include "engine/commands/shared/multi_pop.h"
 #include "engine/commands/shared/range_reply.h"
+#include "engine/commands/shared/windows.h"
 #include "holdfast/number.h"
 #include "memtable/list_items.h"
 
@@ -103,9 +104,14 @@ struct ElementSearch {
   uint64_t steps = UINT64_MAX;
 };
 
+bool WantEndToSearch(PlanContext& ctx, ListEnd end, uint64_t count) {
+  const uint64_t first = end == ListEnd::kLeft ? 0 : ctx.view.size() - count;
+  return WantOrUseWindow(ctx, {.first = first, .end = first + count});
+}
+
 // Wants the elements that a search passes. The window grows fourfold until it has enough matches,
 // so an early match reads little and a late one needs few round trips. Returns the number of
-// elements from that end which cover the search, or null if pages are missing.
+// elements from that end which cover the search, or null if pages are missing or do not fit.
 std::optional<uint64_t> WantSearch(PlanContext& ctx, const ElementSearch& search) {
   constexpr uint64_t kFirstWindow = 16;
   constexpr uint64_t kGrowth = 4;
@@ -119,14 +125,14 @@ std::optional<uint64_t> WantSearch(PlanContext& ctx, const ElementSearch& search
   uint64_t matches = 0;
   for (uint64_t window = kFirstWindow; window < most && window <= kLastWindow; window *= kGrowth) {
     if (window < search.matches) continue;
-    if (!WantEnd(ctx, search.from, window)) return std::nullopt;
+    if (!WantEndToSearch(ctx, search.from, window)) return std::nullopt;
     memtable::ListWalk walk(ctx.view, left ? step : size - 1 - step,
                             left ? ListEnd::kRight : ListEnd::kLeft);
     for (; step < window; ++step) {
       if (code.IsAt(walk.Next()) && ++matches == search.matches) return step + 1;
     }
   }
-  return WantEnd(ctx, search.from, most) ? std::optional(most) : std::nullopt;
+  return WantEndToSearch(ctx, search.from, most) ? std::optional(most) : std::nullopt;
 }
 
 uint64_t Magnitude(int64_t value) {

@@ -7,6 +7,7 @@
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/index_range.h"
 #include "engine/commands/shared/range_reply.h"
+#include "engine/commands/shared/windows.h"
 
 namespace holdfast::commands {
 
@@ -79,15 +80,18 @@ void LPos(CommandContext& ctx) {
   if (!options) return ctx.reply.Error(options.error());
   const auto list = ReadCollection(ctx, ctx.keys[0], ValueType::kList);
   if (!list) return;
-  AnswerItems(ctx, *list, list->size() / kSearchedLikeOne, [&](const CollectionView& view) {
+  const auto answer = [&](ReplySink& reply, const CollectionView& view) {
     const std::vector<uint64_t> found = Search(view, ctx.args[2], *options);
     if (options->count) {
-      ctx.reply.Array(found.size());
+      reply.Array(found.size());
     } else if (found.empty()) {
-      return ctx.reply.Null();
+      return reply.Null();
     }
-    for (const uint64_t position : found) ctx.reply.Integer(static_cast<int64_t>(position));
-  });
+    for (const uint64_t position : found) reply.Integer(static_cast<int64_t>(position));
+  };
+  if (NeedsWindow(ctx, *list)) return AnswerInWindow(ctx, answer);
+  AnswerItems(ctx, *list, list->size() / kSearchedLikeOne,
+              [&](const CollectionView& view) { answer(ctx.reply, view); });
 }
 
 }  // namespace holdfast::commands

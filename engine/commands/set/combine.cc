@@ -45,8 +45,11 @@ uint64_t WorkOf(Combination combination, const Sources& sets) {
 
 void ReplyCombined(CommandContext& ctx, Combination combination) {
   auto sets = ReadSets(ctx, ctx.keys);
-  if (!sets || !sets->ReadyToAnswer(WorkOf(combination, *sets))) return;
-  const auto members = MemberList::Of(sets->views(), OrderIn(ctx, ValueType::kSet), combination);
+  MemberList members;
+  const auto find = [&] {
+    members = MemberList::Of(sets->views(), OrderIn(ctx, ValueType::kSet), combination);
+  };
+  if (!sets || !sets->Search(WorkOf(combination, *sets), find)) return;
   ctx.reply.Set(members.size());
   for (size_t i = 0; i < members.size(); ++i) ReplyElement(ctx, memtable::ReadElement(members[i]));
 }
@@ -65,9 +68,7 @@ uint8_t ShapeOfDifference(CommandContext& ctx, Sets sets, const MemberList& memb
   const auto there = std::ranges::count_if(sets, [](const auto& set) { return set.size() > 0; });
   if (sets[0].size() * static_cast<uint64_t>(there) / 2 <= all)
     return ShapeOfNewSet(ctx, members, true);
-  const auto begun =
-      MemberList::Of(sets.first(1), OrderIn(ctx, ValueType::kSet), memtable::TakeUnion);
-  return ShapeOfNewSet(ctx, begun, true);
+  return ShapeOfCopiedSet(ctx, sets[0]);
 }
 
 void StoreCombined(CommandContext& ctx, Combination combination, ShapeOfResult shape,
@@ -116,11 +117,12 @@ void SInterCard(CommandContext& ctx) {
     limit = *given;
   }
   auto sets = ReadSets(ctx, ctx.keys);
-  if (!sets || !sets->ReadyToAnswer(sets->LookupsOfSmallest())) return;
   int64_t common = 0;
-  memtable::TakeIntersection(sets->views(), OrderIn(ctx, ValueType::kSet),
-                             [&](size_t, const char*) { return ++common != limit; });
-  ctx.reply.Integer(common);
+  const auto count = [&] {
+    memtable::TakeIntersection(sets->views(), OrderIn(ctx, ValueType::kSet),
+                               [&](size_t, const char*) { return ++common != limit; });
+  };
+  if (sets && sets->Search(sets->LookupsOfSmallest(), count)) ctx.reply.Integer(common);
 }
 
 }  // namespace holdfast::commands

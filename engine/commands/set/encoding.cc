@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "holdfast/number.h"
+#include "memtable/set_algebra.h"
 
 namespace holdfast::commands {
 
@@ -53,6 +54,21 @@ uint8_t ShapeOfNewSet(const CommandContext& ctx, const memtable::MemberList& mem
   bool large = std::cmp_greater(members.size(), limits.items);
   for (size_t i = 0; i < members.size() && !integers && !large; ++i)
     large = limits.IsLong(ElementText(ReadElement(members[i])).view());
+  return static_cast<uint8_t>((integers ? memtable::kAllIntegers : 0) |
+                              (large ? memtable::kLargeEncoding : 0));
+}
+
+uint8_t ShapeOfCopiedSet(const CommandContext& ctx, const CollectionView& set) {
+  const EncodingLimits others = LimitsOf(ctx, ValueType::kSet, false);
+  bool integers = true;
+  bool has_long = false;
+  memtable::TakeDifference({&set, 1}, OrderIn(ctx, ValueType::kSet), [&](size_t, const char* code) {
+    integers = integers && ReadElement(code).is_integer;
+    has_long = has_long || others.IsLong(ElementText(ReadElement(code)).view());
+    return integers || (!has_long && std::cmp_less_equal(set.size(), others.items));
+  });
+  const bool large = std::cmp_greater(set.size(), LimitsOf(ctx, ValueType::kSet, integers).items) ||
+                     (!integers && has_long);
   return static_cast<uint8_t>((integers ? memtable::kAllIntegers : 0) |
                               (large ? memtable::kLargeEncoding : 0));
 }

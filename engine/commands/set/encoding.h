@@ -42,4 +42,7 @@ constexpr bool PopLeavesSetInPlace(uint64_t size, uint64_t taken) {
 uint8_t ShapeOfNewSet(const CommandContext& ctx, const memtable::MemberList& members,
                       bool integers);
 
+// The shape of a new set that gets all members of this one. It may slide the set's window.
+uint8_t ShapeOfCopiedSet(const CommandContext& ctx, const memtable::CollectionView& set);
+
 }  // namespace holdfast::commands

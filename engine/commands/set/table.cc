@@ -3,6 +3,7 @@
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/set/plans.h"
 #include "engine/commands/shared/range_reply.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/spec/families.h"
 #include "engine/commands/spec/row_parts.h"
 
@@ -92,6 +93,7 @@ constexpr CommandSpec kSetCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SDiff,
+     .plan = PlanOperand,
      .summary = "Returns the difference between the first set and the other sets.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
@@ -106,6 +108,7 @@ constexpr CommandSpec kSetCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SDiffStore,
+     .plan = PlanOperand,
      .summary = "Stores the difference between the first set and the other sets.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
@@ -118,6 +121,7 @@ constexpr CommandSpec kSetCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SInter,
+     .plan = PlanOperand,
      .summary = "Returns the intersection of sets.",
      .since = "1.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
@@ -131,6 +135,7 @@ constexpr CommandSpec kSetCommands[] = {
      .group = Group::kSet,
      .locking = Locking::kKeys,
      .handler = SInterCard,
+     .plan = PlanOperand,
      .summary = "Returns the number of members in the intersection of sets.",
      .since = "7.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
@@ -144,6 +149,7 @@ constexpr CommandSpec kSetCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = SInterStore,
+     .plan = PlanOperand,
      .summary = "Stores the intersection of sets.",
      .since = "1.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",

@@ -7,9 +7,11 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/scan_arguments.h"
+#include "engine/commands/shared/windows.h"
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 namespace {
@@ -141,21 +143,26 @@ void ReplyScanOfItems(CommandContext& ctx, const memtable::CollectionView& items
   }
   const auto options = ParseScanOptions(ctx, 3, ScanOfHashed(order));
   if (!options) return;
-  std::vector<const char*> shown;
-  const uint64_t next = memtable::ScanHashed(
-      items, order, cursor, static_cast<uint64_t>(options->count), [&](const char* item) {
-        if (order.kind.expires && memtable::IsDue(item, ctx.access.due_ms())) return;
-        if (options->Matches(memtable::ElementText(memtable::ReadElement(item)).view()))
+  const auto answer = [&](ReplySink& reply, const memtable::CollectionView& view) {
+    memtable::TreeWindow* window = memtable::WindowOf(view);
+    std::vector<const char*> shown;
+    const uint64_t next = memtable::ScanHashed(
+        view, order, cursor, static_cast<uint64_t>(options->count), [&](const char* item) {
+          if (order.kind.expires && memtable::IsDue(item, ctx.access.due_ms())) return;
+          if (!options->Matches(memtable::ElementText(memtable::ReadElement(item)).view())) return;
+          if (window != nullptr) item = window->Keep({item, memtable::NextItem(item, order.kind)});
           shown.push_back(item);
-      });
-  ctx.reply.Array(2);
-  ctx.reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
-  const int elements = options->names_only ? 1 : order.kind.elements;
-  ctx.reply.Array(shown.size() * elements);
-  for (const char* item : shown) {
-    for (int i = 0; i < elements; ++i, item += memtable::ElementBytes(item))
-      ReplyElement(ctx, memtable::ReadElement(item));
-  }
+        });
+    reply.Array(2);
+    reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
+    const int elements = options->names_only ? 1 : order.kind.elements;
+    reply.Array(shown.size() * elements);
+    for (const char* item : shown) {
+      for (int i = 0; i < elements; ++i, item += memtable::ElementBytes(item))
+        ReplyElement(reply, memtable::ReadElement(item));
+    }
+  };
+  NeedsWindow(ctx, items) ? AnswerInWindow(ctx, answer) : answer(ctx.reply, items);
 }
 
 // The cursor may lie anywhere in its page, and the item behind the last one gives the next cursor.
@@ -172,7 +179,8 @@ void WantScanStep(PlanContext& ctx, memtable::WhichTree which) {
       which == memtable::WhichTree::kFirst ? items.pages : items.second;
   const memtable::PageTree::Place place = tree.FindKey(*hash);
   const uint64_t behind = tree.ItemsBefore(place) + memtable::ItemsOfRun(tree.page(place));
-  ctx.wants.Ranks(which, behind, behind + static_cast<uint64_t>(options->count) + 1);
+  WantOrUseWindow(ctx, {.first = behind, .end = behind + static_cast<uint64_t>(options->count) + 1},
+                  which);
 }
 
 }  // namespace holdfast::commands

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/commands/shared/windows.h"
 #include "holdfast/check.h"
 
 namespace holdfast::commands {
@@ -30,7 +31,7 @@ bool SharedItems::StandsFor(const memtable::Entry* entry) const {
   const memtable::CollectionView now(entry);
   if (object_ == nullptr || now.object() == nullptr)
     return object_ == nullptr && now.object() == nullptr && now.pack() == view_.pack();
-  return now.shape() == object_->shape && now.object()->pages.SameAs(object_->pages);
+  return IsUnchangedSince(*now.object(), *object_);
 }
 
 std::unique_ptr<memtable::Collection> SharedItems::TakeObject() {
@@ -56,8 +57,10 @@ std::vector<Element> SharedItems::Names(uint64_t first, uint64_t count) const {
     return names;
   }
   const memtable::PageTree& pages = object_->pages;
-  for (auto place = pages.AtRank(skipped); place && names.size() < count; pages.Next(place))
+  for (auto place = pages.AtRank(skipped);; pages.Next(place)) {
     memtable::CollectionView(pages.page(place)).ForEachItem(order_, take);
+    if (names.size() == count) break;
+  }
   return names;
 }
 

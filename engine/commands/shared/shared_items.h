@@ -33,6 +33,8 @@ class SharedItems {
   // The elements, or the members, of `count` items from that rank on, in the order in which they
   // are shown; they refer to this.
   std::vector<memtable::Element> Names(uint64_t first, uint64_t count) const;
+  // The share of a large collection, or else null.
+  memtable::Collection* object() { return object_.get(); }
   // Nobody uses this any more. Null: it was small. For Keyspace::LetGo.
   std::unique_ptr<memtable::Collection> TakeObject();
 

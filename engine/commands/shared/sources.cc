@@ -4,7 +4,9 @@
 #include <numeric>
 
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/keyspace/collection_change.h"
+#include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
 
 namespace holdfast::commands {
@@ -14,6 +16,7 @@ using memtable::Entry;
 using memtable::ValueType;
 
 Sources::~Sources() {
+  shares_.windows.clear();
   for (const auto& items : shares_.items) {
     if (auto object = items->TakeObject()) ctx_.access.keyspace().LetGo(std::move(object));
   }
@@ -66,20 +69,83 @@ bool Sources::ReadyToAnswer(uint64_t items) {
   return true;
 }
 
+bool Sources::HasColdParts() const {
+  return std::ranges::any_of(views_, &CollectionView::HasColdParts);
+}
+
+// Returns false after replying with the error. The windows stay open for what they have kept.
+bool Sources::ReadInWindows(Shares& shares, const std::function<void()>& read) {
+  constexpr uint64_t kLeastBytes = uint64_t{32} << 10;
+  const uint64_t bytes =
+      std::max<uint64_t>(memtable::TreeWindow::kUsualBytes / shares.items.size(), kLeastBytes);
+  for (const auto& items : shares.items) {
+    if (!items->view().HasColdParts()) continue;
+    shares.windows.push_back(std::make_unique<memtable::TreeWindow>(
+        *items->object(), memtable::TreeWindow::Options{.read_bytes = bytes}));
+  }
+  const Status done = memtable::RunInWindows(read);
+  if (!done) FailInWindow(ctx_, done.error());
+  return done.has_value();
+}
+
+bool Sources::SearchInWindows(const std::function<void()>& find) {
+  if (ctx_.LeaveToOthers()) {
+    Uncount();
+    return false;
+  }
+  shares_ = Share();
+  views_ = shares_.views;
+  ctx_.ReleaseLocks();
+  return ReadInWindows(shares_, find);
+}
+
+bool Sources::AreUnchangedSince(const Shares& shares) const {
+  return std::ranges::equal(shares.items, entries_, [](const auto& share, const Entry* entry) {
+    return share->StandsFor(entry);
+  });
+}
+
+std::shared_ptr<PreparedWork> Sources::BeginPreparing() const {
+  auto prepared = std::make_shared<PreparedValue>();
+  prepared->shares = Share();
+  Uncount();
+  return prepared;
+}
+
+// A replay has to read the same pages, so they count towards its duration.
+std::shared_ptr<void> Sources::TakeOutcome(const PreparedValue& prepared) const {
+  if (ctx_.entry.spec->log_rule == LogRule::kVerbatim && ctx_.entry.Has(kWrite)) {
+    for (const auto& window : prepared.shares.windows)
+      keys_.front().shard->residency->NoteNeededBytes(window->all_read_bytes());
+  }
+  return prepared.outcome;
+}
+
+std::shared_ptr<void> Sources::PrepareInWindows(const MakeOfViews& make) {
+  const auto prepare = [&](PreparedValue& prepared) {
+    return ReadInWindows(prepared.shares, [&] { prepared.outcome = make(prepared.shares.views); });
+  };
+  const auto stands = [this](const PreparedWork& work) {
+    const auto& prepared = static_cast<const PreparedValue&>(work);
+    return prepared.outcome != nullptr && (RunsAsStep(ctx_) || AreUnchangedSince(prepared.shares));
+  };
+  const WorkStep step = NextStepInWindow(ctx_, stands, [this] { return BeginPreparing(); });
+  if (step == WorkStep::kReturns) Uncount();
+  if (step == WorkStep::kAside) prepare(static_cast<PreparedValue&>(**ctx_.prepared));
+  if (step == WorkStep::kAside || step == WorkStep::kReturns) return nullptr;
+  if (step == WorkStep::kDone) return TakeOutcome(static_cast<PreparedValue&>(**ctx_.prepared));
+  PreparedValue prepared;
+  prepared.shares = Share();
+  return prepare(prepared) ? TakeOutcome(prepared) : nullptr;
+}
+
 WorkStep Sources::StepOf(uint64_t items) {
   if (items <= kManyItems) return WorkStep::kHere;
   const auto stands = [this](const PreparedWork& work) {
-    const auto& shares = static_cast<const PreparedValue&>(work).shares.items;
-    return std::ranges::equal(shares, entries_, [](const auto& share, const Entry* entry) {
-      return share->StandsFor(entry);
-    });
+    const auto& prepared = static_cast<const PreparedValue&>(work);
+    return prepared.outcome == nullptr && AreUnchangedSince(prepared.shares);
   };
-  const WorkStep step = NextStep(ctx_, stands, [this] {
-    auto prepared = std::make_shared<PreparedValue>();
-    prepared->shares = Share();
-    Uncount();
-    return prepared;
-  });
+  const WorkStep step = NextStep(ctx_, stands, [this] { return BeginPreparing(); });
   if (step == WorkStep::kReturns) Uncount();
   return step;
 }

@@ -1,14 +1,16 @@
 // The collections that a command makes something of: an answer, or a value that another key gets.
 // Few items are looked at where they lie. Many are shared first, and looked at with no lock held,
-// on a thread that nobody else waits for.
+// on a thread that nobody else waits for. So are collections that need windows (windows.h).
 //
 // Made by a handler that has changed, logged and replied nothing yet; lives on its stack.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "engine/commands/shared/shared_items.h"
 #include "memtable/collection.h"
 #include "memtable/table.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -48,10 +51,35 @@ class Sources {
   // will make it, and the handler returns.
   bool ReadyToAnswer(uint64_t items);
 
+  bool NeedWindows() const { return ctx_.in_window && HasColdParts(); }
+  // The same as ReadyToAnswer, but it then calls `find()`, which may run in windows. It looks at
+  // views() and sends no reply. Elements that it finds have to be kept with memtable::KeepElement.
+  template <typename Find>
+  bool Search(uint64_t items, const Find& find) {
+    if (NeedWindows()) [[unlikely]]
+      return SearchInWindows(std::cref(find));
+    if (!ReadyToAnswer(items)) return false;
+    find();
+    return true;
+  }
+
+  // For sources that NeedWindows. Returns the result of `make(views)`, which refers to no page,
+  // with the locks held and the sources unchanged. If it returns null, the handler returns at once.
+  template <typename Make>
+  auto MakeInWindows(const Make& make) {
+    using Made = std::invoke_result_t<Make, Views>;
+    return std::static_pointer_cast<Made>(
+        PrepareInWindows([&make](Views views) { return std::make_shared<Made>(make(views)); }));
+  }
+
   // `make(views)` looks at so many items and touches nothing else. Null: the handler returns at
   // once. What was found of the keys may be void afterwards.
   template <typename Make>
   std::optional<NewValue> MakeValue(uint64_t items, const Make& make) {
+    if (NeedWindows()) [[unlikely]] {
+      const std::shared_ptr<NewValue> made = MakeInWindows(make);
+      return made != nullptr ? std::optional(std::move(*made)) : std::nullopt;
+    }
     switch (StepOf(items)) {
       case WorkStep::kHere:
         return make(views());
@@ -69,15 +97,26 @@ class Sources {
   }
 
  private:
+  using Views = std::span<const memtable::CollectionView>;
+  using MakeOfViews = std::function<std::shared_ptr<void>(Views)>;
   struct Shares {
     std::vector<std::unique_ptr<SharedItems>> items;
     std::vector<memtable::CollectionView> views;
+    std::vector<std::unique_ptr<memtable::TreeWindow>> windows;
   };
   struct PreparedValue : PreparedWork {
     Shares shares;
     NewValue made;
+    std::shared_ptr<void> outcome;  // This is set instead if the value was made in windows.
   };
   Shares Share() const;
+  bool HasColdParts() const;
+  bool ReadInWindows(Shares& shares, const std::function<void()>& read);
+  bool SearchInWindows(const std::function<void()>& find);
+  std::shared_ptr<void> PrepareInWindows(const MakeOfViews& make);
+  std::shared_ptr<void> TakeOutcome(const PreparedValue& prepared) const;
+  bool AreUnchangedSince(const Shares& shares) const;
+  std::shared_ptr<PreparedWork> BeginPreparing() const;
   WorkStep StepOf(uint64_t items);
   void Uncount() const;
 

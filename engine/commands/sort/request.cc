@@ -6,8 +6,10 @@
 
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sort/handlers.h"
 #include "memtable/field_plans.h"
+#include "memtable/stored_value.h"
 
 namespace holdfast::commands {
 namespace {
@@ -39,6 +41,44 @@ bool TakePattern(CommandContext& ctx, SortRequest& request, bool by, std::string
   return true;
 }
 
+// Options that are invalid are ignored, because the handler refuses them before it reads a page.
+SortRequest PlannedSort(std::span<const std::string_view> args) {
+  SortRequest request;
+  for (size_t i = 2; i < args.size(); i += 1 + ArgumentsOf(args[i])) {
+    if (i + ArgumentsOf(args[i]) >= args.size()) break;
+    if (IsToken(args[i], "asc") || IsToken(args[i], "desc")) {
+      request.descending = IsToken(args[i], "desc");
+    } else if (IsToken(args[i], "limit")) {
+      request.offset = ParseInteger(args[i + 1]).value_or(0);
+      request.count = ParseInteger(args[i + 2]).value_or(0);
+    } else if (IsToken(args[i], "by") && KeyPattern(args[i + 1]).NamesKeys()) {
+      request.by.emplace(args[i + 1]);
+    } else if (IsToken(args[i], "by")) {
+      request.keeps_order = true;
+    }
+  }
+  return request;
+}
+
+// A window holds all elements up to the end of the LIMIT, so it helps only if those are few.
+void PlanSortedKey(PlanContext& plan) {
+  using memtable::ValueType;
+  const ValueType type = plan.view.object()->pages.hold()->kind().type;
+  if (!IsSortable(type)) return;
+  const SortRequest request = PlannedSort(plan.args);
+  const uint64_t size = plan.view.size();
+  const auto [first, count] = request.RangeIn(size);
+  // The members of a set may be sorted all the same, in a script or for STORE.
+  if (request.keeps_order && type != ValueType::kSet) {
+    const uint64_t from = request.descending ? size - first - count : first;
+    plan.wants.Ranks(memtable::WhichTree::kFirst, from, from + count);
+  } else if (request.keeps_order ? count <= size / 2 : !request.by && first + count <= size / 2) {
+    WantOrUseWindow(plan, {.end = size});
+  } else {
+    plan.wants.Ranks(memtable::WhichTree::kFirst, 0, size);
+  }
+}
+
 }  // namespace
 
 KeyPattern::KeyPattern(std::string_view text) {
@@ -57,6 +97,12 @@ KeyPattern::KeyPattern(std::string_view text) {
 
 void KeyPattern::PutName(std::string_view element, std::string& name) const {
   name.assign(prefix_).append(element).append(suffix_);
+}
+
+std::pair<uint64_t, uint64_t> SortRequest::RangeIn(uint64_t size) const {
+  const uint64_t first = std::min(static_cast<uint64_t>(std::max<int64_t>(offset, 0)), size);
+  if (count < 0) return {first, size - first};
+  return {first, std::min(static_cast<uint64_t>(count), size - first)};
 }
 
 bool SortRequest::FindsKeys() const {
@@ -102,7 +148,8 @@ Locking LockingOfSort(std::span<const std::string_view> args) {
 
 void PlanSort(PlanContext& plan) {
   const bool is_hash = plan.order.kind.expires;
-  if (plan.key_argument != 0 || !is_hash) {
+  if (plan.key_argument != 0) return PlanSortedKey(plan);
+  if (!is_hash) {
     plan.wants.All();
     return;
   }

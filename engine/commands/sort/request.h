@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/context.h"
@@ -46,7 +47,14 @@ struct SortRequest {
   bool stores = false;
 
   bool FindsKeys() const;
+  // Returns the first of so many elements that LIMIT takes, and how many it takes.
+  std::pair<uint64_t, uint64_t> RangeIn(uint64_t size) const;
 };
+
+inline bool IsSortable(memtable::ValueType type) {
+  using memtable::ValueType;
+  return type == ValueType::kList || type == ValueType::kSet || type == ValueType::kSortedSet;
+}
 
 // Nothing: an error was answered.
 std::optional<SortRequest> ParseSort(CommandContext& ctx, bool may_store);

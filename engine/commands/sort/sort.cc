@@ -1,6 +1,7 @@
 // SORT and SORT_RO. Texts are compared by their bytes, whatever locale the program has: a command's
 // result depends on the data and its arguments alone.
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <span>
 #include <utility>
@@ -10,9 +11,12 @@
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/new_collection.h"
 #include "engine/commands/shared/shared_items.h"
+#include "engine/commands/shared/sources.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sort/handlers.h"
 #include "engine/commands/sort/named_values.h"
 #include "engine/commands/sort/request.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -40,10 +44,15 @@ class RowOrder {
  public:
   RowOrder(bool alphabetic, bool descending) : alphabetic_(alphabetic), descending_(descending) {}
 
+  // Returns less than 0 if the first row comes first, and 0 if their places decide.
+  int Compare(const Row& a, const Row& b) const {
+    const Row& one = descending_ ? b : a;
+    const Row& other = descending_ ? a : b;
+    return alphabetic_ ? CompareWeights(one, other) : CompareNumbers(one, other);
+  }
   bool operator()(const Row& a, const Row& b) const {
-    const int difference = alphabetic_ ? CompareWeights(a, b) : CompareNumbers(a, b);
-    if (difference == 0) return a.element < b.element;
-    return descending_ ? difference > 0 : difference < 0;
+    const int difference = Compare(a, b);
+    return difference == 0 ? a.element < b.element : difference < 0;
   }
 
  private:
@@ -60,14 +69,6 @@ class RowOrder {
   const bool descending_;
 };
 
-// LIMIT, of so many elements.
-std::pair<uint64_t, uint64_t> RangeOf(const SortRequest& request, uint64_t size) {
-  const uint64_t first =
-      std::min(static_cast<uint64_t>(std::max<int64_t>(request.offset, 0)), size);
-  if (request.count < 0) return {first, size - first};
-  return {first, std::min(static_cast<uint64_t>(request.count), size - first)};
-}
-
 bool TakeNumber(const Element& weight, double& number) {
   if (weight.is_integer) {
     number = static_cast<double>(weight.integer);
@@ -78,6 +79,82 @@ bool TakeNumber(const Element& weight, double& number) {
   return parsed.has_value();
 }
 
+constexpr std::string_view kUnsortableScore =
+    "ERR One or more scores can't be converted into double";
+
+// The elements that LIMIT takes, in their order and as their codes. It is null if one element of
+// the collection is no number.
+using SortSelection = std::optional<std::vector<std::string>>;
+
+// Calls `take(code)` for `count` elements from that rank on, and slides the window between pages.
+template <typename Take>
+void ForEachToSort(const memtable::CollectionView& items, const memtable::PageOrder& order,
+                   uint64_t first, uint64_t count, const Take& take) {
+  if (count == 0) return;
+  const memtable::PageTree& pages = items.object()->pages;
+  uint64_t skipped = first;
+  for (auto place = pages.AtRank(skipped);; memtable::NextPage(pages, place)) {
+    memtable::CollectionView(pages.page(place)).ForEachItem(order, [&](const char* item) {
+      if (skipped > 0) {
+        --skipped;
+      } else if (count > 0) {
+        --count;
+        const char* code = memtable::NameOfItem(item, order.kind);
+        take(std::string_view(code, memtable::ElementBytes(code)));
+      }
+    });
+    if (count == 0) return;
+  }
+}
+
+// Keeps the elements up to the end of the LIMIT in a heap. Rows that compare as equal have the same
+// element, so their order does not matter.
+SortSelection SelectSorted(const memtable::CollectionView& items, const memtable::PageOrder& order,
+                           const SortRequest& request) {
+  struct Kept {
+    std::string code;
+    double number = 0;
+  };
+  const RowOrder rows(request.alphabetic, request.descending);
+  const auto before = [&rows](const Kept& a, const Kept& b) {
+    const Element one = memtable::ReadElement(a.code.data());
+    const Element other = memtable::ReadElement(b.code.data());
+    return rows.Compare({&one, &one, a.number}, {&other, &other, b.number}) < 0;
+  };
+  const auto [first, count] = request.RangeIn(items.size());
+  const uint64_t most = count == 0 ? 0 : first + count;
+  std::vector<Kept> heap;
+  Kept next;
+  bool valid = true;
+  ForEachToSort(items, order, 0, items.size(), [&](std::string_view code) {
+    next.code = code;
+    valid &= request.alphabetic || TakeNumber(memtable::ReadElement(code.data()), next.number);
+    if (!valid || (heap.size() == most && (most == 0 || !before(next, heap.front())))) return;
+    if (heap.size() == most) {
+      std::ranges::pop_heap(heap, before);
+      heap.pop_back();
+    }
+    heap.push_back(next);
+    std::ranges::push_heap(heap, before);
+  });
+  if (!valid) return std::nullopt;
+  std::ranges::sort_heap(heap, before);
+  std::vector<std::string> codes;
+  for (Kept& kept : std::span(heap).last(count)) codes.push_back(std::move(kept.code));
+  return codes;
+}
+
+SortSelection SelectInWindow(const memtable::CollectionView& items,
+                             const memtable::PageOrder& order, const SortRequest& request) {
+  if (!request.keeps_order) return SelectSorted(items, order, request);
+  const auto [first, count] = request.RangeIn(items.size());
+  std::vector<std::string> codes;
+  ForEachToSort(items, order, request.descending ? items.size() - first - count : first, count,
+                [&codes](std::string_view code) { codes.emplace_back(code); });
+  if (request.descending) std::ranges::reverse(codes);
+  return codes;
+}
+
 class Sorter {
  public:
   Sorter(CommandContext& ctx, const SortRequest& request, const SharedItems& items)
@@ -85,7 +162,7 @@ class Sorter {
 
   // False: the command ends here.
   bool Sort() {
-    const auto [first, count] = RangeOf(request_, items_.size());
+    const auto [first, count] = request_.RangeIn(items_.size());
     if (request_.keeps_order) {
       const uint64_t from = request_.descending ? items_.size() - first - count : first;
       elements_ = items_.Names(from, count);
@@ -95,8 +172,14 @@ class Sorter {
       elements_ = items_.Names(0, items_.size());
       if (!SortAll(first, count)) return false;
     }
-    for (const KeyPattern& pattern : request_.get) values_.push_back(named_.Read(pattern, result_));
-    return named_.Complete();
+    return ReadValues();
+  }
+
+  // Instead of Sort, it takes elements that are in their order already. The caller keeps them.
+  bool TakeSelected(std::span<const std::string> codes) {
+    for (const std::string& code : codes) elements_.push_back(memtable::ReadElement(code.data()));
+    for (const Element& element : elements_) result_.push_back(&element);
+    return ReadValues();
   }
 
   uint64_t size() const { return result_.size() * std::max<size_t>(request_.get.size(), 1); }
@@ -113,6 +196,11 @@ class Sorter {
   }
 
  private:
+  bool ReadValues() {
+    for (const KeyPattern& pattern : request_.get) values_.push_back(named_.Read(pattern, result_));
+    return named_.Complete();
+  }
+
   bool SortAll(uint64_t first, uint64_t count) {
     std::vector<Row> rows;
     rows.reserve(elements_.size());
@@ -143,7 +231,7 @@ class Sorter {
   bool TakeNumbers(std::vector<Row>& rows) {
     for (Row& row : rows) {
       if (row.text == nullptr || TakeNumber(*row.text, row.number)) continue;
-      ctx_.reply.Error("ERR One or more scores can't be converted into double");
+      ctx_.reply.Error(kUnsortableScore);
       return false;
     }
     return true;
@@ -189,8 +277,25 @@ void StoreSorted(CommandContext& ctx, const Sorter& sorted) {
   ctx.reply.Integer(static_cast<int64_t>(sorted.size()));
 }
 
-bool Sortable(ValueType type) {
-  return type == ValueType::kList || type == ValueType::kSet || type == ValueType::kSortedSet;
+void SortInWindow(CommandContext& ctx, const SortRequest& request, const Entry* entry) {
+  const memtable::PageOrder order = OrderIn(ctx, entry->type());
+  Sources source(ctx, ctx.keys.first(1));
+  source.Add(entry);
+  const auto select = [&](std::span<const memtable::CollectionView> views) {
+    return SelectInWindow(views[0], order, request);
+  };
+  std::shared_ptr<SortSelection> selected;
+  if (request.FindsKeys() || request.stores) {
+    selected = source.MakeInWindows(select);
+  } else {
+    source.Search(0, [&] { selected = std::make_shared<SortSelection>(select(source.views())); });
+  }
+  if (selected == nullptr) return;
+  if (!*selected) return ctx.reply.Error(kUnsortableScore);
+  const SharedItems none(nullptr, order);
+  Sorter sorter(ctx, request, none);
+  if (!sorter.TakeSelected(**selected)) return;
+  request.stores ? StoreSorted(ctx, sorter) : Reply(ctx, sorter);
 }
 
 void SortKey(CommandContext& ctx, bool may_store) {
@@ -198,7 +303,7 @@ void SortKey(CommandContext& ctx, bool may_store) {
   if (!request) return;
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
   const ValueType type = entry != nullptr ? entry->type() : ValueType::kList;
-  if (!Sortable(type)) return ctx.reply.Error(errors::kWrongType);
+  if (!IsSortable(type)) return ctx.reply.Error(errors::kWrongType);
   // The order of a set is nobody's business: what is stored, or a script does, must not depend on
   // it.
   const bool is_kept = request->stores || ctx.session.in_script;
@@ -207,6 +312,9 @@ void SortKey(CommandContext& ctx, bool may_store) {
     request->alphabetic = true;
     request->by.reset();
   }
+  // With BY, the plan has asked for all pages.
+  if (NeedsWindow(ctx, memtable::CollectionView(entry)) && (request->keeps_order || !request->by))
+    return SortInWindow(ctx, *request, entry);
   const bool alone = !request->FindsKeys() && !request->stores;
   if (alone && entry != nullptr && entry->Size() > kManyItems && ctx.LeaveToOthers())
     return ctx.access.Uncount(ctx.keys[0]);

@@ -13,6 +13,7 @@
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
 #include "memtable/hashed_items.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -30,21 +31,29 @@ enum class Aggregate { kSum, kMin, kMax, kCount };
 
 class Source {
  public:
-  Source(const CollectionView& view, ValueType type, double weight)
-      : view_(view), type_(type), weight_(weight) {}
+  // With `by_hash`, members come in the order in which all sources keep their names. Looking them
+  // up in a window then reads each page once.
+  Source(const CollectionView& view, ValueType type, double weight, bool by_hash)
+      : view_(view), type_(type), weight_(weight), by_hash_(by_hash) {}
 
   uint64_t size() const { return view_.size(); }
   double weight() const { return weight_; }
 
   // Of a member that may come from elsewhere.
   std::optional<double> ScoreOf(const HashSeed& seed, std::string_view member) const {
+    memtable::SlideWindow(view_);
     if (type_ == ValueType::kSortedSet) return memtable::ScoreOf(view_, seed, member);
     if (!memtable::HasName(view_, PageOrder::Of(type_, seed), member)) return std::nullopt;
     return 1;
   }
+  bool HasWindow() const { return memtable::WindowOf(view_) != nullptr; }
+  // Returns a name of this source that stays valid when its window slides.
+  const char* Keep(const char* name) const { return memtable::KeepElement(view_, name); }
+
   // Until `take` says no.
   template <typename Take>
   void ForEach(const Take& take) const {
+    if (by_hash_ && view_.object() != nullptr) return ForEachByHash(take);
     bool goes_on = true;
     view_.ForEachRun([&](std::string_view run) {
       if (!goes_on) return;
@@ -56,9 +65,23 @@ class Source {
   }
 
  private:
+  template <typename Take>
+  void ForEachByHash(const Take& take) const {
+    const bool scored = type_ == ValueType::kSortedSet;
+    const memtable::PageTree& names = scored ? view_.object()->second : view_.object()->pages;
+    const memtable::ItemKind kind = memtable::KindOf(scored ? ValueType::kHash : ValueType::kSet);
+    for (auto place = names.First(); place; memtable::NextPage(names, place)) {
+      for (const char* name : memtable::ItemsIn(names.page(place), kind)) {
+        const double score = scored ? memtable::ReadScore(name + memtable::ElementBytes(name)) : 1;
+        if (!take(ScoredName{score, name})) return;
+      }
+    }
+  }
+
   CollectionView view_;
   ValueType type_;
   double weight_;
+  bool by_hash_;
 };
 
 struct Combination {
@@ -201,9 +224,11 @@ std::vector<ScoredName> Union(const Combination& combination, std::span<const So
   return members;
 }
 
-std::vector<ScoredName> Inter(const Combination& combination, std::span<const Source> sources,
-                              const HashSeed& seed) {
-  std::vector<ScoredName> members;
+// Calls `take(score, name)` for each common member until it says no. The name lies in the first
+// source.
+template <typename Take>
+void ForEachCommon(const Combination& combination, std::span<const Source> sources,
+                   const HashSeed& seed, const Take& take) {
   const Source& smallest = sources.front();
   smallest.ForEach([&](const ScoredName& member) {
     const memtable::ElementText name(member.member());
@@ -213,19 +238,37 @@ std::vector<ScoredName> Inter(const Combination& combination, std::span<const So
       if (!found) return true;
       score = Join(combination.aggregate, score, Weighted(combination.aggregate, other, *found));
     }
-    members.push_back({score, member.name});
-    return members.size() != combination.limit;
+    return take(score, member.name);
+  });
+}
+
+std::vector<ScoredName> Inter(const Combination& combination, std::span<const Source> sources,
+                              const HashSeed& seed) {
+  std::vector<ScoredName> members;
+  ForEachCommon(combination, sources, seed, [&](double score, const char* name) {
+    members.push_back({score, sources.front().Keep(name)});
+    return true;
   });
   return members;
 }
 
-// Of sources smaller than the first the members are remembered, the others are asked.
+uint64_t CountCommon(const Combination& combination, std::vector<Source> sources,
+                     const HashSeed& seed) {
+  SmallestFirst(sources);
+  uint64_t common = 0;
+  ForEachCommon(combination, sources, seed,
+                [&](double, const char*) { return ++common != combination.limit; });
+  return common;
+}
+
+// Of sources smaller than the first the members are remembered, unless they have a window. The
+// others are asked.
 std::vector<ScoredName> Difference(std::span<const Source> sources, const HashSeed& seed) {
   const Source& first = sources.front();
   std::unordered_set<std::string_view> gone;
   std::vector<const Source*> asked;
   for (const Source& other : sources.subspan(1)) {
-    if (other.size() >= first.size()) {
+    if (other.size() >= first.size() || other.HasWindow()) {
       asked.push_back(&other);
       continue;
     }
@@ -241,13 +284,14 @@ std::vector<ScoredName> Difference(std::span<const Source> sources, const HashSe
     const auto has = [&](const Source* other) {
       return other->ScoreOf(seed, name.view()).has_value();
     };
-    if (std::ranges::none_of(asked, has)) members.push_back(member);
+    if (std::ranges::none_of(asked, has))
+      members.push_back({member.score, first.Keep(member.name)});
     return true;
   });
   return members;
 }
 
-// In the order of a sorted set, unless they are only counted.
+// In the order of a sorted set.
 std::vector<ScoredName> ResultOf(const Combination& combination, std::vector<Source> sources,
                                  const HashSeed& seed) {
   std::vector<ScoredName> members;
@@ -258,7 +302,7 @@ std::vector<ScoredName> ResultOf(const Combination& combination, std::vector<Sou
     members = combination.operation == Operation::kUnion ? Union(combination, sources)
                                                          : Inter(combination, sources, seed);
   }
-  if (!combination.counts) std::ranges::sort(members, memtable::StandsBefore);
+  std::ranges::sort(members, memtable::StandsBefore);
   return members;
 }
 
@@ -286,11 +330,17 @@ void Combine(CommandContext& ctx, Combination combination) {
   if (!sources) return;
   const uint64_t items = combination.operation == Operation::kInter ? sources->LookupsOfSmallest()
                                                                     : sources->AllItems();
-  const auto result_of = [&](std::span<const CollectionView> views) {
-    std::vector<Source> weighted;
+  const memtable::HashSeed& seed = ctx.access.keyspace().seed();
+  const bool by_hash = sources->NeedWindows();
+  const auto weighted = [&](std::span<const CollectionView> views) {
+    std::vector<Source> all;
+    all.reserve(views.size());
     for (size_t i = 0; i < views.size(); ++i)
-      weighted.emplace_back(views[i], sources->type(i), combination.weights[i]);
-    return ResultOf(combination, std::move(weighted), ctx.access.keyspace().seed());
+      all.emplace_back(views[i], sources->type(i), combination.weights[i], by_hash);
+    return all;
+  };
+  const auto result_of = [&](std::span<const CollectionView> views) {
+    return ResultOf(combination, weighted(views), seed);
   };
   if (combination.stores) {
     auto made = sources->MakeValue(items, [&](std::span<const CollectionView> views) {
@@ -299,9 +349,14 @@ void Combine(CommandContext& ctx, Combination combination) {
     if (!made) return;
     return StoreCombination(ctx, combination, *std::move(made));
   }
-  if (!sources->ReadyToAnswer(items)) return;
-  const std::vector<ScoredName> members = result_of(sources->views());
-  if (combination.counts) return ctx.reply.Integer(static_cast<int64_t>(members.size()));
+  if (combination.counts) {
+    uint64_t common = 0;
+    const auto count = [&] { common = CountCommon(combination, weighted(sources->views()), seed); };
+    if (sources->Search(items, count)) ctx.reply.Integer(static_cast<int64_t>(common));
+    return;
+  }
+  std::vector<ScoredName> members;
+  if (!sources->Search(items, [&] { members = result_of(sources->views()); })) return;
   const MembersReply reply(ctx.reply, combination.with_scores);
   reply.Announce(members.size());
   for (const ScoredName& member : members) reply.Add(member);

@@ -3,6 +3,7 @@
 #include "engine/commands/shared/multi_pop.h"
 #include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/sampling.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/add_request.h"
 #include "engine/commands/sorted_set/range_request.h"
 #include "engine/commands/sorted_set/wants.h"
@@ -60,15 +61,35 @@ void PlanCount(PlanContext& plan, RangeOf of) {
   if (const auto range = ParseRange(plan, of, 2, false)) WantEnds(plan, *range);
 }
 
+// Otherwise the erasure is left to a window. The name of each member may lie in another page.
+bool ErasureFits(PlanContext& plan, const PositionRange& range) {
+  const uint64_t size = plan.view.size();
+  if (range.size() == 0 || range.size() == size) return true;
+  const bool is_long =
+      memtable::ColdBytesExceed(plan.view.object()->pages, {.first = range.first, .end = range.end},
+                                plan.most_searched_bytes);
+  const bool needs_all = is_long || memtable::ErasingRemakesMembers(range.size(), size);
+  return FitOrUseWindow(plan, needs_all ? UINT64_MAX : range.size());
+}
+
 void PlanRemoveRange(PlanContext& plan, RangeOf of) {
   const auto range = ParseRange(plan, of, 2, false);
-  if (range && WantEnds(plan, *range)) sorted_set::WantErasure(plan, Positions(*range, plan.view));
+  if (!range || !WantEnds(plan, *range)) return;
+  const PositionRange erased = Positions(*range, plan.view);
+  if (ErasureFits(plan, erased)) sorted_set::WantErasure(plan, erased);
 }
 
 void PlanPop(PlanContext& plan, bool highest) {
   if (plan.args.size() > 3) return;
   const auto count = ParseInteger(plan.args.size() == 3 ? plan.args[2] : "1");
-  if (count && *count > 0) WantPop(plan, static_cast<uint64_t>(*count), highest);
+  if (!count || *count <= 0) return;
+  // The batches in which workers take their jobs are not worth a window.
+  constexpr uint64_t kUsualBatch = 256;
+  const uint64_t size = plan.view.size();
+  const uint64_t popped = std::min(static_cast<uint64_t>(*count), size);
+  const PositionRange range{.first = highest ? size - popped : 0, .end = highest ? size : popped};
+  if (popped <= kUsualBatch || ErasureFits(plan, range)) return WantPop(plan, popped, highest);
+  sorted_set::WantRange(plan, range);  // The reply is made of these pages.
 }
 
 // The number of keys is args[first].

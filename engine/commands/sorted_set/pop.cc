@@ -7,6 +7,7 @@
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/long_change.h"
 #include "engine/commands/shared/multi_pop.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/number.h"
 #include "memtable/sorted_items.h"
@@ -98,7 +99,9 @@ void PopOfKey(CommandContext& ctx, bool highest) {
   if (entry == nullptr || *count == 0) return ctx.reply.Array(0);
   const Way way{.highest = highest, .pairs = counted && ctx.reply.Protocol() > 2};
   const auto most = static_cast<uint64_t>(*count);
-  if (std::min(most, entry->Size()) > kManyItems) return PopMany(ctx, entry, most, way);
+  if (std::min(most, entry->Size()) > kManyItems ||
+      NeedsWindow(ctx, memtable::CollectionView(entry)))
+    return PopMany(ctx, entry, most, way);
   Pop(ctx, ctx.keys[0], entry, most, way);
 }
 

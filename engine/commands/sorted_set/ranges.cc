@@ -8,6 +8,7 @@
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
 #include "engine/commands/sorted_set/range_request.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -116,8 +117,9 @@ void ZRangeStore(CommandContext& ctx) {
   auto made = source.MakeValue(chosen.size(), [&](std::span<const CollectionView> set) {
     std::vector<ScoredName> members;
     members.reserve(chosen.size());
-    memtable::ForEachIn(set[0], chosen, false,
-                        [&](const ScoredName& member) { members.push_back(member); });
+    memtable::ForEachIn(set[0], chosen, false, [&](const ScoredName& member) {
+      members.push_back({member.score, memtable::KeepElement(set[0], member.name)});
+    });
     return NewSortedSet(ctx, members);
   });
   if (!made) return;

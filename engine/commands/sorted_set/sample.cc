@@ -8,11 +8,13 @@
 #include "engine/commands/shared/sampling.h"
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/sources.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/double_text.h"
 #include "holdfast/number.h"
 #include "memtable/hashed_items.h"
 #include "memtable/sorted_items.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -75,19 +77,22 @@ void ZScan(CommandContext& ctx) {
   const auto options =
       set->size() == 0 ? ScanOptions() : ParseScanOptions(ctx, 3, ScanOf::kSortedSet);
   if (!options) return;
-  std::vector<ScoredName> shown;
-  const uint64_t next = Scan(ctx, *set, *cursor, static_cast<uint64_t>(options->count),
-                             [&](const ScoredName& member) {
-                               if (options->Matches(memtable::ElementText(member.member()).view()))
-                                 shown.push_back(member);
-                             });
-  ctx.reply.Array(2);
-  ctx.reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
-  ctx.reply.Array((options->names_only ? 1 : 2) * shown.size());
-  for (const ScoredName& member : shown) {
-    ReplyElement(ctx, member.member());
-    if (!options->names_only) ctx.reply.BulkString(ScannedScore(*set, member.score));
-  }
+  const auto answer = [&](ReplySink& reply, const CollectionView& view) {
+    std::vector<ScoredName> shown;
+    const uint64_t next = Scan(
+        ctx, view, *cursor, static_cast<uint64_t>(options->count), [&](const ScoredName& member) {
+          if (options->Matches(memtable::ElementText(member.member()).view()))
+            shown.push_back({member.score, memtable::KeepElement(view, member.name)});
+        });
+    reply.Array(2);
+    reply.BulkString(IntegerText(static_cast<int64_t>(next)).view());
+    reply.Array((options->names_only ? 1 : 2) * shown.size());
+    for (const ScoredName& member : shown) {
+      ReplyElement(reply, member.member());
+      if (!options->names_only) reply.BulkString(ScannedScore(view, member.score));
+    }
+  };
+  NeedsWindow(ctx, *set) ? AnswerInWindow(ctx, answer) : answer(ctx.reply, *set);
 }
 
 }  // namespace holdfast::commands

@@ -1,4 +1,5 @@
 // The rows of the sorted set family.
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/arguments.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/plans.h"
@@ -159,6 +160,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZDiff,
+     .plan = PlanOperand,
      .summary = "Returns the difference between the first sorted set and the others.",
      .since = "6.2.0",
      .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
@@ -173,6 +175,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZDiffStore,
+     .plan = PlanOperand,
      .summary = "Stores the difference between the first sorted set and the others.",
      .since = "6.2.0",
      .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
@@ -200,6 +203,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZInter,
+     .plan = PlanOperand,
      .summary = "Returns the intersection of sorted sets.",
      .since = "6.2.0",
      .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
@@ -213,6 +217,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .group = Group::kSortedSet,
      .locking = Locking::kKeys,
      .handler = ZInterCard,
+     .plan = PlanOperand,
      .summary = "Counts the members in the intersection of sorted sets.",
      .since = "7.0.0",
      .complexity =
@@ -227,6 +232,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .locking = Locking::kKeys,
      .log_rule = LogRule::kVerbatim,
      .handler = ZInterStore,
+     .plan = PlanOperand,
      .summary = "Stores the intersection of sorted sets.",
      .since = "2.0.0",
      .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "

@@ -39,6 +39,10 @@ struct PlanContext {
   // A read whose handler can walk cold pages loads them only up to this size. See
   // engine/commands/shared/range_reply.h.
   uint64_t most_loaded_bytes = UINT64_MAX;
+  // The same for a command whose handler can work in a window. Its plan sets `in_window` if it does
+  // not ask for all that the handler needs. See engine/commands/shared/windows.h.
+  uint64_t most_searched_bytes = UINT64_MAX;
+  bool in_window = false;
 };
 
 }  // namespace holdfast::commands

@@ -1,13 +1,18 @@
 // Pending entries that go to another consumer or are released. Entries that have gone from the
 // stream are pending no longer: they are forgotten when somebody would claim them.
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/long_change.h"
+#include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/stream/group_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -40,24 +45,24 @@ void LogClaimed(const CommandContext& ctx, const StreamId& id, int64_t delivered
 }
 
 // An XCLAIM of a deleted entry makes the replay forget it, unless it releases the entry.
-void ForgetDeleted(const CommandContext& ctx, GroupChange& changed, const PendingEntry& entry) {
-  changed.Forget(entry);
-  if (changed.consumer().HoldsReleased())
+void LogForgotten(const CommandContext& ctx, const PendingEntry& entry) {
+  if (ctx.args[kConsumer] == memtable::kReleasedName)
     return LogWithIds(ctx, {"XACK", ctx.args[1], ctx.args[kGroup]}, {&entry.id, 1});
   LogClaimed(ctx, entry.id, entry.delivered_ms, entry.deliveries);
 }
 
-void ReplyClaimed(CommandContext& ctx, const CollectionView& stream,
+void ReplyClaimed(ReplySink& reply, const CollectionView& stream,
                   const std::vector<StreamId>& claimed, bool only_ids) {
-  ctx.reply.Array(claimed.size());
+  reply.Array(claimed.size());
   for (const StreamId& id : claimed) {
     if (only_ids) {
-      ReplyId(ctx.reply, id);
+      ReplyId(reply, id);
       continue;
     }
+    memtable::SlideWindow(stream);
     memtable::StreamEntry entry;
     memtable::EntryWalk(stream, id, id).Next(entry);
-    ReplyEntry(ctx.reply, entry);
+    ReplyEntry(reply, entry);
   }
 }
 
@@ -71,7 +76,10 @@ bool Claim(CommandContext& ctx, const ClaimOptions& options, int64_t delivered_m
   const bool replays_release =
       waits && changed.consumer().HoldsReleased() && ctx.access.replaying();
   if (!replays_release && !memtable::HasEntry(change.view(), id)) {
-    if (waits) ForgetDeleted(ctx, changed, *waits);
+    if (waits) {
+      changed.Forget(*waits);
+      LogForgotten(ctx, *waits);
+    }
     return false;
   }
   if (!waits && !options.force) return false;
@@ -122,7 +130,7 @@ void XClaim(CommandContext& ctx) {
     }
   }
   // A replay discards the reply, and what it has released may have no entry.
-  ReplyClaimed(ctx, change.view(), claimed, options->only_ids || ctx.access.replaying());
+  ReplyClaimed(ctx.reply, change.view(), claimed, options->only_ids || ctx.access.replaying());
 }
 
 // ---- XNACK
@@ -163,6 +171,9 @@ struct Candidates {
   std::vector<PendingEntry> gone;  // from the stream
   std::vector<PendingEntry> claimed;
   StreamId next;  // 0: all were looked at
+  // These are known once the entries have been claimed.
+  bool created_consumer = false;
+  UnixMs claimed_ms = 0;
 };
 
 Candidates FindCandidates(const CommandContext& ctx, const CollectionView& stream, uint32_t group,
@@ -189,6 +200,61 @@ Candidates FindCandidates(const CommandContext& ctx, const CollectionView& strea
   return found;
 }
 
+// Gives the claimed entries their new delivery counts, too.
+void ClaimCandidates(const CommandContext& ctx, memtable::CollectionEditor& stream,
+                     const StreamGroup& group, bool only_ids, Candidates& found) {
+  GroupChange changed(ctx, stream, group, ctx.args[kGroup], ctx.args[kConsumer]);
+  found.created_consumer = changed.created();
+  found.claimed_ms = ctx.now_ms;
+  for (const PendingEntry& gone : found.gone) {
+    changed.Forget(gone);
+    memtable::SlideWindow(stream.view());
+  }
+  for (PendingEntry& waits : found.claimed) {
+    if (!only_ids) waits.deliveries = waits.NextDeliveries();
+    changed.Take(waits.id, ctx.now_ms, waits.deliveries);
+    changed.SetActive();
+    memtable::SlideWindow(stream.view());
+  }
+  if (memtable::WindowOf(stream.view()) != nullptr) changed.Finish();
+}
+
+void LogCandidates(const CommandContext& ctx, const Candidates& found) {
+  if (found.created_consumer) {
+    LogConsumer(ctx, ctx.args[1], ctx.args[kGroup], ctx.args[kConsumer]);
+    ctx.Notify(EventClass::kStream, "xgroup-createconsumer", ctx.keys[0]);
+  }
+  for (const PendingEntry& gone : found.gone) LogForgotten(ctx, gone);
+  for (const PendingEntry& waits : found.claimed)
+    LogClaimed(ctx, waits.id, found.claimed_ms, waits.deliveries);
+}
+
+void ReplyCandidates(ReplySink& reply, const CollectionView& stream, const Candidates& found,
+                     bool only_ids) {
+  std::vector<StreamId> claimed;
+  claimed.reserve(found.claimed.size());
+  for (const PendingEntry& waits : found.claimed) claimed.push_back(waits.id);
+  reply.Array(3);
+  ReplyId(reply, found.next);
+  ReplyClaimed(reply, stream, claimed, only_ids);
+  reply.Array(found.gone.size());
+  for (const PendingEntry& gone : found.gone) ReplyId(reply, gone.id);
+}
+
+void AutoClaimInWindow(CommandContext& ctx, CollectionChange& change, const StreamGroup& group,
+                       const AutoClaimOptions& options) {
+  const auto done = ChangeInWindow(ctx, change, [&](CopyChange& copy) {
+    Candidates found = FindCandidates(ctx, copy.view(), group.number, options);
+    ClaimCandidates(ctx, copy.Edit(), group, options.only_ids, found);
+    std::unique_ptr<ReplyRecording> reply = RecordingFor(ctx.reply);
+    ReplyCandidates(reply->sink(), copy.view(), found, options.only_ids);
+    return std::pair(std::move(found), std::move(reply));
+  });
+  if (done == nullptr) return;
+  LogCandidates(ctx, done->first);
+  done->second->ReplayTo(ctx.reply);
+}
+
 }  // namespace
 
 void XAutoClaim(CommandContext& ctx) {
@@ -197,30 +263,13 @@ void XAutoClaim(CommandContext& ctx) {
   Entry* entry = ctx.access.ReadForWrite(ctx.keys[0]);
   const auto group = ClaimedGroup(ctx, entry);
   if (!group) return;
-  const Candidates found = FindCandidates(ctx, CollectionView(entry), group->number, *options);
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
-  std::vector<StreamId> claimed;
-  {
-    GroupChange changed(ctx, change.Edit(), *group, ctx.args[kGroup], ctx.args[kConsumer]);
-    if (changed.created()) {
-      LogConsumer(ctx, ctx.args[1], ctx.args[kGroup], ctx.args[kConsumer]);
-      ctx.Notify(EventClass::kStream, "xgroup-createconsumer", ctx.keys[0]);
-    }
-    for (const PendingEntry& gone : found.gone) ForgetDeleted(ctx, changed, gone);
-    for (const PendingEntry& waits : found.claimed) {
-      const uint64_t deliveries = options->only_ids ? waits.deliveries : waits.NextDeliveries();
-      changed.Take(waits.id, ctx.now_ms, deliveries);
-      changed.SetActive();
-      LogClaimed(ctx, waits.id, ctx.now_ms, deliveries);
-      claimed.push_back(waits.id);
-    }
-  }
-  ctx.reply.Array(3);
-  ReplyId(ctx.reply, found.next);
-  ReplyClaimed(ctx, change.view(), claimed, options->only_ids);
-  ctx.reply.Array(found.gone.size());
-  for (const PendingEntry& gone : found.gone) ReplyId(ctx.reply, gone.id);
+  if (NeedsWindow(ctx, change.view())) return AutoClaimInWindow(ctx, change, *group, *options);
+  Candidates found = FindCandidates(ctx, change.view(), group->number, *options);
+  ClaimCandidates(ctx, change.Edit(), *group, options->only_ids, found);
+  LogCandidates(ctx, found);
+  ReplyCandidates(ctx.reply, change.view(), found, options->only_ids);
 }
 
 }  // namespace holdfast::commands

@@ -87,8 +87,54 @@ void TrimAfterAdd(CommandContext& ctx, const TrimArguments& parsed, CollectionEd
 
 constexpr uint64_t kBlocksPerMicrosecond = 10;
 
+// What a trim with DELREF or ACKED has done in a window.
+struct TrimInWindow {
+  memtable::StreamRemoval removal;
+  StreamHead head;
+};
+
+TrimInWindow TrimCopy(CopyChange& copy, StreamHead head, const TrimArguments& parsed) {
+  memtable::StreamRemoval removal = FindRemovalOfTrim(copy.view(), head, parsed);
+  if (!removal.IsEmpty()) {
+    memtable::ApplyRemoval(copy.Edit(), head, removal);
+    memtable::SetHead(copy.Edit(), head);
+  }
+  return {.removal = std::move(removal), .head = head};
+}
+
+// The ID is that of the run which made the copy, and is the last one of its head.
+void AddAndTrimInWindow(CommandContext& ctx, const TrimArguments& parsed, CollectionChange& change,
+                        const StreamId& id, std::span<const std::string_view> fields) {
+  const auto done = ChangeInWindow(ctx, change, [&](CopyChange& copy) {
+    StreamHead head = memtable::HeadOf(copy.view());
+    memtable::AppendEntry(copy.Edit(), head, id, fields, LimitsIn(ctx));
+    memtable::SetHead(copy.Edit(), head);
+    return TrimCopy(copy, head, parsed);
+  });
+  if (done == nullptr) return;
+  const memtable::StreamIdText text(done->head.last_id);
+  ctx.Notify(EventClass::kStream, "xadd", ctx.keys[0]);
+  LogPlainAdd(ctx, parsed, text.view());
+  LogRemovalOfTrim(ctx, done->removal, done->head);
+  if (done->removal.Entries() > 0) ctx.Notify(EventClass::kStream, "xtrim", ctx.keys[0]);
+  ctx.reply.BulkString(text.view());
+}
+
+void TrimWithReferencesInWindow(CommandContext& ctx, const TrimArguments& parsed,
+                                CollectionChange& change) {
+  const auto done = ChangeInWindow(ctx, change, [&](CopyChange& copy) {
+    return TrimCopy(copy, memtable::HeadOf(copy.view()), parsed);
+  });
+  if (done == nullptr) return;
+  if (done->removal.IsEmpty()) return ctx.reply.Integer(0);
+  ctx.Notify(EventClass::kStream, "xtrim", ctx.keys[0]);
+  ctx.reply.Integer(static_cast<int64_t>(done->removal.Entries()));
+  LogRemovalOfTrim(ctx, done->removal, done->head);
+}
+
 void TrimWithReferences(CommandContext& ctx, const TrimArguments& parsed,
                         CollectionChange& change) {
+  if (NeedsWindow(ctx, change.view())) return TrimWithReferencesInWindow(ctx, parsed, change);
   const memtable::StreamRemoval removal =
       FindRemovalOfTrim(change.view(), memtable::HeadOf(change.view()), parsed);
   if (removal.IsEmpty()) return ctx.reply.Integer(0);
@@ -123,6 +169,8 @@ void XAdd(CommandContext& ctx) {
   const auto id = IdToAdd(ctx, *parsed, head, fields);
   if (!id) return;
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream);
+  if (NeedsWindow(ctx, change.view()) && parsed->trims && parsed->RegardsGroups()) [[unlikely]]
+    return AddAndTrimInWindow(ctx, *parsed, change, *id, fields);
   CollectionEditor& stream = change.Edit();
   memtable::AppendEntry(stream, head, *id, fields, LimitsIn(ctx));
   ctx.Notify(EventClass::kStream, "xadd", ctx.keys[0]);

@@ -6,6 +6,7 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -30,6 +31,10 @@ GroupChange::GroupChange(const CommandContext& ctx, memtable::CollectionEditor& 
 }
 
 GroupChange::~GroupChange() {
+  if (memtable::WindowOf(stream_.view()) == nullptr) Finish();
+}
+
+void GroupChange::Finish() {
   memtable::PutConsumer(stream_, consumer_);
   memtable::PutGroup(stream_, group_);
 }

@@ -41,6 +41,8 @@ class GroupChange {
   void Take(const memtable::StreamId& id, int64_t delivered_ms, uint64_t deliveries);
   // Takes entries with ascending IDs as delivered now, for the first time.
   void TakeAll(std::span<const memtable::StreamId> ids);
+  // Puts the counts back. The destructor does that, except in a window, where it may throw.
+  void Finish();
   // It is pending no longer.
   void Forget(const memtable::PendingEntry& entry);
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/stream/claimable.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
@@ -52,7 +53,8 @@ void PlanXGroupDelConsumer(PlanContext& plan) {
   const auto group = wants.Group(plan.args[3]);
   if (!group) return;
   const auto consumer = wants.Consumer(group->number, plan.args[4]);
-  if (!consumer) return;
+  if (!consumer || !FitOrUseWindow(plan, consumer->pending)) return;
+  wants.AllowWindow(plan);
   wants.WalkPending(*group, *consumer, {.expected = consumer->pending},
                     [&](const PendingEntry& entry) {
                       wants.Record(RecordKey::Pending(group->number, entry.id));
@@ -225,6 +227,7 @@ void PlanXPending(PlanContext& plan) {
   const auto group = wants.Group(plan.args[2]);
   if (!group) return;
   if (summary) return WantPendingSummary(wants, *group);
+  wants.AllowWindow(plan);
   WantPendingRange(wants, *group, *range, plan.now_ms);
 }
 
@@ -266,6 +269,7 @@ void PlanXNack(PlanContext& plan) {
 }
 
 void PlanXAutoClaim(PlanContext& plan) {
+  constexpr uint64_t kUsualLooks = 1000;  // The command takes so many without COUNT.
   const auto options = ParseAutoClaim(plan);
   if (!options) return;
   StreamWants wants(plan);
@@ -277,9 +281,13 @@ void PlanXAutoClaim(PlanContext& plan) {
   uint64_t left = options->count;
   uint64_t looks = options->MostLooks();
   // The command also reads the entry behind the last one that it looks at, which is its cursor.
-  const PendingSearch search{.first = options->first, .expected = left + 1};
+  const PendingSearch search{.first = options->first, .expected = std::min(left, kUsualLooks) + 1};
+  uint64_t looked = 0;
   wants.WalkPending(*group, search, [&](const PendingEntry& entry) {
     if (left == 0 || looks == 0) return false;
+    // Each entry may lie in another page.
+    if (++looked == kUsualLooks + 1 && !FitOrUseWindow(plan, std::min(looks, group->pending)))
+      return false;
     --looks;
     const bool gone =
         wants.Record(RecordKey::Entries(entry.id)) && !memtable::HasEntry(plan.view, entry.id);

@@ -3,6 +3,7 @@
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/long_change.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/keyspace/collection_change.h"
@@ -172,10 +173,14 @@ void XGroupDelConsumer(CommandContext& ctx) {
   consumer->name = ctx.args[kConsumerAfterSubcommand];
   CollectionChange change(ctx.access, ctx.keys[0], entry, ValueType::kStream,
                           keyspace::Change::kOfGroups);
-  memtable::EraseConsumer(change.Edit(), *group, *consumer);
+  const auto pending = ChangeItems(ctx, change, /*microseconds=*/0, [&](auto& stream) {
+    memtable::EraseConsumer(stream.Edit(), *group, *consumer);
+    memtable::PutGroup(stream.Edit(), *group);
+    return static_cast<int64_t>(consumer->pending);
+  });
+  if (!pending) return;
   ctx.Notify(EventClass::kStream, "xgroup-delconsumer", ctx.keys[0]);
-  memtable::PutGroup(change.Edit(), *group);
-  ctx.reply.Integer(static_cast<int64_t>(consumer->pending));
+  ctx.reply.Integer(*pending);
 }
 
 void XGroupHelp(CommandContext& ctx) {

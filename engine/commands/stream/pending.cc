@@ -5,11 +5,13 @@
 #include <vector>
 
 #include "engine/commands/shared/collections.h"
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
 #include "memtable/stream_groups.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 
@@ -97,8 +99,8 @@ std::vector<PendingEntry> FindInRange(Walk walk, uint64_t left, const PendingRan
   return found;
 }
 
-void ReplyPendingRange(CommandContext& ctx, const CollectionView& stream, const StreamGroup& group,
-                       const PendingRange& range) {
+void ReplyPendingRange(const CommandContext& ctx, ReplySink& reply, const CollectionView& stream,
+                       const StreamGroup& group, const PendingRange& range) {
   std::vector<PendingEntry> found;
   const uint32_t released = range.least_idle_ms != 0 ? memtable::ReleasedOwner(stream, group.number)
                                                      : memtable::kNoNumber;
@@ -109,15 +111,16 @@ void ReplyPendingRange(CommandContext& ctx, const CollectionView& stream, const 
     found = FindInRange(memtable::ConsumerPendingWalk(stream, *consumer, range.first, range.last),
                         consumer->pending, range, ctx.now_ms, released);
   }
-  ctx.reply.Array(found.size());
+  reply.Array(found.size());
   for (const PendingEntry& entry : found) {
-    ctx.reply.Array(4);
-    ReplyId(ctx.reply, entry.id);
+    memtable::SlideWindow(stream);
+    reply.Array(4);
+    ReplyId(reply, entry.id);
     const StreamConsumer owner = *memtable::ConsumerAt(stream, group.number, entry.consumer);
     const bool is_released = owner.HoldsReleased();
-    ctx.reply.BulkString(is_released ? "" : owner.name);
-    ctx.reply.Integer(is_released ? -1 : std::max<int64_t>(ctx.now_ms - entry.delivered_ms, 0));
-    ctx.reply.Integer(static_cast<int64_t>(entry.deliveries));
+    reply.BulkString(is_released ? "" : owner.name);
+    reply.Integer(is_released ? -1 : std::max<int64_t>(ctx.now_ms - entry.delivered_ms, 0));
+    reply.Integer(static_cast<int64_t>(entry.deliveries));
   }
 }
 
@@ -136,7 +139,10 @@ void XPending(CommandContext& ctx) {
   const auto group = memtable::FindGroup(stream, ctx.args[2]);
   if (!group) return ReplyNoGroup(ctx, ctx.args[1], ctx.args[2]);
   if (summary) return ReplySummary(ctx.reply, stream, *group);
-  ReplyPendingRange(ctx, stream, *group, *range);
+  const auto answer = [&](ReplySink& reply, const CollectionView& view) {
+    ReplyPendingRange(ctx, reply, view, *group, *range);
+  };
+  NeedsWindow(ctx, stream) ? AnswerInWindow(ctx, answer) : answer(ctx.reply, stream);
 }
 
 }  // namespace holdfast::commands

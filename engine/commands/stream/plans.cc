@@ -2,13 +2,16 @@
 #include "engine/commands/stream/plans.h"
 
 #include <algorithm>
+#include <optional>
 #include <unordered_map>
 
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/commands/stream/read_arguments.h"
 #include "engine/commands/stream/stream_wants.h"
 #include "engine/commands/stream/trim_arguments.h"
+#include "memtable/stream_parts.h"
 
 namespace holdfast::commands {
 
@@ -51,10 +54,41 @@ void WantPendingOfTrimmed(StreamWants& wants, const memtable::StreamRemoval& rem
   }
 }
 
-void WantTrimWithReferences(StreamWants& wants, const TrimArguments& parsed,
+// Estimates the pages that a trim with DELREF or ACKED touches. Returns null if some are missing.
+// ACKED stops at the first entry that a group has not read, but its limit does not bound the
+// search.
+std::optional<uint64_t> PagesOfTrimWithReferences(StreamWants& wants, const TrimArguments& parsed,
+                                                  const StreamHead& head) {
+  constexpr uint64_t kPendingInPage = 16;  // Each has two records, and pages are not full.
+  const bool acknowledged = parsed.references == memtable::References::kAcknowledged;
+  memtable::StreamTrim trim = parsed.trim;
+  trim.whole_blocks = true;
+  if (acknowledged) trim.limit = 0;
+  memtable::TrimPlan whole;
+  if (!wants.Probe([&] { whole = memtable::PlanTrim(wants.view(), head, trim); }))
+    return std::nullopt;
+  const memtable::PageTree& tree = wants.view().object()->pages;
+  uint64_t pending = 0;
+  uint64_t blocks = whole.blocks;
+  for (const StreamGroup& group : memtable::GroupsOf(wants.view())) {
+    pending += std::min(group.pending, whole.entries);
+    if (!acknowledged) continue;
+    const uint64_t read = memtable::PartAtKey(tree, RecordKey::Entries(group.last_id), true).end();
+    blocks = std::min(blocks, read - std::min(read, whole.first));
+  }
+  if (pending == 0) return 0;
+  // A block is usually as large as two pages.
+  return 2 * (acknowledged ? blocks : std::min(blocks, pending)) + pending / kPendingInPage;
+}
+
+void WantTrimWithReferences(PlanContext& plan, StreamWants& wants, const TrimArguments& parsed,
                             const StreamHead& head) {
   const bool has_groups = wants.AllGroups();
   if (!wants.FirstEntry() || !has_groups) return;
+  if (!AllPagesFit(plan, plan.most_searched_bytes)) {
+    const auto pages = PagesOfTrimWithReferences(wants, parsed, head);
+    if (!pages || !FitOrUseWindow(plan, *pages)) return;
+  }
   memtable::StreamRemoval removal;
   const auto find = [&] {
     removal = memtable::FindTrimmed(wants.view(), head, parsed.trim, parsed.references);
@@ -65,10 +99,10 @@ void WantTrimWithReferences(StreamWants& wants, const TrimArguments& parsed,
 }
 
 // `head` has the length that the stream is going to have when it is trimmed.
-void WantTrim(StreamWants& wants, const TrimArguments& parsed, const StreamHead& head,
-              ReadAhead ahead) {
+void WantTrim(PlanContext& plan, StreamWants& wants, const TrimArguments& parsed,
+              const StreamHead& head, ReadAhead ahead) {
   if (head.length <= parsed.trim.max_length.value_or(0)) return;
-  if (parsed.RegardsGroups()) return WantTrimWithReferences(wants, parsed, head);
+  if (parsed.RegardsGroups()) return WantTrimWithReferences(plan, wants, parsed, head);
   if (!wants.Cut(RecordKey::Entries({}), false)) return;
   memtable::TrimPlan trim;
   if (!wants.Probe([&] { trim = memtable::PlanTrim(wants.view(), head, parsed.trim); }, ahead))
@@ -88,7 +122,7 @@ void PlanXAdd(PlanContext& plan) {
   StreamHead head = memtable::HeadOf(plan.view);
   ++head.length;
   // A capped stream loses one block after another from its front.
-  WantTrim(wants, *parsed, head, ReadAhead::kForward);
+  WantTrim(plan, wants, *parsed, head, ReadAhead::kForward);
 }
 
 void PlanXTrim(PlanContext& plan) {
@@ -98,7 +132,7 @@ void PlanXTrim(PlanContext& plan) {
   if (head.length <= parsed->trim.max_length.value_or(0)) return;
   StreamWants wants(plan);
   wants.HeadPage();
-  WantTrim(wants, *parsed, head, ReadAhead::kNone);
+  WantTrim(plan, wants, *parsed, head, ReadAhead::kNone);
 }
 
 void PlanXDel(PlanContext& plan) {

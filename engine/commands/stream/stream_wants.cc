@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/commands/shared/windows.h"
 #include "memtable/page_walk.h"
 #include "memtable/stream_block.h"
 
@@ -203,7 +204,10 @@ bool StreamWants::Walk(const RecordKey& first, const RecordKey& last, uint64_t m
   std::vector<PendingEntry> entries;
   for (uint64_t window = expected; rank < limit; window = std::max(2 * window, kLeastLaterWindow)) {
     window = std::clamp<uint64_t>(window, 1, limit - rank);
-    if (!Ranks(rank, rank + window)) return false;
+    if (window_plan_ != nullptr
+            ? !WantOrUseWindow(*window_plan_, {.first = rank, .end = rank + window})
+            : !Ranks(rank, rank + window))
+      return false;
     // The entries are copied first, because `visit` may change the nodes under the walk.
     entries.clear();
     for (memtable::RecordWalk walk(view_, memtable::CutAtRank(view_, rank));

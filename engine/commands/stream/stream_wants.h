@@ -34,6 +34,8 @@ class StreamWants {
   using VisitPending = std::function<bool(const memtable::PendingEntry&)>;
 
   explicit StreamWants(PlanContext& plan) : wants_(plan.wants), view_(plan.view) {}
+  // From now on, a walk through pending entries that do not fit is left to a window.
+  void AllowWindow(PlanContext& plan) { window_plan_ = &plan; }
   const memtable::CollectionView& view() const { return view_; }
 
   // A reference keeps std::function from allocating.
@@ -108,6 +110,7 @@ class StreamWants {
 
   memtable::PageWants& wants_;
   const memtable::CollectionView view_;
+  PlanContext* window_plan_ = nullptr;
   // The first ranks of the cold parts that Cut has asked for. Many IDs of one command often lie in
   // the same part, and each miss of a probe costs an exception.
   std::unordered_set<uint64_t> missed_;

@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "engine/commands/prepared_work.h"
 #include "engine/execution/deferred_command.h"
 #include "engine/execution/invoke.h"
 #include "engine/execution/offload.h"
@@ -137,6 +138,7 @@ Outcome CommandRunner::RunAgainOrPark(const PreparedCommand& command, CommandCon
   }
   if (context.run_again) {
     HF_CHECK(thread_.log.group().Empty() || thread_.script.running());
+    if (prepared_ != nullptr && prepared_->needs_step) return RunAsStep(command, context);
     HF_CHECK(context.locks.HoldsNothing());
     return LockAndRun(session, command, context.args, context.reply);
   }
@@ -151,6 +153,29 @@ Outcome CommandRunner::RunAgainOrPark(const PreparedCommand& command, CommandCon
   return Park(thread_.core, session,
               session.blocking->on_log ? WaitReason::kLogSync : WaitReason::kReplicas,
               session.blocking->until_ns);
+}
+
+// The command runs like a script that calls only it. Its handler can then release the locks for as
+// long as it needs, because clients that want one of its shards are parked.
+Outcome CommandRunner::RunAsStep(const PreparedCommand& command, CommandContext& context) {
+  HF_CHECK(context.may_wait && !thread_.script.running());
+  ScriptLock& script = thread_.script;
+  context.locks.Release();
+  prepared_.reset();
+  if (!script.held()) script.Hold(thread_.execution.script_scheduler().Take());
+  script.BeginSteps(/*on_io_thread=*/false);
+  thread_.notifier.BeginNested();
+  thread_.log.group().set_transaction(true);  // The log copies effects that are freed earlier.
+  const Outcome outcome = LockAndRun(context.session, command, context.args, context.reply);
+  HF_CHECK(outcome == Outcome::kReplied);
+  LockedShards locks(thread_.keyspace);
+  script.LockMarked(locks);
+  keyspace::KeyAccess access(thread_.keyspace, AccessFor(thread_, context.session));
+  committer_.CommitFor(context.session, access, locks);
+  script.Unmark();
+  locks.Release();
+  script.Release();
+  return outcome;
 }
 
 std::span<const std::string_view> CommandRunner::CopyLargeArguments(

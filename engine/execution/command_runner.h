@@ -56,6 +56,7 @@ class CommandRunner {
                                          keyspace::LockedShards& locks,
                                          std::span<const keyspace::KeyHandle>& keys);
   Outcome RunAgainOrPark(const PreparedCommand& command, commands::CommandContext& context);
+  Outcome RunAsStep(const PreparedCommand& command, commands::CommandContext& context);
   std::span<const std::string_view> CopyLargeArguments(std::span<const std::string_view> args);
   void ReleaseBlocks();
 

@@ -113,6 +113,11 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
   const bool reads_tier = counting || (has_tier && QueuesLocking(session, Locking::kFindsKeys));
   int tries_for_counts = counting ? kTriesForCounts : 0;
   int tries_for_script = 0;
+  const auto in_steps = [&] {
+    locks.Release();
+    thread_.loader.Unpin();
+    return RunStepwise(session, exec, reply);
+  };
   for (Fetched fetched = Fetched::kLookAgain; fetched != Fetched::kReady;) {
     const std::span<const KeyHandle> keys = thread_.locker.LockTransaction(session, locks);
     if (!thread_.script.MayUse(locks)) [[unlikely]] {
@@ -131,14 +136,10 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
       break;
     WantKeysOfTransaction(thread_, session);
     if (swaps) WantKeysWatchedAcrossSwaps(thread_, session, locks);
-    const bool may_move = MayChangeThreads(session, kMayRunOnScriptThread);
-    const bool may_step = may_move && thread_.loader.wanted().size() > kMostKeysAtOnce &&
+    const bool may_step = MayChangeThreads(session, kMayRunOnScriptThread) &&
+                          thread_.loader.wanted().size() > kMostKeysAtOnce &&
                           thread_.batch.budget().limited();
-    if (may_move && !thread_.loader.PlansAreExact()) {
-      locks.Release();
-      thread_.loader.Unpin();
-      return RunStepwise(session, exec, reply);
-    }
+    if (!PagesAreForeseeable(thread_, session)) return in_steps();
     if (may_step && thread_.loader.WasDeclined(session)) {
       locks.Release();
       thread_.loader.Unpin();
@@ -149,6 +150,7 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
     fetched = thread_.loader.Fetch(session, locks, reply, /*optional=*/may_step);
     if (fetched == Fetched::kMustPark || fetched == Fetched::kFailed)
       return ParkOrFail(session, fetched);
+    if (fetched == Fetched::kReady && thread_.loader.in_window()) return in_steps();
   }
   RunLocked(session, reply, locks);
   thread_.stats.FlushMonitorLines(session);

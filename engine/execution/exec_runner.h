@@ -2,7 +2,8 @@
 // runs the commands, and logs their changes as one atomic record.
 //
 // A transaction that contains scripts, or whose cold values do not fit into memory together, runs
-// step by step under the script lock instead. One thread uses this class.
+// step by step under the script lock instead. So does one whose pages cannot be read in advance.
+// One thread uses this class.
 #pragma once
 
 #include <span>

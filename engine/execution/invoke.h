@@ -61,7 +61,8 @@ inline commands::CommandContext MakeContext(ThreadState& thread, commands::Sessi
           .access = access,
           .locks = locks,
           .services = thread.execution.services(),
-          .blocks = {}};
+          .blocks = {},
+          .in_window = thread.loader.in_window()};
 }
 
 // Runs the handler, and records its changes for the log and for other clients.

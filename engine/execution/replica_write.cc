@@ -15,6 +15,7 @@
 #include "holdfast/number.h"
 #include "memtable/field_expiry.h"
 #include "memtable/hashed_items.h"
+#include "memtable/tree_window.h"
 
 namespace holdfast {
 namespace {
@@ -45,14 +46,32 @@ bool HasExpiringFields(const memtable::Entry* entry) {
          memtable::CollectionView(entry).Has(memtable::kFieldsExpire);
 }
 
+// The command's plan need not have asked for the pages that are read here. If one cannot be read,
+// its fields get no local times, and commands on them report the error.
+template <typename Read>
+void ReadFieldTimes(const memtable::Entry& hash, const Read& read) {
+  if (!memtable::CollectionView(&hash).HasColdParts()) return read(memtable::CollectionView(&hash));
+  memtable::Collection copy(*hash.object());
+  memtable::TreeWindow window(copy, {});
+  static_cast<void>(memtable::RunInWindows([&] { read(memtable::CollectionView(copy)); }));
+}
+
+UnixMs TimeOfField(commands::CommandContext& context, const memtable::CollectionView& hash,
+                   std::string_view name) {
+  const auto field =
+      memtable::FindField(hash, context.access.keyspace().seed(), name, memtable::kNoExpiry);
+  return field ? field->expiry_ms : memtable::kNoExpiry;
+}
+
 UnixMs CurrentTime(commands::CommandContext& context, const TimeBefore& time) {
   const memtable::Entry* entry = EntryInMemory(time.key);
   if (!time.field) return entry != nullptr ? entry->expiry_ms() : memtable::kNoExpiry;
   if (!HasExpiringFields(entry)) return memtable::kNoExpiry;
-  const auto field =
-      memtable::FindField(memtable::CollectionView(entry), context.access.keyspace().seed(),
-                          *time.field, memtable::kNoExpiry);
-  return field ? field->expiry_ms : memtable::kNoExpiry;
+  UnixMs expiry_ms = memtable::kNoExpiry;
+  ReadFieldTimes(*entry, [&](const memtable::CollectionView& hash) {
+    expiry_ms = TimeOfField(context, hash, *time.field);
+  });
+  return expiry_ms;
 }
 
 // Lists the command's keys, and the fields whose times a hash command can set or remove.
@@ -90,11 +109,13 @@ void RecordAllTimes(LocalExpiries& expiries, commands::CommandContext& context,
   if (entry != nullptr && entry->expiry_ms() != memtable::kNoExpiry)
     expiries.Set(TimeBefore{.key = key}.Name(), entry->expiry_ms());
   if (!HasExpiringFields(entry)) return;
-  const memtable::CollectionView hash(entry);
-  for (const std::string& field : memtable::DueFields(hash, INT64_MAX, hash.size())) {
-    const TimeBefore time{.key = key, .field = field};
-    expiries.Set(time.Name(), CurrentTime(context, time));
-  }
+  ReadFieldTimes(*entry, [&](const memtable::CollectionView& hash) {
+    for (const std::string& field : memtable::DueFields(hash, INT64_MAX, hash.size())) {
+      memtable::SlideWindow(hash);
+      expiries.Set(TimeBefore{.key = key, .field = field}.Name(),
+                   TimeOfField(context, hash, field));
+    }
+  });
 }
 
 void FollowDatabaseCommand(LocalExpiries& expiries, const commands::CommandContext& context) {

@@ -8,10 +8,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/shared/windows.h"
 #include "engine/commands/spec/plan_context.h"
 #include "engine/execution/command_traits.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
+#include "memtable/field_expiry.h"
+#include "memtable/stored_value.h"
 
 namespace holdfast {
 
@@ -56,11 +59,28 @@ class DatabaseTracker {
   std::vector<int> now_;
 };
 
-// This runs only if the transaction cannot run in steps. The pages of a collection stay where they
-// are. Most commands use all of a string, so each of its cold pages would be a fault.
+// A script may do anything with its keys, and so may the commands after a RENAME or a COPY. Each of
+// them reads what is still missing when it runs as a step.
+void PlanUnknownUse(commands::PlanContext& plan) {
+  if (commands::AllPagesFit(plan, plan.most_searched_bytes)) plan.wants.All();
+}
+
+// The pages of a moved collection stay where they are. Most commands use all of a string.
 void PlanMovedValue(commands::PlanContext& plan) {
   if (plan.view.object()->pages.hold()->kind().type == memtable::ValueType::kString)
-    plan.wants.All();
+    PlanUnknownUse(plan);
+}
+
+bool DrawsItems(const commands::QueuedCommand& queued) {
+  constexpr std::string_view kNames[] = {"spop", "srandmember", "hrandfield", "zrandmember"};
+  return std::ranges::find(kNames, queued.entry->spec->name) != std::end(kNames);
+}
+
+// Returns null unless the key is in memory with a collection that has cold parts.
+const memtable::Entry* PartlyColdEntry(const KeyLoader::WantedKey& wanted) {
+  const memtable::Table* table = wanted.key.shard->table(wanted.key.database);
+  const memtable::Entry* entry = table != nullptr ? table->Find(wanted.key.ref) : nullptr;
+  return entry != nullptr && entry->object() != nullptr && entry->IsPartial() ? entry : nullptr;
 }
 
 }  // namespace
@@ -82,7 +102,7 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
     if (NeedsScriptLock(*queued.entry)) {  // A script may do anything with its declared keys.
       std::vector<keyspace::KeyHandle> keys;
       thread.locker.Collect(databases.selected(), *queued.entry, args, keys);
-      for (const keyspace::KeyHandle& key : keys) loader.Want(key, Need::kValue);
+      for (const keyspace::KeyHandle& key : keys) loader.Want(key, Need::kValue, PlanUnknownUse);
     } else {
       loader.WantKeysOf(databases.selected(), *queued.entry, args);
     }
@@ -103,6 +123,18 @@ void WantKeysOfTransaction(ThreadState& thread, const commands::Session& session
     wanted.plan = PlanMovedValue;
     wanted.may_move = true;
   }
+}
+
+// Which items a command draws depends on the random numbers that the commands before it have used.
+// Even a command without a plan counts the due fields of a hash, whose pages may have changed.
+bool PagesAreForeseeable(ThreadState& thread, const commands::Session& session) {
+  if (!thread.loader.PlansAreExact()) return false;
+  if (session.transaction.queue.size() == 1) return true;
+  const bool draws = std::ranges::any_of(session.transaction.queue, DrawsItems);
+  return std::ranges::none_of(thread.loader.wanted(), [&](const KeyLoader::WantedKey& wanted) {
+    const memtable::Entry* entry = PartlyColdEntry(wanted);
+    return entry != nullptr && (draws || memtable::HasDueFields(*entry, thread.batch.now_ms()));
+  });
 }
 
 void WantKeysWatchedAcrossSwaps(ThreadState& thread, const commands::Session& session,

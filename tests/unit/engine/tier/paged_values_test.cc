@@ -81,8 +81,8 @@ TEST_F(PagedStringTest, ATransactionPlansAStringThatItMovesAfterOpeningIt) {
   EXPECT_EQ(Run("EXEC"), "0,OK,aa");
 }
 
-// CLIENT SETNAME keeps the transaction from running in steps.
-TEST_F(PagedStringTest, ATransactionThatKeepsItsLocksReadsAMovedStringInAdvance) {
+// CLIENT SETNAME keeps the transaction from moving to another thread.
+TEST_F(PagedStringTest, ATransactionThatKeepsItsThreadReadsAMovedStringInAdvance) {
   ASSERT_EQ(Run("GETBIT {k}a 1"), "1");
   for (const char* line : {"MULTI", "CLIENT SETNAME x", "RENAME {k}a b", "BITCOUNT b"}) Run(line);
   EXPECT_EQ(Run("EXEC"), fmt::format("OK,OK,{}", 3 * kLength));

@@ -10,7 +10,7 @@
 // in memory. A command's plan brings in the pages that it needs beforehand (page_wants.h). Should a
 // function here reach a cold child all the same, it reads the piece on the calling thread. That is
 // a *fault*: the result is right, but the caller waits for the disk with its locks held.
-// A tree that has a window (page_window.h) reads through it instead, and that read may throw.
+// A tree that has a window (tree_window.h) reads through it instead, and that read may throw.
 //
 // A tree belongs to one thread at a time (a collection's: who holds its shard's lock); trees that
 // share nodes may belong to different threads.

@@ -196,7 +196,7 @@ struct CommandContext {
   // whether it wants to run again for it. Null: it can do neither.
   std::shared_ptr<PreparedWork>* prepared = nullptr;
   bool run_again = false;
-  // A plan has left cold pages to the handler, which must use a window (shared/windows.h).
+  // A plan has left cold pages to the handler (engine/commands/shared/windows.h).
   bool in_window = false;
   // If it is set, it gets the error of a failed read in a window. A replay must tell that from a
   // command that is refused.

@@ -280,8 +280,9 @@ void PlanXAutoClaim(PlanContext& plan) {
       options->least_idle_ms != 0 ? wants.ReleasedOwner(group->number) : memtable::kNoNumber;
   uint64_t left = options->count;
   uint64_t looks = options->MostLooks();
+  if (left > kUsualLooks && !FitOrUseWindow(plan, std::min(looks, group->pending))) return;
   // The command also reads the entry behind the last one that it looks at, which is its cursor.
-  const PendingSearch search{.first = options->first, .expected = std::min(left, kUsualLooks) + 1};
+  const PendingSearch search{.first = options->first, .expected = left + 1};
   uint64_t looked = 0;
   wants.WalkPending(*group, search, [&](const PendingEntry& entry) {
     if (left == 0 || looks == 0) return false;

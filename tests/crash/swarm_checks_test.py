@@ -11,13 +11,16 @@ import os
 import random
 import signal
 import sys
+import types
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
 import skips  # noqa: E402
 from cases import Failed, cases_in, expect, run_suite  # noqa: E402
-from server_process import built  # noqa: E402
-from swarm import commands, embedding, invariants  # noqa: E402
+from endurance import ledger, trend  # noqa: E402
+from server_process import aof_check, built  # noqa: E402
+from swarm import command_walk, commands, directory, embedding, faults, full_disk  # noqa: E402
+from swarm import invariants, losses, repairs, service  # noqa: E402
 from swarm.configuration import FIXED, MB, Configuration  # noqa: E402
 from swarm.connections import Connection, Lane, complete, exchange  # noqa: E402
 from swarm.contents import check_contents, settle  # noqa: E402
@@ -26,10 +29,10 @@ from swarm.durability import Durability  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
 from swarm.framing import Single  # noqa: E402
 from swarm.members import Members  # noqa: E402
-from swarm.model import DROPS_ALL, DROPS_EXPIRING, Model  # noqa: E402
+from swarm.model import DROPS_ALL, DROPS_EXPIRING, NEVER, Model  # noqa: E402
 from swarm.population import Shape  # noqa: E402
 from swarm.server import Server  # noqa: E402
-from textures import MARKER  # noqa: E402
+from textures import MARKER, pool  # noqa: E402
 
 PLAIN = {**FIXED, "eviction-action": "spill", "appendonly": "no", "save": "", "maxmemory": 0,
          "maxmemory-policy": "allkeys-lru", "max-disk": 0}
@@ -67,6 +70,13 @@ class Fixture:
         self.server.crash()
         self.server.start()
         self.model = model
+
+    def as_life(self):
+        """The parts of a Life that the checks after an incident use."""
+        return types.SimpleNamespace(
+            server=self.server, model=self.model, ask=self.server.ask, note=lambda _: None,
+            durability=Durability(self.model, False), folder=self.server.process.folder,
+            backup_path="/no/such/folder", disks=[types.SimpleNamespace(describe=str)])
 
 
 def expect_finding(kind, check):
@@ -179,6 +189,149 @@ def case_memory_overrun(fixture):
     expect_finding("memory-stays", lambda: invariants.check_memory_returns(server, 0))
 
 
+def case_resident_size(fixture):
+    server = fixture.server
+    server.configuration["maxmemory"] = 8 * MB
+    invariants.check_peak_resident_size(server)
+    invariants.check_resident_size(server)
+    if not invariants.formula_applies(server):
+        expect("only another allocator is exempt", server.info("memory")["mem_allocator"] == "libc")
+        return
+    server.must("EVAL", "for i = 1, 80 do redis.call('SET', i, string.rep('x', 2^20)) end", 0)
+    server.bound_s = 0.1
+    expect_finding("resident", lambda: invariants.check_resident_size(server))
+    server.must("FLUSHALL")
+    expect_finding("resident", lambda: invariants.check_peak_resident_size(server))
+
+
+def case_no_way_out(fixture):
+    """The store goes on refusing writes, deletions, snapshots or backups."""
+    server, life = fixture.server, fixture.as_life()
+    service.require_writes(life, "disk")
+    service.require_snapshot(life, "disk")
+    full_disk.delete(life, [(b"DEL", b"any")])
+
+    def expect_refusal(code, check):
+        life.server = types.SimpleNamespace(bound_s=0.02, has_tier=True)
+        expect("the finding has the error " + code, code in expect_finding("disk", check))
+    expect_refusal("ERR", lambda: service.require_backup(life, "disk"))
+    server.must("CONFIG", "SET", "min-replicas-to-write", 1)
+    expect_refusal("NOREPLICAS", lambda: service.require_writes(life, "disk"))
+    expect_refusal("NOREPLICAS", lambda: full_disk.delete(life, [(b"DEL", b"any")]))
+    server.must("ACL", "SETUSER", "default", "-save")
+    expect_refusal("NOPERM", lambda: service.require_snapshot(life, "disk"))
+
+
+def case_loss_that_is_not_listed(fixture):
+    """A listed key may be absent, but it may not be partial or older."""
+    server, listing = fixture.server, losses.Listing()
+
+    def accept():
+        return losses.accept_losses(server, fixture.model.copy(), listing)
+    old = server.must("GET", "string:0")
+    fixture.send(commands.set_string(fixture.string))
+    server.must("DEL", "string:0")
+    listing.keys |= {(1, b"string:0"), (0, b"list:0")}
+    listing.ranges += [(1, 0, 16383), (0, 0, 0)]
+    expect_finding("contents", accept)
+    expect_finding("damage", lambda: losses.check_listed([fixture.string.key], listing))
+    listing.ranges.append((0, 1, 16383))
+    expect("a key in a range may be lost", accept() == ({fixture.string.key}, set()))
+    server.must("SET", "string:0", old)
+    expect_finding("contents", accept)
+    server.must("DEL", "string:0")
+    server.must("RPOP", "list:0")
+    expect_finding("contents", accept)
+
+
+def case_deleted_key_returns_after_damage(fixture):
+    fixture.send(commands.delete(fixture.string.key))
+    fixture.server.must("SET", "string:0", "old")
+    expect_finding("contents", lambda: losses.survey(fixture.server, fixture.model))
+
+
+def case_damage_that_is_not_local(fixture):
+    """A large value in a damaged table answers the error, and too many of them are a finding."""
+    server, model = fixture.server, fixture.model
+    for number in range(100):
+        value = pool("random")[number * 10_000:][:10_000]
+        server.must("SET", "string:large:%d" % number, value)
+        model.store((0, b"string:large:%d" % number), ((value, NEVER),))
+    server.must("SAVE")
+    server.must("DEBUG", "SPILL")
+    server.stop()
+    sizes = faults.files_in(os.path.join(server.process.folder, "appendonlydir"))
+    table = max(filter(lambda path: faults.kind_of(path) == faults.TABLE, sizes), key=sizes.get)
+    faults.spoil(table, "a flipped bit", 0.5)
+    expect_finding("damage", lambda: directory.check_sound(server, server.process.folder))
+    server.start()
+    unreadable, _ = repairs.find_damaged_keys(server, model)
+    expect("the flipped bit has cost a key", unreadable)
+    expect_finding("damage", lambda: losses.check_few(model, model.states))
+    life = fixture.as_life()
+    life.ask = lambda _: [b"OK"]  # A backup succeeds, and DAMAGE DISCARD does nothing.
+    expect_finding("damage", lambda: repairs.check_partial_backups(life, unreadable, ""))
+    expect_finding("damage", lambda: repairs.give_up(life, random.Random(1), set()))
+
+
+def case_cut_of_the_log(fixture):
+    """The cut must not go back before the fault, and all keys must be of the time of the cut."""
+    server, history = fixture.server, losses.History(fixture.model)
+    values, marks = [], []
+    for _ in range(3):
+        history.begin_period(server)
+        marks.append(server.must("GET", losses.MARK))
+        fixture.send(commands.set_string(fixture.string))
+        values.append(server.must("GET", "string:0"))
+    history.stop()
+    log = (b"." * 1000).join(marks)
+    fault = faults.Fault("log.aof", faults.LOG, "a flipped bit", 1500, log)
+    server.must("SET", losses.MARK, marks[0])
+    expect_finding("damage", lambda: history.after_cut(server, fault))
+    server.must("SET", losses.MARK, marks[1])
+    expect_finding("contents", lambda: check_contents(server, history.after_cut(server, fault)))
+    server.must("SET", "string:0", values[1])
+    check_contents(server, history.after_cut(server, fault))
+
+
+def case_command_that_loads_a_whole_collection(fixture):
+    text = expect_finding("whole", lambda: command_walk.check_commands(
+        fixture.server, "alone", [("list", "DUMP K")]))
+    expect("the finding names the command", "DUMP K on a cold list" in text)
+
+
+def case_endurance_ledger(fixture):
+    server = fixture.server
+    server.must("FLUSHALL")
+    book, names = ledger.Ledger(server.ask), [ledger.name_of(number, 50) for number in range(3)]
+    writes = [(b"SET", names[0], ledger.value_of(names[0])),
+              *((b"RPUSH", ledger.QUEUE, ledger.value_of(name)) for name in names[1:])]
+
+    def notices():
+        try:
+            book.verify()
+        except Failed:
+            return True
+        return not book.count_matches()
+    for fault in (("DEL", names[0]), ("APPEND", names[0], "x"), ("RPOP", ledger.QUEUE),
+                  ("LSET", ledger.QUEUE, 0, "x"), ("SET", "deleted", 1)):
+        server.ask([(b"FLUSHALL",), *writes])
+        book.jobs.clear()
+        book.resolve(writes)
+        expect("the ledger agrees at first", len(book.jobs) == 2 and not notices())
+        server.must(*fault)
+        expect("the ledger notices " + fault[0], notices())
+
+
+def case_endurance_trend(_):
+    for growing in (None, *range(3)):
+        samples = [trend.Sample(*(50 + cycle % 3 + 4 * cycle * (figure == growing)
+                                  for figure in range(3))) for cycle in range(12)]
+        expect("only the figure that grows is reported",
+               [flat for _, flat in trend.judge(samples, 100)]
+               == [figure != growing for figure in range(3)])
+
+
 def case_hang(fixture):
     fixture.server.must("CLIENT", "PAUSE", 60_000, "WRITE")
     fixture.server.bound_s = 0.1
@@ -242,7 +395,8 @@ def case_nodes_that_differ(fixture):
 
 
 def run_case(case, options, folder):
-    settings = argparse.Namespace(server=options.server, time_factor=3, memory_factor=1)
+    settings = argparse.Namespace(server=options.server, time_factor=3, memory_factor=1,
+                                  aof_check=aof_check(), released=False)
     fixture = Fixture(settings, folder)
     try:
         fixture.start()

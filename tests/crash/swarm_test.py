@@ -9,12 +9,18 @@ Every fourth seed embeds the store in a host program (swarm_host.cc). Its client
 hf_session_feed, Execute and ExecuteAll side by side. One seed in twenty runs a cluster of
 three nodes, sends its commands through the leader or a follower, and compares the nodes' digests.
 
+One seed in three meets an incident: a full disk, a damaged file, values whose sizes drift, or a
+walk through the command table. The test then does only what the error messages and the manual
+advise, and requires a store that takes writes, snapshots and backups.
+
   swarm_test.py                                     the fixed seeds that CI runs
   swarm_test.py --seeds 1000 --keep-going           seeds 1 to 1000, with a summary
   swarm_test.py --seeds 5000- --hours 8 --jobs 8    as many seeds as fit, from 5000 on
   swarm_test.py --seed 17 --verbose --keep          one seed, step by step; keeps its files
   swarm_test.py --embedded all                      every seed embeds the store
   swarm_test.py --cluster all --seconds 300         every seed runs a cluster
+  swarm_test.py --incidents all --seeds 100         every seed meets an incident
+  swarm_test.py --incidents full_disk               every seed fills a small disk
 
 A seed sends the same commands every time, but threads race differently, so a rare finding may need
 --repeat. The parts are in the folder swarm:
@@ -32,6 +38,12 @@ A seed sends the same commands every time, but threads race differently, so a ra
   embedding               the host program, and the routes of its clients
   cluster, members        the course of a seed with a cluster; its nodes
   followers               what happens to a follower meanwhile
+  incidents, service      the choice of an incident; what must work afterwards
+  full_disk, backlogs     a full disk; the data that fills it, and the ways to delete that
+  volumes, faults         small disks; flipped bits and lost blocks
+  damage, damaged_copies  damage in a store; damage in a replica or a node
+  repairs, losses         what the operator does about damage; what it may cost
+  drift, command_walk     values whose sizes drift; commands that load a whole collection
 """
 
 import argparse
@@ -48,18 +60,22 @@ import traceback
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
+import skips  # noqa: E402
 from resp import ConnectionLost  # noqa: E402
 from server_process import add_server_argument, aof_check, built, server_under_test  # noqa: E402
+from small_volume import Skipped  # noqa: E402
+from swarm import incidents  # noqa: E402
 from swarm.campaign import Result, leave, parse_seeds, run_seeds  # noqa: E402
 from swarm.cluster import ClusterLife, is_clustered  # noqa: E402
 from swarm.embedding import is_embedded  # noqa: E402
 from swarm.finding import Finding  # noqa: E402
 from swarm.life import Life  # noqa: E402
 from swarm.server import log_tail  # noqa: E402
+from swarm.volumes import enter_mount_namespace  # noqa: E402
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,
-         "embedded": "some", "cluster": "some", "idle_seconds": 4.5}
+         "embedded": "some", "cluster": "some", "idle_seconds": 4.5, "incidents": "some"}
 
 
 def parse_options():
@@ -72,6 +88,10 @@ def parse_options():
                         help="the seeds that embed the store (default: some)")
     parser.add_argument("--cluster", choices=("some", "all", "none"),
                         help="the seeds that run a cluster (default: some)")
+    parser.add_argument("--incidents", type=incidents.parse_choice, help="some (default), none, "
+                        "all, or a list of these with commas: " + ", ".join(incidents.NAMES))
+    parser.add_argument("--released", action="store_true", help="the programs are those of the "
+                        "last release, so leave out the commands and parameters that it lacks")
     parser.add_argument("--seed", type=int, help="run this seed alone")
     parser.add_argument("--seeds", type=parse_seeds, help="N, A-B or A- (default: %s, or 1- with "
                         "a time limit)" % DEFAULT_SEEDS)
@@ -92,6 +112,8 @@ def parse_options():
                         help="length of the pause that follows one round in fifty")
     parser.set_defaults(**KNOBS)
     options = parser.parse_args()
+    if incidents.needs_a_cluster(options.incidents):
+        options.cluster = "all"
     if options.cluster == options.embedded == "all":
         parser.error("a seed cannot both embed the store and run a cluster")
     if options.cluster == "all":
@@ -125,7 +147,7 @@ def repeat_command(seed, options):
     for name, default in KNOBS.items():
         if getattr(options, name) != default:
             words += ["--" + name.replace("_", "-"), str(getattr(options, name))]
-    return shlex.join(words)
+    return shlex.join(words + ["--released"] * options.released)
 
 
 def find(life):
@@ -164,16 +186,26 @@ def run_seed(seed, options):
             lines.append("  its files are in " + folder)
         return Result(seed, finding.kind, "\n".join(lines), life.counts)
     finally:
-        life.close()
+        life.close(keep_files=bool(finding and options.keep))
         if not (finding and options.keep):
             shutil.rmtree(folder, ignore_errors=True)
         del life
         gc.collect()
 
 
+def why_no_mounts():
+    """Returns None if the seeds can have small disks."""
+    try:
+        enter_mount_namespace()
+    except Skipped as reason:
+        return str(reason)
+    return None
+
+
 def main():
     options = parse_options()
     signal.signal(signal.SIGTERM, leave)
+    options.cannot_mount = why_no_mounts()
     chosen = vars(options).pop("seeds") or parse_seeds("1-" if options.seconds else DEFAULT_SEEDS)
     if options.seed is not None:
         chosen = [options.seed]
@@ -196,10 +228,15 @@ def main():
         print("in the clusters, %d nodes were killed and %d snapshots were installed; %d seeds "
               "ended early after an unplanned election or snapshot"
               % (counts["killed nodes"], counts["installed"], counts["interrupted"]))
+    if any(counts[name] for name in incidents.NAMES):
+        for title, names in (("incidents", incidents.NAMES), ("effects", incidents.OUTCOMES)):
+            print("%s: %s" % (title, ", ".join("%d %s" % (counts[name], name) for name in names)))
+    if counts["without a disk"]:
+        skips.skip("tmpfs", options.cannot_mount)
     for kind, failed in sorted(found.items()):
         print("%-12s in %d: %s" % (kind, len(failed), " ".join(map(str, sorted(failed)))))
     print("FAILED" if found else "no findings")
-    return 1 if found else 0
+    return skips.exit_status(bool(found))
 
 
 if __name__ == "__main__":

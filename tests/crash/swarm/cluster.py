@@ -5,10 +5,11 @@ leader, and the clients of a round use the leader or a follower. Each node has i
 configuration, so one may spill while another drops keys. A seed ends by comparing the digests.
 """
 
+import contextlib
 import functools
 import os
 
-from resp import ConnectionLost
+from resp import ConnectionLost, ReplyError
 from swarm.configuration import Configuration
 from swarm.disturbances import switch_log
 from swarm.durability import Durability
@@ -23,6 +24,7 @@ CLUSTERED_EVERY, FIRST_CLUSTERED = 20, 3
 # After an election or the installation of a snapshot, clients get errors or are closed. That can
 # explain findings of these kinds, but never wrong contents.
 EXCUSABLE = ("reply", "waiter", "messages", "snapshot")
+FAILOVER_ERRORS = ("UNCERTAIN", "CLUSTERDOWN", "LOADING")
 
 
 def is_clustered(seed, choice):
@@ -33,6 +35,7 @@ def is_clustered(seed, choice):
 class ClusterLife(Life):
     """`server` is the leader. Nodes that are down are started again before each round."""
 
+    clustered = True
     ROUNDS = 5
     RESTART_SHARE = 0.3
 
@@ -56,7 +59,7 @@ class ClusterLife(Life):
             if not self._run_undisturbed():
                 self.note("an unplanned election or snapshot ends the seed early")
                 self.counts["interrupted"] += 1
-                self._gather(after_a_kill=True)
+                self.gather(after_a_kill=True)
             self.note("compare the digests")
             self.members.compare_digests(self.model.states)
             self.members.cluster.check_logs()
@@ -86,10 +89,10 @@ class ClusterLife(Life):
             if status not in (None, 0, -9):
                 raise Finding("crash", "%s ended with status %d" % (member, status))
 
-    def close(self):
+    def close(self, keep_files):
         if self.members:
             self.members.close()
-        super().close()
+        super().close(keep_files)
         self.counts.update(clustered=1, installed=sum(self.installed.values()))
 
     def _configure(self, member, configuration):
@@ -105,10 +108,10 @@ class ClusterLife(Life):
             configuration = configuration if alike else Configuration.draw(self.rng)
         self.model = on_disk
         self.members.form(flags)
-        self._gather()
-        self._compare()
+        self.gather()
+        self.compare()
 
-    def _gather(self, after_a_kill=False):
+    def gather(self, after_a_kill=False):
         """Waits for all nodes. Any of them may have led meanwhile, but now only one drops keys."""
         self.standings = {}
         self.server = self.members.gather()
@@ -126,6 +129,45 @@ class ClusterLife(Life):
         self.allow(self.server.configuration)
         self.server.front = self.server
 
+    def _meet_incident(self):
+        self.gather()
+        super()._meet_incident()
+
+    def play_quietly(self, pattern):
+        self._choose_front(0.5)
+        super().play_quietly(pattern)
+        self.gather()
+
+    def ask(self, commands):
+        try:
+            replies = [None if isinstance(reply, ReplyError) and reply.startswith(FAILOVER_ERRORS)
+                       else reply for reply in self.server.ask(commands)]
+        except (ConnectionLost, OSError):
+            replies = [None] * len(commands)
+        if None in replies:
+            self.note("a failover has interrupted %s" % commands[0][0].decode())
+            self.gather()
+        return replies
+
+    @contextlib.contextmanager
+    def stopped(self, clean, changes=()):
+        """All nodes are down inside the block."""
+        self.note("%s for all nodes" % ("SIGTERM" if clean else "kill -9"))
+        self._allow_any_leader()
+        for member in self.members:
+            member.client.close()
+            if clean:
+                member.process.stop()
+            else:
+                member.process.kill()
+        yield
+        for member in self.members if changes else ():
+            self._configure(member, {**member.configuration, **changes})
+        self.gather()
+
+    def directories(self):
+        return [member.process.folder for member in self.members]
+
     def _allow_any_leader(self):
         self.model.drops = max(self.model.drops,
                                *(member.configuration.drops for member in self.members))
@@ -140,7 +182,7 @@ class ClusterLife(Life):
 
     def _play(self, plan, disturbances, kill_at):
         rng = self.rng
-        self._gather()
+        self.gather()
         spare, leader = self._choose_front(0.6), self.server
         self.standings[spare] = spare.standing()
         chosen = rng.choice(FOLLOWER_DISTURBANCES)
@@ -152,9 +194,9 @@ class ClusterLife(Life):
             self.counts["killed nodes"] += len(leader.victims)
         super()._play(plan, [*disturbances, functools.partial(chosen, follower=spare)], kill_at)
 
-    def _end_process(self, clean):
+    def end_process(self, clean):
         """The leader hands over, because it is told to or because it stops."""
-        self._gather()
+        self.gather()
         leader = self.server
         if self.rng.random() < 0.5:
             self.note("SIGTERM for %s" % leader)
@@ -172,14 +214,14 @@ class ClusterLife(Life):
             same, drawn = self.rng.random() < 0.5, Configuration.draw(self.rng)
             if not member.process.alive():
                 self._configure(member, member.configuration if same else drawn)
-        self._gather(after_a_kill=True)
-        self._compare()
+        self.gather(after_a_kill=True)
+        self.compare()
 
-    def _compare(self):
+    def compare(self):
         self._choose_front(0.5)
-        super()._compare()
+        super().compare()
         self.server.front.reconnect()  # A follower keeps a connection to the leader for a client.
 
     def _finish(self):
-        self._gather()
-        self._compare()
+        self.gather()
+        self.compare()

@@ -34,6 +34,7 @@ TUNING = {
     "stop-writes-on-bgsave-error": YES_NO,
     "rdbcompression": YES_NO,
     "compaction-rate-limit": (0, 10_000_000, 100_000_000),
+    "cold-scrub-rate": (0, 400 << 10, 50 * MB),
     "warmup": YES_NO,
     "cold-collection-limit": (0, 1024 * MB),  # The model expects no refusal of a read.
     "lfu-log-factor": (0, 10, 100),
@@ -74,6 +75,9 @@ AT_START = {
 # A slow script must end in the bound for replies, so BUSY is never an expected reply.
 FIXED = {"busy-reply-threshold": 3_600_000, "enable-debug-command": "yes"}
 
+# With --released, the test leaves these out, because the last release does not have them.
+UNRELEASED = ("cold-scrub-rate",)
+
 
 class Configuration(dict):
     """Parameters and their values."""
@@ -87,8 +91,9 @@ class Configuration(dict):
             drawn[name] = rng.choice(TUNING[name])
         return drawn
 
-    def flags(self):
-        return [word for name, value in self.items() for word in ("--" + name, str(value))]
+    def flags(self, released=False):
+        return [word for name, value in self.items() if not (released and name in UNRELEASED)
+                for word in ("--" + name, str(value))]
 
     @property
     def logs(self):

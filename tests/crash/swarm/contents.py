@@ -29,22 +29,31 @@ def settle(lanes, model, refusals):
     return refused
 
 
-def check_contents(server, model):
-    """Reads every key that may exist, and makes sure that there are no others."""
-    if any(state and state[1] == SOON for states in model.states.values() for state in states):
-        time.sleep((SOON_MS + 5) / 1000)
-        model.expire()
+def apply(server, model, operations):
+    """Sends operations, each to the database of its first key, and allows no refusal."""
     for database in DATABASES:
-        keys = [key for key, states in model.states.items()
-                if key[0] == database and states != ABSENT]
-        _check_names(server, model, database, keys)
-        requests = [Single(operation) for key in keys for operation in _reading(model, key)]
-        lane = Lane(server, requests, database, depth=64)
+        lane = Lane(server, [Single(operation) for operation in operations
+                             if operation.keys[0][0] == database], database, depth=64)
         try:
             exchange([lane], server.bound_s)
         finally:
             lane.close()
         settle([lane], model, ())
+
+
+def await_expiries(model):
+    if any(state and state[1] == SOON for states in model.states.values() for state in states):
+        time.sleep((SOON_MS + 5) / 1000)
+        model.expire()
+
+
+def check_contents(server, model):
+    """Reads every key that may exist, and makes sure that there are no others."""
+    await_expiries(model)
+    keys = [key for key, states in model.states.items() if states != ABSENT]
+    for database in DATABASES:
+        _check_names(server, model, database, [key for key in keys if key[0] == database])
+    apply(server, model, [operation for key in keys for operation in _reading(model, key)])
 
 
 def _reading(model, key):

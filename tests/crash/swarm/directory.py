@@ -55,6 +55,23 @@ def check_agreement(server, directory):
     return opened
 
 
+def check_forecast(server, directory):
+    """The same for a directory with any damage, for which aof-check says whether the server starts.
+    Its exit status does not tell that."""
+    status, said = server.run_aof_check(directory)
+    opened = server.try_start()
+    if not server.options.released and opened != (status == 0 or "the server starts" in said):
+        raise Finding("aof-check", "the server %s a directory for which aof-check ends with %d: %s"
+                      % ("opens" if opened else "refuses", status, said))
+    return opened
+
+
+def check_sound(server, directory):
+    status, said = server.run_aof_check(directory)
+    if status != 0:
+        raise Finding("damage", "after the repair, aof-check ends with %d: %s" % (status, said))
+
+
 def damage(directory, rng):
     """Damages the newest log file or removes the manifest. Returns what it did, or None."""
     how, place = rng.choice(("flip", "flip", "cut", "manifest")), rng.random()

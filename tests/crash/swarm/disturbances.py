@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from metrics_client import get, parse_metrics
 from resp import ReplyError
-from swarm.configuration import MAIN, TUNING, Configuration
+from swarm.configuration import MAIN, TUNING, UNRELEASED, Configuration
 from swarm.contents import DATABASES
 from swarm.finding import Finding, short
 
@@ -118,9 +118,38 @@ def spill_everything(round_):
         accepted("DEBUG SPILL", reply)
 
 
+def _maintain(round_, *words):
+    """Returns the errand, or None if the server has no such command."""
+    if round_.server.options.released or not round_.server.has_tier:
+        return None
+    round_.durability.allow_snapshot()
+    return round_.meanwhile(words)
+
+
+@disturbance("maintenance")
+def compact(round_):
+    errand = _maintain(round_, "COMPACT")
+    yield
+    if errand:
+        accepted("COMPACT", errand.reply)
+
+
+@disturbance("maintenance")
+def scrub(round_):
+    """Compactions replace the tables meanwhile, which must not be taken for damage."""
+    errand = _maintain(round_, "DAMAGE", "SCRUB")
+    yield
+    if errand:
+        accepted("DAMAGE SCRUB", errand.reply)
+        if (damaged := round_.server.info("tiering")["cold_damaged_keys"]) != "0":
+            raise Finding("damage", "a scrub of intact tables gave cold_damaged_keys:" + damaged)
+
+
 def _reconfigure(round_, names):
     server = round_.server
     changes = {name: round_.rng.choice({**MAIN, **TUNING}[name]) for name in names}
+    if server.options.released:
+        changes = {name: value for name, value in changes.items() if name not in UNRELEASED}
     changes.update({name: value for name, value in server.fixed.items() if name in changes})
     wanted = Configuration({**server.configuration, **changes})
     round_.allow(wanted)

@@ -22,6 +22,9 @@ LIBRARY = (b"#!lua name=swarm\nredis.register_function('run', function(KEYS, ARG
 # Among the allowed refusals, this says that the server may have given up waiting for memory. It may
 # then answer OOM to commands that add no data, too, except to those that only delete.
 GAVE_UP_WAITING = "gave up waiting"
+# Among the allowed refusals, this says that a file is damaged. Any command may then fail with that
+# error, and has changed nothing in that case.
+DAMAGED = "IOERR"
 
 
 def gave_up(reply, refusals):
@@ -59,12 +62,14 @@ class Request:
 
     def settle(self, model, replies, refusals):
         """Tells the model what the replies say. Returns the number of refused operations."""
+        if DAMAGED in refusals and is_refusal(replies[-1], {DAMAGED}):
+            return len(self.operations)
         results = self.results(replies, refusals)
         refused = len(self.operations) - len(results)
         for operation, reply in zip(self.operations, results):
             if isinstance(reply, ReplyError):
-                if (operation.grows and is_refusal(reply, refusals)) or (
-                        not operation.clears and gave_up(reply, refusals)):
+                if (is_refusal(reply, refusals if operation.grows else {DAMAGED} & set(refusals))
+                        or (not operation.clears and gave_up(reply, refusals))):
                     refused += 1
                     continue
                 if not reply.startswith("ERR no such key"):

@@ -31,6 +31,9 @@ MEMORY_MARGIN_SHARE = 1 / 8
 # Of a collection, most commands need only a few pages (`paged_bytes` in traffic.py).
 COPIES_UNDER_WAY = 3
 
+# The formula of docs/eviction.md for the resident size of the server.
+RESIDENT_FACTOR, RESIDENT_BYTES = 1.125, 64 * MB
+
 PROBE = (b"SET", SCRATCH + b"probe", b"1")
 OBSERVE_EVERY_S = 0.02
 
@@ -110,6 +113,39 @@ def check_memory_returns(server, bytes_under_way):
     if not wait_until(lambda: memory_of(server.info("memory")) <= ceiling, server.bound_s):
         raise Finding("memory-stays", "memory stayed above %.1f MB for %.0f s without traffic: %s"
                       % (ceiling / MB, server.bound_s, describe_memory(server.info("memory"))))
+
+
+def resident_bound(limit):
+    return RESIDENT_FACTOR * limit + RESIDENT_BYTES
+
+
+def formula_applies(server):
+    """It needs a limit that the server can keep, and the server's own allocator. A build with a
+    sanitizer has another allocator, and so has the host of an embedded store."""
+    configuration = server.configuration
+    return (configuration["maxmemory"] and configuration.evicts_any_key
+            and server.info("memory")["mem_allocator"].startswith("jemalloc"))
+
+
+def _too_large(server, what, size, bound):
+    return Finding("resident", "%s is %.0f MB, but the formula allows %.0f MB: %s" % (
+        what, size / MB, bound / MB, describe_memory(server.info("memory"))))
+
+
+def check_peak_resident_size(server):
+    """For a process that has had one limit, and no large requests or replies."""
+    bound = resident_bound(server.configuration["maxmemory"])
+    if formula_applies(server) and (peak := server.process.peak_rss_bytes()) > bound:
+        raise _too_large(server, "the peak of the resident size", peak, bound)
+
+
+def check_resident_size(server):
+    """When the clients have left, the server returns the pages of their requests and replies."""
+    bound = resident_bound(server.configuration["maxmemory"])
+    if formula_applies(server) and not wait_until(lambda: server.process.rss_bytes() <= bound,
+                                                  server.bound_s):
+        raise _too_large(server, "the resident size of the idle server",
+                         server.process.rss_bytes(), bound)
 
 
 def check_writes_resume(server):

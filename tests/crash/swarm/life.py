@@ -1,13 +1,14 @@
 """One seed from the first start to the last check: rounds of traffic, with restarts in between."""
 
 import collections
+import contextlib
 import os
 import random
 import shutil
 import time
 
 from swarm import replicas  # noqa: F401 (It registers a disturbance.)
-from swarm import clients, directory, embedding, population
+from swarm import clients, directory, embedding, incidents, population
 from swarm.configuration import MB, Configuration
 from swarm.contents import check_contents
 from swarm.disturbances import DISTURBANCES
@@ -18,6 +19,7 @@ from swarm.model import Model
 from swarm.round import Killed, Round
 from swarm.server import Server
 from swarm.traffic import PATTERNS, Traffic, subset
+from swarm.volumes import SmallDisk
 
 SMALLEST_LIMIT = 8 * MB
 # These shares of the seeds have a giant collection. It tests most where pages can be evicted.
@@ -27,7 +29,9 @@ GIANT_SHARE, GIANT_SHARE_WITH_PAGING = 0.1, 0.7
 class Life:
     """Owns the server processes of a seed, and the folder with their directories."""
 
+    clustered = False
     ROUNDS = 7
+    ROUNDS_WITH_INCIDENT = 3  # The incident comes before the last of them.
     RESTART_SHARE = 0.14
     IDLE_SHARE = 0.02  # This share of the rounds is followed by a pause.
 
@@ -43,12 +47,19 @@ class Life:
         self.model = Model()
         self.counts = collections.Counter()
         self.refused = 0
+        self.refusals = set()  # An incident lets the rounds get these errors too.
+        self.disks = []
+        self.incident = incidents.choose(seed, options.incidents, self.clustered)
         self.first = Configuration.draw(self.rng)
+        scale = options.scale
+        if self.incident:
+            self.first.update(self.incident.first_settings)
+            scale *= self.incident.scale
         pages = self.first.evicts_any_page and self.first["maxmemory"]
         with_giant = self.rng.random() < (GIANT_SHARE_WITH_PAGING if pages else GIANT_SHARE)
         # A later configuration may have the smallest limit, so collections are sized for that one.
         self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
-                               with_giant, options.scale)
+                               with_giant, scale)
         # The bytes of the values have their own random source, so they do not shift the commands.
         self.value_rng = random.Random("%d/values" % seed)
         population.draw_members(self.value_rng, self.traffic.shapes)
@@ -62,7 +73,7 @@ class Life:
             print("seed %d: %s" % (self.seed, text), flush=True)
 
     def log_paths(self):
-        return [self.log_path]
+        return [self.log_path, self.log_path + ".replica"]
 
     def run(self):
         self.note(self.traffic.describe())
@@ -70,7 +81,10 @@ class Life:
             self.note("the store is embedded in " + self.options.host)
         os.makedirs(self.data_path, exist_ok=True)
         self._first_start()
-        for number in range(self.ROUNDS):
+        rounds = self.ROUNDS_WITH_INCIDENT if self.incident else self.ROUNDS
+        for number in range(rounds):
+            if self.incident and number == rounds - 1:
+                self._meet_incident()
             # Each round has its own random source, so a reply cannot shift later choices.
             self.rng = self.traffic.rng = random.Random("%d/%d" % (self.seed, number))
             if number == 0 or self.value_rng.random() < 0.4:
@@ -82,16 +96,52 @@ class Life:
         self.rng = random.Random("%d/end" % self.seed)
         self._finish()
 
+    def _meet_incident(self):
+        name = self.incident.run.__name__
+        self.note("incident: " + name)
+        self.counts[name] += 1
+        self.rng = self.traffic.rng = random.Random("%d/incident" % self.seed)
+        self.incident.run(self, random.Random("%d/%s" % (self.seed, name)))
+
+    def ask(self, commands):
+        """Returns the replies to a pipeline. In a cluster, a failover may turn some into None."""
+        return self.server.ask(commands)
+
+    def play_quietly(self, pattern):
+        """A round without disturbances."""
+        self.note("a round of %s" % pattern.__name__)
+        Round(self, self.rng, self.traffic.plan(pattern, self.rng.choice((1, 2, 4)))).run([], None)
+
+    @contextlib.contextmanager
+    def stopped(self, clean, changes=()):
+        """The server is down inside the block, and then starts with changes to its parameters."""
+        on_disk = self.end_process(clean)
+        yield
+        configuration = Configuration({**self.server.configuration, **dict(changes)})
+        self._note_start(configuration)
+        self.server = self.new_server(configuration)
+        self.server.start()
+        self.adopt(on_disk)
+
+    def directories(self):
+        return [self.data_path]
+
+    def move_to_small_disks(self, room):
+        for path in self.directories():
+            self.disks.append(SmallDisk(path, room))
+
     def _finish(self):
         if self.rng.random() < 0.5:
-            self._compare()
+            self.compare()
         else:
-            self._restart(self._end_process(self.rng.random() < 0.25))
+            self._restart(self.end_process(self.rng.random() < 0.25))
         self._damage_and_repair()
 
-    def close(self):
+    def close(self, keep_files):
         for server in self.servers:
             server.kill()
+        for disk in self.disks:
+            disk.close(keep_files)
         self._count()
         self.counts["refused"] = self.refused
         self.counts["embedded"] = int(self.embedded)
@@ -126,14 +176,14 @@ class Life:
         else:
             if not restarts:
                 return
-            on_disk = self._end_process(clean=True)
+            on_disk = self.end_process(clean=True)
         self.rng = random.Random("%d/%d/restart" % (self.seed, number))
         self._restart(on_disk)
 
     def _play(self, plan, disturbances, kill_at):
         Round(self, self.rng, plan).run(disturbances, kill_at)
 
-    def _end_process(self, clean):
+    def end_process(self, clean):
         """Returns the model of what the directory holds afterwards."""
         self.note("SIGTERM" if clean else "kill -9")
         server = self.server
@@ -143,7 +193,7 @@ class Life:
         server.stop()
         return self.durability.on_disk(server.has_tier and server.configuration["save"] != "")
 
-    def _new_server(self, configuration, path=None, flags=()):
+    def new_server(self, configuration, path=None, flags=()):
         args = (self.options, path or self.data_path, self.log_path, Configuration(configuration),
                 flags)
         # The server opens the backups, which shows that it can read an embedded store's files.
@@ -172,30 +222,38 @@ class Life:
         drawn = Configuration.draw(self.rng)
         self._start(self.server.configuration if same else drawn, on_disk)
 
+    def _note_start(self, configuration):
+        self.note("start: " + " ".join(word or "''" for word in configuration.flags()))
+
     def _start(self, configuration, on_disk, flags=()):
         rng = self.rng
-        self.note("start: " + " ".join(word or "''" for word in configuration.flags()))
+        self._note_start(configuration)
         failure, delay_s, checks = rng.random(), rng.uniform(0, 0.15), rng.random() < 0.5
         if failure < 0.15:
             self.note("a start on a taken port comes first")
-            directory.start_on_taken_port(self._new_server(configuration, flags=flags))
+            directory.start_on_taken_port(self.new_server(configuration, flags=flags))
         elif failure < 0.25 and not configuration.drops:
             self.note("a start that is killed comes first")
-            directory.kill_during_start(self._new_server(configuration, flags=flags), delay_s)
-        self.server = self._new_server(configuration, flags=flags)
+            directory.kill_during_start(self.new_server(configuration, flags=flags), delay_s)
+        self.server = self.new_server(configuration, flags=flags)
         if checks and directory.holds_data_set(self.data_path):
             if not directory.check_agreement(self.server, self.data_path):
                 raise Finding("start", "the server refused a directory that nobody has damaged")
         else:
             self.server.start()
+        self.adopt(on_disk)
+        self.compare()
+
+    def adopt(self, on_disk):
+        """The server has just started on a directory with these contents."""
+        configuration = self.server.configuration
         self._count()
         self.model = Model() if configuration.keeps_nothing else on_disk
         self.durability = Durability(self.model, configuration.logs,
                                      on_disk if configuration.keeps_nothing else None)
         self.allow(configuration)
-        self._compare()
 
-    def _compare(self):
+    def compare(self):
         self.note("compare the contents")
         server = self.server
         ceiling = MemoryCeiling(server.configuration["maxmemory"], memory_of(server.info("memory")),
@@ -216,8 +274,8 @@ class Life:
             os.rename(self.backup_path, restored)
         else:
             os.mkdir(restored)
-        server = self._new_server(plain, restored,
-                                  () if in_place else ("--import", self.backup_path))
+        server = self.new_server(plain, restored,
+                                 () if in_place else ("--import", self.backup_path))
         if not server.try_start():
             raise Finding("backup", "the server refused to open a backup")
         check_contents(server, model)
@@ -231,12 +289,12 @@ class Life:
                 self.note("FLUSHALL and a snapshot")
                 self.counts["retired"] += check_dictionaries_retire(self.server, self.data_path)
             return self.server.crash()
-        self._end_process(clean=self.rng.random() < 0.5)
+        self.end_process(clean=self.rng.random() < 0.5)
         done = directory.damage(self.data_path, self.rng)
         if done is None:
             return None
         self.note("damage: " + done)
-        server = self._new_server(self.server.configuration)
+        server = self.new_server(self.server.configuration)
         if not directory.check_agreement(server, self.data_path):
             status, said = server.run_aof_check("--fix", "--yes", self.data_path)
             if status != 0 or not server.try_start():

@@ -43,11 +43,11 @@ class Member(Server):
         """Chooses the parameters of the next start."""
         own = {name: rng.choice(values) for name, values in NODE_PARAMETERS.items()}
         self.configuration = Configuration({**configuration, **own, **self.fixed})
-        self.process.flags = self.configuration.flags()
+        self.process.flags = self.configuration.flags(self.options.released)
 
     def launch(self):
         """Starts the node with its present configuration, and does not wait for it."""
-        self.process.flags = self.configuration.flags()
+        self.process.flags = self.configuration.flags(self.options.released)
         self.process.launch()
 
     def open_socket(self, invalidations=False):
@@ -103,6 +103,12 @@ class Members:
         self.cluster.nodes.append(first.start())
         for node in others:
             self.cluster.join(node, wait=False)
+
+    def replace(self, member):
+        """Gives the member a new node with an empty directory, as `cluster replace` requires."""
+        lost = member.process
+        self.cluster.discard(lost)
+        member.process = self.cluster.replace(lost, self.cluster.new_node(lost.flags))
 
     def gather(self):
         """Starts the nodes that are down, waits for all to catch up, and returns the leader."""

@@ -16,17 +16,18 @@ def _sparse_limit(server):
     return int(server.must("CONFIG", "GET", SPARSE_LIMIT)[1])
 
 
-def _start_replica(round_):
-    configuration = Configuration.draw(round_.rng)
+def start_replica(life, rng, cleanup, settings=()):
+    """Returns a server that does not follow the primary yet. `cleanup` is an ExitStack."""
+    configuration = Configuration.draw(rng)
+    configuration.update(settings)
     configuration["max-disk"] = 0  # It would wait for space, or drop keys that the primary has.
-    configuration[SPARSE_LIMIT] = _sparse_limit(round_.server)
-    folder = tempfile.mkdtemp(dir=round_.life.folder)
-    round_.cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
-    replica = Server(round_.server.options, folder, round_.life.log_path + ".replica",
-                     configuration)
-    round_.cleanup.callback(replica.kill)
+    configuration[SPARSE_LIMIT] = _sparse_limit(life.server)
+    folder = tempfile.mkdtemp(dir=life.folder)
+    cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
+    replica = Server(life.options, folder, life.log_path + ".replica", configuration)
+    cleanup.callback(replica.kill)
     replica.start()
-    round_.life.note("a replica with %s" % dict(configuration))
+    life.note("a replica with %s" % dict(configuration))
     return replica
 
 
@@ -39,14 +40,24 @@ def _differing_keys(primary, replica):
     return [pair for pair in pairs if pair[1] != pair[2]]
 
 
-def _await_equal_data(primary, replica):
+def _has_caught_up(primary, replica):
+    link = replica.info("replication")
+    if link.get("master_link_state") == "stopped":
+        raise Finding("replication", link["master_link_error"])
+    return (link["master_link_status"] == "up"
+            and link["slave_repl_offset"] == primary.info("replication")["master_repl_offset"])
+
+
+def await_same_offset(primary, replica):
+    if not wait_until(lambda: _has_caught_up(primary, replica), primary.long_bound_s):
+        raise Finding("replication", "the replica did not catch up: %s"
+                      % replica.info("replication"))
+
+
+def await_equal_data(primary, replica):
     """Keys may still expire or be evicted, so the digests are compared until they agree."""
     def agrees():
-        link = replica.info("replication")
-        if link.get("master_link_state") == "stopped":
-            raise Finding("replication", link["master_link_error"])
-        return (link["master_link_status"] == "up"
-                and link["slave_repl_offset"] == primary.info("replication")["master_repl_offset"]
+        return (_has_caught_up(primary, replica)
                 and replica.must("DEBUG", "DIGEST") == primary.must("DEBUG", "DIGEST"))
     if not wait_until(agrees, primary.long_bound_s):
         raise Finding("replication", "the replica's data differs: %s in database 0; %s; %s" % (
@@ -58,7 +69,7 @@ def _await_equal_data(primary, replica):
 def attach_replica(round_):
     """The full synchronization races with the traffic. The replica may then crash and go on."""
     server = round_.server
-    replica = _start_replica(round_)
+    replica = start_replica(round_.life, round_.rng, round_.cleanup)
     crashes = round_.rng.random() < 0.4
     round_.durability.allow_snapshot()
     replica.must("REPLICAOF", "127.0.0.1", server.port)
@@ -66,11 +77,11 @@ def attach_replica(round_):
     if _sparse_limit(server) != _sparse_limit(replica):  # It was changed during the round.
         replica.must("REPLICAOF", "NO", "ONE")
         replica.must("REPLICAOF", "127.0.0.1", server.port)
-    _await_equal_data(server, replica)
+    await_equal_data(server, replica)
     if crashes:
         replica.crash()
         replica.process.flags += ["--replicaof", "127.0.0.1", str(server.port)]
         replica.start()
-        _await_equal_data(server, replica)
+        await_equal_data(server, replica)
     replica.stop()
     server.await_snapshots()

@@ -41,7 +41,7 @@ class Round:
         self.unread = []
         self.observers = []  # Disturbances may add their own to those that watch the server.
         self.first_after_traffic = []  # Functions that run before the invariants are checked.
-        self.refusals = self.server.configuration.refusals
+        self.refusals = self.server.configuration.refusals | life.refusals
         self.limits = [self.server.configuration["maxmemory"]]
         self.evicts_any_page = self.server.configuration.evicts_any_page
         self.idle_bytes = 0  # The size of the keys that idle clients may hold in memory.
@@ -90,6 +90,7 @@ class Round:
         self.server.front.await_departures()
         self.server.await_departures()
         invariants.check_writes_resume(self.server)
+        invariants.check_resident_size(self.server)
 
     def bytes_under_way(self, paged):
         """The size of the keys that the lanes and the idle clients may need at the same time."""

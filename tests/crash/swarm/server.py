@@ -1,16 +1,19 @@
 """One process of the server under test, with a connection for administration."""
 
+import contextlib
 import signal
 import socket
 import subprocess
 
 from resp import ConnectionLost, ReplyError
 from server_process import ServerFailed, ServerProcess
+from swarm.connections import Connection, complete
 from swarm.finding import Finding, short, wait_until
 from swarm.invariants import parse_info, reply_bound_s
 
 # A start, a stop, a snapshot or a check handles all the data, so it gets more time than a reply.
 LONG_WORK_FACTOR = 6
+LONG_WORK = (b"SAVE", b"BACKUP", b"DAMAGE", b"DEBUG")
 
 FIGURES = ("used_memory", "maxmemory", "used_memory_dataset", "mem_clients_normal",
            "used_memory_scripts", "used_memory_vm_total", "mem_not_counted_for_evict",
@@ -27,8 +30,9 @@ class Server:
         self.bound_s = reply_bound_s(options)
         self.long_bound_s = self.bound_s * LONG_WORK_FACTOR
         self.has_tier = configuration.keeps_tier
-        self.process = ServerProcess(options.server, configuration.flags() + list(flags), directory,
-                                     start=False, ready_timeout_s=self.long_bound_s, tls=False)
+        flags = configuration.flags(options.released) + list(flags)
+        self.process = ServerProcess(options.server, flags, directory, start=False,
+                                     ready_timeout_s=self.long_bound_s, tls=False)
         self.process.log_path = log_path
         self.client = None
         self.front = self  # Clients that work on data connect to this server.
@@ -83,6 +87,14 @@ class Server:
         if isinstance(reply, ReplyError):
             raise Finding("reply", "%s was answered %s" % (short(args), short(reply)))
         return reply
+
+    def ask(self, commands):
+        """Sends a pipeline on a new connection, and returns the replies."""
+        with contextlib.closing(Connection(self)) as connection:
+            connection.patience = LONG_WORK_FACTOR if commands[0][0] in LONG_WORK else 1
+            connection.send(commands)
+            complete(connection, self.bound_s)
+            return connection.replies
 
     def info(self, section):
         return parse_info(self.must("INFO", section))
@@ -143,16 +155,21 @@ class Server:
                           "after SIGTERM the server ended with status %d" % status)
 
     def run_aof_check(self, *args):
-        """Returns its exit status and what it printed."""
+        """Returns its exit status and the end of what it printed."""
+        status, said = self.run_aof_check_in_full(*args)
+        return status, said[-600:]
+
+    def run_aof_check_in_full(self, *args):
         try:
             run = subprocess.run([self.options.aof_check, *args], stdin=subprocess.DEVNULL,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                                  timeout=self.long_bound_s)
         except subprocess.TimeoutExpired:
             raise Finding("hang", "aof-check did not end") from None
-        said = run.stdout.decode("utf-8", "replace")[-600:].strip()
+        said = run.stdout.decode("utf-8", "replace").strip()
         if run.returncode not in (0, 1, 2):
-            raise Finding("crash", "aof-check ended with status %d: %s" % (run.returncode, said))
+            raise Finding("crash", "aof-check ended with status %d: %s"
+                          % (run.returncode, said[-600:]))
         return run.returncode, said
 
 

@@ -1,0 +1,146 @@
+"""One file of a standalone store is damaged, while the store runs or while it is stopped."""
+
+import glob
+import os
+import shutil
+
+from swarm import directory, faults, losses, repairs
+from swarm.configuration import MB
+from swarm.finding import Finding, short
+from swarm.framing import DAMAGED
+from swarm.model import UNKNOWN
+from swarm.service import require_service, require_snapshot, require_writes
+from swarm.traffic import Traffic
+
+SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0}
+NO_SNAPSHOTS_BY_ITSELF = {"appendonly": "yes", "save": "", "max-replay-time": 0,
+                          "auto-aof-rewrite-percentage": 0}
+VARIANTS = ({},) * 3 + (NO_SNAPSHOTS_BY_ITSELF,) * 5 + (
+    {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"},
+    {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes"})
+
+
+def _whole_backup_path(life):
+    return os.path.join(life.folder, "whole")
+
+
+def _back_up_to_another_disk(life):
+    """A backup beside the data shares its tables, and so it would share their damage."""
+    life.durability.allow_snapshot()
+    shutil.rmtree(life.backup_path, ignore_errors=True)
+    if life.ask([(b"BACKUP", b"TO", life.backup_path.encode())]) == [b"OK"]:
+        shutil.copytree(life.backup_path, _whole_backup_path(life))
+    else:
+        raise Finding("backup", "BACKUP TO has failed before any damage")
+
+
+def _prepare(life, rng):
+    """Leaves older and newer versions of the keys in the tables and in the log."""
+    with life.stopped(clean=True, changes={**SETTINGS, **rng.choice(VARIANTS)}):
+        pass
+    server, history = life.server, losses.History(life.model)
+    history.begin_period(server)
+    if server.has_tier and rng.random() < 0.3:
+        _back_up_to_another_disk(life)
+    for step in range(rng.randint(1, 3)):
+        if step == 0 or rng.random() < 0.5:
+            require_snapshot(life, "snapshot")
+            history.note_snapshot()
+        life.play_quietly(rng.choice((Traffic.fill, Traffic.mix, Traffic.mix, Traffic.sweep)))
+        if server.has_tier and rng.random() < 0.6:
+            server.ask([(b"DEBUG", b"SPILL")])
+        history.begin_period(server)
+    history.stop()
+    return history
+
+
+def _strike(life, rng):
+    fault = faults.strike(life.data_path, rng)
+    life.note("damage: %s" % (fault,))
+    return fault
+
+
+def _checkpoints(life):
+    return sorted(glob.glob(os.path.join(life.data_path, "*", "*.checkpoint")))
+
+
+def _treat_while_running(life, rng, is_rebuildable=False):
+    """The store must serve and save all other keys while some are still damaged."""
+    if not life.server.has_tier:
+        return
+    if rng.random() < 0.5:
+        life.note("a reader finds the damage")
+        losses.survey(life.server, life.model)
+    unreadable, listing = repairs.find_damaged_keys(life.server, life.model)
+    life.note("%d keys stay damaged; listed are %s" % (len(unreadable), listing))
+    if is_rebuildable and unreadable and not life.options.released:
+        raise Finding("damage", "%s were not rebuilt from the intact checkpoint and log"
+                      % short(sorted(unreadable)))
+    if not unreadable and not listing:
+        return
+    life.counts["keys that stayed damaged"] += len(unreadable)
+    require_writes(life, "damage")
+    require_snapshot(life, "damage")
+    if unreadable and rng.random() < 0.5:
+        repairs.check_partial_backups(life, unreadable, _whole_backup_path(life))
+    if rng.random() < 0.4:
+        with life.stopped(clean=rng.random() < 0.5):
+            life.note("the damage must outlast a restart")
+        unreadable, _ = repairs.find_damaged_keys(life.server, life.model)
+    repairs.give_up(life, rng, unreadable)
+
+
+def _start_again(life, rng, history, fault, on_disk):
+    life.server = server = life.new_server(life.server.configuration)
+    listing, is_cut = repairs.start_after_damage(life, server, fix_first=rng.random() < 0.5)
+    if is_cut and fault.path.endswith(".base.aof"):  # The cut may even divide a collection.
+        on_disk.states = dict.fromkeys(on_disk.states, (UNKNOWN,))
+    elif is_cut and fault.kind == faults.LOG and server.configuration.logs:
+        on_disk = history.after_cut(server, fault)
+        life.counts["cuts of the log"] += 1
+    life.adopt(on_disk)
+    if listing:
+        life.note("the repair has listed %s" % listing)
+        absent, unreadable = losses.accept_losses(server, life.model, listing)
+        life.counts["keys that a repair gave up"] += len(absent)
+        if unreadable:
+            raise Finding("damage", "%s are damaged after the repair" % short(sorted(unreadable)))
+    _treat_while_running(life, rng)
+
+
+def _require_recovery(life):
+    """Snapshots replace the damaged checkpoints and logs, so that aof-check finds nothing then."""
+    require_service(life, "damage")
+    for _ in range(life.server.configuration.get("snapshot-keep", 1) - 1):
+        require_snapshot(life, "damage")
+    directory.check_sound(life.server, life.data_path)
+
+
+def damage_while_stopped(life, rng):
+    history = _prepare(life, rng)
+    on_disk = life.end_process(clean=rng.random() < 0.3)
+    _start_again(life, rng, history, _strike(life, rng), on_disk)
+    _require_recovery(life)
+
+
+def damage_while_running(life, rng):
+    """Clients or the scrub find the damage, or the server is killed before anybody has."""
+    history = _prepare(life, rng)
+    checkpoints = _checkpoints(life)
+    fault = _strike(life, rng)
+    sequel = rng.choice(("kill", "traffic", "traffic", None, None))
+    if sequel == "kill":
+        _start_again(life, rng, history, fault, life.end_process(clean=False))
+    else:
+        life.durability.allow_snapshots_for_good()  # A repair takes one.
+        if sequel == "traffic":
+            life.refusals.add(DAMAGED)
+            life.play_quietly(rng.choice((Traffic.mix, Traffic.sweep, Traffic.read)))
+            life.refusals.clear()
+        server = life.server
+        _treat_while_running(life, rng, is_rebuildable=(
+            "/live-tier/" in fault.path and server.configuration.logs
+            and NO_SNAPSHOTS_BY_ITSELF.items() <= server.configuration.items()
+            and server.info("persistence")["rdb_bgsave_in_progress"] == "0"
+            and _checkpoints(life) == checkpoints))
+    _require_recovery(life)

@@ -205,7 +205,7 @@ def campaign(options):
 def main():
     return run_campaign(__doc__, campaign, seed=True, options=[
         option("--seconds", type=float, default=5, help="start no cycle after this time"),
-        option("--maxmemory-mb", type=int, default=24),
+        option("--maxmemory-mb", type=int, default=16),
         option("--cores", type=float, default=0.5,
                help="the CPU time that the script and the server may take together, per second")])
 

@@ -12,7 +12,7 @@ from swarm.framing import is_refusal
 from swarm.service import failed, insist, require_service
 from swarm.volumes import AMPLE_BYTES
 
-ROOMS = (48 * MB, 64 * MB)
+ROOMS = (24 * MB, 32 * MB, 48 * MB)
 # OOM is the answer if memory has filled up because nothing can be evicted to the full disk.
 REFUSALS = {"MISCONF", "OOM"}
 PIPELINE_BYTES = 256 << 10

@@ -13,9 +13,8 @@ from swarm.service import require_service, require_snapshot, require_writes
 from swarm.traffic import Traffic
 
 SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0}
-NO_SNAPSHOTS_BY_ITSELF = {"appendonly": "yes", "save": "", "max-replay-time": 0,
-                          "auto-aof-rewrite-percentage": 0}
-VARIANTS = ({},) * 3 + (NO_SNAPSHOTS_BY_ITSELF,) * 5 + (
+LONG_LOG = {"appendonly": "yes", "save": "", "max-replay-time": 0, "auto-aof-rewrite-percentage": 0}
+VARIANTS = ({},) * 3 + (LONG_LOG,) * 5 + (
     {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"},
     {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes"})
 
@@ -68,6 +67,7 @@ def _treat_while_running(life, rng, is_rebuildable=False):
     """The store must serve and save all other keys while some are still damaged."""
     if not life.server.has_tier:
         return
+    life.durability.allow_snapshots_for_good()  # A repair takes one.
     if rng.random() < 0.5:
         life.note("a reader finds the damage")
         losses.survey(life.server, life.model)
@@ -128,19 +128,18 @@ def damage_while_running(life, rng):
     history = _prepare(life, rng)
     checkpoints = _checkpoints(life)
     fault = _strike(life, rng)
+    # No checkpoint has this file, unless a snapshot has linked it just now.
+    is_rebuildable = ("/live-tier/" in fault.path and life.server.configuration.logs
+                      and life.server.info("persistence")["rdb_bgsave_in_progress"] == "0"
+                      and _checkpoints(life) == checkpoints)
     sequel = rng.choice(("kill", "traffic", "traffic", None, None))
     if sequel == "kill":
         _start_again(life, rng, history, fault, life.end_process(clean=False))
     else:
-        life.durability.allow_snapshots_for_good()  # A repair takes one.
         if sequel == "traffic":
+            life.durability.allow_snapshots_for_good()
             life.refusals.add(DAMAGED)
             life.play_quietly(rng.choice((Traffic.mix, Traffic.sweep, Traffic.read)))
             life.refusals.clear()
-        server = life.server
-        _treat_while_running(life, rng, is_rebuildable=(
-            "/live-tier/" in fault.path and server.configuration.logs
-            and NO_SNAPSHOTS_BY_ITSELF.items() <= server.configuration.items()
-            and server.info("persistence")["rdb_bgsave_in_progress"] == "0"
-            and _checkpoints(life) == checkpoints))
+        _treat_while_running(life, rng, is_rebuildable)
     _require_recovery(life)

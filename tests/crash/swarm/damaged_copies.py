@@ -43,6 +43,7 @@ def damage_on_a_replica(life, rng):
     primary = life.server
     with contextlib.ExitStack() as cleanup:
         replica = replicas.start_replica(life, rng, cleanup, {**SETTINGS, "appendonly": "yes"})
+        primary.lasting_replicas = 1
         life.durability.allow_snapshot()
         replica.must("REPLICAOF", "127.0.0.1", primary.port)
         replica.process.flags += ["--replicaof", "127.0.0.1", str(primary.port)]
@@ -65,6 +66,8 @@ def damage_on_a_replica(life, rng):
             insist(life, "damage", "%s on the replica" % short(args), lambda args=args: [
                 reply for reply in replica.ask([args]) if isinstance(reply, ReplyError)])
         replica.stop()
+    primary.lasting_replicas = 0
+    primary.await_departures()
     primary.await_snapshots()
 
 

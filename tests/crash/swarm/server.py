@@ -36,6 +36,7 @@ class Server:
         self.process.log_path = log_path
         self.client = None
         self.front = self  # Clients that work on data connect to this server.
+        self.lasting_replicas = 0  # These stay connected between the rounds.
         self.fixed = {}  # CONFIG SET cannot give these parameters another value.
 
     @property
@@ -115,7 +116,8 @@ class Server:
 
     def await_departures(self):
         """Commands of a client that has left may still run until the server has noticed it."""
-        if not wait_until(lambda: self.info("clients")["connected_clients"] == "1", self.bound_s):
+        if not wait_until(lambda: int(self.info("clients")["connected_clients"])
+                          <= 1 + self.lasting_replicas, self.bound_s):
             raise Finding("hang", "clients that left %.0f s ago are still connected:\n%s"
                           % (self.bound_s, self.must("CLIENT", "LIST").decode()))
 

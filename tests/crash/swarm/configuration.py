@@ -75,6 +75,9 @@ AT_START = {
 # A slow script must end in the bound for replies, so BUSY is never an expected reply.
 FIXED = {"busy-reply-threshold": 3_600_000, "enable-debug-command": "yes"}
 
+# These keep all keys in memory and in the log. A directory without a checkpoint has no tier then.
+NO_TIER = {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes", "max-disk": 0}
+
 # With --released, the test leaves these out, because the last release does not have them.
 UNRELEASED = ("cold-scrub-rate",)
 

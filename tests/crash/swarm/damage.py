@@ -5,7 +5,7 @@ import os
 import shutil
 
 from swarm import directory, faults, losses, repairs
-from swarm.configuration import MB
+from swarm.configuration import MB, NO_TIER
 from swarm.finding import Finding, short
 from swarm.framing import DAMAGED
 from swarm.model import UNKNOWN
@@ -15,8 +15,7 @@ from swarm.traffic import Traffic
 SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0}
 LONG_LOG = {"appendonly": "yes", "save": "", "max-replay-time": 0, "auto-aof-rewrite-percentage": 0}
 VARIANTS = ({},) * 3 + (LONG_LOG,) * 5 + (
-    {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"},
-    {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes"})
+    {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"}, NO_TIER)
 
 
 def _whole_backup_path(life):
@@ -35,7 +34,9 @@ def _back_up_to_another_disk(life):
 
 def _prepare(life, rng):
     """Leaves older and newer versions of the keys in the tables and in the log."""
-    with life.stopped(clean=True, changes={**SETTINGS, **rng.choice(VARIANTS)}):
+    variant = rng.choice(VARIANTS)
+    settings = {**SETTINGS, **(variant if life.server.reports_tier() else NO_TIER)}
+    with life.stopped(clean=True, changes=settings):
         pass
     server, history = life.server, losses.History(life.model)
     history.begin_period(server)
@@ -93,6 +94,7 @@ def _treat_while_running(life, rng, is_rebuildable=False):
 def _start_again(life, rng, history, fault, on_disk):
     life.server = server = life.new_server(life.server.configuration)
     listing, is_cut = repairs.start_after_damage(life, server, fix_first=rng.random() < 0.5)
+    server.has_tier = server.reports_tier()
     if is_cut and fault.path.endswith(".base.aof"):  # The cut may even divide a collection.
         on_disk.states = dict.fromkeys(on_disk.states, (UNKNOWN,))
     elif is_cut and fault.kind == faults.LOG and server.configuration.logs:

@@ -6,7 +6,7 @@ import time
 from resp import ReplyError
 from small_volume import Neighbour
 from swarm import backlogs
-from swarm.configuration import MB
+from swarm.configuration import MB, NO_TIER
 from swarm.finding import Finding, short
 from swarm.framing import is_refusal
 from swarm.service import failed, insist, require_service
@@ -22,8 +22,7 @@ REFUSED_PIPELINES, PAUSE_S = 5, 0.2
 
 SETTINGS = {"max-disk": 0, "snapshot-keep": 1, "maxmemory-policy": "allkeys-lfu",
             "maxmemory": 8 * MB, "eviction-action": "spill", "appendonly": "yes"}
-VARIANTS = ({},) * 6 + ({"maxmemory": 16 * MB}, {"appendonly": "no"},
-                        {"eviction-action": "drop", "maxmemory": 0})
+VARIANTS = ({},) * 6 + ({"maxmemory": 16 * MB}, {"appendonly": "no"})
 
 
 def fill(life, backlog, numbers, most_bytes):
@@ -82,6 +81,8 @@ def full_disk(life, rng):
         return
     room = rng.choice(ROOMS)
     settings = {**SETTINGS, **({} if life.clustered else rng.choice(VARIANTS))}
+    if rng.random() < 0.5 and not life.server.reports_tier():
+        settings.update(NO_TIER)
     backlog = rng.choice(backlogs.REPEATABLE if life.clustered else backlogs.ALL)(
         rng, life.options.time_factor)
     by_store, by_neighbour = rng.choice(((True, False), (True, True), (False, True)))

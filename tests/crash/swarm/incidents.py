@@ -9,12 +9,14 @@ import argparse
 import collections
 
 from swarm import command_walk, damage, damaged_copies, drift, full_disk
+from swarm.configuration import NO_TIER
 
 # A seed starts with `first_settings`, and its data and work are multiplied by `scale`.
 Incident = collections.namedtuple("Incident", "run scale first_settings", defaults=({},))
 
 RUNNING = Incident(damage.damage_while_running, 0.4, damage.SETTINGS)
 STOPPED = Incident(damage.damage_while_stopped, 0.4, damage.SETTINGS)
+STOPPED_WITHOUT_TIER = Incident(damage.damage_while_stopped, 0.4, NO_TIER)
 REPLICA = Incident(damaged_copies.damage_on_a_replica, 0.4, damage.SETTINGS)
 NODE = Incident(damaged_copies.damage_on_a_node, 0.4, damage.SETTINGS)
 FULL_DISK = Incident(full_disk.full_disk, 0.2)
@@ -27,7 +29,7 @@ STANDALONE = (
     None, None, RUNNING, None, STOPPED, FULL_DISK, None, None, None, STOPPED,
     None, REPLICA, RUNNING, None, None, None, None, DRIFT, None, RUNNING,
     FULL_DISK, None, STOPPED, None, None, None, RUNNING, None, None, FULL_DISK,
-    None, STOPPED, None, None, REPLICA, None, None, WALK, None, None,
+    None, STOPPED_WITHOUT_TIER, None, None, REPLICA, None, None, WALK, None, None,
     None)
 CLUSTERED = (NODE, FULL_DISK, None, NODE, None, None, None)
 

@@ -121,6 +121,7 @@ class Life:
         self._note_start(configuration)
         self.server = self.new_server(configuration)
         self.server.start()
+        self.server.has_tier = self.server.reports_tier()
         self.adopt(on_disk)
 
     def directories(self):

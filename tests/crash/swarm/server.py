@@ -100,6 +100,10 @@ class Server:
     def info(self, section):
         return parse_info(self.must("INFO", section))
 
+    def reports_tier(self):
+        """Unlike `has_tier`, this is also true if only the directory's checkpoint calls for one."""
+        return self.info("tiering")["tier_enabled"] == "1"
+
     def await_snapshots(self):
         """Waits until no snapshot or rewrite is running or due. None may have failed."""
         busy = ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled")

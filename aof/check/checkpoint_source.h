@@ -20,6 +20,10 @@
 
 namespace holdfast::aof {
 
+// The error of a CheckpointOpener ends with this if the damaged file has a sound second copy.
+inline constexpr std::string_view kRestorableRemark =
+    "; no data is lost, because the file has a sound copy";
+
 // One key. The views hold until Piece or Row is called again.
 struct CheckpointRow {
   uint32_t database = 0;
@@ -56,6 +60,12 @@ class CheckpointSource {
   // What belongs to it besides the data set, for a start to be fast: how many keys its hot list
   // has (null: there is none), or what is wrong with that, which takes nothing from the data set.
   virtual Result<std::optional<uint64_t>> HotKeys() const { return std::nullopt; }
+  // Returns whether it records keys that were damaged when it was taken.
+  virtual bool has_damaged_keys() const { return false; }
+  // Returns the number of the last database that has keys.
+  virtual uint32_t highest_database() const { return 0; }
+  // Returns whether a server opens it, if only its tables are damaged.
+  virtual bool OpensInServer() { return false; }
   // Says what is wrong with one copy of what the checkpoint holds twice. No data is lost by that.
   virtual Status CheckCopies() const { return {}; }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "aof/read/salvage_files.h"
 #include "aof/read/single_file.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -377,6 +378,7 @@ Status RemoveTemporaryFiles(FileSystem& fs, const std::string& directory,
   const std::string prefix = "temp-" + append_filename;
   for (const std::string& name : HF_TRY(fs.List(directory))) {
     if (name.starts_with(prefix)) HF_TRY_STATUS(fs.Unlink(JoinPath(directory, name)));
+    if (name == kSalvageDirectory) HF_TRY_STATUS(RemoveTree(fs, JoinPath(directory, name)));
   }
   return {};
 }

@@ -96,6 +96,25 @@ Status ConsiderSingleFile(FileSystem& fs, const std::string& data_directory,
   return {};
 }
 
+Result<std::optional<std::string>> FindAbandonedSingleFile(FileSystem& fs,
+                                                           const LogLocation& location,
+                                                           const std::string& append_filename) {
+  if (location.manifest.base && location.manifest.base->name == append_filename)
+    return std::nullopt;
+  std::string path = JoinPath(location.directory, append_filename);
+  if (!HF_TRY(IsRegularFile(fs, path))) return std::nullopt;
+  const auto file = HF_TRY(fs.Open(path, {}));
+  if (HF_TRY(file->Size()) == 0) return std::nullopt;
+  return path;
+}
+
+std::string DescribeAbandonedSingleFile(const std::string& path) {
+  return fmt::format(
+      "{0} is a log that the manifest does not list: to load its data, start with --import {0} and "
+      "an empty dir; if it is not needed, move it away",
+      path);
+}
+
 Status MoveSingleFile(FileSystem& fs, const std::string& append_filename,
                       const LogLocation& location) {
   const auto& base = location.manifest.base;

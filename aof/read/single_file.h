@@ -33,6 +33,14 @@ Status ConsiderSingleFile(FileSystem& fs, const std::string& data_directory,
 Status MoveSingleFile(FileSystem& fs, const std::string& append_filename,
                       const LogLocation& location);
 
+// Holdfast 0.2.0 could move the single file and then begin a new data set beside it. This returns
+// the path of such a file.
+Result<std::optional<std::string>> FindAbandonedSingleFile(FileSystem& fs,
+                                                           const LogLocation& location,
+                                                           const std::string& append_filename);
+// Says what the operator can do about that file.
+std::string DescribeAbandonedSingleFile(const std::string& path);
+
 // Whether a log file has no bytes but its header line and zeros.
 Result<bool> IsUnwritten(FileSystem& fs, const std::string& path);
 

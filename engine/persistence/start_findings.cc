@@ -3,15 +3,18 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "aof/check/header_repair.h"
 #include "aof/format/manifest.h"
+#include "aof/read/single_file.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/spare_file.h"
 
 namespace holdfast {
 namespace {
@@ -49,16 +52,13 @@ std::vector<std::string> DataFilesIn(FileSystem& files, const config::Config& co
   return found;
 }
 
-// Holdfast 0.2.0 could move the file and then begin a new data set beside it.
 Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empty) {
-  const std::string name = core.config().Text("appendfilename");
-  if (location.manifest.base && location.manifest.base->name == name) return {};
-  const std::string path = aof::JoinPath(location.directory, name);
-  if (!HoldsBytes(core.file_system(), path)) return {};
-  std::string finding = fmt::format(
-      "{0} is a log that the manifest does not list: to load its data, start with --import {0} and "
-      "an empty dir; if it is not needed, move it away",
-      path);
+  const std::optional<std::string> path =
+      aof::FindAbandonedSingleFile(core.file_system(), location,
+                                   core.config().Text("appendfilename"))
+          .value_or(std::nullopt);
+  if (!path) return {};
+  std::string finding = aof::DescribeAbandonedSingleFile(*path);
   if (empty) return MakeError(ErrorCode::kInvalidArgument, std::move(finding));
   core.Report(LogLevel::kWarning, finding);
   return {};
@@ -98,8 +98,27 @@ Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_
   return refusal;
 }
 
+void RestoreCheckpointFiles(Core& core, const aof::LogLocation& location) {
+  if (!location.checkpoint) return;
+  const std::string path = aof::JoinPath(location.directory, location.checkpoint->name);
+  const snapshot::Restoration plan = snapshot::PlanRestoration(core.file_system(), path);
+  for (const snapshot::RestorableFile& file : plan.files) {
+    const Status restored = snapshot::RestoreFiles(core.file_system(), path, {&file, 1});
+    if (!file.damaged) continue;
+    core.Report(LogLevel::kWarning,
+                restored
+                    ? fmt::format("The file {} of {} was damaged, and has been restored from "
+                                  "its second copy. No data is lost",
+                                  file.name, path)
+                    : fmt::format("The file {} of {} is damaged, and could not be restored: {}",
+                                  file.name, path, restored.error().message));
+  }
+}
+
 Error WithCheckpointAdvice(Error error, const aof::LogLocation& location) {
   if (error.code != ErrorCode::kCorruption || !location.checkpoint) return error;
+  // aof-check salvages damaged tables, which are also what makes a replay fail.
+  if (!error.message.starts_with("checkpoint ") || error.message.contains(".sst")) return error;
   const std::vector<aof::CheckpointEntry>& kept = location.manifest.checkpoints;
   if (kept.size() > 1 && kept[kept.size() - 2].log_sequence) return error;
   error.message +=

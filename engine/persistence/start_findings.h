@@ -1,6 +1,6 @@
 // What a start tells the operator about the files of the data directory: data that lies there and
 // is not read, and damage that aof-check cannot repair. Plain functions for the thread that opens
-// the store; they change no file.
+// the store. Only RestoreCheckpointFiles changes a file.
 #pragma once
 
 #include "aof/read/log_reader.h"
@@ -20,8 +20,12 @@ Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool emp
 // The error for the damage that `reader` has found. If no repair can keep anything, it says so.
 Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_checkpoint);
 
-// If `error` is damage in the location's checkpoint and there is no older one to go back to, this
-// adds that only a backup helps.
+// Restores the damaged files of the location's checkpoint that have a sound second copy, and logs
+// that. The caller holds the lock of the data directory.
+void RestoreCheckpointFiles(Core& core, const aof::LogLocation& location);
+
+// If `error` is damage in the location's checkpoint, but not in a table, and there is no older one
+// to go back to, this adds that only a backup helps.
 Error WithCheckpointAdvice(Error error, const aof::LogLocation& location);
 
 }  // namespace holdfast

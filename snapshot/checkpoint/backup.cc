@@ -10,10 +10,12 @@
 #include <vector>
 
 #include "aof/read/log_recovery.h"
+#include "aof/read/salvage_files.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
+#include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/rocks/copy_file.h"
 #include "snapshot/rocks/dictionary_file.h"
 
@@ -103,7 +105,8 @@ class TargetDirectory final : public Backup {
           name == source_.append_dirname + kUnfinishedEnd)
         continue;
       empty = false;
-      more |= name != source_.append_dirname;
+      // A backup that aof-check has salvaged is still a backup.
+      more |= name != source_.append_dirname && name != aof::kDamagedDirectory;
     }
     if (empty) return {};
     auto manifest = aof::ReadManifest(files_, JoinPath(logs_, manifest_name_));
@@ -136,10 +139,23 @@ class TargetDirectory final : public Backup {
       if (!cancelled.load(std::memory_order_relaxed)) return {};
       return MakeError(ErrorCode::kUnavailable, "cancelled: the backup was not finished");
     };
-    HF_TRY_STATUS(TakeFiles(checkpoint, id, cancelled));
-    for (const std::string& made : {path_, WorkDirectory()})
-      HF_TRY_STATUS(files_.SyncDirectory(made));
-    HF_TRY_STATUS(VerifyCheckpoint(files_, path_, go_on));
+    const auto take_and_verify = [&]() -> Status {
+      HF_TRY_STATUS(TakeFiles(checkpoint, id, cancelled));
+      HF_TRY_STATUS(WriteSpareFile(files_, path_));
+      for (const std::string& made : {path_, WorkDirectory()})
+        HF_TRY_STATUS(files_.SyncDirectory(made));
+      return VerifyCheckpoint(files_, path_, go_on);
+    };
+    Status taken = take_and_verify();
+    // The damage may be in a table of the earlier backup, which would fail every later one too.
+    if (!taken && taken.error().code == ErrorCode::kCorruption && has_linked_earlier_) {
+      trusts_earlier_ = false;
+      bytes_to_copy_ = bytes_to_verify_ = 0;
+      HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files_, path_));
+      HF_TRY_STATUS(files_.CreateDirectory(path_));
+      taken = take_and_verify();
+    }
+    HF_TRY_STATUS(std::move(taken));
     HF_TRY_STATUS(go_on(0, 0));
     aof::Manifest manifest;
     manifest.hash_key = source_.hash_key;
@@ -156,7 +172,7 @@ class TargetDirectory final : public Backup {
                        fmt::format("{} is not the expected checkpoint", checkpoint));
     std::optional<CheckpointMetadata> before;
     std::string before_path;
-    if (earlier_) {
+    if (earlier_ && trusts_earlier_) {
       before_path = JoinPath(logs_, earlier_->checkpoints.back().name);
       // A damaged one is no reason not to make a new one.
       if (auto read = ReadCheckpoint(files_, before_path)) before = *std::move(read);
@@ -176,7 +192,10 @@ class TargetDirectory final : public Backup {
       }
       if (Link(from, to)) continue;
       const bool there = before && std::ranges::find(before->files, entry) != before->files.end();
-      if (there && Link(JoinPath(before_path, entry.name), to)) continue;
+      if (there && Link(JoinPath(before_path, entry.name), to)) {
+        has_linked_earlier_ = true;
+        continue;
+      }
       to_copy.push_back(&entry);
       bytes_to_copy_ += entry.bytes;
     }
@@ -246,8 +265,10 @@ class TargetDirectory final : public Backup {
   const std::string logs_;
   const std::string unfinished_;  // what becomes logs_
   const std::string manifest_name_;
-  bool created_ = false;  // the directory
-  bool renamed_ = false;  // unfinished_ is logs_ now
+  bool created_ = false;        // the directory
+  bool renamed_ = false;        // unfinished_ is logs_ now
+  bool trusts_earlier_ = true;  // The files of the earlier backup may be linked.
+  bool has_linked_earlier_ = false;
   int64_t sequence_ = 0;
   uint64_t bytes_to_copy_ = 0;  // These belong to the files that could not be linked.
   uint64_t bytes_to_verify_ = 0;

@@ -11,6 +11,7 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
+#include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/rocks/dictionary_file.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -45,7 +46,7 @@ Result<uint32_t> ChecksumOf(File& file, const CheckpointFileEntry& entry) {
 Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std::string& path) {
   std::vector<CheckpointFileEntry> entries;
   for (std::string& name : HF_TRY(files.List(path))) {
-    if (name == kCheckpointFile) continue;
+    if (IsUnlistedFile(name)) continue;
     const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
     HF_TRY_STATUS(file->Sync());
     CheckpointFileEntry& entry = entries.emplace_back();
@@ -109,6 +110,7 @@ Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMeta
   const std::string_view part = bytes;
   HF_TRY_STATUS(file->WriteAt(0, {&part, 1}));
   HF_TRY_STATUS(file->Sync());
+  HF_TRY_STATUS(WriteSpareFile(files, path));
   HF_TRY_STATUS(files.SyncDirectory(path));
   return files.SyncDirectory(aof::DirectoryOf(path));
 }

@@ -17,6 +17,7 @@
 #include "memtable/tree_residency.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/library_file.h"
+#include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_cursor.h"
@@ -130,8 +131,16 @@ std::unexpected<Error> CheckpointReader::Wrong(Error error) const {
 
 Result<std::unique_ptr<CheckpointReader>> CheckpointReader::Open(FileSystem& files,
                                                                  const std::string& path) {
-  CheckpointMetadata metadata = HF_TRY(ReadCheckpoint(files, path));
-  return std::unique_ptr<CheckpointReader>(new CheckpointReader(files, path, std::move(metadata)));
+  Result<CheckpointMetadata> metadata = ReadCheckpoint(files, path);
+  if (!metadata) {
+    Error error = std::move(metadata).error();
+    if (error.code != ErrorCode::kCorruption) return std::unexpected(std::move(error));
+    const Restoration plan = PlanRestoration(files, path);
+    if (plan.complete && std::ranges::any_of(plan.files, &RestorableFile::damaged))
+      error.message += aof::kRestorableRemark;
+    return std::unexpected(std::move(error));
+  }
+  return std::unique_ptr<CheckpointReader>(new CheckpointReader(files, path, *std::move(metadata)));
 }
 
 Result<std::optional<uint64_t>> CheckpointReader::HotKeys() const {
@@ -140,7 +149,12 @@ Result<std::optional<uint64_t>> CheckpointReader::HotKeys() const {
 }
 
 Status CheckpointReader::CheckCopies() const {
-  return HF_TRY(CheckDictionaryCopies(files_, path_, metadata_)).other;
+  HF_TRY_STATUS(HF_TRY(CheckDictionaryCopies(files_, path_, metadata_)).other);
+  for (const RestorableFile& file : PlanRestoration(files_, path_).files) {
+    if (file.damaged)
+      return Wrong({ErrorCode::kCorruption, fmt::format("its file {} is damaged", file.name)});
+  }
+  return {};
 }
 
 uint64_t CheckpointReader::keys() const {

@@ -181,7 +181,7 @@ TEST_F(CheckpointTest, HoldsWhatTheTierHeldAndIsNotChangedByReading) {
   CheckpointMetadata expected = MetadataOf(data_);
   expected.files = metadata->files;
   EXPECT_EQ(*metadata, expected);
-  EXPECT_EQ(metadata->files.size() + 1, before.size());
+  EXPECT_EQ(metadata->files.size() + 2, before.size());  // HOLDFAST and SPARES are not listed.
   for (const CheckpointFileEntry& entry : metadata->files)
     EXPECT_EQ(entry.bytes, before.at(entry.name).size());
   const auto reader = CheckpointReader::Open(files_, path_);
@@ -250,7 +250,8 @@ TEST_F(CheckpointTest, AnyDamageIsFoundAndNamed) {
     Write(file, contents + '\0');
     EXPECT_NE(ErrorOf().find(name), std::string::npos) << ErrorOf();
     fs::remove(file);
-    EXPECT_NE(ErrorOf().find(name), std::string::npos) << ErrorOf();
+    // A checkpoint that was received from another node has no such file either.
+    EXPECT_EQ(ErrorOf().contains(name), name != "SPARES") << ErrorOf();
     Write(file, contents);
   }
   EXPECT_EQ(ErrorOf(), "");

@@ -11,6 +11,7 @@
 #include "aof/check/checker.h"
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
+#include "engine/scratch/checkpoint_repairer.h"
 #include "engine/scratch/command_trial.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
@@ -73,9 +74,11 @@ int main(int argc, char** argv) {
   holdfast::CommandTrial trial(fs);
   holdfast::RdbFileExport rdb_export(fs);
   holdfast::PositionTracker position(fs);
+  holdfast::CheckpointRepairer repairer(fs);
   const holdfast::aof::StoreTools store_tools{.rdb_export = &rdb_export,
                                               .sync_tracker = &position,
-                                              .open_node = holdfast::cluster::InspectNode};
+                                              .open_node = holdfast::cluster::InspectNode,
+                                              .checkpoint_repair = &repairer};
   return holdfast::aof::RunAofCheck(fs, args, terminal, holdfast::snapshot::RdbPreambles(),
                                     holdfast::snapshot::Checkpoints(), trial.Screen(), store_tools);
 }

@@ -16,17 +16,21 @@ manifest, and that the server supports every command in it. Also verifies RDB fi
 (every block, and the order and number of the keys). PATH is a data directory, a manifest, a log
 file, a checkpoint or a dump.rdb. Stop the server before using --fix or --truncate-to-timestamp;
 the other options work while it is running. Before --truncate-to-timestamp, stop it with
-SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you need.
+SHUTDOWN NOSAVE, because a final snapshot can replace the checkpoint that you need. For a data
+directory, the last line says whether the server starts with it.
 
 The directory of a cluster node is checked with its Raft log and its other files. It can be
 exported, but it is never changed.
 
   --fix                      Repair the data, after asking for confirmation. Truncates the log after
                              its last valid command or transaction, and saves the removed bytes in
-                             side files. Replaces a damaged checkpoint with an older one and the log
-                             written after it, if both were kept; this loses no data. Removes the
-                             damaged parts of older checkpoints that the current data set does not
-                             need. Rebuilds a lost or damaged manifest from the other files.
+                             side files. Restores the small files of a checkpoint from their copies.
+                             Replaces a checkpoint that has damaged tables with an older one and the
+                             log written after it, if both were kept; this loses no data. Otherwise
+                             it keeps all keys that can be read, lists the others, and moves the
+                             damaged files to the directory 'damaged'. Removes the damaged parts of
+                             older checkpoints that the current data set does not need. Rebuilds a
+                             lost or damaged manifest from the other files.
   --yes                      Do not ask for confirmation.
   --truncate-to-timestamp T  Point-in-time recovery: remove everything written after Unix time T (in
                              seconds, optionally with three decimals), after asking for
@@ -40,6 +44,10 @@ exported, but it is never changed.
   --rdb-format FORMAT        The format of that file if hash fields have expiration times: redis
                              (the default), which needs Redis 7.4 or later, or valkey, which needs
                              Valkey 9 or later.
+  --skip-damaged             With --export or --export-rdb, leave out the keys that a damaged
+                             checkpoint has lost, and list them in FILE.lost-keys.
+  --databases N              The server's parameter 'databases'. Data that needs more counts as not
+                             supported.
   --stats                    Print the contents of each file, the count of each command and the
                              biggest writes. For the checkpoint, base file or RDB file that the log
                              starts from, also print keys and bytes by type, and the biggest keys.
@@ -89,14 +97,34 @@ Status ParseTimestampOption(std::string_view value, CheckOptions& options) {
   return {};
 }
 
+Status ParseDatabasesOption(std::string_view value, CheckOptions& options) {
+  options.databases = ParseInteger(value);
+  if (options.databases.value_or(0) > 0) return {};
+  return WrongUsage("--databases needs a positive number");
+}
+
+Status CheckCombination(const CheckOptions& options) {
+  if (options.path.empty()) return WrongUsage("no file or directory was given");
+  if (options.fix && options.truncate_to_timestamp) {
+    return WrongUsage("--fix and --truncate-to-timestamp cannot be used together");
+  }
+  if (options.exports() && options.fix) {
+    return WrongUsage(fmt::format("{} cannot be used together with --fix",
+                                  options.export_rdb ? "--export-rdb" : "--export"));
+  }
+  if (options.skip_damaged && !options.exports())
+    return WrongUsage("--skip-damaged needs --export or --export-rdb");
+  return {};
+}
+
 // Turns `--name=value` into two arguments, for the options that take a value.
 std::vector<std::string_view> SplitValues(std::span<const std::string_view> given) {
   std::vector<std::string_view> args;
   bool only_paths = false;
   for (std::string_view arg : given) {
     only_paths |= arg == "--";
-    for (const std::string_view name :
-         {"--truncate-to-timestamp=", "--export=", "--export-rdb=", "--rdb-format="}) {
+    for (const std::string_view name : {"--truncate-to-timestamp=", "--export=", "--export-rdb=",
+                                        "--rdb-format=", "--databases="}) {
       if (only_paths || !arg.starts_with(name)) continue;
       args.push_back(name.substr(0, name.size() - 1));
       arg.remove_prefix(name.size());
@@ -128,6 +156,10 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
       options.fix = true;
     } else if (arg == "--yes") {
       options.yes = true;
+    } else if (arg == "--skip-damaged") {
+      options.skip_damaged = true;
+    } else if (arg == "--databases") {
+      HF_TRY_STATUS(ParseDatabasesOption(++i < words.size() ? words[i] : "", options));
     } else if (arg == "--stats") {
       options.stats = true;
     } else if (arg == "--json") {
@@ -146,14 +178,7 @@ Result<CheckOptions> ParseCheckArguments(std::span<const std::string_view> args)
     }
   }
   if (options.help) return options;
-  if (options.path.empty()) return WrongUsage("no file or directory was given");
-  if (options.fix && options.truncate_to_timestamp) {
-    return WrongUsage("--fix and --truncate-to-timestamp cannot be used together");
-  }
-  if (options.exports() && options.fix) {
-    return WrongUsage(fmt::format("{} cannot be used together with --fix",
-                                  options.export_rdb ? "--export-rdb" : "--export"));
-  }
+  HF_TRY_STATUS(CheckCombination(options));
   if (has_rdb_format && !options.export_rdb) return WrongUsage("--rdb-format needs --export-rdb");
   return options;
 }

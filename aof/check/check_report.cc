@@ -9,6 +9,7 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
+#include "holdfast/text.h"
 
 namespace holdfast::aof {
 namespace {
@@ -16,7 +17,6 @@ namespace {
 // A log of damage or malice may hold any number of names.
 constexpr size_t kMaxNames = 512;
 constexpr size_t kMaxNameBytes = 64;
-constexpr uint32_t kDefaultDatabases = 16;
 
 // What a data set as of a cut makes its collections with, and of which type these are.
 constexpr std::pair<std::string_view, std::string_view> kFilling[] = {
@@ -38,6 +38,25 @@ std::string JsonString(std::string_view text) {
     }
   }
   return out += '"';
+}
+
+// Returns the highest database that a command names in its arguments.
+uint32_t DatabaseInArguments(std::span<const std::string_view> args) {
+  int64_t highest = 0;
+  const auto take = [&highest](std::string_view text) {
+    highest = std::max(highest, ParseInteger(text).value_or(0));
+  };
+  if (args.size() == 3 && EqualIgnoringCase(args[0], "swapdb")) {
+    take(args[1]);
+    take(args[2]);
+  } else if (args.size() == 3 && EqualIgnoringCase(args[0], "move")) {
+    take(args[2]);
+  } else if (args.size() > 4 && EqualIgnoringCase(args[0], "copy")) {
+    for (size_t i = 3; i + 1 < args.size(); ++i) {
+      if (EqualIgnoringCase(args[i], "db")) take(args[i + 1]);
+    }
+  }
+  return static_cast<uint32_t>(std::min<int64_t>(highest, INT32_MAX));
 }
 
 std::string_view KindName(LogVerdict::Kind kind) {
@@ -81,7 +100,7 @@ void CheckReport::Count(const LogBatch& batch, bool holds_keys) {
     newest_ms_ = std::max(newest_ms_, frame.unix_ms);
   }
   for (const LogCommand& command : batch.commands)
-    highest_database_ = std::max(highest_database_, command.database);
+    NoteDatabase(std::max(command.database, DatabaseInArguments(batch.Args(command))));
   if (!per_command_) return;
   std::string name;
   for (const LogCommand& command : batch.commands) {
@@ -184,8 +203,7 @@ void CheckReport::AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, Row
   HF_CHECK(checkpoints_.empty() && !checkpoints.empty());
   checkpoints_ = std::move(checkpoints);
   rows_ = std::move(rows);
-  if (!rows_.keys_by_database().empty())
-    highest_database_ = rows_.keys_by_database().rbegin()->first;
+  if (!rows_.keys_by_database().empty()) NoteDatabase(rows_.keys_by_database().rbegin()->first);
 }
 
 std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
@@ -196,7 +214,11 @@ std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
   for (const CheckedCheckpoint& checkpoint : checkpoints_) {
     if (!checkpoint.damage.empty()) {
       lines.push_back(Printable(checkpoint.damage));
-      if (checkpoint.older) lines.back() += not_needed;
+      if (!of_node && checkpoint.damage.ends_with(kRestorableRemark)) {
+        lines.back() += " (--fix restores it)";
+      } else if (checkpoint.older) {
+        lines.back() += not_needed;
+      }
       continue;
     }
     const std::string path = Printable(checkpoint.path);
@@ -204,6 +226,8 @@ std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
         "{}: sound checkpoint, {} keys{}, taken after frame {} at unix time {}.{:03}", path,
         checkpoint.keys, checkpoint.hot_keys ? fmt::format(", {} hot", *checkpoint.hot_keys) : "",
         checkpoint.cut_frame, checkpoint.cut_ms / 1000, checkpoint.cut_ms % 1000));
+    if (checkpoint.has_damaged_keys)
+      lines.push_back(fmt::format("{}: some keys were damaged when it was taken", path));
     if (!checkpoint.damaged_hint.empty()) {
       lines.push_back(
           fmt::format("{}: {}; no data is lost, but the next start will be slow to warm up", path,
@@ -262,6 +286,7 @@ std::string CheckReport::CheckpointJson() const {
                           checkpoint.cut_ms, checkpoint.keys);
     }
     if (checkpoint.hot_keys) item += fmt::format(R"(,"hot_keys":{})", *checkpoint.hot_keys);
+    if (checkpoint.has_damaged_keys) item += R"(,"damaged_keys":true)";
     item += optional("damaged_hint", checkpoint.damaged_hint);
     item += optional("damaged_copy", checkpoint.damaged_copy);
     item += optional("damage", checkpoint.damage);
@@ -323,7 +348,7 @@ std::vector<std::string> CheckReport::Lines(const LogSummary& log, bool stats) c
         "{}: ends with {} zero bytes, which redis-server cannot load (--fix removes them)",
         Printable(log.sources[i].path), state.size - state.end));
   }
-  if (highest_database_ >= kDefaultDatabases) {
+  if (needed_databases() > kDefaultServerDatabases) {
     lines.push_back(fmt::format(
         "database {} is in use: set 'databases' to a higher number than that to load this data",
         highest_database_));
@@ -331,7 +356,8 @@ std::vector<std::string> CheckReport::Lines(const LogSummary& log, bool stats) c
   if (log.sources.empty() && !checkpoints_.empty()) {
     // No log: the checkpoint is all there is.
   } else if (log.verdict.kind == LogVerdict::Kind::kSound) {
-    lines.push_back(fmt::format("sound: {} files, {} groups, {} commands, next frame {}",
+    lines.push_back(fmt::format("{}: {} files, {} groups, {} commands, next frame {}",
+                                log.follows_damage ? "the log is intact" : "sound",
                                 log.sources.size(), groups_, commands_, log.next_frame));
   } else {
     lines.push_back(Printable(log.verdict.Text()));
@@ -340,21 +366,37 @@ std::vector<std::string> CheckReport::Lines(const LogSummary& log, bool stats) c
   return lines;
 }
 
-std::string CheckReport::Json(const LogSummary& log, bool stats, const Outcome& outcome) const {
-  const LogVerdict& verdict = log.verdict;
-  std::string out = fmt::format(R"({{"path":{},"verdict":"{}","exit_code":{},"fixed":{})",
-                                JsonString(outcome.path),
-                                verdict.unsupported ? "unsupported" : KindName(verdict.kind),
-                                outcome.exit_code, outcome.fixed);
-  if (verdict.kind != LogVerdict::Kind::kSound) {
-    out += fmt::format(R"(,"file":{},"offset":{},"bytes":{},"reason":{})", JsonString(verdict.file),
-                       verdict.offset, verdict.bytes, JsonString(verdict.reason));
-  }
+std::string CheckReport::OutcomeJson(const Outcome& outcome) {
+  std::string out;
   if (const auto& cut = outcome.cut) {
     out += fmt::format(
         R"(,"cut":{{"commands":{},"exact":{},"bytes":{},"oldest_ms":{},"newest_ms":{}}})",
         cut->commands, cut->exact, cut->bytes, cut->oldest_ms, cut->newest_ms);
   }
+  if (const auto& lost = outcome.lost) {
+    std::vector<std::string> items;
+    for (const std::string& line : lost->first) items.push_back(JsonString(line));
+    out += fmt::format(R"(,"lost":{{"count":{},"first":[{}],"file":{}}})", lost->count,
+                       fmt::join(items, ","), JsonString(lost->file));
+  }
+  if (const auto& start = outcome.start) {
+    out += fmt::format(R"(,"start":{{"starts":{},"databases":{},"text":{}}})", start->starts,
+                       start->needed_databases, JsonString(start->text));
+  }
+  return out;
+}
+
+std::string CheckReport::Json(const LogSummary& log, bool stats, const Outcome& outcome) const {
+  const LogVerdict& verdict = log.verdict;
+  const LogVerdict::Kind kind = outcome.damaged ? LogVerdict::Kind::kDamage : verdict.kind;
+  std::string out = fmt::format(
+      R"({{"path":{},"verdict":"{}","exit_code":{},"fixed":{})", JsonString(outcome.path),
+      verdict.unsupported ? "unsupported" : KindName(kind), outcome.exit_code, outcome.fixed);
+  if (verdict.kind != LogVerdict::Kind::kSound) {
+    out += fmt::format(R"(,"file":{},"offset":{},"bytes":{},"reason":{})", JsonString(verdict.file),
+                       verdict.offset, verdict.bytes, JsonString(verdict.reason));
+  }
+  out += OutcomeJson(outcome);
   out += fmt::format(R"(,"groups":{},"commands":{},"next_frame":{},"side_files":[)", groups_,
                      commands_, log.next_frame);
   std::vector<std::string> items;

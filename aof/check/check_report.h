@@ -2,6 +2,7 @@
 // JSON object. Owned by the checker, one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include "aof/check/checkpoint_check.h"
 #include "aof/check/cut_cost.h"
+#include "aof/check/start_forecast.h"
 #include "aof/read/log_reader.h"
 
 namespace holdfast::aof {
@@ -26,6 +28,7 @@ struct LogSummary {
   LogVerdict verdict = {};
   uint64_t next_frame = 1;
   bool of_node = false;  // The files belong to a cluster node, so --fix does not apply to them.
+  bool follows_damage = false;  // The checkpoint before the log needs a salvage.
 };
 
 LogSummary SummaryOf(const LogReader& reader);
@@ -41,14 +44,28 @@ class CheckReport {
   // `checkpoints`, oldest first; `rows` is what the newest sound one holds.
   void AddCheckpoints(std::vector<CheckedCheckpoint> checkpoints, RowStatistics rows);
 
+  void NoteDatabase(uint32_t database) {
+    highest_database_ = std::max(highest_database_, database);
+  }
+  // Returns the least value of the parameter `databases` that loads what was counted.
+  int64_t needed_databases() const { return int64_t{highest_database_} + 1; }
+
   // The verdict, and what was counted if `stats`.
   std::vector<std::string> Lines(const LogSummary& log, bool stats) const;
+  struct LostKeys {
+    uint64_t count = 0;
+    std::vector<std::string> first;
+    std::string file;  // It lists all of them, and is empty if it was not written.
+  };
   struct Outcome {
     std::string path;
     bool fixed = false;
     std::vector<std::string> side_files;
     int exit_code = 0;
     std::optional<CutCost> cut = std::nullopt;  // This is set if a cut was made or offered.
+    bool damaged = false;  // The data set is damaged, although its log may be sound.
+    std::optional<LostKeys> lost = std::nullopt;  // This is set if a salvage was made or offered.
+    std::optional<StartForecast> start = std::nullopt;
   };
   std::string Json(const LogSummary& log, bool stats, const Outcome& outcome) const;
   static std::string JsonError(const std::string& path, std::string_view message, int exit_code);
@@ -60,6 +77,7 @@ class CheckReport {
   std::vector<std::string> KeyLines() const;
   std::string CheckpointJson() const;
   std::string KeyJson() const;
+  static std::string OutcomeJson(const Outcome& outcome);
   static std::string FileLine(const LogSource& source, const LogSourceState& state);
   std::vector<std::pair<std::string, uint64_t>> ByCount() const;
 

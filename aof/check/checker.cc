@@ -9,13 +9,18 @@
 
 #include "aof/check/check_report.h"
 #include "aof/check/checkpoint_check.h"
+#include "aof/check/checkpoint_choice.h"
 #include "aof/check/cut_cost.h"
+#include "aof/check/data_salvage.h"
 #include "aof/check/data_sink.h"
 #include "aof/check/layout_repair.h"
 #include "aof/check/log_target.h"
+#include "aof/check/manifest_rebuild.h"
 #include "aof/check/moving_log.h"
 #include "aof/check/node_checker.h"
+#include "aof/check/start_forecast.h"
 #include "aof/read/log_recovery.h"
+#include "aof/read/single_file.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -67,7 +72,7 @@ class Checker {
     reader_ = std::make_unique<LogReader>(fs_, target_.location.sources, read);
     HF_TRY_STATUS(ReadAll(*reader_));
     HF_TRY_STATUS(RefuseTimeBeforeBase(*reader_));
-    return Damaged(*reader_) ? Status() : sink_.EndOfSource();
+    return Damaged(*reader_) || NeedsSalvage() ? Status() : sink_.EndOfSource();
   }
 
   // What Read found wrong, in words; empty: nothing.
@@ -88,24 +93,33 @@ class Checker {
   // After Read: prints, changes, exports. The exit code.
   Result<int> Conclude() {
     const LogReader& reader = *reader_;
-    if (!options_.json) Print(report_.Lines(SummaryOf(reader), options_.stats));
+    LogSummary summary = SummaryOf(reader);
+    summary.follows_damage = outcome_.damaged = NeedsSalvage();
+    if (!options_.json) Print(report_.Lines(summary, options_.stats));
+    StartFindings start{.checkpoint = choice_.newest, .log = reader.verdict()};
     outcome_.path = options_.path;
     outcome_.exit_code = Sound(reader) ? kCheckSound : kCheckDamaged;
     if (!Changes() && !options_.truncate_to_timestamp) SayWhatFixDoes(reader);
     if (options_.fix) HF_TRY_STATUS(RemoveDamagedOlder());
     if (Changes() && sink_.IsIncomplete())
       console_.PrintError("warning: the data that is left is a part of a full synchronization");
-    if (Changes()) HF_TRY_STATUS(Change(reader));
+    if (Changes()) HF_TRY_STATUS(Repair(reader, start));
     // Nothing is lost by it, but it is damage.
-    if (!std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
+    if (outcome_.damaged || !std::ranges::all_of(checkpoints_.checked(), &CheckedCheckpoint::sound))
       outcome_.exit_code = kCheckDamaged;
-    if (!Changes()) HF_TRY_STATUS(sink_.Finish(Damaged(reader)));
-    if (options_.json) console_.Print(report_.Json(SummaryOf(reader), options_.stats, outcome_));
+    if (!Changes()) HF_TRY_STATUS(FinishExport(reader));
+    if (!options_.exports() && !options_.truncate_to_timestamp) HF_TRY_STATUS(Forecast(start));
+    if (options_.json) console_.Print(report_.Json(summary, options_.stats, outcome_));
     return outcome_.exit_code;
   }
 
  private:
   bool Changes() const { return options_.changes_files(); }
+
+  // A restore to an earlier time does not need the damaged keys to be given up.
+  bool NeedsSalvage() const {
+    return !choice_.damage.empty() && (options_.exports() || !options_.truncate_to_timestamp);
+  }
 
   // A segment of a node's log, which lies beside raft.node, can only be checked by itself. A whole
   // node gets here only if the directory has become one just now.
@@ -150,51 +164,17 @@ class Checker {
 
   // What stands before the log: verified, exported, counted.
   Status ReadCheckpoints() {
-    const std::optional<UnixMs> until_ms = options_.until_ms();
-    std::string path = target_.checkpoint;
-    if (!path.empty()) {
-      HF_TRY_STATUS(checkpoints_.ReadAlone(path, sink_));
-      if (until_ms && checkpoints_.checked().back().cut_ms > *until_ms) {
-        return MakeError(ErrorCode::kInvalidArgument,
-                         "the requested time is earlier than the checkpoint: nothing was exported");
-      }
-    } else if (target_.location.checkpoint) {
-      if (until_ms) HF_TRY_STATUS(checkpoints_.GoBackTo(*until_ms, target_.location));
-      HF_TRY_STATUS(ReadNewestSound());
-      HF_TRY_STATUS(checkpoints_.ReadOlder(target_.location));
-      target_.first_frame = checkpoints_.first_frame();
-      path = JoinPath(target_.location.directory, target_.location.checkpoint->name);
-    } else {
-      return {};
-    }
-    report_.AddCheckpoints(checkpoints_.checked(), HF_TRY(sink_.EndOfCheckpoint(path)));
+    if (target_.checkpoint.empty() && !target_.location.checkpoint) return {};
+    CheckpointChooser chooser(options_, tools_, checkpoints_, sink_);
+    choice_ = HF_TRY(target_.checkpoint.empty() ? chooser.ReadListed(target_.location)
+                                                : chooser.ReadAlone(target_.checkpoint));
+    if (target_.checkpoint.empty()) target_.first_frame = choice_.first_frame;
+    is_empty_ = choice_.keys == 0;
+    report_.NoteDatabase(choice_.highest_database);
+    report_.AddCheckpoints(
+        checkpoints_.checked(),
+        NeedsSalvage() ? RowStatistics() : HF_TRY(sink_.EndOfCheckpoint(choice_.path)));
     return {};
-  }
-
-  // A damaged checkpoint loses nothing while there is an older one and the log since: the data set
-  // begins there then.
-  Status ReadNewestSound() {
-    std::optional<Error> first;
-    while (true) {
-      Status read = checkpoints_.Read(target_.location, sink_);
-      if (read || read.error().code != ErrorCode::kCorruption) return read;
-      if (!first) first = read.error();
-      if (!HF_TRY(checkpoints_.GoBack(target_.location))) return NoWayBack(*std::move(first));
-      HF_TRY_STATUS(sink_.Begin());
-    }
-  }
-
-  std::unexpected<Error> NoWayBack(Error error) const {
-    const std::vector<CheckpointEntry>& all = target_.location.manifest.checkpoints;
-    const auto tried = std::ranges::find(all, *target_.location.checkpoint);
-    HF_CHECK(tried != all.end());
-    if (tried != all.begin()) {
-      error.message +=
-          fmt::format("; the older checkpoint {} exists, but the log written after it was not kept",
-                      std::prev(tried)->name);
-    }
-    error.message += "; a damaged checkpoint cannot be repaired: restore a backup";
-    return std::unexpected(std::move(error));
   }
 
   bool WentBack() const {
@@ -207,7 +187,13 @@ class Checker {
       Say("the file is intact: load it in the server that wrote it and import a dump.rdb from "
           "there, or use --fix to truncate the log before this command");
     }
-    if (!WentBack()) return;
+    if (NeedsSalvage() && !options_.exports()) {
+      Say(target_.checkpoint.empty() ? "--fix keeps all keys that can be read, and lists the "
+                                       "others before it gives them up"
+                                     : "--export with --skip-damaged saves all keys that can be "
+                                       "read, and lists the others");
+    }
+    if (!WentBack() || NeedsSalvage()) return;
     const bool whole = reader.verdict().kind != LogVerdict::Kind::kDamage;
     Say(fmt::format("{}--fix goes back to {} and the log written after it{}",
                     whole ? "nothing is lost: " : "", Printable(target_.location.checkpoint->name),
@@ -268,7 +254,8 @@ class Checker {
       if (!HoldsKeys(reader, batch.source))
         last_write_ms_ = std::max(last_write_ms_, batch.TimeOf(batch.groups.back()));
       if (!options_.export_path.empty()) HF_TRY_STATUS(CheckExportable(batch));
-      HF_TRY_STATUS(sink_.Add(batch, reader.sources()[batch.source].path));
+      if (!NeedsSalvage()) HF_TRY_STATUS(sink_.Add(batch, reader.sources()[batch.source].path));
+      is_empty_ = false;
       console_.Progress(reader.bytes_read(), all_bytes);
     }
     report_.EndOfBatches();
@@ -354,25 +341,28 @@ class Checker {
     return {};
   }
 
-  Status Change(const LogReader& reader) {
+  // Returns false if something was to be cut and still is.
+  Result<bool> Change(const LogReader& reader) {
     const LogVerdict& verdict = reader.verdict();
     if (options_.truncate_to_timestamp && !Sound(reader)) {
       Say("not cut: the log is damaged; use --fix first");
-      return {};
+      return false;
     }
     const bool read_to_end = verdict.kind == LogVerdict::Kind::kSound;
-    if (options_.truncate_to_timestamp && read_to_end && !WentBack())
-      return ExplainLateTimestamp(*options_.truncate_to_timestamp);
+    if (options_.truncate_to_timestamp && read_to_end && !WentBack()) {
+      HF_TRY_STATUS(ExplainLateTimestamp(*options_.truncate_to_timestamp));
+      return true;
+    }
     HF_TRY_STATUS(CheckCuttable(reader));
     if (NothingToChange(reader)) {
-      if (!outcome_.fixed) Say("nothing to cut");
-      return {};
+      if (!outcome_.fixed && !NeedsSalvage()) Say("nothing to cut");
+      return true;
     }
     if (!read_to_end) outcome_.cut = HF_TRY(MeasureCut(fs_, reader));
     if (options_.yes && outcome_.cut) Say(outcome_.cut->Text());
     if (!options_.yes && !console_.Confirm(HF_TRY(Question(reader)))) {
       Say("nothing was changed");
-      return {};
+      return false;
     }
     const LogEnd end = HF_TRY(CutBack(fs_, reader, target_.location));
     if (target_.location.has_manifest)
@@ -382,6 +372,98 @@ class Checker {
     std::ranges::copy(end.side_files, std::back_inserter(outcome_.side_files));
     for (const std::string& path : end.side_files) Say("kept: " + Printable(path));
     Say(fmt::format("fixed: {} bytes are left", end.log_bytes));
+    return true;
+  }
+
+  // `start` is brought up to date with what has been repaired.
+  Status Repair(const LogReader& reader, StartFindings& start) {
+    // A cut would give up sound writes, only because this program cannot replay them.
+    if (NeedsSalvage() && reader.verdict().unsupported) {
+      DataSalvage salvage(fs_, options_, console_, tools_, outcome_);
+      if (!WentBack() && !checkpoints_.Of(choice_.path).damage.empty() &&
+          HF_TRY(salvage.RepairTables(MakeSalvageRequest(), checkpoints_))) {
+        start.checkpoint = StartFindings::Checkpoint::kHasDamagedKeys;
+        Say("fixed: the tables were repaired");
+      }
+      Say("the log was not changed, because this program cannot replay that command: start the "
+          "server that has it, and run DAMAGE LIST and DAMAGE DISCARD there");
+      return {};
+    }
+    if (!HF_TRY(Change(reader))) return {};
+    start.log = {};
+    if (!NeedsSalvage()) {
+      start.checkpoint = StartFindings::Checkpoint::kSound;
+      return {};
+    }
+    // The cut has changed the files.
+    target_.location = HF_TRY(FindLog(fs_, target_.location.manifest_path)).location;
+    DataSalvage salvage(fs_, options_, console_, tools_, outcome_);
+    if (!HF_TRY(salvage.Repair(MakeSalvageRequest(), checkpoints_))) {
+      Say("the damaged keys were not given up");
+      return {};
+    }
+    outcome_.damaged = false;
+    start.checkpoint = StartFindings::Checkpoint::kSound;
+    return {};
+  }
+
+  SalvageRequest MakeSalvageRequest() {
+    const auto feed = [this](const TakeLogBatch& take) -> Status {
+      LogReader reader(fs_, target_.location.sources,
+                       {.first_frame = target_.first_frame, .until_ms = options_.until_ms()});
+      LogBatch batch;
+      while (HF_TRY(reader.Next(batch)))
+        HF_TRY_STATUS(take(batch, reader.sources()[batch.source].path));
+      if (!Damaged(reader)) return {};
+      return MakeError(ErrorCode::kCorruption, reader.verdict().Text());
+    };
+    return {.checkpoint = choice_.path,
+            .location = target_.location,
+            .log = feed,
+            .databases = report_.needed_databases()};
+  }
+
+  Status FinishExport(const LogReader& reader) {
+    if (!options_.exports() || !NeedsSalvage() || Damaged(reader))
+      return sink_.Finish(Damaged(reader));
+    return DataSalvage(fs_, options_, console_, tools_, outcome_)
+        .Export(MakeSalvageRequest(), sink_);
+  }
+
+  // Returns whether the file is still there and keeps a server from starting.
+  Result<bool> TreatAbandonedFile() {
+    const LogLocation& location = target_.location;
+    const auto path =
+        HF_TRY(FindAbandonedSingleFile(fs_, location, AppendFilenameIn(location.manifest_path)));
+    if (!path) return false;
+    const std::string finding = Printable(DescribeAbandonedSingleFile(*path));
+    if (!is_empty_) {
+      console_.PrintError("warning: " + finding);
+      return false;
+    }
+    PrintRemark(console_, options_, finding);
+    const std::string question = "Rename that file, so that the server starts without its data?";
+    if (!options_.fix || (!options_.yes && !console_.Confirm(question))) return true;
+    outcome_.side_files.push_back(HF_TRY(SetAsideAsUnlisted(fs_, *path)));
+    HF_TRY_STATUS(fs_.SyncDirectory(location.directory));
+    outcome_.fixed = true;
+    Say("kept: " + Printable(outcome_.side_files.back()));
+    return false;
+  }
+
+  Status Forecast(StartFindings& start) {
+    start.needed_databases = report_.needed_databases();
+    start.server_databases = options_.databases.value_or(kDefaultServerDatabases);
+    if (target_.location.has_manifest) start.has_only_abandoned_file = HF_TRY(TreatAbandonedFile());
+    if (start.has_only_abandoned_file ||
+        (options_.databases && start.needed_databases > *options_.databases))
+      outcome_.exit_code = kCheckDamaged;
+    // No server starts on a checkpoint or on one file by itself.
+    if (!target_.checkpoint.empty() ||
+        (!target_.location.has_manifest && !HF_TRY(fs_.IsDirectory(options_.path))))
+      return {};
+    outcome_.start = ForecastStart(start);
+    Say(outcome_.start->text);
     return {};
   }
 
@@ -391,6 +473,8 @@ class Checker {
   const CheckTools& tools_;
   CheckpointCheck checkpoints_;
   LogTarget target_;
+  CheckpointChoice choice_;
+  bool is_empty_ = true;  // The checkpoint has no keys, and the log has no commands.
   std::vector<std::unique_ptr<FileLock>> locks_;
   CheckReport report_;
   CheckReport::Outcome outcome_;
@@ -438,7 +522,7 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
     return ReadUntilStable(options, tools,
                            [&] { return NodeChecker(fs, options, console, tools); });
   }
-  LayoutRepair layout(fs, options, console, tools.checkpoints);
+  LayoutRepair layout(fs, options, console, tools);
   HF_TRY_STATUS(layout.Run());
   if (layout.left_no_log()) {
     const CheckReport::Outcome outcome{
@@ -446,8 +530,13 @@ Result<int> ReadAndConclude(FileSystem& fs, const CheckOptions& options, CheckCo
     if (options.json) console.Print(CheckReport(false).Json({}, false, outcome));
     return kCheckSound;
   }
+  // The small files are all that can be repaired in a checkpoint by itself.
+  CheckOptions remaining = options;
+  if (layout.changed() && HF_TRY(fs.IsDirectory(options.path)) &&
+      HF_TRY(fs.Exists(JoinPath(options.path, kCheckpointFile))))
+    remaining.fix = false;
   return ReadUntilStable(options, tools,
-                         [&] { return Checker(fs, options, console, tools, layout); });
+                         [&] { return Checker(fs, remaining, console, tools, layout); });
 }
 
 int CodeOf(const Error& error) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "aof/check/checkpoint_repair.h"
 #include "aof/check/checkpoint_source.h"
 #include "aof/check/node_source.h"
 #include "aof/check/rdb_export.h"
@@ -27,8 +28,10 @@ struct CheckOptions {
   std::optional<int64_t> truncate_to_timestamp;  // unix seconds, as redis-check-aof
   int64_t last_millisecond = 999;  // This is the last millisecond of that second that is kept.
   std::string export_path;
-  bool export_rdb = false;     // The export is an RDB file instead of commands.
-  bool valkey_format = false;  // of that file, if hash fields expire
+  bool export_rdb = false;           // The export is an RDB file instead of commands.
+  bool valkey_format = false;        // of that file, if hash fields expire
+  bool skip_damaged = false;         // The export may leave damaged keys out.
+  std::optional<int64_t> databases;  // This is the server's parameter of that name.
   bool stats = false;
   bool json = false;
   std::string path;
@@ -63,9 +66,10 @@ inline constexpr int kCheckFailed = 2;   // usage or I/O error, a format that is
 
 // What the check needs from the layers that know stores and clusters.
 struct StoreTools {
-  RdbExport* rdb_export = nullptr;      // Without it, the option --export-rdb is refused.
-  SyncTracker* sync_tracker = nullptr;  // Without it, every data set counts as whole.
-  NodeOpener open_node = {};            // Without it, the directory of a node is refused.
+  RdbExport* rdb_export = nullptr;                // Without it, the option --export-rdb is refused.
+  SyncTracker* sync_tracker = nullptr;            // Without it, every data set counts as whole.
+  NodeOpener open_node = {};                      // Without it, the directory of a node is refused.
+  CheckpointRepair* checkpoint_repair = nullptr;  // Without it, no checkpoint is repaired.
 };
 
 // All parts of the check that come from other layers.

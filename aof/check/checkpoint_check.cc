@@ -169,6 +169,7 @@ Result<CheckedCheckpoint> CheckpointCheck::Describe(const std::string& path,
   checked.cut_frame = source.cut_frame();
   checked.cut_ms = source.cut_ms();
   checked.keys = source.keys();
+  checked.has_damaged_keys = source.has_damaged_keys();
   if (auto hot_keys = source.HotKeys()) {
     checked.hot_keys = *hot_keys;
   } else if (hot_keys.error().code == ErrorCode::kIoError) {
@@ -215,9 +216,11 @@ Status CheckpointCheck::Read(const LogLocation& location, CheckpointVisitor& vis
 Status CheckpointCheck::ReadAlone(const std::string& path, CheckpointVisitor& visitor) {
   HF_CHECK(checked_.empty());
   const auto source = HF_TRY(Open(path));
-  HF_TRY_STATUS(source->Read(visitor, progress_));
+  Status read = source->Read(visitor, progress_);
+  if (!read && read.error().code != ErrorCode::kCorruption) return read;
   checked_.push_back(HF_TRY(Describe(path, *source)));
-  return {};
+  if (!read) checked_.back().damage = read.error().message;
+  return read;
 }
 
 Status CheckpointCheck::ReadOlder(const LogLocation& location) {
@@ -268,6 +271,28 @@ Status CheckpointCheck::ReadLogBetween(const LogLocation& location, const Checkp
                    fmt::format("the log between the checkpoints {} and {} ends with frame {}, but "
                                "should end with frame {}",
                                older.name, newer.name, reader.next_frame() - 1, last_frame));
+}
+
+Result<bool> CheckpointCheck::IsSound(const LogLocation& location, const CheckpointEntry& entry) {
+  NoVisitor nobody;
+  const Result<CheckedCheckpoint> read = ReadListed(location, entry, nobody);
+  if (read) return read->sound();
+  if (read.error().code == ErrorCode::kCorruption) return false;
+  return std::unexpected(read.error());
+}
+
+Result<bool> CheckpointCheck::LogLeadsTo(const LogLocation& location, const CheckpointEntry& newer,
+                                         uint64_t cut_frame) {
+  HF_CHECK(location.checkpoint && location.checkpoint->sequence < newer.sequence);
+  const Status log = ReadLogBetween(location, *location.checkpoint, newer, first_frame_, cut_frame);
+  if (log || log.error().code == ErrorCode::kCorruption) return log.has_value();
+  return std::unexpected(log.error());
+}
+
+const CheckedCheckpoint& CheckpointCheck::Of(const std::string& path) const {
+  const auto found = std::ranges::find(checked_, path, &CheckedCheckpoint::path);
+  HF_CHECK(found != checked_.end());
+  return *found;
 }
 
 // ---- what is not

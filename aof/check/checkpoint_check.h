@@ -69,8 +69,9 @@ struct CheckedCheckpoint {
   std::string damaged_copy;          // This says what is wrong with one copy of its dictionaries.
   // What is wrong with the checkpoint; empty: nothing. Else path and id are all that is known.
   std::string damage;
-  std::string damaged_log;  // what is wrong with the log from it to the next sound one
-  bool older = false;       // than the one that the data set begins at
+  std::string damaged_log;        // what is wrong with the log from it to the next sound one
+  bool has_damaged_keys = false;  // Its files are sound all the same.
+  bool older = false;             // than the one that the data set begins at
 
   bool sound() const {
     return damaged_hint.empty() && damaged_copy.empty() && damage.empty() && damaged_log.empty();
@@ -103,6 +104,13 @@ class CheckpointCheck {
   // noted, and no error.
   Status ReadOlder(const LogLocation& location);
 
+  // Reads all of a checkpoint, and notes nothing.
+  Result<bool> IsSound(const LogLocation& location, const CheckpointEntry& entry);
+  // Returns whether the log is whole from the location's checkpoint, which Read has just succeeded
+  // with, to a newer one that was taken after `cut_frame`.
+  Result<bool> LogLeadsTo(const LogLocation& location, const CheckpointEntry& newer,
+                          uint64_t cut_frame);
+
   // What ReadOlder found damaged, in words; empty: nothing.
   std::string DamagedOlder() const;
   // Takes that out of the manifest: a damaged checkpoint, which is removed; or the log that leads
@@ -113,6 +121,8 @@ class CheckpointCheck {
   // The manifest is changed: what it does not name any more is forgotten.
   void KeepListed(const Manifest& manifest);
 
+  // Returns what was noted about a checkpoint, which must have been read.
+  const CheckedCheckpoint& Of(const std::string& path) const;
   // All that were read, or could not be, oldest first.
   const std::vector<CheckedCheckpoint>& checked() const { return checked_; }
   // Of the frame behind the cut of the one that Read succeeded with.

@@ -1,6 +1,7 @@
 #include "aof/check/layout_repair.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "aof/check/log_target.h"
 #include "aof/check/manifest_rebuild.h"
 #include "aof/format/manifest.h"
+#include "aof/read/salvage_files.h"
 #include "holdfast/check.h"
 
 namespace holdfast::aof {
@@ -44,17 +46,23 @@ Result<std::string> DamageOfManifest(FileSystem& fs, const std::string& path) {
 }  // namespace
 
 Status LayoutRepair::Run() {
+  // The path may name one checkpoint.
+  if (options_.fix && HF_TRY(fs_.IsDirectory(options_.path)))
+    HF_TRY_STATUS(RepairCheckpoint(options_.path));
   const std::optional<std::string> path = HF_TRY(FindManifest(fs_, options_.path));
   if (!path || AppendFilenameIn(*path).empty()) return {};
   std::vector<std::unique_ptr<FileLock>> locks;
-  if (options_.fix) locks = HF_TRY(LockAround(fs_, DirectoryOf(*path)));
+  if (options_.fix) {
+    locks = HF_TRY(LockAround(fs_, DirectoryOf(*path)));
+    HF_TRY_STATUS(RepairCheckpointsBeside(*path));
+  }
   const std::string damage = HF_TRY(DamageOfManifest(fs_, *path));
   if (!damage.empty()) return RepairManifest(*path, damage);
   return options_.fix ? RepairHeaders() : Status();
 }
 
 Status LayoutRepair::RepairManifest(const std::string& path, const std::string& damage) {
-  HF_CHECK(!damage.empty() && !changed_);
+  HF_CHECK(!damage.empty());
   const auto fail = [&damage](ErrorCode code, std::string_view more) {
     return MakeError(code, fmt::format("{}; {}", damage, more));
   };
@@ -105,6 +113,36 @@ Status LayoutRepair::RepairHeaders() {
     changed_ = true;
     Say(fmt::format("fixed: the header line of {} was restored", source.path));
   }
+  return {};
+}
+
+// This does not use the manifest, because rebuilding that needs the metadata of the checkpoints.
+Status LayoutRepair::RepairCheckpointsBeside(const std::string& manifest_path) {
+  if (repair_ == nullptr) return {};
+  const std::string directory = DirectoryOf(manifest_path);
+  const std::string prefix = AppendFilenameIn(manifest_path) + ".";
+  for (const std::string& name : HF_TRY(fs_.List(directory))) {
+    const std::string path = JoinPath(directory, name);
+    if (name == kSalvageDirectory) HF_TRY_STATUS(RemoveTree(fs_, path));
+    if (name.starts_with(prefix) && name.ends_with(".checkpoint"))
+      HF_TRY_STATUS(RepairCheckpoint(path));
+  }
+  return {};
+}
+
+Status LayoutRepair::RepairCheckpoint(const std::string& path) {
+  HF_CHECK(options_.fix);
+  if (repair_ == nullptr) return {};
+  const std::vector<std::string> damaged = repair_->RepairableFiles(path);
+  if (damaged.empty()) return {};
+  // A checkpoint that the path names by itself may belong to a running server.
+  std::vector<std::unique_ptr<FileLock>> locks;
+  if (path == options_.path) locks = HF_TRY(LockAround(fs_, JoinPath(path, "..")));
+  const std::string what = fmt::format("{} in {}", fmt::join(damaged, ", "), path);
+  if (!Agrees(fmt::format("Repair {}? No data will be lost.", Printable(what)))) return {};
+  HF_TRY_STATUS(repair_->RepairFiles(path));
+  changed_ = true;
+  Say("fixed: " + what);
   return {};
 }
 

@@ -1,6 +1,6 @@
 // The part of aof-check that runs before the log is read. It repairs what describes the files
-// rather than holds data: the manifest, and the header lines of log files. Without --fix it changes
-// nothing, and only reports a manifest that cannot be read.
+// rather than holds data: the manifest, the header lines of log files, and the small files of
+// checkpoints. Without --fix it changes nothing, and only reports a manifest that cannot be read.
 //
 // Owned by the checker; one thread. The error is kCorruption if the manifest remains unreadable.
 #pragma once
@@ -17,8 +17,12 @@ namespace holdfast::aof {
 class LayoutRepair {
  public:
   LayoutRepair(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
-               const CheckpointOpener& checkpoints)
-      : fs_(fs), options_(options), console_(console), checkpoints_(checkpoints) {}
+               const CheckTools& tools)
+      : fs_(fs),
+        options_(options),
+        console_(console),
+        checkpoints_(tools.checkpoints),
+        repair_(tools.store.checkpoint_repair) {}
 
   Status Run();
 
@@ -30,6 +34,8 @@ class LayoutRepair {
  private:
   Status RepairManifest(const std::string& path, const std::string& damage);
   Status RepairHeaders();
+  Status RepairCheckpointsBeside(const std::string& manifest_path);
+  Status RepairCheckpoint(const std::string& path);
   bool Agrees(const std::string& question);
   void Say(const std::string& line);
   void NoteKept(std::string path);
@@ -38,6 +44,7 @@ class LayoutRepair {
   const CheckOptions& options_;
   CheckConsole& console_;
   const CheckpointOpener& checkpoints_;
+  CheckpointRepair* const repair_;  // It may be null.
   bool changed_ = false;
   bool left_no_log_ = false;
   std::vector<std::string> side_files_;

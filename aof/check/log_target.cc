@@ -150,6 +150,18 @@ Result<std::optional<std::string>> ManifestOfDirectory(FileSystem& fs,
   return std::move(found.front());
 }
 
+// A start reads the dump of a directory that has no other data set, and refuses any other format.
+Result<std::optional<LogTarget>> OfDumpIn(FileSystem& fs, const std::string& directory) {
+  const std::string dump = JoinPath(directory, "dump.rdb");
+  if (!HF_TRY(fs.Exists(dump)) || HF_TRY(fs.IsDirectory(dump))) return std::nullopt;
+  if (BeginsPreamble(HF_TRY(Head(fs, dump)))) return HF_TRY(OfFile(fs, dump));
+  return MakeError(
+      ErrorCode::kCorruption,
+      fmt::format(
+          "{} is not an RDB file: restore a copy, or move it away to start without its data",
+          dump));
+}
+
 // Before Redis 7, or with appendonly just turned off, a data directory holds a single file.
 Result<LogTarget> OfDirectoryWithoutManifest(FileSystem& fs, const std::string& directory) {
   if (HF_TRY(fs.Exists(JoinPath(directory, kCheckpointFile)))) {
@@ -164,8 +176,7 @@ Result<LogTarget> OfDirectoryWithoutManifest(FileSystem& fs, const std::string& 
     HF_TRY_STATUS(ReadSingleFileAsStartDoes(fs, target.location.sources.front()));
     return target;
   }
-  const std::string dump = JoinPath(directory, "dump.rdb");
-  if (HF_TRY(fs.Exists(dump)) && !HF_TRY(fs.IsDirectory(dump))) return OfFile(fs, dump);
+  if (auto dump = HF_TRY(OfDumpIn(fs, directory))) return *std::move(dump);
   return MakeError(
       ErrorCode::kNotFound,
       fmt::format("{} contains no manifest, no appendonly.aof and no dump.rdb", directory));
@@ -221,7 +232,15 @@ Result<std::optional<std::string>> FindManifest(FileSystem& fs, const std::strin
 }
 
 Result<LogTarget> FindLog(FileSystem& fs, const std::string& path) {
-  if (const auto manifest = HF_TRY(FindManifest(fs, path))) return OfManifest(fs, *manifest);
+  if (const auto manifest = HF_TRY(FindManifest(fs, path))) {
+    LogTarget target = HF_TRY(OfManifest(fs, *manifest));
+    const LogLocation& location = target.location;
+    // A manifest that lists no files is not a data set. A crash during an import leaves one behind.
+    if (location.checkpoint || !location.sources.empty() || location.manifest.cluster ||
+        !HF_TRY(fs.IsDirectory(path)))
+      return target;
+    return HF_TRY(OfDumpIn(fs, path)).value_or(std::move(target));
+  }
   return HF_TRY(fs.IsDirectory(path)) ? OfDirectoryWithoutManifest(fs, path) : OfFile(fs, path);
 }
 

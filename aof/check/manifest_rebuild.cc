@@ -344,15 +344,15 @@ class ManifestBuilder {
   RebuiltManifest rebuilt_;
 };
 
-Result<std::string> SetAside(FileSystem& fs, const std::string& path) {
+}  // namespace
+
+Result<std::string> SetAsideAsUnlisted(FileSystem& fs, const std::string& path) {
   std::string aside = path + ".unlisted";
   for (int number = 2; HF_TRY(fs.Exists(aside)); ++number)
     aside = fmt::format("{}.unlisted-{}", path, number);
   HF_TRY_STATUS(fs.Rename(path, aside));
   return aside;
 }
-
-}  // namespace
 
 Result<RebuiltManifest> RebuildManifest(FileSystem& fs, const std::string& directory,
                                         const std::string& append_filename,
@@ -374,7 +374,7 @@ Result<std::vector<std::string>> InstallManifest(FileSystem& fs, const std::stri
   }
   // This comes first, because a start removes what a valid manifest does not list.
   for (const std::string& name : rebuilt.left_out)
-    kept.push_back(HF_TRY(SetAside(fs, JoinPath(directory, name))));
+    kept.push_back(HF_TRY(SetAsideAsUnlisted(fs, JoinPath(directory, name))));
   const bool lists_files = rebuilt.manifest != Manifest{};
   if (exists && !lists_files) HF_TRY_STATUS(fs.Unlink(path));
   HF_TRY_STATUS(fs.SyncDirectory(directory));

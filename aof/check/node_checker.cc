@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "aof/check/data_salvage.h"
 #include "aof/check/log_target.h"
 #include "aof/check/moving_log.h"
 #include "holdfast/check.h"
@@ -16,6 +17,18 @@ namespace {
 constexpr std::string_view kNodeRepairAdvice =
     "; a node of a cluster cannot be repaired: run 'cluster replace' on an empty directory, or "
     "restore a backup if no other node is left";
+
+constexpr std::string_view kNodeTableAdvice =
+    "; start the node, which repairs itself from its peers, or run 'cluster replace' on an empty "
+    "directory; if no node has an intact copy, export this one with --skip-damaged and create a "
+    "new cluster from that file";
+
+// `damage` is about a file of a checkpoint that is not a table.
+std::string WithNodeFileAdvice(const std::string& damage) {
+  return fmt::format("{}{}", damage,
+                     damage.ends_with(kRestorableRemark) ? "; the node restores it when it starts"
+                                                         : kNodeRepairAdvice);
+}
 
 }  // namespace
 
@@ -39,10 +52,14 @@ Status NodeChecker::Read() {
     return MakeError(
         ErrorCode::kUnsupported,
         fmt::format("{} belongs to a node of a cluster, and cannot be repaired or "
-                    "truncated: run 'cluster replace' on an empty directory to replace "
-                    "a damaged node, or use --truncate-to-timestamp together with "
-                    "--export to get the data of an earlier time",
-                    options_.path));
+                    "truncated: {}",
+                    options_.path,
+                    options_.fix
+                        ? "start the node, which repairs a damaged checkpoint by itself, or run "
+                          "'cluster replace' on an empty directory to replace it"
+                        : "run 'cluster replace' on an empty directory to replace a damaged node, "
+                          "or use --truncate-to-timestamp together with --export to get the data "
+                          "of an earlier time"));
   }
   location_ = HF_TRY(FindLog(fs_, options_.path)).location;
   if (!location_.manifest.cluster || !tools_.store.open_node) {
@@ -63,7 +80,7 @@ Status NodeChecker::Read() {
   const NodeHistory& history = history_.emplace(HF_TRY(ReadHistory(listed)));
   const uint64_t checkpoint_index = HF_TRY(ReadCheckpoint(history));
   HF_TRY_STATUS(ReadEntries(checkpoint_index + 1, history));
-  return summary_.verdict.unsupported ? Status() : sink_.EndOfSource();
+  return summary_.verdict.unsupported || salvage_after_ ? Status() : sink_.EndOfSource();
 }
 
 // An export may be the last way to the data of a node that cannot start, so it goes on.
@@ -86,7 +103,7 @@ Result<std::vector<NodeChecker::Listed>> NodeChecker::ListCheckpoints() {
     }
     if (source.error().code != ErrorCode::kCorruption) return std::unexpected(source.error());
     if (i + 1 < all.size()) continue;  // The node does not need an older checkpoint.
-    const std::string problem = source.error().message + std::string(kNodeRepairAdvice);
+    const std::string problem = WithNodeFileAdvice(source.error().message);
     if (listed.empty()) return MakeError(ErrorCode::kCorruption, problem);
     HF_TRY_STATUS(NoteProblem(problem));
   }
@@ -169,12 +186,40 @@ Result<uint64_t> NodeChecker::ReadCheckpoint(const NodeHistory& history) {
     }
     if (read.error().code != ErrorCode::kCorruption)
       return std::unexpected(std::move(read).error());
-    if (!options_.exports() || &start == &starts.back())
+    if (!options_.exports() || (&start == &starts.back() && !CanSalvage()))
       return MakeError(ErrorCode::kCorruption,
-                       read.error().message + std::string(kNodeRepairAdvice));
+                       read.error().message + std::string(kNodeTableAdvice));
     HF_TRY_STATUS(sink_.Begin());
   }
-  std::unreachable();
+  HF_CHECK(CanSalvage());
+  location_.checkpoint = location_.manifest.checkpoints[starts.front().position];
+  salvage_after_ = starts.front().index;
+  summary_.follows_damage = true;
+  report_.AddCheckpoints(checkpoints_.checked(), {});
+  return *salvage_after_;
+}
+
+bool NodeChecker::CanSalvage() const {
+  return options_.skip_damaged && tools_.store.checkpoint_repair != nullptr;
+}
+
+Status NodeChecker::ExportSalvaged(CheckReport::Outcome& outcome) {
+  HF_CHECK(salvage_after_ && history_ && location_.checkpoint);
+  const uint64_t last =
+      history_->stop() ? history_->stop()->index - 1 : source_->state().last_index;
+  const auto feed = [&](const TakeLogBatch& take) {
+    return ForEachBatch(*salvage_after_ + 1, last, [&](LogBatch& batch) -> Result<bool> {
+      HF_TRY_STATUS(take(batch, summary_.sources[batch.source].path));
+      return true;
+    });
+  };
+  outcome.damaged = true;
+  return DataSalvage(fs_, options_, console_, tools_, outcome)
+      .Export({.checkpoint = JoinPath(location_.directory, location_.checkpoint->name),
+               .location = location_,
+               .log = feed,
+               .databases = report_.needed_databases()},
+              sink_);
 }
 
 Status NodeChecker::ReadEntries(uint64_t first, const NodeHistory& history) {
@@ -202,7 +247,7 @@ Result<bool> NodeChecker::TakeBatch(LogBatch& batch) {
   report_.Count(batch, false);
   summary_.states[batch.source].groups += batch.groups.size();
   summary_.states[batch.source].commands += batch.commands.size();
-  HF_TRY_STATUS(sink_.Add(batch, summary_.sources[batch.source].path));
+  if (!salvage_after_) HF_TRY_STATUS(sink_.Add(batch, summary_.sources[batch.source].path));
   return supported;
 }
 
@@ -292,7 +337,9 @@ Result<int> NodeChecker::Conclude() {
   for (const std::string& problem : problems_)
     console_.PrintError("warning: the node cannot start: " + Printable(problem));
   const LogVerdict::Kind kind = summary_.verdict.kind;
-  HF_TRY_STATUS(sink_.Finish(kind == LogVerdict::Kind::kDamage));
+  CheckReport::Outcome outcome;
+  HF_TRY_STATUS(salvage_after_ ? ExportSalvaged(outcome)
+                               : sink_.Finish(kind == LogVerdict::Kind::kDamage));
   if (options_.exports()) {
     console_.PrintError(
         "warning: a node may lack writes that the cluster has acknowledged, and may hold writes "
@@ -300,8 +347,8 @@ Result<int> NodeChecker::Conclude() {
         "among those the highest entry");
   }
   const bool sound = (kind == LogVerdict::Kind::kSound || kind == LogVerdict::Kind::kReachedTime) &&
-                     Wrong({}).empty();
-  CheckReport::Outcome outcome;
+                     Wrong({}).empty() &&
+                     report_.needed_databases() <= options_.databases.value_or(INT64_MAX);
   outcome.path = options_.path;
   outcome.exit_code = sound ? kCheckSound : kCheckDamaged;
   if (options_.json) console_.Print(report_.Json(summary_, options_.stats, outcome));

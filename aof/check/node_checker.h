@@ -49,6 +49,8 @@ class NodeChecker {
   Result<NodeHistory> ReadHistory(const std::vector<Listed>& listed);
   // Returns the index of the newest entry in the checkpoint that it has read.
   Result<uint64_t> ReadCheckpoint(const NodeHistory& history);
+  bool CanSalvage() const;
+  Status ExportSalvaged(CheckReport::Outcome& outcome);
   Status ReadEntries(uint64_t first, const NodeHistory& history);
   // These two return false, and shorten the batch, if the server does not support a command in it.
   Result<bool> TakeBatch(LogBatch& batch);
@@ -66,6 +68,8 @@ class NodeChecker {
   CheckpointCheck checkpoints_;
   CheckReport report_;
   DataSink sink_;
+  // If the export needs a salvage, this is the last entry that the damaged checkpoint includes.
+  std::optional<uint64_t> salvage_after_;
   LogLocation location_;
   std::unique_ptr<NodeSource> source_;
   bool torn_ = false;

@@ -12,7 +12,8 @@ namespace holdfast {
 Status PositionTracker::StartFrom(const std::string& checkpoint) {
   keeper_.Set({});
   if (checkpoint.empty()) return {};
-  const auto metadata = HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint));
+  const auto metadata =
+      HF_TRY(snapshot::ReadCheckpoint(files_, checkpoint, snapshot::TableChecks::kNone));
   const std::string note = HF_TRY(snapshot::ReadPosition(files_, checkpoint, metadata));
   if (note.empty()) return {};
   if (!ParseNote(note)) {

@@ -125,6 +125,71 @@ TEST(AdvisedRepair, AMissingDatabaseAsksForTheParameter) {
   }
 }
 
+// Returns whether the server starts, after comparing that with what aof-check has said.
+bool StartsAsForecast(sim::SimulatedFileSystem& disk, const std::string& databases = "16") {
+  const CheckerRun check(disk, {"--databases", databases, "/data"});
+  const CheckerRun json(disk, {"--json", "--databases", databases, "/data"});
+  const bool starts = AfterStart(disk, "PING", {{"databases", databases}}) == "PONG";
+  EXPECT_EQ(check.said.contains("the server starts"), starts) << check.said;
+  EXPECT_EQ(json.said.contains(R"("starts":true)"), starts) << json.said;
+  EXPECT_TRUE(starts || check.code != 0) << check.said;
+  return starts;
+}
+
+TEST(AdvisedRepair, TheForecastCountsEveryWayToNameADatabase) {
+  for (const std::string& log :
+       {PlainLog({"SELECT 20", "SET a 1"}), PlainLog({"swapdb 20 0"}), PlainLog({"SWAPDB 0 20"}),
+        PlainLog({"SET a 1", "MOVE a 20"}), PlainLog({"SET a 1", "COPY a db REPLACE DB 20"})}) {
+    sim::SimulatedFileSystem disk;
+    disk.SetContents("/data/appendonly.aof", log);
+    EXPECT_THAT(CheckerRun(disk, {"/data"}).said, HasSubstr("unless 'databases' is at least 21"));
+    EXPECT_FALSE(StartsAsForecast(disk, "20")) << log;
+    EXPECT_TRUE(StartsAsForecast(disk, "21")) << log;
+    EXPECT_FALSE(StartsAsForecast(disk, "4")) << log;
+  }
+}
+
+TEST(AdvisedRepair, TheForecastTellsATornEndFromDamage) {
+  const std::string log = PlainLog({"SET a 1", "SET b 2"});
+  for (const bool torn : {true, false}) {
+    sim::SimulatedFileSystem disk;
+    disk.SetContents("/data/appendonly.aof", torn ? log.substr(0, log.size() - 3) : log + "x\r\n");
+    EXPECT_EQ(CheckerRun(disk, {"/data"}).code, 1);
+    EXPECT_EQ(StartsAsForecast(disk), torn);
+  }
+}
+
+TEST(AdvisedRepair, TheForecastIncludesAMovedSingleFile) {
+  for (const bool empty : {true, false}) {
+    sim::SimulatedFileSystem disk;
+    disk.SetContents("/data/appendonlydir/appendonly.aof", PlainLog({"SET a 1"}));
+    disk.SetContents("/data/appendonlydir/appendonly.aof.1.base.aof",
+                     empty ? "" : PlainLog({"SET b 2"}));
+    disk.SetContents(kItsManifest, "file appendonly.aof.1.base.aof seq 1 type b\n");
+    EXPECT_THAT(CheckerRun(disk, {"/data"}).said, HasSubstr("the manifest does not list"));
+    EXPECT_EQ(StartsAsForecast(disk), !empty);
+    EXPECT_EQ(CheckerRun(disk, {"--fix", "--yes", "/data"}).code, 0);
+    EXPECT_EQ(Holds(disk, "appendonly.aof.unlisted"), empty);
+    EXPECT_TRUE(StartsAsForecast(disk));
+  }
+}
+
+// An import that was interrupted leaves a manifest without files.
+TEST(AdvisedRepair, TheForecastIncludesTheDumpThatAStartWouldLoad) {
+  const std::string sound = snapshot::RdbText().Select(0).String("a", "value").End();
+  for (const bool has_manifest : {false, true}) {
+    for (const std::string& dump :
+         {sound, sound.substr(0, sound.size() - 1), std::string(), PlainLog({"SET a 1"})}) {
+      sim::SimulatedFileSystem disk;
+      disk.SetContents("/data/dump.rdb", dump);
+      aof::Manifest manifest;
+      manifest.hash_key = aof::HashKey{1};
+      if (has_manifest) disk.SetContents(kItsManifest, aof::FormatManifest(manifest).value());
+      EXPECT_EQ(StartsAsForecast(disk), dump == sound);
+    }
+  }
+}
+
 TEST(AdvisedRepair, AFailureOfTheStoreIsNeverSkipped) {
   for (const Error& error : {Error{ErrorCode::kCorruption, "reading a row: checksum mismatch"},
                              Error{ErrorCode::kCorruption, "IOERR the cold tier cannot be read"},

@@ -132,7 +132,7 @@ std::unexpected<Error> CheckpointReader::Wrong(Error error) const {
 
 Result<std::unique_ptr<CheckpointReader>> CheckpointReader::Open(FileSystem& files,
                                                                  const std::string& path) {
-  Result<CheckpointMetadata> metadata = ReadCheckpoint(files, path);
+  Result<CheckpointMetadata> metadata = ReadCheckpoint(files, path, TableChecks::kNone);
   if (!metadata) {
     Error error = std::move(metadata).error();
     if (error.code != ErrorCode::kCorruption) return std::unexpected(std::move(error));
@@ -164,9 +164,20 @@ uint64_t CheckpointReader::keys() const {
   return keys;
 }
 
+uint32_t CheckpointReader::highest_database() const {
+  uint32_t highest = 0;
+  for (const CheckpointDatabase& database : metadata_.databases) {
+    if (KeysIn(database) > 0) highest = database.database;
+  }
+  return highest;
+}
+
 Status CheckpointReader::OpenRows() {
   if (!skips_damaged_keys_) HF_TRY_STATUS(RefuseDamagedKeys(metadata_));
   if (rows_ != nullptr) return {};
+  for (const CheckpointFileEntry& entry : metadata_.files) {
+    if (entry.name.ends_with(kTableEnd)) HF_TRY_STATUS(CheckListedFile(files_, path_, entry));
+  }
   auto opened = TierDatabase::OpenForReading(path_);
   if (!opened) return Wrong(std::move(opened).error());
   rows_ = std::make_unique<Rows>(*std::move(opened));
@@ -375,7 +386,9 @@ Status VerifyCheckpoint(FileSystem& files, const std::string& path,
 aof::CheckpointOpener Checkpoints() {
   return [](FileSystem& files,
             const std::string& path) -> Result<std::unique_ptr<aof::CheckpointSource>> {
-    return HF_TRY(CheckpointReader::Open(files, path));
+    std::unique_ptr<CheckpointReader> reader = HF_TRY(CheckpointReader::Open(files, path));
+    reader->SkipDamagedKeys();
+    return reader;
   };
 }
 

@@ -32,6 +32,7 @@ struct StoredKey {
 
 class CheckpointReader final : public aof::CheckpointSource {
  public:
+  // The tables are checked only when they are read.
   static Result<std::unique_ptr<CheckpointReader>> Open(FileSystem& files, const std::string& path);
   ~CheckpointReader() override;
   CheckpointReader(const CheckpointReader&) = delete;
@@ -43,6 +44,9 @@ class CheckpointReader final : public aof::CheckpointSource {
   UnixMs cut_ms() const override { return metadata_.cut_ms; }
   uint64_t keys() const override;
   Result<std::optional<uint64_t>> HotKeys() const override;
+  bool has_damaged_keys() const override { return HasDamagedKeys(metadata_); }
+  uint32_t highest_database() const override;
+  bool OpensInServer() override { return OpenRows().has_value(); }
   Status CheckCopies() const override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
@@ -88,7 +92,7 @@ Status VerifyDataSet(FileSystem& files, const std::string& path,
 Status VerifyCheckpoint(FileSystem& files, const std::string& path,
                         const aof::CheckpointSource::Progress& progress);
 
-// What the log's checker opens checkpoints with.
+// What the log's checker opens checkpoints with. They skip their damaged keys.
 aof::CheckpointOpener Checkpoints();
 
 }  // namespace holdfast::snapshot

@@ -42,6 +42,7 @@ class Terminal final : public holdfast::aof::CheckConsole {
   }
   bool Confirm(const std::string& question) override {
     ClearProgress();
+    fflush(stdout);  // In a pipe, the question must not come before the lines that it is about.
     fmt::print(stderr, "{} [y/N] ", question);
     fflush(stderr);
     const int answer = getchar();

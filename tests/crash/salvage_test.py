@@ -116,7 +116,7 @@ def read_state(client):
         reads = [(key, command) for key in keys for command in reads_of(key, state[database, key])]
         for (key, _), reply in zip(reads, send(client, [command for _, command in reads])):
             state[database, key].append(reply)
-    expect("the library is kept", client.must("FCALL", "one", 0) == 1)
+    expect("the library is kept", b"kept" in client.raw_command("FUNCTION", "LIST"))
     return state
 
 

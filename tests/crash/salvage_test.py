@@ -323,7 +323,7 @@ def case_asks_and_exports(options, folder):
         state = original.state_of(os.path.join(folder, "import" + kind), "--import", export)
         expect("one key is lost", len(original.compare(state, [export + ".lost-keys"])) == 1)
     expect("the source is not changed", files_of(path) == before)
-    report = json.loads(must(0, "--fix", "--yes", "--json", path))
+    report = json.loads(re.search(r"^{.*", must(0, "--fix", "--yes", "--json", path), re.M)[0])
     expect("the report has the loss: %r" % report, report["lost"]["count"] == 1)
     damaged = damage_largest_table(original.copy(os.path.join(folder, "again")))
     expect("the damaged table is kept", read(damaged) in map(read, report["side_files"]))

@@ -18,6 +18,7 @@
 #include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/library_file.h"
+#include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/rocks/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_cursor.h"
@@ -131,8 +132,16 @@ std::unexpected<Error> CheckpointReader::Wrong(Error error) const {
 
 Result<std::unique_ptr<CheckpointReader>> CheckpointReader::Open(FileSystem& files,
                                                                  const std::string& path) {
-  CheckpointMetadata metadata = HF_TRY(ReadCheckpoint(files, path));
-  return std::unique_ptr<CheckpointReader>(new CheckpointReader(files, path, std::move(metadata)));
+  Result<CheckpointMetadata> metadata = ReadCheckpoint(files, path, TableChecks::kNone);
+  if (!metadata) {
+    Error error = std::move(metadata).error();
+    if (error.code != ErrorCode::kCorruption) return std::unexpected(std::move(error));
+    const Restoration plan = PlanRestoration(files, path);
+    if (plan.complete && std::ranges::any_of(plan.files, &RestorableFile::damaged))
+      error.message += aof::kRestorableRemark;
+    return std::unexpected(std::move(error));
+  }
+  return std::unique_ptr<CheckpointReader>(new CheckpointReader(files, path, *std::move(metadata)));
 }
 
 Result<std::optional<uint64_t>> CheckpointReader::HotKeys() const {
@@ -141,7 +150,12 @@ Result<std::optional<uint64_t>> CheckpointReader::HotKeys() const {
 }
 
 Status CheckpointReader::CheckCopies() const {
-  return HF_TRY(CheckDictionaryCopies(files_, path_, metadata_)).other;
+  HF_TRY_STATUS(HF_TRY(CheckDictionaryCopies(files_, path_, metadata_)).other);
+  for (const RestorableFile& file : PlanRestoration(files_, path_).files) {
+    if (file.damaged)
+      return Wrong({ErrorCode::kCorruption, fmt::format("its file {} is damaged", file.name)});
+  }
+  return {};
 }
 
 uint64_t CheckpointReader::keys() const {
@@ -150,9 +164,20 @@ uint64_t CheckpointReader::keys() const {
   return keys;
 }
 
+uint32_t CheckpointReader::highest_database() const {
+  uint32_t highest = 0;
+  for (const CheckpointDatabase& database : metadata_.databases) {
+    if (KeysIn(database) > 0) highest = database.database;
+  }
+  return highest;
+}
+
 Status CheckpointReader::OpenRows() {
   if (!skips_damaged_keys_) HF_TRY_STATUS(RefuseDamagedKeys(metadata_));
   if (rows_ != nullptr) return {};
+  for (const CheckpointFileEntry& entry : metadata_.files) {
+    if (entry.name.ends_with(kTableEnd)) HF_TRY_STATUS(CheckListedFile(files_, path_, entry));
+  }
   auto opened = TierDatabase::OpenForReading(path_);
   if (!opened) return Wrong(std::move(opened).error());
   rows_ = std::make_unique<Rows>(*std::move(opened));
@@ -361,7 +386,9 @@ Status VerifyCheckpoint(FileSystem& files, const std::string& path,
 aof::CheckpointOpener Checkpoints() {
   return [](FileSystem& files,
             const std::string& path) -> Result<std::unique_ptr<aof::CheckpointSource>> {
-    return HF_TRY(CheckpointReader::Open(files, path));
+    std::unique_ptr<CheckpointReader> reader = HF_TRY(CheckpointReader::Open(files, path));
+    reader->SkipDamagedKeys();
+    return reader;
   };
 }
 

@@ -20,7 +20,15 @@ namespace {
 
 constexpr uint64_t kMostHeldBytes = uint64_t{64} << 20;
 constexpr uint64_t kHeldPart = 16;  // of a memory limit
+// The limit does not count these bytes, so the constant part of the resident size has to cover
+// them.
+constexpr uint64_t kMostHeldBytesUnderLimit = uint64_t{16} << 20;
 constexpr uint64_t kLargeValueBytes = uint64_t{32} << 10;
+
+uint64_t MostHeldBytes(const eviction::MemoryBudget& budget) {
+  if (!budget.limited()) return kMostHeldBytes;
+  return std::min(kMostHeldBytesUnderLimit, budget.limit() / kHeldPart);
+}
 
 // Commands on different keys can run in any order, but not across a command with several keys.
 void GroupByKey(std::span<ReplayItem> items) {
@@ -49,8 +57,7 @@ ReplayWorker::ReplayWorker(Execution& execution, const std::vector<aof::LogSourc
     : execution_(execution),
       sources_(sources),
       progress_(progress),
-      max_held_bytes_(
-          std::min(kMostHeldBytes, execution.core().keyspace().budget().limit() / kHeldPart)),
+      max_held_bytes_(MostHeldBytes(execution.core().keyspace().budget())),
       thread_(NewThread([this] { Run(); })) {}
 
 ReplayWorker::~ReplayWorker() { static_cast<void>(Finish()); }

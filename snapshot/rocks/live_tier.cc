@@ -206,6 +206,7 @@ void LiveTier::SetMemoryLimit(uint64_t bytes) {
   database_->spill->sizes().SetMemoryLimit(bytes);
   database_->codec->dictionaries().SetMemoryLimit(bytes);
   database_->piece_family->tables().SetMemoryLimit(bytes);
+  database_->index_memory->SetMemoryLimit(bytes);
 }
 
 void LiveTier::Freeze() {
@@ -347,7 +348,8 @@ LiveTierFigures LiveTier::Figures() const {
   for (size_t family = 0; family < kFamilies; ++family)
     figures.disk_bytes += database_->DiskBytes(static_cast<Family>(family));
   figures.memory_bytes += database_->notes->MemoryBytes() + database_->garbage->MemoryBytes();
-  figures.memory_bytes += database_->codec->MemoryBytes();
+  figures.memory_bytes +=
+      database_->codec->MemoryBytes() + database_->index_memory->ReservedBytes();
   figures.disk_bytes += database_->piece_family->DiskBytes();
   figures.memory_bytes +=
       database_->piece_family->MemoryBytes() + database_->known_references.MemoryBytes();

@@ -115,9 +115,11 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadStored(
   std::vector<rocksdb::PinnableSlice> rows(asked.size());
   std::vector<rocksdb::Status> statuses(asked.size());
   const rocksdb::ReadOptions options = only_cached ? OnlyCached() : rocksdb::ReadOptions();
-  if (asked.size() == 1) {
-    // This costs half as much as a list of one key.
-    statuses[0] = database_.db->Get(options, database_.family(kRows), asked[0], rows.data());
+  // A Get costs half as much as a list of one key. In a paged index, MultiGet reads ahead whatever
+  // the options say, which may wait for the disk.
+  if (asked.size() == 1 || (only_cached && database_.index_memory->HasPagedTables())) {
+    for (size_t at = 0; at < asked.size(); ++at)
+      statuses[at] = database_.db->Get(options, database_.family(kRows), asked[at], &rows[at]);
   } else if (!asked.empty()) {
     database_.db->MultiGet(options, database_.family(kRows), asked.size(), asked.data(),
                            rows.data(), statuses.data());

@@ -49,7 +49,12 @@ struct LogFigures {
   uint64_t replay_ms = 0;  // the estimate of what a start would need now
   bool save_scheduled = false;
   uint64_t disk_bytes = 0;  // of the log, the checkpoints and the tier, when last looked at
-  bool disk_full = false;   // more than max-disk
+  bool disk_full = false;   // more than max-disk, or than the volume can take
+  uint64_t disk_reserve_bytes = 0;
+  // These describe the compactions of the whole tier that COMPACT or a disk limit starts.
+  bool compaction_in_progress = false;
+  double compaction_percent = 0;
+  uint64_t compactions = 0;
   // The keys in memory at the point of the running save, and how many of them it has passed.
   uint64_t save_keys_total = 0;
   uint64_t save_keys_processed = 0;
@@ -96,6 +101,8 @@ class Persistence {
   virtual Status BackUp(std::string_view directory, bool partial) = 0;
   // It is null if the store has no cold tier.
   virtual DamageControl* damage() = 0;
+  // COMPACT: frees the disk space of deleted data, and waits for that. The caller holds no locks.
+  virtual Status Compact() = 0;
   // CONFIG SET appendonly, at run time.
   virtual Status SetLogEnabled(bool enabled) = 0;
   // CONFIG SET appendfsync.

@@ -70,8 +70,7 @@ commands::LogFigures StorePersistence::Log() const {
     figures.delayed_syncs = stats.delayed_syncs;
     figures.syncs = stats.syncs;
   }
-  figures.disk_bytes = disk_guard_.limit().bytes();
-  figures.disk_full = disk_guard_.limit().full();
+  disk_guard_.limit().FillFigures(figures);
   scheduler_.FillFigures(figures);
   const ProgressMeter::Reading save = save_progress_.Read();
   figures.save_keys_total = save.total;

@@ -109,6 +109,7 @@ class StorePersistence final : public commands::Persistence {
   commands::DamageControl* damage() override {
     return directory_.has_tier() ? &damage_repair_ : nullptr;
   }
+  Status Compact() override { return disk_guard_.limit().Compact(); }
   Status SetLogEnabled(bool enabled) override { return scheduler_.SetLogEnabled(enabled); }
   void LogPolicyChanged() override { directory_.ApplySyncPolicy(); }
   Status Reload(bool save) override;

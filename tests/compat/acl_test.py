@@ -33,7 +33,7 @@ CATEGORIES = [b"keyspace", b"read", b"write", b"set", b"sortedset", b"list", b"h
               b"connection", b"transaction", b"all", b"nosuch", b""]
 # Redis has more of these commands, or asks for them otherwise since 7.2.
 NOT_COMPARED = {b"COMMAND", b"DEBUG", b"ACL", b"LATENCY", b"MEMORY", b"BACKUP", b"ZRANK",
-                b"ZREVRANK"}
+                b"ZREVRANK", b"COMPACT"}
 PLAIN_RULES = [b"on", b"off", b"nopass", b"resetpass", b"reset", b"resetkeys", b"resetchannels",
                b"allkeys", b"allchannels", b"allcommands", b"nocommands", b"clearselectors", b"~*",
                b"&*", b"sanitize-payload", b"skip-sanitize-payload", b"", b"ON", b"nonsense", b"+",
@@ -264,7 +264,7 @@ def keeps_no_old_rights(server, seconds):
 NOT_OF_SINGLE_KEYS = ["-flushall", "-flushdb", "-swapdb", "-debug", "-config", "-shutdown", "-acl",
                       "-client|kill", "-client|pause", "-client|reply", "-auth", "-hello", "-reset",
                       "-replicaof", "-slaveof", "-monitor", "-bgsave", "-save", "-backup", "-wait",
-                      "-waitaof", "-bgrewriteaof"]
+                      "-waitaof", "-bgrewriteaof", "-compact"]
 OWN_KEYS = [b"a", b"b", b"{t}1", b"fl"]
 READABLE_KEYS = [b"c", b"n1"]
 OTHER_KEYS = [b"d", b"{t}2", b"{}x", b"n2", b"big", b"k" * 300]

@@ -28,7 +28,7 @@ NEWER |= {name.lower() for name in family_grammars.NEWER}
 NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}
 
 # Holdfast's own.
-OWN = {"backup", "cluster|consistency", "cluster|status", "cluster|transfer",
+OWN = {"backup", "compact", "cluster|consistency", "cluster|status", "cluster|transfer",
        "damage", "damage|discard", "damage|help", "damage|list", "damage|scrub"}
 
 # These subcommands assign slots or belong to the gossip protocol of Redis Cluster.

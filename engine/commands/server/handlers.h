@@ -50,6 +50,7 @@ void KeysOfDebug(std::span<const std::string_view> args, std::vector<OtherKey>& 
 void FlushAll(CommandContext& ctx);
 void FlushDb(CommandContext& ctx);
 void Info(CommandContext& ctx);
+void Compact(CommandContext& ctx);
 void LastSave(CommandContext& ctx);
 void Lolwut(CommandContext& ctx);
 void Monitor(CommandContext& ctx);

@@ -104,6 +104,16 @@ void Backup(CommandContext& ctx) {
   ctx.reply.Ok();
 }
 
+void Compact(CommandContext& ctx) {
+  if (!ctx.may_wait) {
+    ctx.must_wait = true;
+    return;
+  }
+  const Status compacted = ctx.services.persistence->Compact();
+  if (!compacted) return ctx.reply.Error(compacted.error().message);
+  ctx.reply.Ok();
+}
+
 void LastSave(CommandContext& ctx) {
   ctx.reply.Integer(ctx.services.persistence->LastSaveMs() / 1000);
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "engine/commands/shared/tier_error.h"
 #include "engine/commands/spec/plan_context.h"
 #include "engine/core/core.h"
 #include "engine/execution/eviction_cycle.h"
@@ -240,7 +241,7 @@ Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink
     session.seed_of_picks.reset();
   }
   if (presence == LoadSet::Presence::kFailed) {
-    if (set->error().code == ErrorCode::kNoSpace) {
+    if (commands::IsLackOfMemory(set->error())) {
       reply.Error(commands::errors::kNoMemory);
     } else if (set->error().code == ErrorCode::kDenied) {
       reply.Error("OOM " + set->error().message);

@@ -14,6 +14,21 @@ constexpr uint64_t kPageBytes = 4096;
 constexpr size_t kZeroBytes = size_t{64} << 10;
 constexpr std::array<char, kZeroBytes> kZeros{};
 
+// The kernel may have evicted the pages of the zeros. To write a part of such a page it would first
+// read it, and on a busy disk that blocks an I/O thread and all its clients for up to a second. So
+// a frame that begins a new page also writes the rest of that page's zeros again.
+Status WriteToPageEnd(File& file, uint64_t begin, uint64_t end, uint64_t zeros_end,
+                      std::span<const std::string_view> parts) {
+  const uint64_t last_page = end / kPageBytes * kPageBytes;
+  if (last_page < begin || last_page == end || last_page + kPageBytes > zeros_end)
+    return file.WriteAt(begin, parts);
+  std::vector<std::string_view> padded;
+  padded.reserve(parts.size() + 1);
+  padded.assign(parts.begin(), parts.end());
+  padded.emplace_back(kZeros.data(), last_page + kPageBytes - end);
+  return file.WriteAt(begin, padded);
+}
+
 }  // namespace
 
 Segment::Segment(std::unique_ptr<File> file, std::unique_ptr<File> fill_file, uint64_t file_id,
@@ -57,8 +72,8 @@ Status Segment::WriteFrame(const FrameHeader& header, std::span<std::string_view
   const uint64_t begin = end_.load(std::memory_order_relaxed);
   const uint64_t end = begin + line.size + header.bytes;
   Status status;
-  if (end <= filled_.load(std::memory_order_acquire)) {
-    status = file_->WriteAt(begin, parts);
+  if (const uint64_t zeros_end = filled_.load(std::memory_order_acquire); end <= zeros_end) {
+    status = WriteToPageEnd(*file_, begin, end, zeros_end, parts);
   } else {
     // The fill thread is behind (or could not fill): keep its zeros out of the frame.
     const std::lock_guard lock(fill_mutex_);

@@ -58,7 +58,8 @@ uint64_t TierReclaimer::Keys() const {
 bool TierReclaimer::HasColdKeys() const {
   keyspace::LockedShards none(core_.keyspace());
   for (int database = 0; database < core_.keyspace().databases(); ++database) {
-    if (core_.keyspace().SizeOf(none, database).cold > 0) return true;
+    const keyspace::DatabaseSize size = core_.keyspace().SizeOf(none, database);
+    if (size.cold + size.partial + size.references > 0) return true;
   }
   return false;
 }
@@ -107,7 +108,8 @@ Result<bool> TierReclaimer::Drop(uint64_t keys, const std::function<Status()>& s
     dropped += more;
     HF_TRY_STATUS(LandDeletions(step));
   }
-  core_.Report(LogLevel::kNotice, fmt::format("max-disk: {} cold keys were deleted", dropped));
+  core_.Report(LogLevel::kNotice,
+               fmt::format("max-disk: {} cold keys were deleted", dropper.deleted()));
   return dropped >= keys;
 }
 

@@ -118,6 +118,14 @@ Status PrimaryWriter::Record(const PrimaryPosition& position, const Waiting& wai
   return Apply({}, [&position](size_t) { return position; }, waiting);
 }
 
+Status PrimaryWriter::LogApplied(const aof::LogBatch& batch, const PrimaryPosition& position,
+                                 const Waiting& waiting) {
+  only_logs_ = true;
+  Status logged = Apply(batch, [&position](size_t) { return position; }, waiting);
+  only_logs_ = false;
+  return logged;
+}
+
 Status PrimaryWriter::Clear(const PrimaryPosition& position, const Waiting& waiting) {
   constexpr std::string_view kTransaction =
       "*1\r\n$5\r\nMULTI\r\n*2\r\n$8\r\nFLUSHALL\r\n$5\r\nASYNC\r\n"
@@ -216,7 +224,7 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
 void PrimaryWriter::ReadAhead(const aof::LogBatch& batch, size_t first_command,
                               size_t end_command) {
   HF_CHECK(session_.loads == nullptr);
-  if (thread_.keyspace.cold_store() == nullptr ||
+  if (only_logs_ || thread_.keyspace.cold_store() == nullptr ||
       !keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace))
     return;
   session_.loads = std::make_shared<keyspace::LoadSet>(nullptr);
@@ -327,6 +335,11 @@ void PrimaryWriter::Select(int database) {
 
 Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, UnixMs now_ms) {
   HF_DCHECK(thread_.script.running());
+  if (only_logs_) {
+    thread_.log.group().set_transaction(true);  // This makes the log copy the arguments.
+    if (keyspace::ChangeLog* log = thread_.log.ChangeLog()) log->Record(database, command.args);
+    return {};
+  }
   keyspace::LockedShards locks(thread_.keyspace);
   std::span<const keyspace::KeyHandle> keys;
   if (NeedsScriptLock(*command.entry)) {

@@ -46,6 +46,7 @@ class PrimaryWriter {
   // position, and the other methods fail once another leader has changed that.
   bool Begin();
   bool StillLeads();
+  Execution& execution() { return thread_.execution; }
   const PrimaryPosition& position() const { return position_.position; }
   // The log must cover this before the position may be acknowledged.
   uint64_t log_position() const { return log_position_; }
@@ -53,6 +54,9 @@ class PrimaryWriter {
   // Applies the groups in order. kUnsupported names a command that cannot be applied, and the
   // groups before it have been applied. If a transaction fails halfway, its position is void.
   Status Apply(const aof::LogBatch& batch, const PositionAfter& after, const Waiting& waiting);
+  // Logs commands whose effects the keyspace has already, without running them.
+  Status LogApplied(const aof::LogBatch& batch, const PrimaryPosition& position,
+                    const Waiting& waiting);
   // Whether the last error came from a command that this store knows, but that does not fit its
   // data.
   bool TakeDataDiffers() { return std::exchange(data_differs_, false); }
@@ -98,6 +102,7 @@ class PrimaryWriter {
   int64_t slice_ended_ns_ = 0;
   bool libraries_changed_ = false;
   bool data_differs_ = false;
+  bool only_logs_ = false;
 };
 
 }  // namespace holdfast

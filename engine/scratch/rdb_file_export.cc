@@ -50,7 +50,8 @@ Status RdbFileExport::OpenScratchStore() {
   }
   scratch_ = HF_TRY(ScratchStore::Open(files_, {.directory_prefix = path_ + ".scratch-",
                                                 .checkpoint = checkpoint_,
-                                                .databases = databases_}));
+                                                .databases = databases_,
+                                                .bulk_load = true}));
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/execution/replayer.h"
+#include "engine/persistence/bulk_load.h"
 #include "engine/persistence/replay.h"
 #include "engine/persistence/replay_failures.h"
 #include "engine/persistence/store_persistence.h"
@@ -19,6 +20,7 @@ namespace holdfast {
 ScratchStore::ScratchStore() = default;
 
 ScratchStore::~ScratchStore() {
+  bulk_.reset();
   replayer_.reset();
   if (store_ != nullptr) store_->log().SkipFinalSave();
   store_.reset();
@@ -47,7 +49,20 @@ Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
   store.core().set_importing(true);
   scratch->failures_ = std::make_unique<ReplayFailures>(store.core());
   scratch->replayer_ = std::make_unique<Replayer>(store.execution());
+  if (options.bulk_load) scratch->BeginBulkLoad();
   return scratch;
+}
+
+void ScratchStore::BeginBulkLoad() {
+  const auto nothing = [] { return Status(); };
+  const auto apply = [this](const aof::LogBatch& batch) -> Status {
+    for (const aof::LogGroup& group : batch.groups)
+      HF_TRY_STATUS(ReplayCommand(batch, group, batch.Commands(group).front(), directory_));
+    return {};
+  };
+  bulk_ = std::make_unique<BulkLoad>(
+      store_->execution(),
+      BulkLoadTarget{.drain = nothing, .apply = apply, .log = nullptr, .proceed = nothing});
 }
 
 Status ScratchStore::Configure(const Options& options) {
@@ -70,8 +85,10 @@ Status ScratchStore::Configure(const Options& options) {
 Status ScratchStore::Replay(const aof::LogBatch& batch, const std::string& file) {
   HF_CHECK(replayer_ != nullptr);
   for (const aof::LogGroup& group : batch.groups) {
-    for (const aof::LogCommand& logged : batch.Commands(group))
+    for (const aof::LogCommand& logged : batch.Commands(group)) {
+      if (bulk_ != nullptr && HF_TRY(bulk_->Take(logged.database, batch.Args(logged)))) continue;
       HF_TRY_STATUS(ReplayCommand(batch, group, logged, file));
+    }
   }
   return {};
 }
@@ -108,6 +125,7 @@ keyspace::SpaceId ScratchStore::SpaceOf(int database) {
 }
 
 Result<RdbImage> ScratchStore::WriteImage(bool valkey_format) {
+  if (bulk_ != nullptr) HF_TRY_STATUS(bulk_->Finish());
   RdbImageRequest request;
   request.valkey_format = valkey_format;
   return EndReplay().log().WriteRdbImage(request);

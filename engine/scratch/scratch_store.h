@@ -19,6 +19,7 @@
 
 namespace holdfast {
 
+class BulkLoad;
 class Replayer;
 class ReplayFailures;
 class Store;
@@ -32,6 +33,8 @@ class ScratchStore final : public ReplayTarget {
     // The checkpoint is linked without being verified, and may have damaged tables and keys.
     bool in_place = false;
     uint64_t memory_bytes = uint64_t{64} << 20;
+    // Large collections load faster with this, but are complete only after WriteImage.
+    bool bulk_load = false;
   };
   static Result<std::unique_ptr<ScratchStore>> Open(FileSystem& files, const Options& options);
   ~ScratchStore() override;
@@ -53,6 +56,7 @@ class ScratchStore final : public ReplayTarget {
  private:
   ScratchStore();
   Status Configure(const Options& options);
+  void BeginBulkLoad();
   Status ReplayCommand(const aof::LogBatch& batch, const aof::LogGroup& group,
                        const aof::LogCommand& logged, const std::string& file);
 
@@ -63,6 +67,7 @@ class ScratchStore final : public ReplayTarget {
   std::unique_ptr<Store> store_;
   std::unique_ptr<ReplayFailures> failures_;
   std::unique_ptr<Replayer> replayer_;
+  std::unique_ptr<BulkLoad> bulk_;
   std::optional<int64_t> needed_databases_;
 };
 

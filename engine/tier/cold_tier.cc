@@ -118,10 +118,12 @@ void ColdTier::Start() {
   writes_->Start();
   reads_->Start();
   sweep_thread_.Start();
+  hint_sweep_thread_.Start();
 }
 
 void ColdTier::Stop() {
   sweep_thread_.Stop();
+  hint_sweep_thread_.Stop();
   reads_->Stop();
   writes_->Stop();
 }
@@ -399,12 +401,16 @@ void ColdTier::SweepSome() {
   const int64_t started_ns = core_.clock().MonotonicNs();
   const uint64_t given = tier_->ValuesGiven();
   uint64_t left = kValuesPerSweep + 2 * (given - std::exchange(values_given_, given));
-  while (left > 0 && core_.clock().MonotonicNs() - started_ns < kMostNs) {
+  const bool changed = value_sweep_.Look({writes_->Figures().landings, tier_->Figures().disk_bytes,
+                                          tier_->ValuesReleased(), references_.CountHeld()});
+  while (!value_sweep_.resting() &&
+         core_.clock().MonotonicNs() - started_ns < (changed ? kMostNs : 3 * kMostNs) &&
+         (left > 0 || (!changed && value_sweep_.TakeSavedValues(kValuesPerSweep)))) {
     const uint64_t freed = tier_->ValuesFreed();
-    const auto next = Sweep(next_value_id_, kValuesPerSweep);
+    const auto next = Sweep(value_sweep_.next_id(), kValuesPerSweep);
     if (!next) return;
-    next_value_id_ = *next;
-    if (*next == 0) return;  // all were seen
+    value_sweep_.Advance(*next);
+    if (*next == 0 && changed) return;  // all were seen
     if (tier_->ValuesFreed() - freed > kValuesPerSweep / 2) continue;
     left -= std::min<uint64_t>(left, kValuesPerSweep);
   }

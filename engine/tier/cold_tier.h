@@ -16,7 +16,9 @@
 #include "engine/tier/cold_reads.h"
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
+#include "engine/tier/hint_sweep_thread.h"
 #include "engine/tier/sweep_thread.h"
+#include "engine/tier/value_sweep_schedule.h"
 #include "eviction/spill_pace.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
@@ -168,6 +170,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   LiveTierRows rows_;
   snapshot::PieceCollector collector_;
   SweepThread sweep_thread_{collector_};
+  HintSweepThread hint_sweep_thread_{core_, *tier_};
   ValueReferences references_;
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;
@@ -176,7 +179,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
   std::atomic<bool> counted_{false};
   std::atomic<bool> holds_writers_{false};
-  uint64_t next_value_id_ = 0;  // Housekeep's, like the next
+  ValueSweepSchedule value_sweep_;  // Housekeep's, like the next
   uint64_t values_given_ = 0;
   eviction::SpillPace spill_pace_;
 };

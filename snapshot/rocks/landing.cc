@@ -175,6 +175,7 @@ Status Landing::IngestFiles() {
 
 // The pieces have landed even if the rows then fail to, so a retry does not write them again.
 void Landing::NoteIngested() {
+  database_.expiry.NoteIngested(pending_[kExpiries].batch);
   if (!pending_[kReferences].path.empty())
     database_.known_references.NoteIngested(pending_[kReferences].batch);
   if (piece_table_path_.empty() && !has_pieces_in_chunks_) return;

@@ -111,6 +111,7 @@ std::shared_ptr<memtable::Collection> LiveTier::OpenChunks(uint64_t value_id, ui
 }
 
 Status LiveTier::Land(std::span<const ColdWrite> writes) {
+  const MutexLock lock(database_->numbering_mutex);
   return Landing::Run(
       *database_, [&](Landing& landing) { AddWrites(*database_, landing, writes); },
       std::ranges::any_of(writes, &ColdWrite::frees_memory));
@@ -120,6 +121,7 @@ Status LiveTier::Land(std::span<const ColdWrite> writes) {
 Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image) {
   constexpr uint64_t kMostBytes = uint64_t{16} << 20;
   bool complete = false;
+  const MutexLock lock(database_->numbering_mutex);
   HF_TRY_STATUS(Landing::Run(
       *database_, [&](Landing& landing) { complete = landing.PutPieces(image, kMostBytes); }));
   return complete;
@@ -265,6 +267,7 @@ Status LiveTier::Compact() {
 
 uint64_t LiveTier::ValuesGiven() const { return database_->next_value_id.load() - 1; }
 uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); }
+uint64_t LiveTier::ValuesReleased() const { return database_->pieces->Releases(); }
 
 void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys) {
   bool rewrites_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());

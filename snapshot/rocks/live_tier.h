@@ -210,7 +210,8 @@ class LiveTier {
 
   // Keys that have a row which was written with an expiry up to `now_ms`, of its own or of a field
   // of its hash, oldest first. The caller looks at the row, and forgets the hint once it has dealt
-  // with it.
+  // with it. Each call continues after the hints of the last one, and those that were not forgotten
+  // come again in a later pass (expiry_cursor.h).
   struct ExpiryHint {
     UnixMs expiry_ms = 0;
     std::string cold_key;  // EncodeWholeKey
@@ -233,6 +234,8 @@ class LiveTier {
   // How many ids were given to long values so far, and how many values were freed.
   uint64_t ValuesGiven() const;
   uint64_t ValuesFreed() const;
+  // See PieceStore::Releases.
+  uint64_t ValuesReleased() const;
 
   // Where what was dropped and freed takes more room than may be stale, what is left is written
   // again, by a thread of the tier's; `needs_room`: be it little. Not if there is no room for that.
@@ -284,6 +287,7 @@ class LiveTier {
  private:
   friend class DamageContainment;
   friend class DamagedRows;
+  friend class ExpirySweep;
   friend class PieceCollector;
   friend class PiecewiseCompaction;
   explicit LiveTier(std::unique_ptr<TierDatabase> database);

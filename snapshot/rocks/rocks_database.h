@@ -19,6 +19,7 @@
 #include "snapshot/rocks/background_errors.h"
 #include "snapshot/rocks/compaction_limiter.h"
 #include "snapshot/rocks/damage_ledger.h"
+#include "snapshot/rocks/expiry_tracker.h"
 #include "snapshot/rocks/full_compaction.h"
 #include "snapshot/rocks/index_memory.h"
 #include "snapshot/rocks/known_references.h"
@@ -152,6 +153,9 @@ struct TierDatabase {
   std::shared_ptr<RocksPieces> pieces;
   std::unique_ptr<GarbageLedger> garbage;
   KnownReferences known_references;
+  ExpiryTracker expiry;
+  // N1, N10: a landing holds it from its first piece number to its end, before the landing mutex.
+  Mutex numbering_mutex;
   // These two are null in a database that is only read.
   std::unique_ptr<PieceCleaner> piece_cleaner;
   std::unique_ptr<SpillLog> spill;

@@ -4,8 +4,10 @@
 
 #include "engine/core/core.h"
 #include "engine/execution/background_writer.h"
+#include "engine/execution/execution.h"
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/locked_shards.h"
+#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -37,6 +39,7 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
     more = more && (forgotten || deleted_ > deleted_before);
     if (core_.clock().MonotonicNs() - started_ns > budget_ns) break;
   }
+  if (ColdTier* cold = writer.thread.execution.cold_tier()) cold->NoteExpired(deleted_);
   return deleted_;
 }
 

@@ -112,6 +112,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
     collector_.Cancel();
     tier_->Cancel();
   }
+  void NoteExpired(size_t keys) { hint_sweep_thread_.NoteExpired(keys); }
   // Frees long values that nothing names; see LiveTier::SweepValues.
   Result<uint64_t> Sweep(uint64_t from, size_t at_most);
   // Deletes all pieces of collections that are no longer needed. It may take seconds.

@@ -1,6 +1,7 @@
 #include "engine/tier/hint_sweep_thread.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
@@ -40,13 +41,38 @@ void HintSweepThread::Stop() {
     const MutexLock lock(mutex_);
     stop_ = true;
   }
-  stopped_.NotifyAll();
+  changed_.NotifyAll();
   if (thread_.joinable()) thread_.join();
+}
+
+void HintSweepThread::NoteExpired(size_t keys) {
+  constexpr uint32_t kLeastMassExpiry = 10'000;
+  const MutexLock lock(mutex_);
+  expired_keys_ = static_cast<uint32_t>(std::min<uint64_t>(expired_keys_ + keys, UINT32_MAX));
+  if (keys > 0) return;
+  if (expired_keys_ < kLeastMassExpiry) {
+    expired_keys_ = 0;
+    return;
+  }
+  expiry_has_ended_ = true;
+  changed_.NotifyAll();
+}
+
+void HintSweepThread::CleanUpAfterExpiry() {
+  uint32_t expired_keys = 0;
+  {
+    const MutexLock lock(mutex_);
+    if (!std::exchange(expiry_has_ended_, false)) return;
+    expired_keys = std::exchange(expired_keys_, 0);
+  }
+  if (core_.keyspace().cold_store()->WaitUntilLanded())
+    sweep_.CompactAfterExpiry(expired_keys, CountExpiringKeys(core_.keyspace()));
 }
 
 // Returns the pause before the next step.
 HintSweepThread::Duration HintSweepThread::Step() {
   using Backlog = snapshot::ExpirySweep::Backlog;
+  CleanUpAfterExpiry();
   if (core_.loading()) return kIdleHintSweepPause;
   const auto started = std::chrono::steady_clock::now();
   const Backlog backlog = sweep_.Step([this] { return CountExpiringKeys(core_.keyspace()); });
@@ -60,7 +86,7 @@ HintSweepThread::Duration HintSweepThread::Step() {
 bool HintSweepThread::Pause(Duration time) {
   const auto deadline = std::chrono::steady_clock::now() + time;
   const MutexLock lock(mutex_);
-  while (!stop_ && stopped_.WaitUntil(mutex_, deadline)) continue;
+  while (!stop_ && !expiry_has_ended_ && changed_.WaitUntil(mutex_, deadline)) continue;
   return !stop_;
 }
 

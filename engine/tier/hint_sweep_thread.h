@@ -5,6 +5,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <thread>
 
 #include "engine/support/mutex.h"
@@ -23,17 +25,23 @@ class HintSweepThread {
 
   void Start();
   void Stop();
+  // The expire cycle reports how many cold keys each of its rounds has deleted. When a mass expiry
+  // has ended, the thread cleans up at once, so that the store is idle afterwards.
+  void NoteExpired(size_t keys);
 
  private:
   using Duration = std::chrono::steady_clock::duration;
+  void CleanUpAfterExpiry();
   Duration Step();
   bool Pause(Duration time);
 
   Core& core_;
   snapshot::ExpirySweep sweep_;
   Mutex mutex_;
-  CondVar stopped_;
+  CondVar changed_;
   bool stop_ HF_GUARDED_BY(mutex_) = false;
+  bool expiry_has_ended_ HF_GUARDED_BY(mutex_) = false;
+  uint32_t expired_keys_ HF_GUARDED_BY(mutex_) = 0;
   std::thread thread_;
 };
 

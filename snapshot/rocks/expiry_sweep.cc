@@ -8,7 +8,9 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/expiry_index.h"
+#include "snapshot/rocks/piece_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/spill_log.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -45,6 +47,19 @@ void ExpirySweep::RequestCompaction() {
       !database_.env->GetFreeSpace(database_.directory, &room).ok() || room < 2 * counts_.bytes)
     return;
   database_.full_compaction->Begin({kExpiries});
+}
+
+// This rewrites at most four rows for each expired key. With `max-disk` or on a disk with little
+// room, it is left to the compactions that work in small steps.
+void ExpirySweep::CompactAfterExpiry(uint64_t expired_keys, const Keys& left) {
+  if (expired_keys < left.all / 4 || database_.piece_cleaner->HasDiskLimit() ||
+      database_.compacts_piecewise.load() || database_.errors->Damage() ||
+      !database_.spill->Flush())
+    return;
+  const uint64_t bytes = database_.DiskBytes(kRows) + database_.DiskBytes(kExpiries);
+  uint64_t room = 0;
+  if (database_.env->GetFreeSpace(database_.directory, &room).ok() && room > 4 * bytes)
+    database_.full_compaction->Begin({kRows, kExpiries});
 }
 
 // Another sweep would find nothing new unless the rows, the hints or the keys have changed.

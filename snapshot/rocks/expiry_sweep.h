@@ -29,6 +29,9 @@ class ExpirySweep {
 
   // Checks some thousand hints if a sweep is due. Call it once a second while there is no backlog.
   Backlog Step(const std::function<Keys()>& count_keys);
+  // Call it when the deletions of many expired keys have landed. If they were a good part of all
+  // keys, it flushes the spill log and has their rows and hints compacted at once.
+  void CompactAfterExpiry(uint64_t expired_keys, const Keys& left);
 
  private:
   struct Counts {

@@ -140,7 +140,10 @@ Status Replayer::ReplayLocked(int database, const PreparedCommand& command, Unix
   commands::CommandContext context =
       MakeContext(thread, session_, *command.entry, command.args, reply, keys, access, locks);
   if (logged_ms != 0) context.now_ms = logged_ms;
+  Status read;
+  context.window_status = &read;
   command.entry->spec->handler(context);
+  HF_TRY_STATUS(read);
   if (following_ && command.entry->spec->locking == commands::Locking::kGate)
     thread.notifier.InvalidateAll();
   if (reply.errors() == 0) return {};

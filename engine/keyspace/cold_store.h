@@ -199,6 +199,10 @@ class ColdStore {
   // the roots are read.
   using TakeValue = std::function<void(const ColdAddress& key, const ColdValue& value)>;
   virtual Status ReadEach(std::span<const ColdAddress> keys, const TakeValue& take) = 0;
+  // Lands the changed pages of a collection without a row, on this thread. It takes no shard's
+  // lock, so the caller may hold some. Pages that have not landed afterwards have to stay in
+  // memory.
+  virtual Status LandPieces(const memtable::CollectionImage& /*image*/) { return {}; }
   // The value that an entry of form kReference has. May take seconds.
   virtual Result<ColdValue> ReadReferenced(const CountedBlock& reference) = 0;
   // Keys that were written with an expiry up to `now_ms`, oldest first. They are hints: memory, and

@@ -360,9 +360,12 @@ Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, U
       MakeContext(thread_, session_, *command.entry, command.args, reply, keys, access, locks);
   context.now_ms = now_ms;
   context.outbox = &thread_.notifier.outbox();
+  Status read;
+  context.window_status = &read;
   Invoke(thread_, context);
   HF_CHECK(!context.must_wait && !context.run_again && context.unknown_keys.empty());
   thread_.notifier.EndNested();
+  HF_TRY_STATUS(read);
   CountCall(command, reply);
   if (reply.errors() == 0) return {};
   data_differs_ = !position_.position.incomplete && !NamesUnknownSyntax(reply.text());

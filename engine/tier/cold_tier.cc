@@ -198,6 +198,13 @@ Status ColdTier::ReadEach(std::span<const ColdAddress> keys, const TakeValue& ta
   return {};
 }
 
+Status ColdTier::LandPieces(const memtable::CollectionImage& image) {
+  if (writes_->Failing()) return std::unexpected(writes_->LastError());
+  for (bool complete = false; !complete;)
+    complete = HF_TRY(tier_->LandPieces(image, /*urgent=*/true));
+  return {};
+}
+
 std::shared_ptr<memtable::Collection> ColdTier::OpenString(const CountedBlock& reference) {
   const snapshot::ColdHeader header = HeaderOfReference(reference);
   HF_CHECK(header.type == memtable::ValueType::kString);

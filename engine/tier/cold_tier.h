@@ -49,6 +49,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void Queue(keyspace::ColdItem item) override { writes_->Queue(std::move(item)); }
   std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
   std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) override;
+  Status LandPieces(const memtable::CollectionImage& image) override;
   void Hurry() override { writes_->Hurry(); }
   Status WaitUntilLanded() override { return writes_->WaitUntilLanded(); }
   Status WaitUntilProbed() override;

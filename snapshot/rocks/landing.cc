@@ -12,8 +12,10 @@
 
 namespace holdfast::snapshot {
 
-Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
-                    bool urgent) {
+Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>& fill, bool urgent,
+                    bool has_pieces) {
+  std::unique_lock numbering(database.numbering_mutex, std::defer_lock);
+  if (has_pieces) numbering.lock();
   Landing landing(database);
   landing.urgent_ = urgent || database.spilling.load();
   Status written;
@@ -31,11 +33,12 @@ Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>&
     });
   }
   HF_TRY_STATUS(written);
-  if (!landing.rows_.changes().empty()) HF_TRY_STATUS(database.spill->AwaitRoom());
+  if (!has_pieces && !landing.rows_.changes().empty()) HF_TRY_STATUS(database.spill->AwaitRoom());
   {
     const std::lock_guard lock(database.landing_mutex);
     HF_TRY_STATUS(landing.Ingest());
   }
+  if (has_pieces) numbering.unlock();
   database.spill->Report(landing.answered_);
   return {};
 }

@@ -28,9 +28,10 @@ namespace holdfast::snapshot {
 class Landing {
  public:
   // Fills, writes and ingests a landing. A thread of low priority builds the files, unless they are
-  // urgent or the store is spilling.
+  // urgent or the store is spilling. Landings that have pieces run one at a time (N1). Their caller
+  // waits for room in the spill log beforehand, because a flush may need a shard's lock.
   static Status Run(TierDatabase& database, const std::function<void(Landing&)>& fill,
-                    bool urgent = false);
+                    bool urgent = false, bool has_pieces = false);
   // Runs a landing that only erases these keys.
   static Status EraseKeys(TierDatabase& database, Family family, std::span<const std::string> keys);
 

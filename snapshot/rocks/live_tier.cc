@@ -111,19 +111,22 @@ std::shared_ptr<memtable::Collection> LiveTier::OpenChunks(uint64_t value_id, ui
 }
 
 Status LiveTier::Land(std::span<const ColdWrite> writes) {
-  const MutexLock lock(database_->numbering_mutex);
+  const bool has_pieces = std::ranges::any_of(writes, [](const ColdWrite& write) {
+    return write.collection != nullptr && write.collection->InPieces();
+  });
+  if (has_pieces) HF_TRY_STATUS(database_->spill->AwaitRoom());
   return Landing::Run(
       *database_, [&](Landing& landing) { AddWrites(*database_, landing, writes); },
-      std::ranges::any_of(writes, &ColdWrite::frees_memory));
+      std::ranges::any_of(writes, &ColdWrite::frees_memory), has_pieces);
 }
 
 // In files of their own, which take some tens of milliseconds each.
-Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image) {
+Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image, bool urgent) {
   constexpr uint64_t kMostBytes = uint64_t{16} << 20;
   bool complete = false;
-  const MutexLock lock(database_->numbering_mutex);
   HF_TRY_STATUS(Landing::Run(
-      *database_, [&](Landing& landing) { complete = landing.PutPieces(image, kMostBytes); }));
+      *database_, [&](Landing& landing) { complete = landing.PutPieces(image, kMostBytes); },
+      urgent, /*has_pieces=*/true));
   return complete;
 }
 

@@ -179,7 +179,8 @@ class LiveTier {
   // In their order: of several writes of a key the last counts. All or nothing.
   Status Land(std::span<const ColdWrite> writes);
   // Lands some megabytes of a collection's pieces ahead of its row. Returns true if none is left.
-  Result<bool> LandPieces(const memtable::CollectionImage& image);
+  // Any thread may call it, even under a shard's lock. An urgent one runs on the calling thread.
+  Result<bool> LandPieces(const memtable::CollectionImage& image, bool urgent = false);
   // True: writers should be held back, the files that landed are not compacted fast enough.
   bool Congested() const;
   // Sleeps for a moment if rows land faster than the spill log is flushed.

@@ -154,8 +154,6 @@ struct TierDatabase {
   std::unique_ptr<GarbageLedger> garbage;
   KnownReferences known_references;
   ExpiryTracker expiry;
-  // N1, N10: a landing holds it from its first piece number to its end, before the landing mutex.
-  Mutex numbering_mutex;
   // These two are null in a database that is only read.
   std::unique_ptr<PieceCleaner> piece_cleaner;
   std::unique_ptr<SpillLog> spill;
@@ -166,6 +164,8 @@ struct TierDatabase {
   bool frozen = false;           // The landing mutex guards it.
   bool contains_damage = false;  // It guards this too. See DamageContainment::Begin.
   DamageLedger damage;
+  // A landing holds it from the numbering of its pieces to their ingestion. It is taken first.
+  std::mutex numbering_mutex;
 };
 
 }  // namespace holdfast::snapshot

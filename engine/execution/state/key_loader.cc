@@ -42,7 +42,7 @@ bool OnlyReplaces(const CommandEntry& entry, const commands::KeyPosition& positi
 
 // Asks for the pages that a command needs of one partly cold collection.
 struct KeyLoader::Planner {
-  const KeyLoader& loader;
+  KeyLoader& loader;
   const WantedKey& wanted;
   SeededRandom* random;
   bool keeps_locks = false;  // The handler is going to run in a transaction or a replay.
@@ -77,19 +77,33 @@ struct KeyLoader::Planner {
         .due_ms = due_ms,
         .random = random,
         .config = loader.execution_.core().config(),
-        .most_loaded_bytes = MostLoadedBytes(entry.type())};
+        .most_loaded_bytes = MostLoadedBytes(entry.type()),
+        .most_searched_bytes = MostSearchedBytes()};
     wanted.plan(context);
+    loader.in_window_ |= context.in_window;
   }
 
-  // A range is worth keeping in memory if it fits easily, or if it displaces only a little. With
-  // `cold-collection-limit` that of a collection is always wanted, so that it can be refused.
-  uint64_t MostLoadedBytes(memtable::ValueType type) const {
+  // Pages are worth keeping in memory if they fit easily, or if they displace only a little.
+  uint64_t RoomForPages() const {
     constexpr uint64_t kShareOfLimit = 64;
     const eviction::MemoryBudget& budget = loader.batch_.budget();
-    const bool may_refuse = loader.CollectionLimit() != 0 && type != memtable::ValueType::kString;
-    if (keeps_locks || !budget.limited() || may_refuse) return UINT64_MAX;
+    if (!budget.limited()) return UINT64_MAX;
     const uint64_t limit = budget.limit();
     return std::max(limit / kShareOfLimit, (limit - std::min(limit, budget.used())) / 2);
+  }
+
+  // With `cold-collection-limit` the range of a collection is always wanted, so that it can be
+  // refused.
+  uint64_t MostLoadedBytes(memtable::ValueType type) const {
+    const bool may_refuse = loader.CollectionLimit() != 0 && type != memtable::ValueType::kString;
+    return keeps_locks || may_refuse ? UINT64_MAX : RoomForPages();
+  }
+
+  // A command that can work in a window does so instead of being refused. The plan only estimates
+  // the size of its pages, so it stays well below the limit.
+  uint64_t MostSearchedBytes() const {
+    const uint64_t limit = loader.CollectionLimit();
+    return std::min(RoomForPages(), limit != 0 ? limit / 2 : UINT64_MAX);
   }
 };
 
@@ -310,7 +324,8 @@ bool KeyLoader::HasPages(const KeyHandle& key, const CommandEntry& entry,
   WantKeysOf(key.database, entry, args);
   return std::ranges::all_of(wanted_, [&](const WantedKey& wanted) {
     const Planner planner{*this, wanted, nullptr};
-    return wanted.key.name() != key.name() || LoadSet::HasPages(keyspace_, key, std::cref(planner));
+    return wanted.key.name() != key.name() ||
+           (LoadSet::HasPages(keyspace_, key, std::cref(planner)) && !in_window_);
   });
 }
 

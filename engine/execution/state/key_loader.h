@@ -62,6 +62,7 @@ class KeyLoader {
   void ClearWanted() {
     wanted_.clear();
     kept_args_.clear();
+    in_window_ = false;
   }
   void Want(const keyspace::KeyHandle& key, keyspace::Need need, commands::Plan plan = nullptr) {
     wanted_.push_back({.key = key, .need = need, .plan = plan});
@@ -95,6 +96,8 @@ class KeyLoader {
   // Plans see the state before the first command. They are not exact if a partly cold collection is
   // changed or moved, and then wanted again.
   bool PlansAreExact() const;
+  // Whether a plan of the wanted keys has left cold pages to its handler (PlanContext::in_window).
+  bool in_window() const { return in_window_; }
   // Whether an optional fetch has left values in the tier.
   bool WasDeclined(const commands::Session& session) const;
 
@@ -139,6 +142,7 @@ class KeyLoader {
   std::vector<commands::OtherKey> other_keys_;
   std::vector<commands::KeyPosition> positions_;
   std::vector<std::shared_ptr<keyspace::LoadSet>> pins_;
+  bool in_window_ = false;
 };
 
 }  // namespace holdfast

@@ -173,6 +173,7 @@ Status DataDirectory::ReadLocation() {
                                  "standalone store: open a backup of the node instead",
                                  location_->manifest_path));
   }
+  RestoreCheckpointFiles(core_, *location_);
   auto point = snapshot::FindRecoveryPoint(files, *location_);
   if (!point) return std::unexpected(WithCheckpointAdvice(std::move(point).error(), *location_));
   recovery_point_ = *std::move(point);

@@ -84,8 +84,8 @@ std::string PathToCheck(const Error& error, const config::Config& config) {
 std::string AdviceForDamage(const Error& error, const std::string& data) {
   if (error.message.starts_with("checkpoint ") || error.message.contains(".sst")) {
     return fmt::format(
-        "'aof-check {0}' shows what is damaged; if an older checkpoint and its log were kept, "
-        "'aof-check --fix {0}' goes back to them; otherwise restore a backup",
+        "'aof-check {0}' shows what is damaged, and 'aof-check --fix {0}' goes back to an older "
+        "checkpoint or keeps all keys that can be read; or restore a backup",
         data);
   }
   return fmt::format(

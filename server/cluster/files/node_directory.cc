@@ -25,6 +25,7 @@
 #include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/spare_file.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -382,6 +383,15 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
   // return.
   HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(config)));
   auto newest = ReadNewestCheckpoint(files, config, manifest);
+  if (!newest) {  // The store would restore the metadata, but it is opened later.
+    const std::string path =
+        aof::JoinPath(ManifestDirectory(config), manifest.checkpoints.back().name);
+    const snapshot::Restoration plan = snapshot::PlanRestoration(files, path);
+    if (!plan.files.empty() && plan.files.front().name == aof::kCheckpointFile) {
+      HF_TRY_STATUS(snapshot::RestoreFiles(files, path, {plan.files.data(), 1}));
+      newest = ReadNewestCheckpoint(files, config, manifest);
+    }
+  }
   if (!newest) return WithReplaceAdvice(std::move(newest).error());
   return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
 }

@@ -328,6 +328,9 @@ inline constexpr ConfigRow kRows[] = {
     Enum("cold-compression", "", kColdCompressionNames, V(ColdCompression::kZstd), kImmutable,
          "How compactions compress the cold tier. `lz4` makes cold reads faster, and `zstd` takes "
          "less disk space. Files that were written with either can be read."),
+    Memory("cold-scrub-rate", "", 0, 400 << 10, 0,
+           "Bytes per second that the scrub reads to find damage in the cold tier and the "
+           "checkpoints. 0 turns it off."),
     Int("cold-read-threads", "", 0, 256, 0, kImmutable,
         "Number of threads that read the cold tier. With 0, the number is chosen at startup."),
     Int("lfu-log-factor", "", 0, INT_MAX, 10, 0,

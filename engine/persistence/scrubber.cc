@@ -33,7 +33,7 @@ Status Scrubber::Start() {
   return StartThread(thread_, [this] {
     NameThisThread("cold-scrub");
     while (Pause()) {
-      const int64_t bytes = 400 << 10;  // RATE
+      const int64_t bytes = core_.config().Integer("cold-scrub-rate");
       if (bytes == 0) continue;
       const MutexLock lock(reading_);
       ListCheckpoints();

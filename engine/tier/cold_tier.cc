@@ -142,10 +142,13 @@ void ColdTier::Distrust(const Error& error) {
   const std::lock_guard lock(damage_mutex_);
   if (damage_) return;
   damage_ = error.message;
-  core_.Report(LogLevel::kWarning,
-               fmt::format("The cold tier cannot be trusted, so snapshots are disabled until a "
-                           "restart, which recovers from the last snapshot and the log: {}",
-                           *damage_));
+  core_.Report(
+      LogLevel::kWarning,
+      fmt::format("The cold tier cannot be trusted, so snapshots are disabled until {}: {}",
+                  core_.role() != nullptr
+                      ? "the node has repaired itself"
+                      : "a restart, which recovers from the last snapshot and the log",
+                  *damage_));
 }
 
 std::optional<std::string> ColdTier::Damage() {

@@ -59,6 +59,7 @@ void TreeWindow::ReadPieces(const PageTree& tree, std::span<const PieceRef> piec
 
 // A page that continues the last read is read together with the pages that follow it in its node.
 void TreeWindow::Read(const PageTree& tree, const PageTree::Place& place) {
+  HF_CHECK(tree.window_ == this);
   constexpr uint64_t kPartAhead = 4;
   const TreeNode& node = *place.last().node;
   const size_t index = place.last().index;

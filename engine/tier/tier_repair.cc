@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "aof/format/manifest.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/damaged_keys.h"
 #include "engine/keyspace/load.h"
@@ -74,7 +73,7 @@ bool TierRepair::HasMetDamage() const {
 bool TierRepair::HasNewDamage() const { return tier_.NeedsRepair() || has_new_damage_.load(); }
 
 std::string TierRepair::AsideDirectory() const {
-  return aof::JoinPath(core_.config().Text("dir"), kAsideName);
+  return fmt::format("{}/{}", core_.config().Text("dir"), kAsideName);
 }
 
 Status TierRepair::Contain() {

@@ -2,8 +2,9 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <string_view>
+
+#include "holdfast/check.h"
 
 namespace holdfast::snapshot {
 
@@ -13,6 +14,7 @@ Status PutDamage(FileSystem& files, const std::string& checkpoint, const DamageR
       HF_TRY(files.Open(aof::JoinPath(checkpoint, kDamageFile), {.write = true, .create = true}));
   HF_TRY_STATUS(file->Truncate(0));
   const std::string bytes = EncodeDamage(record);
+  HF_CHECK(DecodeDamage(bytes) == record);  // A start would refuse the checkpoint otherwise.
   const std::string_view part = bytes;
   return file->WriteAt(0, {&part, 1});
 }

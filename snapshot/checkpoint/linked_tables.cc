@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "holdfast/check.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_cursor.h"
@@ -27,6 +28,7 @@ Result<std::vector<CheckpointCounts>> CountRows(const std::string& checkpoint,
   const RowStore rows(*database);
   std::vector<CheckpointCounts> all;
   for (const OrderRange& range : ranges) {
+    HF_CHECK(range.from < range.end && range.end <= memtable::kOrderEnd);
     CheckpointCounts& counts = all.emplace_back();
     RowCursor cursor(rows, range.space, range.end);
     for (cursor.Seek(range.space, range.from); cursor.Valid(); cursor.Next()) {

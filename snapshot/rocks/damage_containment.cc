@@ -24,7 +24,10 @@ using Phase = DamageLedger::Phase;
 std::vector<PlaceRange> RangesOfSpans(const std::vector<LostSpan>& spans) {
   std::vector<PlaceRange> ranges;
   ranges.reserve(spans.size());
-  for (const LostSpan& span : spans) ranges.push_back({.first = span.first, .last = span.last});
+  for (const LostSpan& span : spans) {
+    HF_CHECK(span.first <= span.last);
+    ranges.push_back({.first = span.first, .last = span.last});
+  }
   return ranges;
 }
 
@@ -128,6 +131,7 @@ Status DamageContainment::ContainTable(const TableRepair& repair,
 // table after the flush.
 Status DamageContainment::ContainRows(const TableRepair& repair,
                                       const std::string& aside_directory) {
+  HF_CHECK(repair.family == kRows && !repair.spans.empty());
   DamageLedger& ledger = database_.damage;
   Places known = Verified(repair.guessed_keys);
   const bool all_known = repair.lost_entries == known.size();
@@ -167,6 +171,7 @@ Places DamageContainment::Verified(const std::vector<std::string>& guessed_place
 Status DamageContainment::MarkLostRows(DamageLedger::LossId id, const Places& known) {
   DamageLedger& ledger = database_.damage;
   const RowLoss loss = ledger.Losses().at(id);
+  HF_CHECK(!loss.ranges.empty());
   RepairLanding markers(database_, [&](std::string_view place) { return ledger.Hides(place); });
   for (const std::string& place : known)
     HF_TRY_STATUS(markers.PutMarker(HF_TRY(KeyAtPlace(place))));
@@ -218,6 +223,7 @@ Result<DamageContainment::ValueIds> DamageContainment::MarkDamagedValues() {
 // The result may include keys that have had another value since.
 Result<Places> DamageContainment::PlacesOfValue(uint64_t value_id) const {
   Places places;
+  HF_CHECK(value_id != 0);
   if (value_id == memtable::kMarkerValueId) return places;
   const std::string behind = BigEndianKey(value_id + 1);
   const rocksdb::Slice bound = ToSlice(behind);

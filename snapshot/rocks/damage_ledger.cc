@@ -45,6 +45,7 @@ void DamageLedger::NoteLanded(const KeyBatch& rows) {
 }
 
 void DamageLedger::NoteRow(std::string_view place, bool is_marker) {
+  HF_DCHECK(place.size() >= kColdKeyNameOffset);
   const auto named = keys_.find(place);
   if (is_marker || named != keys_.end() || HidesLocked(place))
     recounts_.push_back({.first = std::string(place), .last = std::string(place)});
@@ -64,6 +65,7 @@ void DamageLedger::EraseComplete() {
 }
 
 DamageLedger::Entries::iterator DamageLedger::Erase(Entries::iterator entry) {
+  HF_CHECK(entry != losses_.end());
   const std::vector<PlaceRange>& ranges = entry->second.loss.ranges;
   recounts_.insert(recounts_.end(), ranges.begin(), ranges.end());
   return losses_.erase(entry);
@@ -175,6 +177,7 @@ void DamageLedger::KeepSpaces(const std::set<SpaceId>& spaces) {
 }
 
 void DamageLedger::Recount(PlaceRange range) {
+  HF_CHECK(range.first <= range.last);
   const MutexLock lock(mutex_);
   recounts_.push_back(std::move(range));
 }

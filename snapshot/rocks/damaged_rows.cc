@@ -26,6 +26,7 @@ class StoredValueCopy {
 
   Status Add(std::string_view name, std::string_view bytes) {
     constexpr size_t kMostCopiedBytes = size_t{4} << 20;
+    HF_CHECK(value_id_ != 0 && !name.empty());
     parts_.emplace_back(BigEndianKey(value_id_, name), bytes);
     bytes_ += bytes.size();
     return bytes_ < kMostCopiedBytes ? Status() : Land();
@@ -59,7 +60,8 @@ class RowRebuild {
         landing_(target, [&target](std::string_view at) { return target.damage.IsDamaged(at); }) {}
 
   Result<uint64_t> Run() {
-    target_.pieces->RaiseNextNumber(source_.pieces->NextNumber());
+    first_free_number_ = source_.pieces->NextNumber();
+    target_.pieces->RaiseNextNumber(first_free_number_);
     for (const auto& [id, loss] : target_.damage.Losses()) {
       bool whole = true;
       for (const PlaceRange& range : loss.ranges) whole &= HF_TRY(CopyRange(range));
@@ -87,6 +89,7 @@ class RowRebuild {
   }
 
   Result<bool> CopyOrders(const PlaceRange& range, const OrderRange& orders, SpaceId source_space) {
+    HF_CHECK(orders.from < orders.end);
     const RowStore rows(source_);
     RowCursor cursor(rows, source_space, orders.end);
     for (cursor.Seek(source_space, orders.from); cursor.Valid(); cursor.Next()) {
@@ -133,6 +136,7 @@ class RowRebuild {
     HF_TRY_STATUS(VisitStoredParts(
         source_, row, [&copy](auto name, auto bytes) { return copy.Add(name, bytes); }));
     HF_TRY_STATUS(copy.Land());
+    HF_CHECK(target_.pieces->NextNumber() >= first_free_number_);
     row.header.value_id = held->id();
     HF_TRY_STATUS(landing_.Put(key, row, first_field_expiry_ms));
     return landing_.Finish();
@@ -142,6 +146,7 @@ class RowRebuild {
   TierDatabase& source_;
   const DamagedRows::Source& options_;
   RepairLanding landing_;
+  uint64_t first_free_number_ = 0;  // All copied pieces have lower numbers.
   bool found_ = false;
   uint64_t rebuilt_ = 0;
 };

@@ -50,6 +50,7 @@ class HintRestoration {
   }
 
   void Add(Family family, uint64_t number, std::string_view place) {
+    HF_CHECK(family == kExpiries || family == kReferences);
     std::string key = BigEndianKey(number, place);
     const auto has_key = [&key](const PlaceRange& range) { return range.Has(key); };
     if (std::ranges::any_of(family == kExpiries ? lost_.expiries : lost_.references, has_key))

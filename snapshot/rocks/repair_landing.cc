@@ -13,6 +13,7 @@
 namespace holdfast::snapshot {
 
 Status RepairLanding::Put(const ColdKey& key, const ColdRow& row, UnixMs first_field_expiry_ms) {
+  HF_CHECK(row.payload.size() <= kInlineBytes);  // A longer one would get chunks of its own.
   return Add({.place = RowStore(database_).PlaceOf(key).value_or(EncodeColdKey(key)),
               .name = std::string(key.name),
               .payload = std::string(row.payload),
@@ -26,6 +27,7 @@ Status RepairLanding::PutMarker(const ColdKey& key) {
 }
 
 Status RepairLanding::Erase(std::string_view place) {
+  HF_CHECK(DecodeColdKey(place).has_value());
   return Add({.place = std::string(place), .write = {.key = {}, .erase = true}});
 }
 
@@ -58,7 +60,6 @@ Status RepairLanding::Finish() {
   AddWrites(database_, landing, puts);
   HF_TRY_STATUS(landing.Write());
   HF_TRY_STATUS(landing.Ingest());
-  rows_put_ += puts.size();
   return {};
 }
 

@@ -31,7 +31,6 @@ class RepairLanding {
   Status Erase(std::string_view place);
   // Lands the rest.
   Status Finish();
-  size_t rows_put() const { return rows_put_; }
 
  private:
   struct Pending {
@@ -47,7 +46,6 @@ class RepairLanding {
   const Condition condition_;
   std::vector<Pending> pending_;
   size_t pending_bytes_ = 0;
-  size_t rows_put_ = 0;
 };
 
 }  // namespace holdfast::snapshot

@@ -239,6 +239,7 @@ bool SpillLog::IsNewest(const Unreadable& record) const {
 }
 
 void SpillLog::GiveUp(const Unreadable& record) {
+  HF_CHECK(record.entry.generation->record(record.index).space == record.space);
   record.entry.generation->GiveUp(record.index);
   const MutexLock lock(mutex_);
   retry_at_ = {};

@@ -65,6 +65,7 @@ Status VisitStoredParts(const TierDatabase& database, const ColdRow& row,
   const ColdHeader& header = row.header;
   HF_CHECK(!IsMarker(header));
   if (header.value_id == 0) return {};
+  HF_CHECK(header.paged || row.payload.empty());
   if (header.paged) {
     const TreeRoots roots = HF_TRY(DecodeRoots(row.payload));
     for (size_t tree = 0; tree < roots.size() && roots[tree].number != 0; ++tree) {
@@ -93,6 +94,7 @@ Status CheckStoredValue(const TierDatabase& database, const ColdRow& row) {
 Result<UnixMs> FirstFieldExpiry(const TierDatabase& database, const ColdRow& row) {
   const ColdHeader& header = row.header;
   if (!header.fields_expire) return memtable::kNoExpiry;
+  HF_CHECK(header.type == memtable::ValueType::kHash);
   if (header.paged) {
     const RootHolds holds = HF_TRY(database.pieces->Hold(header, row.payload));
     const auto hash = HF_TRY(PieceStore::Open(header, holds));

@@ -549,8 +549,9 @@ Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name) {
   HF_CHECK(least >= kLeastNextBytes);
   auto fresh = HF_TRY(CreateSegment(PathOf(name)));
   bool sync_failed = false;
-  while (HF_TRY(fresh->FillAhead(least, PieceOf(least), sync_failed))) {
-  }
+  // A piece ends at a page boundary, so a second one of the full size would double the file.
+  while (fresh->FilledAhead() < least)
+    HF_TRY(fresh->FillAhead(least, PieceOf(least - fresh->FilledAhead()), sync_failed));
   HF_TRY_STATUS(environment_.file_system->SyncDirectory(environment_.directory));
   return fresh;
 }

@@ -228,7 +228,6 @@ def case_flushall_with_little_reserve(store):
     names = ["%05d" % n + os.urandom(2000).hex() for n in range(1500)]
     store.start().delete([("SET", name, 1) for name in names])
     store.client.must("SET", "large", os.urandom(5 * MEGABYTE))
-    store.client.must("COMPACT")
     store.server.kill()
     with open(store.reserve, "wb") as reserve:
         reserve.write(bytes(MEGABYTE))

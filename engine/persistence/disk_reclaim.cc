@@ -25,6 +25,7 @@ constexpr std::chrono::milliseconds kReclaimPoll{10};
 constexpr std::chrono::seconds kFailedSnapshotPause{5};
 constexpr std::chrono::seconds kShortestRoundPause{1};
 constexpr std::chrono::seconds kLongestRoundPause{60};
+constexpr std::chrono::seconds kFullVolumePause{2};
 
 uint64_t RoomForStep(const DiskBudgets& budgets) {
   const uint64_t on_volume = VolumeBudget{budgets.volume.usage}.RoomForCompaction();
@@ -163,8 +164,8 @@ bool DiskReclaim::DiskHasOtherErrors() const {
          (tier_ != nullptr && tier_->Failing() && tier_->WriteError().code != ErrorCode::kNoSpace);
 }
 
-// While the data does not fit, or after a failure, rounds may achieve nothing. Then they take at
-// most a fifth of the time, and an unchanged store is not compacted again.
+// While the data does not fit, or after a failure, rounds may achieve nothing. Then there is a
+// pause between them, and an unchanged store is not compacted again.
 DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
                                          const TierReclaimer* reclaimer) {
   if (!budgets.Any() || DiskHasOtherErrors()) return Round::kNone;
@@ -234,8 +235,11 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
 void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started) {
   limit_.meter().Measure();
   const Steady::time_point ended = Steady::now();
-  next_attempt_ = ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestRoundPause,
-                                                       kLongestRoundPause);
+  // On a full volume, what was deleted during the round must not wait long for the next one.
+  const Steady::duration longest =
+      IsStuck(limit_.Budgets().volume) ? kFullVolumePause : kLongestRoundPause;
+  next_attempt_ =
+      ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestRoundPause, longest);
   if (!GoOn()) return;
   const bool worked_before = works_.exchange(outcome.has_value());
   limit_.Follow();

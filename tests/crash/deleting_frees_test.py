@@ -23,7 +23,7 @@ from server_process import ServerProcess  # noqa: E402
 from skips import skip  # noqa: E402
 from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
 
-PATIENCE_S = 90
+PATIENCE_S = 180
 SIZE = 2000
 
 

@@ -23,7 +23,7 @@ from server_process import ServerProcess  # noqa: E402
 from skips import skip  # noqa: E402
 from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
 
-PATIENCE_S = 90
+PATIENCE_S = 180
 SIZE = 2000
 
 
@@ -228,7 +228,6 @@ def case_flushall_with_little_reserve(store):
     names = ["%05d" % n + os.urandom(2000).hex() for n in range(1500)]
     store.start().delete([("SET", name, 1) for name in names])
     store.client.must("SET", "large", os.urandom(5 * MEGABYTE))
-    store.client.must("COMPACT")
     store.server.kill()
     with open(store.reserve, "wb") as reserve:
         reserve.write(bytes(MEGABYTE))

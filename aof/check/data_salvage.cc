@@ -223,8 +223,8 @@ Result<bool> DataSalvage::Repair(SalvageRequest request, CheckpointCheck& checkp
   ListLostKeys(data);
   if (!options_.yes && !console_.Confirm(SalvageQuestion(data))) return false;
   const std::string aside = HF_TRY(SetDamagedFilesAside(location, data));
-  const Manifest installed =
-      HF_TRY(Install(location, data, HF_TRY(ManifestWithoutLog(location, checkpoints))));
+  Manifest without_log = HF_TRY(ManifestWithoutLog(location, checkpoints));
+  const Manifest installed = HF_TRY(Install(location, data, std::move(without_log)));
   outcome_.fixed = true;
   checkpoints.KeepListed(installed);
   // The log has the changes of the lost keys, which their owner may want to look up.

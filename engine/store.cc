@@ -18,6 +18,7 @@
 #include "engine/keyspace/eviction_action.h"
 #include "engine/module/loaded_modules.h"
 #include "engine/persistence/data_directory.h"
+#include "engine/persistence/log_catalog.h"
 #include "engine/persistence/start_advice.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/process_host.h"
@@ -120,6 +121,8 @@ void Store::EnableRebuilds() {
                                       .in_place = true};
         options.memory_bytes = std::clamp(keyspace().budget().limit() / kShareOfLimit, kLeastBytes,
                                           options.memory_bytes);
+        // The damaged keys are looked up by their positions, so both stores need the same order.
+        options.hash_key = persistence_->directory().catalog()->manifest().hash_key;
         return HF_TRY(ScratchStore::Open(core_.file_system(), options));
       });
 }

@@ -14,8 +14,23 @@
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast {
+namespace {
+
+// A store adopts the hash key of a manifest, even if that lists no files.
+Status WriteManifestWithHashKey(FileSystem& files, const config::Config& config,
+                                const aof::HashKey& hash_key) {
+  const std::string directory = aof::JoinPath(config.Text("dir"), config.Text("appenddirname"));
+  const std::string name = aof::ManifestFileName(config.Text("appendfilename"));
+  HF_TRY_STATUS(files.CreateDirectory(directory));
+  aof::Manifest manifest;
+  manifest.hash_key = hash_key;
+  return aof::WriteManifest(files, aof::JoinPath(directory, name), manifest);
+}
+
+}  // namespace
 
 ScratchStore::ScratchStore() = default;
 
@@ -35,12 +50,16 @@ Result<std::unique_ptr<ScratchStore>> ScratchStore::Open(FileSystem& files,
       fmt::format("{}{:016x}", options.directory_prefix, scratch->random_.NextRandom());
   HF_TRY_STATUS(files.CreateDirectory(scratch->directory_));
   HF_TRY_STATUS(scratch->Configure(options));
+  if (options.hash_key && options.checkpoint.empty())
+    HF_TRY_STATUS(WriteManifestWithHashKey(files, scratch->config_, *options.hash_key));
   scratch->store_ = HF_TRY(Store::CreateTemporary({.config = &scratch->config_,
                                                    .clock = &scratch->clock_,
                                                    .random = &scratch->random_,
                                                    .file_system = &files},
                                                   options.in_place ? options.checkpoint : ""));
   Store& store = *scratch->store_;
+  if (options.hash_key && store.keyspace().seed() != snapshot::SeedOf(*options.hash_key))
+    return MakeError(ErrorCode::kCorruption, "the checkpoint belongs to another data set");
   // A key whose time has passed must stay, because the log may extend its life.
   store.services().active_expire->store(false);
   HF_TRY_STATUS(store.Recover());

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "aof/format/manifest.h"
 #include "aof/read/log_batch.h"
 #include "engine/config/config.h"
 #include "engine/persistence/key_rebuild.h"
@@ -35,6 +36,8 @@ class ScratchStore final : public ReplayTarget {
     uint64_t memory_bytes = uint64_t{64} << 20;
     // Large collections load faster with this, but are complete only after WriteImage.
     bool bulk_load = false;
+    // The order of the keys depends on it. If it is empty, it is the checkpoint's or a random one.
+    std::optional<aof::HashKey> hash_key = {};
   };
   static Result<std::unique_ptr<ScratchStore>> Open(FileSystem& files, const Options& options);
   ~ScratchStore() override;

@@ -114,6 +114,9 @@ Status DamageRepair::BeforeSnapshot() {
   const bool is_new = repair.HasNewDamage();
   HF_TRY_STATUS(repair.Contain());
   directory_.tier()->live_tier().ledger().KeepSpaces(repair.SpacesInUse());
+  // The store's own log does not have the imported keys, so a rebuild would take them for deleted.
+  if (core_.importing() && CountDamagedKeys() > 0)
+    return MakeError(ErrorCode::kCorruption, "the imported data was damaged on this disk");
   if (repair.HasNewDamage() && !discards && CountDamagedKeys() > 0) HF_TRY_STATUS(Rebuild());
   repair.NoteHandled();
   const uint64_t left = CountDamagedKeys();

@@ -120,6 +120,7 @@ Status DamageRepair::BeforeSnapshot() {
   if (repair.HasNewDamage() && !discards && CountDamagedKeys() > 0) HF_TRY_STATUS(Rebuild());
   repair.NoteHandled();
   const uint64_t left = CountDamagedKeys();
+  if (left == 0 || discards || IsCache()) needs_full_sync_.store(false);
   if (left == 0) return {};
   if (discards || IsCache()) return DiscardNow();
   if (!is_new) return {};

@@ -78,7 +78,9 @@ void StoreReplication::Tick() {
   if (!started_) return;
   replicas_.Tick();
   failover_.Tick();
-  if (persistence_.damage_repair().TakeNeedForFullSync() && control_.RequestFullSync()) {
+  // A primary keeps the need until it becomes a replica. A failover has to resume the stream first.
+  if (core_.write_verdict().HasPrimary() && failover_.state() == commands::FailoverState::kNone &&
+      persistence_.damage_repair().TakeNeedForFullSync() && control_.RequestFullSync()) {
     core_.Report(LogLevel::kWarning, "Replication: keys are damaged, so the data is copied again");
     OnRoleChange();
   }

@@ -155,7 +155,9 @@ Status TierRepair::SettleKeysInMemory() {
   constexpr int kMostTries = 5000;
   keyspace::Keyspace& keyspace = core_.keyspace();
   const eviction::AccessRule rule = Rule();
+  bool only_new_values = false;
   const auto settle = [&](const keyspace::KeyHandle& key, memtable::Entry* entry) {
+    if (keyspace::IsMarker(*entry) || !entry->Has(memtable::kDirty)) only_new_values = false;
     if (!keyspace::IsMarker(*entry) || entry->Has(memtable::kDirty))
       return keyspace::WriteAgain(keyspace, key, entry, rule);
     if (!key.shard->residency->Pinned(keyspace.space(key.database), key.ref))
@@ -163,7 +165,9 @@ Status TierRepair::SettleKeysInMemory() {
   };
   for (int tries = 0; tries < kMostTries; ++tries) {
     HF_TRY_STATUS(store_.WaitUntilLanded());
-    if (VisitDamaged(settle) == 0) return {};
+    // Clients may keep writing into a lost range. Such values land later, and override the repair.
+    only_new_values = tries > 0;
+    if (VisitDamaged(settle) == 0 || only_new_values) return {};
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   return MakeError(ErrorCode::kBusy, "commands keep using the damaged keys");

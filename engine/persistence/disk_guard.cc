@@ -36,7 +36,9 @@ std::optional<std::vector<uint64_t>> BytesInEach(std::span<const std::string> di
   for (const std::string& directory : directories) {
     uint64_t& bytes = each.emplace_back();
     std::error_code error;
-    fs::recursive_directory_iterator at(directory, error);
+    // Only root may read the lost+found of a directory that is a file system of its own.
+    fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
+                                        error);
     if (error == std::errc::no_such_file_or_directory) continue;
     for (; !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
       struct stat facts = {};

@@ -460,8 +460,8 @@ Result<bool> LogFiles::Fill() {
   }
   if (segment->sealed()) return false;  // the log is at rest: it goes on in another file
   const uint64_t ahead = segment->FilledAhead();
-  const uint64_t wanted =
-      std::min(room_.WantedForDeletions(), ahead + BorrowableBytes(environment_));
+  const uint64_t borrowable = BorrowableBytes(environment_);
+  const uint64_t wanted = std::min(room_.WantedForDeletions(), ahead + borrowable);
   if (wanted > ahead) BorrowUntilFree(wanted - ahead + kMinFillBytes);
   // Only FLUSHALL and FLUSHDB are admitted into so little room.
   if (ahead < kMinFillBytes) BorrowUntilFree(2 * kMinFillBytes);
@@ -473,7 +473,13 @@ Result<bool> LogFiles::Fill() {
   if (!more && sync_failed) return Fail(std::move(more).error(), true);
   if (more && *more) return more;
   // Deletions wait for more of the reserve file only if space is what the fill lacked.
-  if (!more && more.error().code != ErrorCode::kNoSpace) room_.Look(0);
+  if (!more && more.error().code != ErrorCode::kNoSpace) {
+    room_.Look(0);
+  } else if (!more && wanted > std::max(ahead, segment->FilledAhead()) &&
+             BorrowableBytes(environment_) == borrowable) {
+    // Nothing was borrowed above, because a quota does not show in the free space.
+    environment_.reserve_file->Release(wanted - ahead);
+  }
   room_.NoteFilled(target, !more);
   if (more) {
     wants_fill_.store(false, std::memory_order_relaxed);

@@ -41,7 +41,7 @@ Status RecordLostEnd(const RaftLogOptions& options, EntryId end) {
   return files.SyncDirectory(options.directory);
 }
 
-Status CopySegmentFile(FileSystem& files, const std::string& from, const std::string& to) {
+Status CopySegmentBytes(FileSystem& files, const std::string& from, const std::string& to) {
   constexpr size_t kPieceBytes = size_t{1} << 20;
   const auto source = HF_TRY(files.Open(from, {}));
   const auto target = HF_TRY(files.Open(to, {.write = true, .create = true}));
@@ -52,6 +52,15 @@ Status CopySegmentFile(FileSystem& files, const std::string& from, const std::st
     if (!piece.empty()) HF_TRY_STATUS(target->WriteAt(offset, parts));
   }
   return target->Sync();
+}
+
+// Each attempt has a new directory, so failed ones would use up the space that the operator frees.
+Status CopySegmentFile(FileSystem& files, const std::string& from, const std::string& to) {
+  Status copied = CopySegmentBytes(files, from, to);
+  if (copied) return copied;
+  static_cast<void>(files.Unlink(to));
+  static_cast<void>(files.RemoveDirectory(aof::DirectoryOf(to)));  // It stays unless it is empty.
+  return copied;
 }
 
 struct SurveyedSegment {

@@ -11,6 +11,7 @@
 #include "engine/commands/shared/new_collection.h"
 #include "engine/commands/shared/sources.h"
 #include "engine/config/config.h"
+#include "engine/keyspace/damaged_keys.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -200,6 +201,15 @@ std::optional<UnixMs> ExpiryOf(const CommandContext& ctx, int64_t ttl, bool abso
   return expiry_ms;
 }
 
+// A logged RESTORE has succeeded, so a key that is damaged in the replay did not exist at the time.
+bool IsBusyForRestore(CommandContext& ctx) {
+  const Entry* entry = ctx.access.Peek(ctx.keys[0]);
+  if (entry == nullptr) return false;
+  const bool is_lost =
+      entry->form() == memtable::ValueForm::kElsewhere && entry->Has(memtable::kUnknown);
+  return !ctx.access.replaying() || !(is_lost || keyspace::IsMarker(*entry));
+}
+
 // A long one is compressed with no lock held.
 void DumpString(CommandContext& ctx, const Entry& entry, bool compress) {
   constexpr size_t kBriefBytes = 1 << 20;
@@ -235,7 +245,7 @@ void Dump(CommandContext& ctx) {
 void Restore(CommandContext& ctx) {
   const auto options = ParseRestoreOptions(ctx);
   if (!options) return;
-  if (ctx.access.Peek(ctx.keys[0]) != nullptr && !options->replace) {
+  if (IsBusyForRestore(ctx) && !options->replace) {
     return ctx.reply.Error("BUSYKEY Target key name already exists.");
   }
   const auto ttl = IntegerArgument(ctx, 2);

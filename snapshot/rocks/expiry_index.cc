@@ -96,14 +96,18 @@ Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
   return landing.Ingest();
 }
 
-// Returns nothing if the times cannot be learned without reading a whole collection.
+// Returns nothing if the times cannot be read, or only by reading a whole collection.
 Result<std::optional<ExpiryIndex::RowTimes>> ExpiryIndex::TimesAt(std::string_view place) {
   const auto row = HF_TRY(rows_.ReadAt(place));
   if (!row) return RowTimes();
   if (!row->header.fields_expire) return RowTimes{.key_ms = row->header.expiry_ms};
   ColdKey key = HF_TRY(KeyAtPlace(place));
   if (!row->name.empty()) key.name = row->name;
-  const auto hash = HF_TRY(ValueReader(database_).Read({&key, 1}, ReadDepth::kRow))[0];
+  // The block has just been read, so an error here is no evidence of damage: the row may belong to
+  // a flushed space whose dictionary is gone.
+  const auto read = ValueReader(database_).Read({&key, 1}, ReadDepth::kRow);
+  if (!read) return std::nullopt;
+  const std::optional<ColdValue>& hash = read->front();
   if (!hash || !hash->header.fields_expire) return std::nullopt;
   if (hash->collection != nullptr) {
     return RowTimes{hash->header.expiry_ms,

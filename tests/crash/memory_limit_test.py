@@ -287,8 +287,15 @@ def case_volatile_ttl(start):
         expect("%d of 3500 long-lived keys are left" % kept, kept >= 3450)
 
 
-def expect_resident_size(server, limit):
+def defragments(client):
+    """A server that is built with a sanitizer has another allocator, and moves nothing."""
+    return b"mem_allocator:jemalloc" in client.must("INFO", "memory")
+
+
+def expect_resident_size(server, client, limit):
     """This is the formula of docs/eviction.md."""
+    if not defragments(client):
+        return
     peak = server.peak_rss_bytes()
     expect("the process took %d MB with maxmemory %d MB" % (peak // MB, limit // MB),
            peak <= limit + limit // 8 + 64 * MB)
@@ -305,8 +312,9 @@ def drift(server, ttls=(0, 0)):
                 touches.append(["TOUCH", *("%d:%d" % (size, first + n) for n in range(0, 500, 10))])
                 client.must("EVAL", SET_BATCH, 0, size, first, *ttls)
                 client.pipeline(touches if batch % (batches // 3) == 0 else touches[-1:] * 2)
-        expect("keys were moved", figure(client, "active_defrag_key_hits") > 0)
-        expect_resident_size(server, DRIFT_LIMIT)
+        moved = figure(client, "active_defrag_key_hits")
+        expect("%d keys were moved" % moved, (moved > 0) == defragments(client))
+        expect_resident_size(server, client, DRIFT_LIMIT)
         return client.must("MGET", *touches[0][1:])
 
 
@@ -347,7 +355,7 @@ def case_thinned_collections(start):
                     client.must("EVAL", fill, 1, names[-1], command, size, items)
             client.must("DEL", *(name + str(copy) for name in names for copy in range(1, 10)))
             dumps.update({name + "0": client.must("DUMP", name + "0") for name in names})
-        expect_resident_size(server, DRIFT_LIMIT)
+        expect_resident_size(server, client, DRIFT_LIMIT)
         expect("no collection has changed",
                all(client.must("DUMP", name) == dump for name, dump in dumps.items()))
 
@@ -361,7 +369,8 @@ def case_defragmenting_without_a_limit(start):
         before = waste()
         expect("nothing is moved by default", figure(client, "active_defrag_hits") == 0)
         client.must("CONFIG", "SET", "activedefrag", "yes", "active-defrag-ignore-bytes", "4mb")
-        eventually("the waste of %d bytes shrinks" % before, lambda: waste() < before / 3)
+        if defragments(client):
+            eventually("the waste of %d bytes shrinks" % before, lambda: waste() < before / 3)
         eventually("the work ends", lambda: figure(client, "active_defrag_running") == 0)
         expect("the keys are kept", client.must("STRLEN", "key:39990") == 700)
 

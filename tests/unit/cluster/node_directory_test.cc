@@ -201,7 +201,8 @@ struct Site {
   // The digest of the node's data, as a standalone store finds it in a backup.
   std::string StateOfBackup() {
     Site backup("backup");
-    WithNodeStore(SnapshotIndex(), [&](Store& store) { return store.log().BackUp(backup.path); });
+    WithNodeStore(SnapshotIndex(),
+                  [&](Store& store) { return store.log().BackUp(backup.path, /*partial=*/false); });
     return backup.Write({});
   }
   NodeIdentity Init() { return Must(InitCluster(parts, kFirst, AddressOf(1))); }
@@ -490,7 +491,8 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
   site.Init();
   site.AppendUpTo(40, 3);
   Site backup("backup");
-  site.WithNodeStore(40, [&](Store& store) { return store.log().BackUp(backup.path); });
+  site.WithNodeStore(
+      40, [&](Store& store) { return store.log().BackUp(backup.path, /*partial=*/false); });
   const std::string state = backup.Write({"SET b 2"});
   const std::string exported = backup.path + "/exported";
   const CheckRun run({"--export", exported, backup.path});

@@ -74,7 +74,7 @@ TEST_F(WholeCopyTest, IncompleteDataDoesNotReplaceABackup) {
   store.Run("DEL b");
   // A full synchronization begins after the command has been admitted.
   store.store().core().position().Set({.incomplete = true});
-  const Status made = store.store().log().BackUp(In("backup"));
+  const Status made = store.store().log().BackUp(In("backup"), /*partial=*/false);
   ASSERT_FALSE(made);
   EXPECT_TRUE(made.error().message.starts_with("ERR the data is incomplete"));
   EXPECT_FALSE(store.store().log().Log().backup.last_ok);
@@ -124,11 +124,13 @@ TEST_F(WholeCopyTest, ABackupAnImageAndANewLogOverlap) {
     DrivenStore store(disk, In("data"), Spilling());
     store.Run("SET a 1");
     const auto image = [&] { ExpectImageOfOneKey(store); };
-    const auto backup = [&] { EXPECT_TRUE(store.store().log().BackUp(In("backup"))); };
+    const auto backup = [&] {
+      EXPECT_TRUE(store.store().log().BackUp(In("backup"), /*partial=*/false));
+    };
     disk.Overlap(image, [&] {
       backup();
       EXPECT_EQ(store.Run("CONFIG SET appendonly yes"), "OK");
-      EXPECT_TRUE(store.store().log().BackUp(In("later")));
+      EXPECT_TRUE(store.store().log().BackUp(In("later"), /*partial=*/false));
     });
     disk.Overlap(backup, [&] {
       image();

@@ -21,13 +21,9 @@
 // the others cannot use. Threads take small blocks from their own caches, so they seldom need the
 // arena's locks.
 //
-// By default jemalloc adds a page to each block of 16 KiB or more, to vary its alignment. That
-// would add up to a quarter to the resident size of such values, which no limit counts.
-//
 // The environment variable MALLOC_CONF overrides these settings.
 extern "C" const char* const malloc_conf;
-extern "C" const char* const malloc_conf =
-    "thp:always,background_thread:true,narenas:1,cache_oblivious:false";
+extern "C" const char* const malloc_conf = "thp:always,background_thread:true,narenas:1";
 
 // Another allocator (that of a sanitizer) has none.
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, size_t* old_size,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "engine/commands/context.h"
 #include "holdfast/result.h"
@@ -9,9 +10,11 @@
 namespace holdfast::commands {
 
 // kNoSpace stands for a full disk and for a failed allocation. The message of the latter is empty,
-// or it is the text of the reply.
+// or it begins with the text of the reply.
 inline bool IsLackOfMemory(const Error& error) {
-  return error.code == ErrorCode::kNoSpace && errors::kNoMemory.ends_with(error.message);
+  const std::string_view text = errors::kNoMemory.substr(errors::kNoMemory.find(' ') + 1);
+  return error.code == ErrorCode::kNoSpace &&
+         (error.message.empty() || error.message.starts_with(text));
 }
 
 inline void ReplyTierError(CommandContext& ctx, const Error& error) {

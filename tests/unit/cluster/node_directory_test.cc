@@ -517,7 +517,9 @@ TEST(NodeDirectory, ToolsLeaveANodeAloneAndWorkOnItsBackup) {
   site.FlipByte(site.Newest().path + "/CURRENT", 0);
   const CheckRun damaged({site.path});
   EXPECT_EQ(damaged.code, aof::kCheckDamaged);
-  EXPECT_THAT(damaged.said, HasSubstr("cluster replace"));
+  EXPECT_THAT(damaged.said, HasSubstr("the node restores it when it starts"));
+  fs::remove(site.Newest().path + "/SPARES");
+  EXPECT_THAT(CheckRun({site.path}).said, HasSubstr("cluster replace"));
   fs::remove(ManifestPath(site.config));
   EXPECT_THAT(CheckRun({"--fix", site.path}).said, HasSubstr("cannot be rebuilt"));
   EXPECT_FALSE(fs::exists(ManifestPath(site.config)));

@@ -96,7 +96,8 @@ TEST(VolumeBudget, ASmallStoreOnALargeVolumeClaimsNothing) {
   const VolumeBudget volume = VolumeWith(100, 50, 20'000);
   EXPECT_FALSE(volume.Tight());
   EXPECT_EQ(volume.ReserveTarget(ReserveLoan::kNone), 0u);
-  EXPECT_EQ(VolumeWith(3200, 50, 20'000).ReserveTarget(ReserveLoan::kNone), 100 * kMb);
+  // A larger one claims a thirty-second of its size, and a sixteenth of that to grow into.
+  EXPECT_EQ(VolumeWith(5120, 50, 20'000).ReserveTarget(ReserveLoan::kNone), 170 * kMb);
 }
 
 TEST(VolumeBudget, WritesStopWhileTheReserveIsWhole) {

@@ -164,13 +164,13 @@ TEST_F(FullDisk, WhatCanOnlyDeleteRuns) {
   EXPECT_EQ(StateOf(*MustOpen(*disk_.AfterPowerCut({.operation = disk_.operations()}))), live);
 }
 
-TEST_F(FullDisk, AUsedUpReserveRefusesDeletesToo) {
+TEST_F(FullDisk, AUsedUpReserveRefusesDeletesButHasRoomForAFlush) {
   int deletes = 0;
   while (deletes < kKeys && Run(fmt::format("DEL key:{}", deletes)) == "1") ++deletes;
   EXPECT_GT(deletes, 100);
   EXPECT_LT(deletes, kKeys);
-  EXPECT_TRUE(Refused("FLUSHALL"));
   EXPECT_TRUE(Refused(fmt::format("DEL key:{}", deletes)));
+  EXPECT_EQ(Run("FLUSHALL"), "OK");
   small_.set_capacity(kRoomy);
   EXPECT_TRUE(Eventually([&] { return Run("SET key value") == "OK"; }));
   EXPECT_EQ(Persistence(*session_, "aof_last_write_status"), "ok");

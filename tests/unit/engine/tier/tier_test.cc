@@ -473,18 +473,25 @@ TEST_F(TierTest, WithoutALogTheLastCheckpointComesBack) {
   Close();
 }
 
-TEST_F(TierTest, ADamagedCheckpointIsRefused) {
+TEST_F(TierTest, DamagedMetadataIsRestoredFromItsCopyOrRefused) {
   Open();
   for (int i = 0; i < 200; ++i) Run("SET key" + std::to_string(i) + " v");
   Close();
   ASSERT_EQ(Checkpoints().size(), 1u);
   const std::string path = Checkpoints()[0] + "/HOLDFAST";
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  file.seekg(40);
-  const char byte = static_cast<char>(file.get() ^ 1);
-  file.seekp(40);
-  file.put(byte);
-  file.close();
+  const auto damage = [&path] {
+    std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+    file.seekg(40);
+    const char byte = static_cast<char>(file.get() ^ 1);
+    file.seekp(40);
+    file.put(byte);
+  };
+  damage();
+  Open({{"save", ""}});
+  EXPECT_EQ(Run("DBSIZE"), "200");
+  Close();
+  ASSERT_TRUE(fs::remove(fs::path(path).replace_filename("SPARES")));
+  damage();
   const auto refused = TryOpen();
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kCorruption);

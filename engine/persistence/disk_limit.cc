@@ -241,7 +241,7 @@ void DiskLimit::Watch() {
     pause = WatchPause(budgets);
     if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
     if (tier_ != nullptr) {
-      HoldDeletions(budgets.volume.limit != 0 && meter_->lends() &&
+      HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
                     VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
     }
     reclaim_->Follow(budgets);

@@ -170,9 +170,11 @@ void DiskMeter::BeginLoan(ReserveLoan loan) {
   if (loan == ReserveLoan::kCompaction) compacts_.store(true);
   if (directory_.reserve().bytes() == 0) return lends_.store(true);
   if (!lends()) {
+    probes_.store(true);
     Measure();
-    if (AnotherProgramTakesFreedSpace()) return;
-    lends_.store(true);
+    lends_.store(!AnotherProgramTakesFreedSpace());
+    probes_.store(false);
+    if (!lends()) return;
   }
   Measure();
 }

@@ -39,6 +39,8 @@ class DiskMeter {
   void BeginLoan(ReserveLoan loan) HF_EXCLUDES(loan_mutex_);
   void EndLoan(ReserveLoan loan) HF_EXCLUDES(loan_mutex_);
   bool lends() const { return lends_.load(); }
+  // This is also true while BeginLoan tests whether the reserve can be lent.
+  bool HasBorrower() const { return lends() || probes_.load(); }
 
  private:
   uint64_t PendingBytes() const;
@@ -50,6 +52,7 @@ class DiskMeter {
   const DataDirectory& directory_;
   const SaveScheduler& scheduler_;
   std::atomic<bool> lends_{false};
+  std::atomic<bool> probes_{false};
   std::atomic<bool> compacts_{false};
 
   // The mutexes are locked in this order.

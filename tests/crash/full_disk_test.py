@@ -247,6 +247,9 @@ def failed_snapshot(case, _):
         client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
     case.neighbour.fill()
     client.ask("BGSAVE")
+    deadline = time.monotonic() + LIMIT_S
+    while client.ask("SET", "more", "") == "OK" and time.monotonic() < deadline:
+        case.neighbour.fill()  # It also takes what the reserve and the snapshot release.
     client.until(REFUSED, "SET", "more", "")
     client.expect(1, "DEL", "key:0")
     case.neighbour.make_room()

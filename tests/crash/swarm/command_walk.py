@@ -2,6 +2,7 @@
 
 import whole_collections
 from swarm.finding import Finding
+from swarm.service import require_snapshot
 
 # The warm-up would load keys while the walk measures what a command loads.
 SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0,
@@ -11,7 +12,6 @@ SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-
 def check_commands(server, framing, forms=None):
     with server.process.connect(timeout_s=server.long_bound_s) as client:
         client.must("CLIENT", "NO-EVICT", "ON")
-        client.must("SELECT", 2)  # The model does not follow this database.
         if found := whole_collections.findings(client, (framing,), forms):
             raise Finding("whole", "; ".join(found))
 
@@ -23,3 +23,4 @@ def walk_the_command_table(life, rng):
         life.note("the commands run " + framing)
     life.durability.allow_snapshot()
     check_commands(life.server, framing)
+    require_snapshot(life, "snapshot")  # An earlier one may have the keys of the walk.

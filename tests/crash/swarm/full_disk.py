@@ -1,12 +1,14 @@
 """The disk fills up, and the operator gets out of that only by deleting data."""
 
 import itertools
+import os
 import time
 
 from resp import ReplyError
 from small_volume import Neighbour
 from swarm import backlogs
 from swarm.configuration import MB, NO_TIER
+from swarm.faults import files_in
 from swarm.finding import Finding, short
 from swarm.framing import is_refusal
 from swarm.service import failed, insist, require_service
@@ -109,6 +111,12 @@ def full_disk(life, rng):
     if restart == "after":
         _restart(life)
     life.note("after the deletions, " + life.disks[0].describe())
-    require_service(life, "disk")
+    try:
+        require_service(life, "disk")
+    except Finding:
+        life.note("INFO then: " + life.server.figures())
+        life.note("the files then: %s" % {os.path.relpath(path, life.disks[0].path): size
+                                          for path, size in files_in(life.disks[0].path).items()})
+        raise
     for disk in life.disks:  # The later rounds expect no full disk.
         disk.resize(AMPLE_BYTES)

@@ -19,7 +19,8 @@ FIGURES = ("used_memory", "maxmemory", "used_memory_dataset", "mem_clients_norma
            "used_memory_scripts", "used_memory_vm_total", "mem_not_counted_for_evict",
            "connected_clients", "blocked_clients", "hot_keys", "dirty_keys", "clean_keys",
            "cold_keys", "leaving_bytes", "cold_memory_bytes", "disk_bytes", "evicted_keys",
-           "rdb_bgsave_in_progress", "durability")
+           "rdb_bgsave_in_progress", "durability", "tombstones", "disk_full", "disk_reserve_bytes",
+           "compaction_in_progress", "cold_damaged_keys")
 
 
 class Server:

@@ -5,10 +5,14 @@ import os
 import shutil
 
 from swarm import directory, faults, losses, repairs
+from swarm.commands import delete
 from swarm.configuration import MB, NO_TIER
+from swarm.contents import apply
+from swarm.datatypes import OK
 from swarm.finding import Finding, short
 from swarm.framing import DAMAGED
-from swarm.model import UNKNOWN
+from swarm.model import NEVER, UNKNOWN, Operation
+from swarm.population import random_bytes
 from swarm.service import require_service, require_snapshot, require_writes
 from swarm.traffic import Traffic
 
@@ -16,6 +20,7 @@ SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-
 LONG_LOG = {"appendonly": "yes", "save": "", "max-replay-time": 0, "auto-aof-rewrite-percentage": 0}
 VARIANTS = ({},) * 3 + (LONG_LOG,) * 5 + (
     {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"}, NO_TIER)
+SMALL_KEYS = 600
 
 
 def _whole_backup_path(life):
@@ -32,6 +37,17 @@ def _back_up_to_another_disk(life):
         raise Finding("backup", "BACKUP TO has failed before any damage")
 
 
+def _change_small_keys(life, rng):
+    """One block holds many of these, and older tables hold the values that must not return."""
+    def change(name):
+        if rng.random() < 0.15:
+            return delete((0, name))
+        value = random_bytes(rng, rng.randint(20, 600))
+        return Operation((b"SET", name, value), ((0, name),), lambda _: (OK, (value, NEVER)))
+    apply(life.server, life.model, [change(b"string:small:%d" % number) for number
+                                    in rng.sample(range(SMALL_KEYS), SMALL_KEYS * 2 // 3)])
+
+
 def _prepare(life, rng):
     """Leaves older and newer versions of the keys in the tables and in the log."""
     variant = rng.choice(VARIANTS)
@@ -40,14 +56,18 @@ def _prepare(life, rng):
         pass
     server, history = life.server, losses.History(life.model)
     history.begin_period(server)
+    _change_small_keys(life, rng)
     if server.has_tier and rng.random() < 0.3:
         _back_up_to_another_disk(life)
-    for step in range(rng.randint(1, 3)):
-        if step == 0 or rng.random() < 0.5:
+    else:
+        require_snapshot(life, "snapshot")
+    for _ in range(rng.randint(1, 2)):
+        _change_small_keys(life, rng)
+        if rng.random() < 0.7:
             require_snapshot(life, "snapshot")
             history.note_snapshot()
         life.play_quietly(rng.choice((Traffic.fill, Traffic.mix, Traffic.mix, Traffic.sweep)))
-        if server.has_tier and rng.random() < 0.6:
+        if server.has_tier and rng.random() < 0.8:
             server.ask([(b"DEBUG", b"SPILL")])
         history.begin_period(server)
     history.stop()

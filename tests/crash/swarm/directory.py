@@ -60,7 +60,8 @@ def check_forecast(server, directory):
     Its exit status does not tell that."""
     status, said = server.run_aof_check(directory)
     opened = server.try_start()
-    if not server.options.released and opened != (status == 0 or "the server starts" in said):
+    starts = status == 0 or "the server starts" in said or "a server that starts" in said
+    if not server.options.released and opened != starts:
         raise Finding("aof-check", "the server %s a directory for which aof-check ends with %d: %s"
                       % ("opens" if opened else "refuses", status, said))
     return opened

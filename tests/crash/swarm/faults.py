@@ -55,7 +55,7 @@ def spoil(path, how, place, bit=0):
 
 def strike(directory, rng):
     """Damages one file. Small files and the ends of files, which hold indexes, get a fair share."""
-    kind, by_size = rng.choice(KINDS), rng.random() < 0.7
+    kind, by_size = rng.choice(KINDS), rng.random() < 0.5
     how = rng.choice(("a flipped bit", "a lost block"))
     while True:
         sizes = files_in(directory)

@@ -16,6 +16,7 @@
 #include "engine/tier/cold_tier.h"
 #include "memtable/tree_residency.h"
 #include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/rocks/damage_ledger.h"
 #include "snapshot/rocks/piece_format.h"
 
 namespace holdfast {
@@ -164,7 +165,8 @@ Status ColdTier::CheckCounts() {
       for (Shard& shard : keyspace.shards())
         wrong += CountsWrong(shard, database, rows[shard.index]);
     }
-    if (wrong == 0) return {};
+    // The counts are not exact from the loss of a row until the snapshot that counts again.
+    if (wrong == 0 || !tier_->ledger().Recounts().empty()) return {};
   }
   return MakeError(ErrorCode::kCorruption,
                    "ERR the tier has keys that do not match the key counts");

@@ -334,62 +334,42 @@ def case_bytes_written(fixture):
 
 
 def damage_table_files(server):
-    """Returns the damaged files. The server is stopped meanwhile, so that it creates no others."""
-    damaged = set()
+    """The server is stopped meanwhile, so that it creates no other files."""
     os.kill(server.pid, signal.SIGSTOP)
     for path in glob.glob(os.path.join(server.folder, "live-tier", "*.sst")):
         with contextlib.suppress(FileNotFoundError), open(path, "r+b") as table:
             for offset in range(100_000, os.path.getsize(path) * 9 // 10, 400_000):
                 byte = os.pread(table.fileno(), 1, offset)
                 os.pwrite(table.fileno(), bytes([byte[0] ^ 0x10]), offset)
-                damaged.add(path)
     os.kill(server.pid, signal.SIGCONT)
-    return damaged
 
 
 def case_damaged_table_file(fixture):
+    """The checkpoint shares the damaged files, so the collections cannot be rebuilt."""
     server, client, numbers = with_cold_collections(fixture)
-    # XREAD needs the last page of the stream. This entry keeps that page out of the damaged files.
-    STREAM.fill(client, "stream", [len(numbers)])
-    damaged = damage_table_files(server)
+    client.must("DEBUG", "SPILL")
+    damage_table_files(server)
     reads = {"HGET": lambda n: ["HGET", "hash", n], "LINDEX": lambda n: ["LINDEX", "list", n],
              "XRANGE": lambda n: ["XRANGE", "stream", n, n]}
-    failed = {name: [] for name in reads}
     for name, read in reads.items():
+        failed = 0
         for window in windows(numbers):
             for number, raw in zip(window, client.pipeline(list(map(read, window)))):
                 if raw.startswith(b"-IOERR"):
-                    failed[name].append(number)
+                    failed += 1
                 elif value(number) not in raw:
                     raise Failed("%s is answered %.100r" % (read(number), raw))
-        expect("some %s meets the damage" % name, failed[name])
-    # XREAD reads far ahead, and must not fail because of a page that it does not need. A page has
-    # up to 16 of these entries.
+        expect("some %s meets the damage" % name, failed)
+    expect("all three keys are damaged", client.must("DAMAGE", "SCRUB") >= 3)
     client.must("DEBUG", "SPILL")
-    before_damage = {number - 60 for number in failed["XRANGE"] if number > 60}
-    starts = [number for number in sorted(before_damage)
-              if set(range(number - 16, number + 48)).isdisjoint(failed["XRANGE"])]
-    expect("some intact pages lie just before a damaged one", starts)
-    values = [value(number) for number in numbers]
-    for number in starts[::8]:
-        (_, entries), = client.must("XREAD", "COUNT", 20, "STREAMS", "stream", number)
-        expect("XREAD gives the entries before the damage",
-               [row[1][1] for row in entries] == values[number:number + 20])
-    for command, is_right in (
-            (["HGETALL", "hash"], lambda items: sorted(items[1::2]) == sorted(values)),
-            (["LRANGE", "list", 0, -1], lambda items: items == values),
-            (["XRANGE", "stream", "-", "+"],
-             lambda items: [row[1][1] for row in items] == [*values, value(len(numbers))]),
-            (["HSET", "hash", failed["HGET"][0], "new"], lambda added: added == 0),
-            (["LSET", "list", failed["LINDEX"][0], "new"], lambda status: status == "OK")):
+    for command in (["HGETALL", "hash"], ["LRANGE", "list", 0, -1], ["XRANGE", "stream", "-", "+"],
+                    ["XREAD", "COUNT", 20, "STREAMS", "stream", 0], ["HSET", "hash", 0, "new"],
+                    ["LSET", "list", 0, "new"]):
         reply = client.command(*command)
-        if isinstance(reply, ReplyError):
-            expect("%s is answered %.100r" % (command, reply), reply.startswith("IOERR"))
-            continue
-        # A compaction that had read its input before the damage replaces it with an intact file.
-        eventually("%s succeeds only because a damaged file was replaced" % command,
-                   lambda: not all(map(os.path.exists, damaged)))
-        expect("%s is answered %.100r" % (command, reply), is_right(reply))
+        expect("%s is answered %.100r" % (command, reply),
+               isinstance(reply, ReplyError) and reply.startswith("IOERR"))
+    client.must("DEL", "hash", "list", "stream")
+    expect("the name can be used again", client.must("HSET", "hash", 0, "new") == 1)
 
 
 def case_cold_collection_limit(fixture):

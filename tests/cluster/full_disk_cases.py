@@ -47,6 +47,13 @@ def has_reserve(node):
     return info["disk_reserve_bytes"] > 2 << 20 and not info["compaction_in_progress"]
 
 
+def is_full(node, volume):
+    """Fills the volume, except while the node has released its reserve for its own work."""
+    if has_reserve(node) and not node.server_info("persistence")["rdb_bgsave_in_progress"]:
+        Neighbour(volume).fill()
+    return "No space left" in node.info().get("raft_problem", "")
+
+
 def expect_deleting_helps(cluster, count):
     """Deletes all blocks but the first, and expects that every node takes data again."""
     node = cluster.nodes[0]
@@ -82,8 +89,7 @@ def case_deleting_frees_disks_that_another_program_has_filled(stage):
         node.save()
         wait_for("%s has its reserve" % node, lambda: has_reserve(node))
     for node, volume in zip(cluster.nodes, volumes):
-        wait_for("%s names the cause" % node, lambda: Neighbour(volume).fill()
-                 or "No space left" in node.info().get("raft_problem", ""))
+        wait_for("%s names the cause" % node, lambda: is_full(node, volume))
     expect("data is refused", write_blocks(cluster.leader(), 1) == 0)
     # These deletions take more log than its reserve holds.
     for number in range(48):

@@ -167,7 +167,9 @@ Health HealthMonitor::CheckStore() {
   const WriteVerdict& verdict = store_->core().write_verdict();
   if (verdict.AwaitsSnapshot()) {
     Impair(health, Impairment::kRefusesCommands,
-           "its snapshots fail, so it refuses writes; its log has the reason");
+           store_->log().scheduler().DiskWasFull()
+               ? "its snapshots fail, so it refuses writes: No space left on device"
+               : "its snapshots fail, so it refuses writes; its log has the reason");
   }
   if (tier != nullptr && tier->Failing()) {
     const Error error = tier->WriteError();

@@ -12,7 +12,7 @@ would hide a leak, so the server is killed only in the first 40% of the run and 
 figures of the time between are compared.
 
   endurance_test.py                                       a few seconds, as in CI
-  endurance_test.py --seconds 1800 --maxmemory-mb 128     half an hour
+  endurance_test.py --seconds 1800 --maxmemory-mb 32      half an hour
 """
 
 import glob
@@ -36,6 +36,7 @@ from small_volume import MEGABYTE, Skipped  # noqa: E402
 from swarm.campaign import leave  # noqa: E402
 from swarm.connections import Parser, encode  # noqa: E402
 from swarm.invariants import resident_bound  # noqa: E402
+from swarm.service import await_rest  # noqa: E402
 from swarm.volumes import used_bytes  # noqa: E402
 
 DISK_FACTOR = 3
@@ -132,7 +133,7 @@ def run_cycles(options, container, server):
     workload, samples, started = Workload(server, rng, limit), [], time.monotonic()
     for cycle in itertools.count():
         elapsed = time.monotonic() - started
-        if cycle >= 2 and elapsed >= options.seconds:
+        if cycle and elapsed >= options.seconds:
             break
         way = WAYS[cycle % len(WAYS)]
         kills = cycle == 0 or (elapsed < KILLS_END_AT * options.seconds and rng.random() < 0.6)
@@ -141,6 +142,7 @@ def run_cycles(options, container, server):
         workload.ledger.verify()
         workload.drain(way)
         workload.await_service()
+        await_rest(server.ask, PATIENCE_S)
         idle = server.idle_percent(min(options.seconds / 60, 2.5))
         sample = trend.Sample(server.take_peak() / MEGABYTE,
                               used_bytes(container.volume.path) / MEGABYTE, idle)
@@ -165,7 +167,7 @@ def judge(options, samples):
         text = "%d cycles without a kill are too few to show a trend" % len(samples)
         print(text)
         return [text] if options.seconds >= LONG_RUN_S else []
-    verdicts = trend.judge(samples, DISK_FACTOR * options.maxmemory_mb)
+    verdicts = trend.judge(samples, len(WAYS), DISK_FACTOR * options.maxmemory_mb)
     print("\n".join(line for line, _ in verdicts))
     return [line for line, flat in verdicts if not flat]
 

@@ -328,7 +328,7 @@ def case_endurance_trend(_):
         samples = [trend.Sample(*(50 + cycle % 3 + 4 * cycle * (figure == growing)
                                   for figure in range(3))) for cycle in range(12)]
         expect("only the figure that grows is reported",
-               [flat for _, flat in trend.judge(samples, 100)]
+               [flat for _, flat in trend.judge(samples, 6, 100)]
                == [figure != growing for figure in range(3)])
 
 

@@ -12,14 +12,15 @@ LEAST_SAMPLES = 9
 FACTOR = 1.1
 
 
-def judge(samples, disk_megabytes):
-    """Compares the last third of the samples with the first. Returns (line, is flat) per figure."""
-    third = len(samples) // 3
+def judge(samples, period, disk_megabytes):
+    """Returns (line, is flat) for each figure. The ways to drain repeat after `period` cycles, and
+    the early and the late samples are chosen so that they have the same ways."""
+    shift = period * max(1, 2 * len(samples) // 3 // period)
     figures = (("resident size", "MB", 4), ("disk use", "MB", disk_megabytes / 10),
                ("idle CPU", "%", 1))
     verdicts = []
     for (name, unit, slack), values in zip(figures, zip(*samples)):
-        early, late = statistics.median(values[:third]), statistics.median(values[-third:])
+        early, late = statistics.median(values[:-shift]), statistics.median(values[shift:])
         flat = late <= early * FACTOR + slack
         verdicts.append(("%s is %s: the median is %.1f %s early and %.1f %s late, the most %.1f %s"
                          % (name, "flat" if flat else "NOT flat", early, unit, late, unit,

@@ -9,7 +9,7 @@ from resp import ReplyError
 from swarm.framing import is_refusal
 from swarm.full_disk import PAUSE_S, PIPELINE_BYTES, REFUSALS, REFUSED_PIPELINES
 
-SIZES = (400, 600, 900, 1400, 2100, 3200, 4800, 7000, 4800, 3200, 2100, 1400, 900, 600)
+SIZES = (2100, 3200, 4800, 7000, 4800, 3200, 2100, 1400, 900, 600, 400, 600, 900, 1400)
 # These are shares of maxmemory: the bytes that are written with one size, and the bytes of the keys
 # that stay in use and survive a drain.
 SIZE_SHARE, POPULAR_SHARE = 0.6, 0.2

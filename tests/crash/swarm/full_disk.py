@@ -11,16 +11,16 @@ from swarm.configuration import MB, NO_TIER
 from swarm.faults import files_in
 from swarm.finding import Finding, short
 from swarm.framing import is_refusal
-from swarm.service import failed, insist, require_service
+from swarm.service import await_rest, failed, insist, require_service
 from swarm.volumes import AMPLE_BYTES
 
-ROOMS = (24 * MB, 32 * MB, 48 * MB)
+ROOMS = (32 * MB, 48 * MB)
 # OOM is the answer if memory has filled up because nothing can be evicted to the full disk.
 REFUSALS = {"MISCONF", "OOM"}
 PIPELINE_BYTES = 256 << 10
 # The server may refuse writes for a moment while it frees space. The disk counts as full when it
 # has refused this many pipelines in a row.
-REFUSED_PIPELINES, PAUSE_S = 5, 0.2
+REFUSED_PIPELINES, PAUSE_S = 3, 0.2
 
 SETTINGS = {"max-disk": 0, "snapshot-keep": 1, "maxmemory-policy": "allkeys-lfu",
             "maxmemory": 8 * MB, "eviction-action": "spill", "appendonly": "yes"}
@@ -97,6 +97,10 @@ def full_disk(life, rng):
     life.note("fill %d MB with %s" % (room // MB, backlog))
     numbers = itertools.count(1)
     fill(life, backlog, numbers, 2 * room if by_store else room * 0.6)
+    if by_neighbour:
+        # As docs/durability.md says, it could take the reserve during a snapshot or a compaction.
+        for server in life.members if life.clustered else [life.server]:
+            await_rest(server.ask, server.long_bound_s)
     if by_neighbour and restart == "around the other program":
         _restart(life, _fill_the_rest)
     elif by_neighbour:

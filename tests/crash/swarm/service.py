@@ -1,6 +1,7 @@
 """What an operator needs from a store after an incident: writes, snapshots and backups."""
 
 import itertools
+import re
 import shutil
 import time
 
@@ -13,6 +14,7 @@ PROBES, PROBE_BYTES = 60, 50_000
 # The server may first have to finish a compaction and a snapshot, and it retries failed ones only
 # after some seconds. This multiplies the bound for replies.
 RECOVERY_FACTOR = 3
+BUSY = re.compile(rb"(rdb_bgsave|aof_rewrite|compaction)_in_progress:1")
 
 
 def failed(reply):
@@ -32,6 +34,18 @@ def insist(life, kind, what, attempt):
     if not wait_until(succeeds, seconds):
         raise Finding(kind, "%s was still answered %s after %.0f s"
                       % (what, short(problems[0]), seconds))
+
+
+def await_rest(ask, seconds):
+    """Waits until a server has had no snapshot and no compaction for half a second, or gives up."""
+    busy_at = time.monotonic()
+
+    def rests():
+        nonlocal busy_at
+        if BUSY.search(b"".join(ask([(b"INFO", b"persistence"), (b"INFO", b"tiering")]))):
+            busy_at = time.monotonic()
+        return time.monotonic() - busy_at > 0.5
+    wait_until(rests, seconds)
 
 
 def require_writes(life, kind):

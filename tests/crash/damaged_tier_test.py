@@ -268,7 +268,8 @@ def expect_no_whole_copy(store):
     for _ in range(2):
         store.must("BACKUP", "TO", store.folder + "-partial", "PARTIAL")
     export = subprocess.run([aof_check(), "--export-rdb", store.folder + ".rdb",
-                             store.folder + "-partial"], capture_output=True, text=True, check=False)
+                             store.folder + "-partial"],
+                            capture_output=True, text=True, check=False)
     expect("an export is refused", export.returncode and "--fix" in export.stdout + export.stderr)
     with ServerProcess(store.server.binary, FLAGS) as replica, replica.connect() as client:
         client.must("SET", "own", 1)

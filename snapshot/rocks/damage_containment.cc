@@ -140,8 +140,9 @@ Status DamageContainment::ContainRows(const TableRepair& repair,
     if (known.empty()) return database_.repairs->Install(repair, aside_directory);
     loss = {.ranges = DamageRecord{.keys = known, .losses = {}}.Ranges()};
   }
-  if (all_known || (!loss.filter.empty() && repair.lost_entries != 0U))
-    loss.entries = repair.lost_entries;
+  // An intact key passes the filter, so it would be counted in the place of a lost one.
+  const bool can_count = !loss.filter.empty() && !repair.spans_may_have_intact_keys;
+  if (all_known || (can_count && repair.lost_entries != 0U)) loss.entries = repair.lost_entries;
   const DamageLedger::LossId id = ledger.Add(std::move(loss));
   const Status flushed = database_.spill->Flush();
   const Result<std::vector<std::string>> newer =

@@ -275,6 +275,7 @@ Result<TableRepairs::Prepared> TableRepairs::WriteCopy(const TableFacts& table,
   if (plan.lost_entries != 0U) {
     HF_CHECK(!source.survey.gaps.empty());
     repair.spans = SpansOfGaps(source.survey.gaps);
+    repair.spans_may_have_intact_keys = !source.survey.layout.index;
     if (table.family == kRows) DescribeLostRows(source, repair);
     if (plan.lost_values) repair.value_ids = *plan.lost_values;
     prepared.lacks_value_ids = table.family ? table.family == kChunks : !plan.lost_values;

@@ -40,6 +40,8 @@ struct TableRepair {
   std::vector<LostSpan> spans;
   // It counts the entries in all spans, deletions included. It is empty if that is unknown.
   std::optional<uint64_t> lost_entries;
+  // The table's index is lost, so a span may end at a key that is intact.
+  bool spans_may_have_intact_keys = false;
 
   // These two are only for rows. The keys ascend, lie in the spans and pass the filter.
   std::string filter;  // It is for FilterMayHave. If it is empty, every key passes.

@@ -158,6 +158,7 @@ bool DamageRepair::IsCache() const {
 // No deletion can be sent for a key whose name is lost, so the replicas copy the data set again.
 Status DamageRepair::DiscardNow() {
   const uint64_t keys = CountDamagedKeys();
+  directory_.catalog()->NoteUnloggedChange();
   HF_TRY_STATUS(snapshot::DamagedRows(directory_.tier()->live_tier()).Discard());
   {
     keyspace::LockedShards gate(core_.keyspace());

@@ -77,6 +77,11 @@ void LogCatalog::Withhold(int64_t newest_there) {
   least_sequence_ = std::max(FollowingSequence(), newest_there + 1) + 1;
 }
 
+void LogCatalog::NoteUnloggedChange() {
+  const std::lock_guard lock(mutex_);
+  has_unlogged_change_ = true;
+}
+
 aof::Manifest LogCatalog::manifest() {
   const std::lock_guard lock(mutex_);
   return manifest_;
@@ -185,7 +190,7 @@ Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint6
   if (!first_incremental.empty()) checkpoint.log_sequence = first->sequence;
   // A log that has come to its end leads from no older checkpoint to this one, and neither does one
   // that was turned on since: what changed in between is in none.
-  if (!checkpoint.log_sequence || withheld_) {
+  if (!checkpoint.log_sequence || withheld_ || has_unlogged_change_) {
     for (aof::CheckpointEntry& older : changed.checkpoints) older.log_sequence.reset();
   }
   changed.checkpoints.push_back(checkpoint);
@@ -216,6 +221,7 @@ Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint6
     if (std::erase(superseded.checkpoints, pinned) > 0) void_checkpoints_.push_back(pinned);
   }
   withheld_ = false;
+  has_unlogged_change_ = false;
   least_sequence_ = 0;
   return superseded;
 }

@@ -56,6 +56,9 @@ class LogCatalog final : public aof::SegmentCatalog {
   // highest in the directory (0: none). No name that was given out is still to be listed.
   void Withhold(int64_t newest_there);
   bool withheld() const { return withheld_.load(std::memory_order_acquire); }
+  // The data has changed in a way that the log does not record. The log of the older checkpoints
+  // therefore does not lead to the next one.
+  void NoteUnloggedChange();
   aof::Manifest manifest();
   // The name that the next base will have.
   std::string NextBaseName();
@@ -94,6 +97,7 @@ class LogCatalog final : public aof::SegmentCatalog {
   std::mutex mutex_;
   aof::Manifest manifest_;
   bool written_;
+  bool has_unlogged_change_ = false;
   std::atomic<bool> withheld_{false};       // changes under the mutex
   int64_t least_sequence_ = 0;              // of the next incremental file
   int64_t newest_base_sequence_ = 0;        // tried so far

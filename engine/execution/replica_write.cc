@@ -53,7 +53,8 @@ void ReadFieldTimes(const memtable::Entry& hash, const Read& read) {
   if (!memtable::CollectionView(&hash).HasColdParts()) return read(memtable::CollectionView(&hash));
   memtable::Collection copy(*hash.object());
   memtable::TreeWindow window(copy, {});
-  static_cast<void>(memtable::RunInWindows([&] { read(memtable::CollectionView(copy)); }));
+  [[maybe_unused]] const Status outcome =
+      memtable::RunInWindows([&] { read(memtable::CollectionView(copy)); });
 }
 
 UnixMs TimeOfField(commands::CommandContext& context, const memtable::CollectionView& hash,
@@ -106,7 +107,8 @@ std::optional<keyspace::KeyHandle> ReceivingKey(const commands::CommandContext& 
 void RecordAllTimes(LocalExpiries& expiries, commands::CommandContext& context,
                     const keyspace::KeyHandle& key) {
   const memtable::Entry* entry = EntryInMemory(key);
-  if (entry != nullptr && entry->expiry_ms() != memtable::kNoExpiry)
+  if (entry == nullptr) return;
+  if (entry->expiry_ms() != memtable::kNoExpiry)
     expiries.Set(TimeBefore{.key = key}.Name(), entry->expiry_ms());
   if (!HasExpiringFields(entry)) return;
   ReadFieldTimes(*entry, [&](const memtable::CollectionView& hash) {

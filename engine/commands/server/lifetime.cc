@@ -84,10 +84,10 @@ void Backup(CommandContext& ctx) {
       "TO <directory> [STALE|PARTIAL]",
       "    Take a snapshot and copy it to <directory>, which is an absolute path on the server.",
       "    The directory must be new or empty, or hold an earlier backup of this data set.",
-      "    With STALE, a node of a cluster makes the backup even if it may lack acknowledged "
-      "writes.",
-      "    With PARTIAL, the backup is made even if keys are damaged. It never replaces a whole "
-      "one.",
+      ("    With STALE, a node of a cluster makes the backup even if it may lack acknowledged "
+       "writes."),
+      ("    With PARTIAL, the backup is made even if keys are damaged. It never replaces a whole "
+       "one."),
   };
   if (ctx.args.size() == 2 && IsToken(ctx.args[1], "help")) return ReplyHelp(ctx, kHelp);
   // The CatchUpGate has acted on STALE already.

@@ -20,7 +20,7 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, fr
 OURS_ALONE = {
     # Holdfast's own.
     "aof-ring-size", "cold-collection-limit", "cold-compression", "cold-read-threads",
-    "eviction-action", "import", "import-when-empty",
+    "cold-scrub-rate", "eviction-action", "import", "import-when-empty",
     "max-disk", "max-disk-policy", "max-replay-time", "compaction-rate-limit", "snapshot-keep",
     "repl-field-expiry", "repl-spool-limit", "repl-allow-unsafe-sync", "warmup",
     "cluster-allow-replicaof-with-data", "cluster-stall-timeout-ms",

@@ -44,12 +44,13 @@ def write_blocks(node, most):
 
 def has_reserve(node):
     info = node.server_info("tiering")
-    return info["disk_reserve_bytes"] > 2 << 20 and not info["compaction_in_progress"]
+    return (info["disk_reserve_bytes"] > 2 << 20 and not info["compaction_in_progress"]
+            and not node.server_info("persistence")["rdb_bgsave_in_progress"])
 
 
 def is_full(node, volume):
     """Fills the volume, except while the node has released its reserve for its own work."""
-    if has_reserve(node) and not node.server_info("persistence")["rdb_bgsave_in_progress"]:
+    if has_reserve(node):
         Neighbour(volume).fill()
     return "No space left" in node.info().get("raft_problem", "")
 
@@ -82,8 +83,8 @@ def case_deleting_frees_disks_that_another_program_has_filled(stage):
     cluster, volumes = form_on_volumes(stage, (64, 64, 64))
     if not cluster:
         return
-    count = write_blocks(cluster.leader(), 60)
-    expect("the blocks fit", count == 60)
+    count = write_blocks(cluster.leader(), 110)
+    expect("the blocks fit", count == 110)
     cluster.expect_equal_digests()
     for node, volume in zip(cluster.nodes, volumes):
         node.save()
@@ -94,6 +95,10 @@ def case_deleting_frees_disks_that_another_program_has_filled(stage):
     # These deletions take more log than its reserve holds.
     for number in range(48):
         cluster.nodes[0].retry("DEL", "block:%d" % (1 + number), value_of(number, BLOCK))
+    cluster.expect_equal_digests()
+    for node, volume in zip(cluster.nodes, volumes):
+        wait_for("%s compacts" % node, lambda: node.command("COMPACT") == "OK")
+        wait_for("%s has its reserve again" % node, lambda: has_reserve(node))
     for node, volume in zip(cluster.nodes, volumes):
         node.kill()
         Neighbour(volume).fill()

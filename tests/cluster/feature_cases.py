@@ -3,7 +3,7 @@
 import collections
 import os
 
-from nodes import is_error, wait_for
+from nodes import TRANSIENT, is_error, wait_for
 from cases import expect
 from server_process import REPOSITORY
 from workload import MEGABYTE, expect_filled, fill, value_of
@@ -70,7 +70,8 @@ def case_max_disk_refuses_only_live_data(stage):
 def case_only_the_leader_drops_cold_keys(stage):
     cluster = stage.own_cluster(flags=LIMITED + ["--max-disk-policy", "drop-coldest"])
     leader = cluster.leader()
-    count = fill(leader, stage.size(16, 64), VALUE_SIZE)
+    # On a busy machine, making room can take longer than the ten seconds for which a write waits.
+    count = fill(leader, stage.size(16, 64), VALUE_SIZE, passing=(*TRANSIENT, "MAXDISK"))
     wait_for("cold keys are dropped", lambda: leader.retry("DBSIZE") < count)
     cluster.expect_equal_digests()
     kept = leader.retry("DBSIZE")

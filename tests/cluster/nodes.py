@@ -213,12 +213,12 @@ class Node(ServerProcess):
         with self.connect() as client:
             return client.must(*arguments)
 
-    def retry(self, *arguments):
+    def retry(self, *arguments, passing=TRANSIENT):
         """Repeats an idempotent command until it succeeds, as a client would during a failover."""
         def attempt():
             self.check()
             reply = self.command(*arguments)
-            return None if is_error(reply, *TRANSIENT) else [reply]
+            return None if is_error(reply, *passing) else [reply]
         reply, = wait_for("%s answers %s" % (self, arguments[0]), attempt)
         expect("%s answers %s with %s" % (self, arguments[0], reply), not is_error(reply))
         return reply

@@ -231,14 +231,15 @@ def value_of(number, size):
     return random.Random(number).randbytes(size)
 
 
-def fill(node, megabytes, size=64 << 10, distinct=None):
+def fill(node, megabytes, size=64 << 10, distinct=None, **retry_options):
     """Sets the keys fill:0, fill:1 and so on, or only `distinct` of them, and returns how many."""
     count, per_batch = megabytes * MEGABYTE // size, max(1, MEGABYTE // 2 // size)
     for first in range(0, count, per_batch):
         numbers = [number % (distinct or count)
                    for number in range(first, min(count, first + per_batch))]
         node.retry("MSET", *(word for number in numbers
-                             for word in ("fill:%d" % number, value_of(number, size))))
+                             for word in ("fill:%d" % number, value_of(number, size))),
+                   **retry_options)
     return distinct or count
 
 

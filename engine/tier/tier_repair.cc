@@ -225,7 +225,7 @@ uint64_t TierRepair::VisitUsers(const ValueIds& values, const VisitKey& visit) {
 // It may visit some selected entries behind the range too.
 uint64_t TierRepair::VisitEntries(const snapshot::OrderRange& range, const SelectEntry& select,
                                   const VisitKey& visit) {
-  constexpr size_t kEntriesPerLock = 256;
+  constexpr size_t kEntriesPerVisit = 256;
   keyspace::Keyspace& keyspace = core_.keyspace();
   const memtable::KeyOrder shard_orders = memtable::kOrderEnd / keyspace.shards().size();
   uint64_t found = 0;
@@ -238,7 +238,7 @@ uint64_t TierRepair::VisitEntries(const snapshot::OrderRange& range, const Selec
     std::vector<std::string> names;
     memtable::KeyOrder next = (shard.index + uint64_t{1}) * shard_orders;
     if (const memtable::Table* table = shard.table(database)) {
-      const size_t enough = range.end - at == 1 ? 1 : kEntriesPerLock;
+      const size_t enough = range.end - at == 1 ? 1 : kEntriesPerVisit;
       next = std::min(next, table->Scan(at, enough, [&](memtable::Entry& entry) {
         if (select(range.space, entry)) names.emplace_back(entry.key());
       }));

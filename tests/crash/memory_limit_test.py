@@ -384,7 +384,9 @@ def case_tracking_many_keys(start):
         run_all(reader, [["EXISTS", "%01000d" % n] for n in range(12000)])
         tracked = figure(client, "tracking_total_keys")
         expect("%d keys are tracked" % tracked, 500 < tracked < 1100)
-        expect("they count", figure(client, "used_memory") - before > 1000 * tracked)
+        # The first figure may include 200 KB that the pipeline of SETs has not yet released.
+        added = figure(client, "used_memory") - before
+        expect("they count: %d bytes" % added, added > 700 * tracked)
         expect("no key was evicted for them", client.must("DBSIZE") == 100)
 
 

@@ -378,15 +378,15 @@ def case_defragmenting_without_a_limit(start):
 def case_tracking_many_keys(start):
     server = start("--eviction-action", "drop", "--maxmemory-policy", "allkeys-lru", *LIMITED)
     with server.connect() as client, server.connect() as reader:
+        # A figure taken after the pipeline would include buffers that are released later.
+        before = figure(client, "used_memory") + 100 * len(VALUE)
         run_all(client, [["SET", "k%d" % n, VALUE] for n in range(100)])
-        before = figure(client, "used_memory")
         reader.must("CLIENT", "TRACKING", "ON")
         run_all(reader, [["EXISTS", "%01000d" % n] for n in range(12000)])
         tracked = figure(client, "tracking_total_keys")
         expect("%d keys are tracked" % tracked, 500 < tracked < 1100)
-        # The first figure may include 200 KB that the pipeline of SETs has not yet released.
         added = figure(client, "used_memory") - before
-        expect("they count: %d bytes" % added, added > 700 * tracked)
+        expect("they count: %d bytes" % added, added > 1000 * tracked)
         expect("no key was evicted for them", client.must("DBSIZE") == 100)
 
 

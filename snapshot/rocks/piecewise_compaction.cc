@@ -259,7 +259,8 @@ Result<PiecewiseCompaction::Staged> PiecewiseCompaction::Stage(size_t family,
   rocksdb::ColumnFamilyHandle* handle = database_.families[family];
   // After FLUSHALL, the output is much smaller than the input.
   uint64_t dead_bytes = database_.full_compaction->dead_bytes(family);
-  std::optional<uint64_t> room;
+  uint64_t room = 0;
+  bool knows_room = false;
   Staged staged;
   // Once the job has claimed its tables, RocksDB can take care of those that land after them.
   const auto resume = [&] {
@@ -267,10 +268,11 @@ Result<PiecewiseCompaction::Staged> PiecewiseCompaction::Stage(size_t family,
       SetPaused(family, false);
   };
   while (true) {
-    if (!room) room = HF_TRY(RoomFor(MostStagedBytes(LevelsOf(database, handle), dead_bytes)));
+    if (!std::exchange(knows_room, true))
+      room = HF_TRY(RoomFor(MostStagedBytes(LevelsOf(database, handle), dead_bytes)));
     const Levels levels = LevelsOf(database, handle);
-    const bool all_fit = MostStagedBytes(levels, dead_bytes) <= *room;
-    const OldestTables oldest = OldestUpperTables(levels, all_fit ? UINT64_MAX : *room);
+    const bool all_fit = MostStagedBytes(levels, dead_bytes) <= room;
+    const OldestTables oldest = OldestUpperTables(levels, all_fit ? UINT64_MAX : room);
     staged = {.complete = oldest.first_sequence_left > last_sequence, .last_key = oldest.last_key};
     if (oldest.names.empty()) break;
     if (!staged.complete) SetPaused(family, true);
@@ -286,7 +288,7 @@ Result<PiecewiseCompaction::Staged> PiecewiseCompaction::Stage(size_t family,
     if (!TablesWereBusy(merged)) return std::unexpected(merged.error());
     SetPaused(family, true);
     // The running compaction has counted against the room, so that is measured again.
-    room.reset();
+    knows_room = false;
     do {
       std::this_thread::sleep_for(kBusyTablesPause);
       HF_TRY(RoomFor(0));

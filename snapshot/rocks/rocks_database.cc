@@ -2,9 +2,11 @@
 
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
+#include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/snapshot.h>
+#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
@@ -115,6 +117,32 @@ bool LacksPieceFamily(const rocksdb::Options& options, const std::string& direct
   std::vector<std::string> names;
   return rocksdb::DB::ListColumnFamilies(options, directory, &names).ok() &&
          std::ranges::find(names, PieceFamily::kName) == names.end();
+}
+
+// After it has met a full disk, RocksDB refuses a compaction unless twice its input is free. The
+// output is no larger than the input, and only a compaction can free the disk then.
+class DiskWithDoubledFreeSpace final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  const char* Name() const override { return "DiskWithDoubledFreeSpace"; }
+
+  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options,
+                                 uint64_t* bytes, rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->GetFreeSpace(path, options, bytes, debug);
+    if (status.ok()) *bytes = 2 * std::min(*bytes, UINT64_MAX / 2);
+    return status;
+  }
+};
+
+std::shared_ptr<rocksdb::SstFileManager> FileManagerFor(rocksdb::Env& env) {
+  std::shared_ptr<rocksdb::SstFileManager> manager(rocksdb::NewSstFileManager(
+      &env, std::make_shared<DiskWithDoubledFreeSpace>(env.GetFileSystem()), nullptr, "", 0,
+      /*delete_existing_trash=*/false, nullptr, /*max_trash_db_ratio=*/0.25,
+      /*bytes_max_delete_chunk=*/0));
+  // With 0, RocksDB would also want room for a write buffer, which the tier does not use.
+  manager->SetCompactionBufferSize(1);
+  return manager;
 }
 
 }  // namespace
@@ -265,6 +293,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->writer = std::make_unique<LowPriorityThread>();
   database->options = MakeOptions(options, database->statistics);
   database->options.env = database->env.get();
+  database->options.sst_file_manager = FileManagerFor(*database->env);
   database->options.rate_limiter = database->limiter;
   database->options.sst_partitioner_factory = database->cuts;
   database->index_memory = std::make_shared<IndexMemory>(options.memory_limit, kFilterBits);

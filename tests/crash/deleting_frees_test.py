@@ -99,7 +99,8 @@ class Store:
                 return False
             self.server.process.send_signal(signal.SIGSTOP)
             try:
-                whole = os.path.getsize(self.reserve) > self.capacity // 10
+                whole = (os.path.exists(self.reserve)
+                         and os.path.getsize(self.reserve) > self.capacity // 10)
                 if whole:
                     self.neighbour.fill()
                 return whole

@@ -130,7 +130,7 @@ Result<SalvagedData> DataSalvage::Run(SalvageRequest& request, std::string scrat
 }
 
 void DataSalvage::ListLostKeys(const SalvagedData& data) {
-  outcome_.lost.emplace();
+  outcome_.lost = CheckReport::LostKeys{};
   outcome_.lost->count = data.lost.size();
   const size_t shown = std::min(data.lost.size(), kMostPrintedLostKeys);
   for (const std::string& line : std::span(data.lost).first(shown)) {

@@ -112,6 +112,15 @@ class Store:
         ran = self.send(commands)
         expect("%d commands were refused: %r" % (ran.count(False), self.refusal), all(ran))
 
+    def delete_with_retries(self, commands):
+        """A burst of deletions can use up a small reserve before a snapshot has freed it."""
+        def all_ran():
+            commands[:] = [each for each, ran in zip(commands, self.send(commands)) if not ran]
+            if commands:
+                time.sleep(0.2)
+            return not commands
+        eventually("all deletions run", all_ran, PATIENCE_S)
+
     def expect_writes(self):
         """A sixth of the volume can be written without one refusal."""
         def takes_writes():
@@ -140,7 +149,7 @@ def delete_strings(store, restarts=False):
     numbers = store.fill_all(new_string)
     if restarts:
         store.restart()
-    store.delete([("DEL", key(n)) for n in most(numbers)])
+    store.delete_with_retries([("DEL", key(n)) for n in most(numbers)])
     store.expect_writes()
     return len(numbers) - len(most(numbers))
 

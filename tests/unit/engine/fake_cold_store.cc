@@ -64,7 +64,7 @@ void FakeColdStore::Queue(ColdItem item) {
                                  .collection = in_pieces ? item.collection : nullptr});
 }
 
-void FakeColdStore::LandPieces(const memtable::CollectionImage& image, Row& row) {
+void FakeColdStore::LandImage(const memtable::CollectionImage& image, Row& row) {
   EXPECT_TRUE(pieces_->Land(image));
   row.paged = {.type = row.facts.type, .size = row.facts.size};
   row.paged->fields_expire = (image.shape & memtable::kFieldsExpire) != 0;
@@ -94,7 +94,7 @@ bool FakeColdStore::Land(size_t shard) {
   } else {
     rows_[write.key] = write.row;
     if (write.collection != nullptr) {
-      LandPieces(*write.collection, rows_[write.key]);
+      LandImage(*write.collection, rows_[write.key]);
     } else if (write.reference) {
       EXPECT_TRUE(values_.contains(write.row.value_id)) << "of " << name;
     } else if (write.row.value_id != 0) {

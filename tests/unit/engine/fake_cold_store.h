@@ -145,7 +145,7 @@ class FakeColdStore final : public ColdStore {
   // Refers to `bytes`.
   ColdValue Whole(const ColdFacts& facts, std::string_view bytes) const;
   ColdValue Roots(const Row& row) const;
-  void LandPieces(const memtable::CollectionImage& image, Row& row);
+  void LandImage(const memtable::CollectionImage& image, Row& row);
   void CheckRead(const std::shared_ptr<Load>& load);
   std::optional<Row> Copy(const ColdAddress& key) const;
 

@@ -20,7 +20,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import eventually, option, run_campaign  # noqa: E402
+from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, ReplyError, encode, parse  # noqa: E402
 from server_process import ServerFailed, ServerProcess, logged  # noqa: E402
 from skips import skip  # noqa: E402
@@ -183,21 +183,25 @@ def deletes(case, _):
 
 
 def reserve(case, _):
-    """Deletions that take as much of the log as the data did are all accepted."""
+    """Deletions of very long names may use up the reserve. Then they are refused at once, and
+    change nothing."""
     client = case.client()
-    names = ["%05d" % number + "x" * 3000 for number in range(1500)]
+    names = ["%05d" % number + "x" * 3000 for number in range(4000)]
     for name in names:
         client.expect("OK", "SET", name, "v")
-    # The data is too small to cause a snapshot, so the reserve grows to hold all of it.
-    held = os.path.join(case.data, "holdfast.reserve")
-    eventually("the reserve holds the changed data",
-               lambda: os.path.exists(held) and os.path.getsize(held) > 6 * MEGABYTE, 60)
+    client.until("OK", "COMPACT")  # The reserve is whole only between snapshots.
     case.neighbour.fill()
-    for name in names[1:]:
-        client.expect(1, "DEL", name)
-    client.expect(1, "DBSIZE")
+    left = len(names)
+    for name in names:
+        reply = client.ask("DEL", name)
+        if isinstance(reply, ReplyError):
+            break
+        left -= 1
+    if left == len(names) or (left and not reply.startswith(REFUSED)):
+        case.problems.append("DEL is answered %r with %d keys left" % (reply, left))
+    client.expect(left, "DBSIZE")
     client = case.restart()
-    client.until(1, "DBSIZE")
+    client.until(left, "DBSIZE")
     case.neighbour.make_room()
     client.until("OK", "SET", "again", "yes")
 

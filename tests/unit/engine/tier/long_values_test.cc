@@ -345,8 +345,13 @@ class LongValuesOnDisk : public TierFixture<aof::PosixFileSystem> {
     ASSERT_TRUE(tier.WaitUntilLanded());
     uint64_t next = 0;
     do {
-      const Result<uint64_t> swept = tier.Sweep(next, 512);
-      ASSERT_TRUE(swept);
+      Result<uint64_t> swept = tier.Sweep(next, 512);
+      // A running snapshot keeps the sweep from deleting.
+      while (!swept && swept.error().code == ErrorCode::kBusy) {
+        std::this_thread::yield();
+        swept = tier.Sweep(next, 512);
+      }
+      ASSERT_TRUE(swept) << swept.error().message;
       next = *swept;
     } while (next != 0);
     ASSERT_TRUE(tier.live_tier().Compact());

@@ -61,7 +61,7 @@ install(EXPORT holdfast-cpp-targets NAMESPACE holdfast:: DESTINATION ${package_f
         COMPONENT development)
 # With -lholdfast, the linker would choose the shared library, which exports only the C API. The
 # dependencies are not listed under Requires, because programs need none of their compiler options.
-set(cpp_libs "-l:libholdfast.a -lfmt -lcrypto -lisal -llzf -lyaml -llua5.1-c++ -lrocksdb -lzstd -llz4 -ldl -pthread")
+set(cpp_libs "-l:libholdfast.a -lfmt -lcrypto -lisal -llzf -lyaml -llua5.1-c++ -lrocksdb -lzstd -llz4 -lre2 -ldl -pthread")
 holdfast_install_pkg_config(holdfast-cpp "Embedded Redis-compatible data store: the C++ API"
                             " -std=gnu++23" "${cpp_libs}")
 if(TARGET holdfast_net)

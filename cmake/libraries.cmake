@@ -5,11 +5,11 @@
 # Defines the imported target holdfast::lib_NAME for each library that is found. Sets `missing` to
 # the Debian packages of the others.
 function(holdfast_find_libraries missing)
-  set(names isal lzf yaml lua rocksdb zstd lz4)
+  set(names isal lzf yaml lua rocksdb zstd lz4 re2)
   # Lua is compiled as C++, so that its errors run the destructors of the frames that they leave.
-  set(files isal lzf yaml lua5.1-c++ rocksdb zstd lz4)
+  set(files isal lzf yaml lua5.1-c++ rocksdb zstd lz4 re2)
   set(packages libisal-dev liblzf-dev libyaml-dev liblua5.1-0-dev librocksdb-dev libzstd-dev
-               liblz4-dev)
+               liblz4-dev libre2-dev)
   set(not_found "")
   foreach(name file package IN ZIP_LISTS names files packages)
     # The prefix keeps these apart from the cache variables of other projects, such as LUA_LIBRARY.

@@ -14,7 +14,8 @@ set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparis
                             ${PROJECT_SOURCE_DIR}/snapshot/rocks/table_checksum.cc PROPERTIES
                             COMPILE_DEFINITIONS "XXH_INLINE_ALL;$<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>")
 # So is the JSON parser, which needs no streams here.
-set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc PROPERTIES
+set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc
+                            ${PROJECT_SOURCE_DIR}/memtable/json/text_parser.cc PROPERTIES
                             COMPILE_DEFINITIONS JSON_NO_IO)
 add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES})
 holdfast_join(holdfast_objects)
@@ -54,5 +55,5 @@ foreach(library ${HOLDFAST_LIBRARIES})
   target_link_libraries(${library} PRIVATE fmt::fmt OpenSSL::Crypto holdfast::lib_isal
                                            holdfast::lib_lzf holdfast::lib_yaml holdfast::lib_lua
                                            holdfast::lib_rocksdb holdfast::lib_zstd holdfast::lib_lz4
-                                           ${CMAKE_DL_LIBS})
+                                           holdfast::lib_re2 ${CMAKE_DL_LIBS})
 endforeach()

@@ -47,6 +47,8 @@ LAYERS = (
     Layer("memtable", (PUBLIC,), parts=("codec", "rdb")),
     Layer("eviction", (PUBLIC, "memtable")),
     Layer("aof", (PUBLIC,), parts=("format", "write", "read", "check")),
+    # The records, text and paths of JSON documents.
+    Layer("memtable/json", (PUBLIC, "memtable")),
     Layer("snapshot", (PUBLIC, "memtable", "aof"), parts=("rdb", "checkpoint", "rocks")),
     Layer(SUPPORT, (PUBLIC,)),
     # Letters from thread to thread: what waits in the keyspace is told by them as well.
@@ -76,6 +78,7 @@ LAYERS = (
         (
             PUBLIC,
             "memtable",
+            "memtable/json",
             "engine/keyspace",
             *BELOW_COMMANDS,
             "engine/script",
@@ -357,7 +360,13 @@ THIRD_PARTY = (
     ),
     ThirdParty("OpenSSL libssl", r"openssl/(?!evp|rand).*", ("server/tls",), True),
     ThirdParty("libyaml", r"yaml\.h", ("engine/acl",), True),
-    ThirdParty("nlohmann/json", r"nlohmann/json\.hpp", ("engine/acl", "server/monitor"), True),
+    ThirdParty(
+        "nlohmann/json",
+        r"nlohmann/json\.hpp",
+        ("memtable/json", "engine/acl", "server/monitor"),
+        True,
+    ),
+    ThirdParty("RE2", r"re2/re2\.h", ("memtable/json",), True),
     ThirdParty("Lua", r"lua5\.1/.*", ("engine/script", "engine/script/libraries"), True),
     ThirdParty("RocksDB", r"rocksdb/.*", ("snapshot",)),
     ThirdParty("ISA-L", r"isa-l(\.h|/.*)", ("aof", "memtable"), True),

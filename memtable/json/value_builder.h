@@ -1,0 +1,62 @@
+// Writes the records of a value while a parser reads it. It fills in the counts of each container
+// at its end, rounds the numbers of an array that has a precision, and removes duplicate members.
+//
+// A builder belongs to one thread. Once a function has returned false, the value is unusable.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "memtable/json/inline_vector.h"
+#include "memtable/json/record.h"
+
+namespace holdfast::memtable::json {
+
+class ValueBuilder {
+ public:
+  // It replaces `value`, which is complete after Finish.
+  ValueBuilder(Value& value, size_t expected_bytes);
+
+  // Sets the name of the next member.
+  void SetName(std::string_view name) {
+    name_.clear();
+    name_.Append(name.data(), name.size());
+  }
+  // Returns false if the scalar is a number that is too large for the precision of its array.
+  [[nodiscard]] bool Add(Record scalar);
+  // Returns false if the container is nested too deeply. An array keeps its precision only if all
+  // of its elements are numbers.
+  [[nodiscard]] bool Begin(Kind kind, Precision precision = Precision::kNone);
+  void End();
+  void Finish();
+
+ private:
+  struct Open {
+    size_t at;  // This is the offset of the container's record.
+    uint64_t rank;
+    uint64_t children;
+    bool is_object;
+    Precision precision;
+  };
+  struct Member {
+    size_t at;
+    size_t hash;
+  };
+
+  void Append(Record& record);
+  char* Extend(size_t bytes);
+  std::string_view BytesFrom(size_t at) const { return {value_.items.data() + at, size_ - at}; }
+  bool HasEqualHashes(size_t first_member) const;
+  void RemoveDuplicates(Open& object, size_t first_member);
+  void WriteCounts(const Open& container);
+
+  Value& value_;
+  size_t size_ = 0;  // Until Finish, the value's buffer is longer than this.
+  bool removed_members_ = false;
+  InlineVector<Open, 16> open_;
+  InlineVector<Member, 64> members_;  // These are the members of all open objects.
+  InlineVector<char, 128> name_;
+};
+
+}  // namespace holdfast::memtable::json

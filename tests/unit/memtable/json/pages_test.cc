@@ -1,0 +1,100 @@
+// Paths on a document whose pages are cold, against the same document in one buffer.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "memtable/page_wants.h"
+#include "memtable/tree_window.h"
+#include "tests/unit/memtable/backed_trees.h"
+#include "tests/unit/memtable/json/documents.h"
+#include "tests/unit/memtable/watched_pieces.h"
+
+namespace holdfast::memtable::json {
+namespace {
+
+class JsonPagesTest : public testing::Test {
+ protected:
+  JsonPagesTest() {
+    SeededRandom random(7);
+    std::string items;
+    for (int i = 0; i < 60; ++i) items += RandomText(random, 3) + ",";
+    const std::string words = Repeated('"' + std::string(500, 'w') + "\",", 400);
+    value_ = Parsed(R"({"first":"needle","items":[)" + items + R"("needle"],"copy":[)" + items +
+                    R"("needle"],"words":[)" + words + R"(5],"last":{"x":"needle"}})");
+    const PageOrder order = PageOrder::Of(ValueType::kList, {1, 2});
+    PageFiller filler(cold_.pages, order);
+    for (std::string_view rest = value_.items; !rest.empty(); rest.remove_prefix(RecordBytes(rest)))
+      filler.Add(rest.substr(0, RecordBytes(rest)));
+    filler.Finish();
+    BackTrees(cold_, ValueType::kList, std::make_shared<StoredValue>(1, pieces_));
+    pieces_->Land(ImageOfTrees(cold_));
+    ShedLandedParts(cold_);
+  }
+
+  // Runs the path as a plan until nothing is missing, and returns the number of rounds of reads.
+  int Plan(std::string_view path) {
+    std::vector<std::pair<uint64_t, TreePart>> arrived;
+    for (int rounds = 0;; ++rounds) {
+      PageWants wants(cold_, [&](uint64_t number) -> const TreePart* {
+        for (const auto& [its_number, part] : arrived) {
+          if (its_number == number) return &part;
+        }
+        return nullptr;
+      });
+      const auto announce = [&](uint64_t first, uint64_t end) {
+        return wants.Ranks(WhichTree::kFirst, first, end);
+      };
+      wants.Probe([&] {
+        Reader reader((CollectionView(cold_)));
+        Selected(reader, path, {.announce = announce});
+      });
+      const std::vector<MissingPart> missing = wants.TakeMissing();
+      if (missing.empty()) return rounds;
+      for (const MissingPart& part : missing) {
+        auto parts = pieces_->Read(**part.hold, {&part.piece, 1}, ReadExtent::kPiece).value();
+        arrived.emplace_back(part.piece.number, std::move(parts.front()));
+      }
+    }
+  }
+
+  std::shared_ptr<WatchedPieces> pieces_ = std::make_shared<WatchedPieces>();
+  Value value_;
+  Collection cold_;
+};
+
+TEST_F(JsonPagesTest, AWindowThatKeepsNoPageGivesTheSameResults) {
+  Reader whole(value_);
+  for (const char* path : {"$", "$..a", "$.items[::-7]", "$.words[400,0]", "$.items[?@ == $.first]",
+                           "$.items[?$.last.x =~ @]", "$[?@ == $.items]", "$.words[?@ > $.last.x]",
+                           "$[?length(value($..x)) == length(@)]"}) {
+    Collection copy(cold_);
+    const TreeWindow window(copy, {.read_bytes = 1});
+    std::string selected;
+    ASSERT_TRUE(RunInWindows([&] {
+      Reader reader((CollectionView(copy)));
+      selected = Selected(reader, path);
+    }));
+    EXPECT_TRUE(selected.starts_with('[') && selected != "[]") << path << ": " << selected;
+    EXPECT_EQ(selected, Selected(whole, path)) << path;
+  }
+  EXPECT_EQ(pieces_->faults, 0U);
+}
+
+TEST_F(JsonPagesTest, APlainPathSkipsThePagesOfOtherSubtrees) {
+  Plan("$.words[400]");
+  Plan("$.last.x");
+  EXPECT_LE(cold_.pages.pages(), 6U);
+  Reader reader((CollectionView(cold_)));
+  EXPECT_EQ(Selected(reader, "$.last.x"), R"(["needle"])");
+  EXPECT_EQ(pieces_->faults, 0U);
+}
+
+TEST_F(JsonPagesTest, AScanAnnouncesItsPagesTogether) {
+  EXPECT_LE(Plan("$..x"), 5);
+  EXPECT_GT(cold_.pages.pages(), 100U);
+}
+
+}  // namespace
+}  // namespace holdfast::memtable::json

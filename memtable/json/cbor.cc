@@ -219,7 +219,7 @@ void AppendCborItem(std::string& out, const Record& record) {
 Status ParseCbor(std::string_view cbor, Value& value) {
   if (cbor.size() > kMostRecordBytes)
     return MakeError(ErrorCode::kUnsupported, "the CBOR of a JSON document is too long");
-  ValueBuilder builder(value, cbor.size() + cbor.size() / 4 + 16);
+  ValueBuilder builder(value, cbor.size());
   CborParser parser(cbor, builder);
   if (!parser.ParseItem() || !parser.AtEnd())
     return MakeError(ErrorCode::kCorruption, "the CBOR of a JSON document is invalid");
@@ -233,14 +233,14 @@ Status CborWriter::Add(const Record& record, std::string& out) {
   Precision precision = Precision::kNone;
   if (!open_.empty()) {
     HF_DCHECK(open_.back().remaining > 0);
-    --open_.back().remaining;
     precision = open_.back().precision;
+    if (PrecisionWith(precision, record) != precision) return DamagedDocument();
+    --open_.back().remaining;
     if (open_.back().is_object) AppendCborText(out, record.name);
   }
   if (precision == Precision::kNone) {
     AppendCborItem(out, record);
   } else {
-    if (PrecisionWith(precision, record) != precision) return DamagedDocument();
     const uint32_t bits = ToBits(record.number, precision);
     out.append(reinterpret_cast<const char*>(&bits), precision == Precision::kFp32 ? 4 : 2);
   }

@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "holdfast/check.h"
+#include "memtable/json/copy_bytes.h"
 
 namespace holdfast::memtable::json {
 
@@ -44,10 +45,8 @@ class InlineVector {
     return items_ + size_ - count;
   }
   void push_back(T item) { std::construct_at(Extend(1), item); }
-  // The items must not be part of this vector.
-  void Append(const T* items, size_t count) {
-    if (count > 0) std::memcpy(Extend(count), items, count * sizeof(T));
-  }
+  // This is only for characters. They must not be part of this vector.
+  void Append(const T* items, size_t count) { CopyBytes(Extend(count), items, count); }
   void Truncate(size_t size) {
     HF_DCHECK(size <= size_);
     size_ = size;

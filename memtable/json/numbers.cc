@@ -39,12 +39,11 @@ double Scaled(double value, int64_t power) {
 }
 
 class NumberScanner {
-  using Outcome = ScannedNumber::Outcome;
-
  public:
-  explicit NumberScanner(std::string_view text) : text_(text) {}
+  NumberScanner(std::string_view text, Record& number) : text_(text), number_(number) {}
 
-  ScannedNumber Scan() {
+  size_t bytes() const { return at_; }
+  NumberScan Scan() {
     const bool negative = Take('-');
     if (!AtDigit()) return Unexpected();
     if (Take('0') && AtDigit()) return Unexpected();
@@ -58,9 +57,11 @@ class NumberScanner {
       while (AtDigit()) ++at_;
     }
     if (Take('e') || Take('E')) return ScanExponent(negative);
-    if (is_integer && !negative) return {.bytes = at_, .record = Record::Unsigned(digits_)};
-    if (is_integer && digits_ - 1 <= INT64_MAX)
-      return {.bytes = at_, .record = Record::Integer(static_cast<int64_t>(0 - digits_))};
+    if (is_integer && (!negative || digits_ - 1 <= INT64_MAX)) {
+      number_.kind = !negative && digits_ > INT64_MAX ? Kind::kUnsigned : Kind::kInteger;
+      number_.integer = static_cast<int64_t>(negative ? 0 - digits_ : digits_);
+      return NumberScan::kValid;
+    }
     return AsDouble(negative);
   }
 
@@ -71,22 +72,23 @@ class NumberScanner {
     ++at_;
     return true;
   }
-  ScannedNumber Unexpected() const {
-    if (at_ == text_.size()) return {.outcome = Outcome::kTruncated, .bytes = at_};
-    return {.outcome = Outcome::kInvalid, .bytes = at_ + 1};
+  NumberScan Unexpected() {
+    if (at_ == text_.size()) return NumberScan::kTruncated;
+    ++at_;
+    return NumberScan::kInvalid;
   }
   // Takes digits until the next would overflow, and returns their number.
   size_t AddDigits() {
     const size_t begin = at_;
     for (uint64_t next = 0; AtDigit(); ++at_, digits_ = next) {
       if (__builtin_mul_overflow(digits_, uint64_t{10}, &next) ||
-          __builtin_add_overflow(next, static_cast<uint64_t>(text_[at_] - '0'), &next))
+          __builtin_add_overflow(next, uint64_t{static_cast<uint8_t>(text_[at_] - '0')}, &next))
         break;
     }
     return at_ - begin;
   }
 
-  ScannedNumber ScanExponent(bool negative) {
+  NumberScan ScanExponent(bool negative) {
     const size_t letter = at_ - 1;
     const bool shrinks = Take('-');
     const bool has_sign = shrinks || Take('+');
@@ -94,25 +96,26 @@ class NumberScanner {
     int64_t exponent = 0;
     while (AtDigit()) {
       exponent = std::min<int64_t>(exponent * 10 + (text_[at_++] - '0'), INT64_MAX / 16);
-      if (exponent > INT32_MAX && !shrinks && digits_ != 0)
-        return {.outcome = Outcome::kOutOfRange, .bytes = at_};
+      if (exponent > INT32_MAX && !shrinks && digits_ != 0) return NumberScan::kOutOfRange;
     }
     // This is the form that NumberText::Exact uses as a last resort.
-    if (double exact = 0;
-        text_[letter] == 'E' && has_sign && at_ - letter == 6 &&
-        std::from_chars(text_.data(), text_.data() + at_, exact).ec == std::errc())
-      return {.bytes = at_, .record = Record::Double(exact)};
+    number_.kind = Kind::kDouble;
+    if (text_[letter] == 'E' && has_sign && at_ - letter == 6 &&
+        std::from_chars(text_.data(), text_.data() + at_, number_.number).ec == std::errc())
+      return NumberScan::kValid;
     power_ += shrinks ? -exponent : exponent;
     return AsDouble(negative);
   }
 
-  ScannedNumber AsDouble(bool negative) const {
+  NumberScan AsDouble(bool negative) const {
     const double value = Scaled(static_cast<double>(digits_), power_);
-    if (std::isinf(value)) return {.outcome = Outcome::kOutOfRange, .bytes = at_};
-    return {.bytes = at_, .record = Record::Double(negative ? -value : value)};
+    number_.kind = Kind::kDouble;
+    number_.number = negative ? -value : value;
+    return std::isinf(value) ? NumberScan::kOutOfRange : NumberScan::kValid;
   }
 
   const std::string_view text_;
+  Record& number_;
   size_t at_ = 0;
   uint64_t digits_ = 0;
   int64_t power_ = 0;
@@ -152,6 +155,12 @@ struct ShortestDigits {
 // Numbers whose power of ten is outside the given range get an exponent.
 template <typename Float>
 char* PutFloat(char* out, Float value, int least_power, int most_power) {
+  // This is a fast path. In this range, the fixed format has the shortest digits too.
+  if (std::abs(value) > Float{0x1p-13} && std::abs(value) < Float{0x1p23}) {
+    out = std::to_chars(out, out + 32, value, std::chars_format::fixed).ptr;
+    return static_cast<Float>(static_cast<int32_t>(value)) == value ? std::copy_n(".0", 2, out)
+                                                                    : out;
+  }
   if (std::signbit(value)) *out++ = '-';
   const ShortestDigits shortest(value);
   const std::string_view digits = shortest.digits;
@@ -197,7 +206,12 @@ double Shortened(double value, Precision precision) {
 
 }  // namespace
 
-ScannedNumber ScanNumber(std::string_view text) { return NumberScanner(text).Scan(); }
+[[gnu::flatten]] NumberScan ScanNumber(std::string_view text, Record& number, size_t& bytes) {
+  NumberScanner scanner(text, number);
+  const NumberScan scan = scanner.Scan();
+  bytes = scanner.bytes();
+  return scan;
+}
 
 NumberText::NumberText(const Record& number, Precision precision) {
   HF_DCHECK(number.IsNumber());
@@ -235,8 +249,10 @@ NumberText NumberText::Exact(const Record& number) {
 }
 
 bool NumberText::ReadsAs(double value) const {
-  const ScannedNumber scanned = ScanNumber(view());
-  return scanned.record.kind == Kind::kDouble && scanned.record.number == value;
+  Record number;
+  size_t bytes = 0;
+  return ScanNumber(view(), number, bytes) == NumberScan::kValid && number.kind == Kind::kDouble &&
+         number.number == value;
 }
 
 // Looks for an integer and a power of ten that Scaled turns into the value. It keeps the sign that

@@ -16,15 +16,11 @@
 
 namespace holdfast::memtable::json {
 
-struct ScannedNumber {
-  enum class Outcome : uint8_t { kValid, kInvalid, kTruncated, kOutOfRange };
-  Outcome outcome = Outcome::kValid;
-  size_t bytes = 0;  // This is the length of the number, or the column of the error.
-  Record record = {};
-};
-// Reads the number at the beginning of `text`. The log depends on its results, which must not
+enum class NumberScan : uint8_t { kValid, kInvalid, kTruncated, kOutOfRange };
+// Reads the number at the beginning of `text` into the kind and the value of `number`. `bytes`
+// becomes its length, or the column of the error. The log depends on the results, which must not
 // change.
-ScannedNumber ScanNumber(std::string_view text);
+NumberScan ScanNumber(std::string_view text, Record& number, size_t& bytes);
 
 // The text of a number, on the stack.
 class NumberText {

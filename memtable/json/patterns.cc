@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -31,14 +32,51 @@ std::string WithStandardDots(std::string_view pattern) {
   return result;
 }
 
+uint64_t ProgramSizeOf(const RE2& compiled) {
+  return compiled.ok() ? static_cast<uint64_t>(compiled.ProgramSize()) : 0;
+}
+
+// A class of Unicode such as \pL is slow to parse, even if the expression turns out to be invalid.
+uint64_t StepsToCompile(std::string_view pattern, const RE2& compiled) {
+  uint64_t steps = 500 + 200 * pattern.size() + 30 * ProgramSizeOf(compiled);
+  for (size_t at = 1; at < pattern.size(); ++at) {
+    if (pattern[at - 1] == '\\' && (pattern[at] == 'p' || pattern[at] == 'P')) steps += 3000;
+  }
+  return steps;
+}
+
+// At worst, each byte of the text costs time for each position that the expression has when its
+// repetitions are written out. RE2 caches the states of short expressions, which makes them
+// cheaper.
+uint64_t StepsPerKilobyte(std::string_view pattern, const RE2& compiled) {
+  const uint64_t program = ProgramSizeOf(compiled);
+  uint64_t positions = std::min<uint64_t>(pattern.size(), program);
+  uint64_t count = 0;
+  for (const char byte : pattern) {
+    if (byte == '}') positions = std::min(positions * std::max<uint64_t>(count, 1), program);
+    const bool is_digit = byte >= '0' && byte <= '9';
+    if (is_digit) count = std::min<uint64_t>(count * 10 + static_cast<uint8_t>(byte - '0'), 1000);
+    // The two numbers of {2,5} are read as one, which is at least as large as either.
+    if (!is_digit && byte != ',') count = 0;
+  }
+  return 64 + positions * std::min<uint64_t>(8 + positions / 4, 256);
+}
+
 }  // namespace
 
 class Patterns::Cache {
  public:
-  Result<const RE2*> Get(bool standard_dots, std::string_view pattern, StepBudget& budget) {
+  struct Entry {
+    bool standard_dots = false;
+    std::string pattern;
+    std::optional<RE2> compiled;
+    uint64_t steps_per_kilobyte = 0;
+  };
+
+  Result<const Entry*> Get(bool standard_dots, std::string_view pattern, StepBudget& budget) {
     for (const Entry& entry : entries_) {
       if (entry.compiled && entry.standard_dots == standard_dots && entry.pattern == pattern)
-        return &*entry.compiled;
+        return &entry;
     }
     RE2::Options options;
     options.set_log_errors(false);
@@ -49,18 +87,12 @@ class Patterns::Cache {
     entry.pattern = pattern;
     const RE2& compiled =
         entry.compiled.emplace(standard_dots ? WithStandardDots(pattern) : entry.pattern, options);
-    const uint64_t program = compiled.ok() ? static_cast<uint64_t>(compiled.ProgramSize()) : 0;
-    if (!budget.Spend(500 + 200 * pattern.size() + 30 * program)) return TooManySteps();
-    return &compiled;
+    entry.steps_per_kilobyte = StepsPerKilobyte(pattern, compiled);
+    if (!budget.Spend(StepsToCompile(pattern, compiled))) return TooManySteps();
+    return &entry;
   }
 
  private:
-  struct Entry {
-    bool standard_dots = false;
-    std::string pattern;
-    std::optional<RE2> compiled;
-  };
-
   std::array<Entry, 8> entries_;
   size_t compilations_ = 0;
 };
@@ -72,12 +104,11 @@ Result<bool> Patterns::Test(PatternUse use, std::string_view pattern, std::strin
                             StepBudget& budget) {
   if (pattern.size() > kMostPatternBytes) return PatternTooLarge();
   if (cache_ == nullptr) cache_ = std::make_unique<Cache>();
-  const RE2& compiled = *HF_TRY(cache_->Get(use != PatternUse::kOperator, pattern, budget));
+  const Cache::Entry* entry = HF_TRY(cache_->Get(use != PatternUse::kOperator, pattern, budget));
+  const RE2& compiled = *entry->compiled;
   const RE2::ErrorCode error = compiled.error_code();
   if (error == RE2::ErrorPatternTooLarge || error == RE2::ErrorRepeatSize) return PatternTooLarge();
-  // At worst, each byte of the text costs time in proportion to the size of the program.
-  const uint64_t program = compiled.ok() ? static_cast<uint64_t>(compiled.ProgramSize()) : 0;
-  if (!budget.Spend(4 + pattern.size() / 64 + text.size() * (8 + program) / 128))
+  if (!budget.Spend(4 + pattern.size() / 64 + text.size() * entry->steps_per_kilobyte / 1024))
     return TooManySteps();
   return compiled.ok() &&
          compiled.Match({text.data(), text.size()}, 0, text.size(),

@@ -38,6 +38,18 @@ Reader::Reader(const CollectionView& document) : size_(document.size()) {
 }
 
 bool Reader::Read(uint64_t rank, Record& record) {
+  if (last_bytes_ != 0 && rank == last_.rank + 1 && rank - first_ < count_) [[likely]] {
+    last_ = {.rank = rank, .offset = last_.offset + last_bytes_};
+  } else if (!MoveTo(rank)) {
+    return false;
+  }
+  HF_DCHECK(last_.offset <= items_.size());
+  last_bytes_ = DecodeRecord({items_.data() + last_.offset, items_.size() - last_.offset}, record);
+  return last_bytes_ != 0;
+}
+
+[[gnu::flatten]] bool Reader::MoveTo(uint64_t rank) {
+  last_bytes_ = 0;
   if (rank - first_ >= count_ && !EnterPage(rank)) [[unlikely]]
     return false;
   if (last_.rank < first_ || last_.rank > rank) last_ = {.rank = first_, .offset = 0};
@@ -53,10 +65,10 @@ bool Reader::Read(uint64_t rank, Record& record) {
     rest.remove_prefix(bytes);
   }
   last_ = {.rank = rank, .offset = items_.size() - rest.size()};
-  return DecodeRecord(rest, record) != 0;
+  return true;
 }
 
-bool Reader::EnterPage(uint64_t rank) {
+[[gnu::noinline]] bool Reader::EnterPage(uint64_t rank) {
   if (pages_ == nullptr || rank >= size_) return false;
   count_ = 0;  // The slide may free the current page, and the search may throw.
   HF_DCHECK(size_ == pages_->items());

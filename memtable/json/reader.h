@@ -50,9 +50,14 @@ class Reader {
   // Returns the position of the record that was read last.
   Position position() const { return last_; }
   // Returns to an earlier position, so that the next Read need not start at the top of its run.
-  void Rewind(Position position) { last_ = position; }
+  void Rewind(Position position) {
+    if (position.rank == last_.rank) return;
+    last_ = position;
+    last_bytes_ = 0;
+  }
 
  private:
+  bool MoveTo(uint64_t rank);
   bool EnterPage(uint64_t rank);
 
   const PageTree* pages_ = nullptr;
@@ -62,6 +67,7 @@ class Reader {
   uint64_t first_ = 0;
   uint64_t count_ = 0;
   Position last_;
+  size_t last_bytes_ = 0;  // This is the size of that record, or 0 if it may be in another run.
 };
 
 // The children of a container, one after the other. The reader may be used between the steps.

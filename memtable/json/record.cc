@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/element.h"
+#include "memtable/json/copy_bytes.h"
 
 namespace holdfast::memtable::json {
 namespace {
@@ -31,6 +32,10 @@ enum JsonTag : uint8_t {
 // Counts stay far below this, so that sums of ranks cannot overflow.
 constexpr uint64_t kMostCount = uint64_t{1} << 56;
 
+size_t CountBytes(uint64_t count) {
+  return count < 0x80 ? 1 : (static_cast<size_t>(std::bit_width(count)) + 6) / 7;
+}
+
 size_t PutCount(char* out, uint64_t count) {
   HF_DCHECK(count < kMostCount);
   size_t bytes = 0;
@@ -40,13 +45,17 @@ size_t PutCount(char* out, uint64_t count) {
 }
 
 bool TakeCount(std::string_view& bytes, uint64_t& count) {
+  if (!bytes.empty() && static_cast<uint8_t>(bytes.front()) < 0x80) [[likely]] {
+    count = static_cast<uint8_t>(bytes.front());
+    bytes.remove_prefix(1);
+    return true;
+  }
   count = 0;
   for (unsigned shift = 0; !bytes.empty() && shift < 56; shift += 7) {
     const auto byte = static_cast<uint8_t>(bytes.front());
     bytes.remove_prefix(1);
     count |= uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) [[likely]]
-      return true;
+    if (byte < 0x80) return true;
   }
   return false;
 }
@@ -55,6 +64,10 @@ bool TakeCount(std::string_view& bytes, uint64_t& count) {
 uint64_t LoadHighBytes(std::string_view bytes) {
   HF_DCHECK(bytes.size() <= sizeof(uint64_t));
   uint64_t bits = 0;
+  if (bytes.size() == sizeof(bits)) {
+    std::memcpy(&bits, bytes.data(), sizeof(bits));
+    return bits;
+  }
   for (const char byte : bytes) bits = bits >> 8 | uint64_t{static_cast<uint8_t>(byte)} << 56;
   return bits;
 }
@@ -129,11 +142,6 @@ bool DecodeValue(uint8_t tag, std::string_view bytes, Record& record) {
   }
 }
 
-char* CopyBytes(char* out, const char* bytes, size_t size) {
-  if (size > 0) std::memcpy(out, bytes, size);
-  return out + size;
-}
-
 }  // namespace
 
 size_t RecordBytes(std::string_view items) {
@@ -147,7 +155,7 @@ size_t RecordBytes(std::string_view items) {
   return bytes <= items.size() ? bytes : 0;
 }
 
-size_t DecodeRecord(std::string_view items, Record& record) {
+[[gnu::flatten]] size_t DecodeRecord(std::string_view items, Record& record) {
   const size_t size = RecordBytes(items);
   if (size == 0) return 0;
   record.precision = Precision::kNone;
@@ -175,9 +183,9 @@ size_t DecodeRecord(std::string_view items, Record& record) {
   return DecodeValue(tag & (kNamedFlag - 1), bytes, record) ? size : 0;
 }
 
-RecordCode::RecordCode(const Record& record) {
+RecordCode::RecordCode(const Record& record, bool named, std::string_view name) {
   const uint8_t tag = EncodeValue(record);
-  if (!record.named && tag == kIntegerTag) {
+  if (!named && tag == kIntegerTag) {
     const bool is_small = record.integer >= 0 && record.integer < kShortString;
     value_bytes_ = is_small ? 0 : SignedBytes(record.integer);
     head_[0] = is_small ? static_cast<char>(record.integer)
@@ -185,17 +193,16 @@ RecordCode::RecordCode(const Record& record) {
     head_bytes_ = 1;
     return;
   }
-  if (record.named) name_ = record.name;
+  if (named) name_ = name;
   HF_CHECK(name_.size() + string_.size() <= kMostRecordBytes);
-  char length[10] = {};
-  const size_t length_bytes = record.named ? PutCount(length, name_.size()) : 0;
+  const size_t length_bytes = named ? CountBytes(name_.size()) : 0;
   const size_t bytes = 1 + length_bytes + name_.size() + value_bytes_ + string_.size();
-  PutStringHead(head_, bytes);
   head_bytes_ = StringHeadBytes(bytes);
-  head_[head_bytes_++] = static_cast<char>(record.named ? tag | kNamedFlag : tag);
-  std::memcpy(head_ + head_bytes_, length, sizeof(length));
-  HF_DCHECK(length_bytes <= 5);
-  head_bytes_ += length_bytes;
+  head_[0] = static_cast<char>(kShortString + bytes);
+  if (head_bytes_ > 1) PutStringHead(head_, bytes);
+  head_[head_bytes_++] = static_cast<char>(named ? tag | kNamedFlag : tag);
+  if (named) head_bytes_ += PutCount(head_ + head_bytes_, name_.size());
+  HF_DCHECK(head_bytes_ == StringHeadBytes(bytes) + 1 + length_bytes);
 }
 
 uint8_t RecordCode::EncodeValue(const Record& record) {
@@ -243,6 +250,14 @@ char* RecordCode::CopyTo(char* out) const {
   out = CopyBytes(out, name_.data(), name_.size());
   out = CopyBytes(out, value_, value_bytes_);
   return CopyBytes(out, string_.data(), string_.size());
+}
+
+bool PutSmallCounts(char* end, uint64_t children, uint64_t descendants) {
+  HF_CHECK(end[-2] == 0 && end[-1] == 0 && children <= descendants);
+  if (children >= 0x80 || descendants - children >= 0x80) return false;
+  end[-2] = static_cast<char>(children);
+  end[-1] = static_cast<char>(descendants - children);
+  return true;
 }
 
 void AppendRecord(std::string& items, const Record& record) {

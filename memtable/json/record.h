@@ -78,7 +78,9 @@ size_t RecordBytes(std::string_view items);
 // kMostRecordBytes.
 class RecordCode {
  public:
-  explicit RecordCode(const Record& record);
+  explicit RecordCode(const Record& record) : RecordCode(record, record.named, record.name) {}
+  // The two arguments replace the fields of the record.
+  RecordCode(const Record& record, bool named, std::string_view name);
   size_t size() const { return head_bytes_ + name_.size() + value_bytes_ + string_.size(); }
   char* CopyTo(char* out) const;  // Returns the end of the copy.
 
@@ -93,6 +95,10 @@ class RecordCode {
   std::string_view string_;
 };
 inline constexpr size_t kMostRecordBytes = UINT32_MAX - 64;
+
+// Sets the counts in the element of an empty container, which ends at `end`. Returns false, and
+// changes nothing, if the element would have to grow.
+bool PutSmallCounts(char* end, uint64_t children, uint64_t descendants);
 
 // The record must not refer to `items`.
 void AppendRecord(std::string& items, const Record& record);

@@ -260,10 +260,11 @@ class StandardPathParser {
     if (Take("true")) return syntax_.AddLiteral(Record::Boolean(true));
     if (Take("false")) return syntax_.AddLiteral(Record::Boolean(false));
     if (Take("null")) return syntax_.AddLiteral({});
-    const ScannedNumber number = ScanNumber(rest_);
-    if (number.outcome != ScannedNumber::Outcome::kValid) return kNoTerm;
-    rest_.remove_prefix(number.bytes);
-    return syntax_.AddLiteral(number.record);
+    Record number;
+    size_t bytes = 0;
+    if (ScanNumber(rest_, number, bytes) != NumberScan::kValid) return kNoTerm;
+    rest_.remove_prefix(bytes);
+    return syntax_.AddLiteral(number);
   }
 
   uint32_t Call(const PathFunction& function) {

@@ -92,12 +92,13 @@ class ErrorFinder {
   }
 
   bool SkipNumber() {
-    using Outcome = ScannedNumber::Outcome;
-    const ScannedNumber number = ScanNumber(text_.substr(at_));
-    at_ += number.bytes;
-    if (number.outcome == Outcome::kTruncated) return Fail(kEndInValue);
-    if (number.outcome == Outcome::kInvalid) return Fail("invalid number");
-    if (number.outcome == Outcome::kOutOfRange) return Fail(kNumberOutOfRange);
+    Record number;
+    size_t bytes = 0;
+    const NumberScan scan = ScanNumber(text_.substr(at_), number, bytes);
+    at_ += bytes;
+    if (scan == NumberScan::kTruncated) return Fail(kEndInValue);
+    if (scan == NumberScan::kInvalid) return Fail("invalid number");
+    if (scan == NumberScan::kOutOfRange) return Fail(kNumberOutOfRange);
     if (++numbers_ != oversized_.ordinal) return true;
     // Redis looks for the end of the array before it reports this error.
     if (!Take(']') && Take(',')) Peek();

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "memtable/json/numbers.h"
+#include "memtable/json/quick_parser.h"
 #include "memtable/json/text_errors.h"
 #include "memtable/json/utf8.h"
 #include "memtable/json/value_builder.h"
@@ -13,22 +14,8 @@ namespace holdfast::memtable::json {
 namespace {
 
 bool ScanWholeNumber(std::string_view text, Record& number) {
-  const ScannedNumber scanned = ScanNumber(text);
-  number = scanned.record;
-  return scanned.outcome == ScannedNumber::Outcome::kValid && scanned.bytes == text.size();
-}
-
-// Most values of commands are scalars without escapes or white space, which need no parser.
-bool ParseSimpleScalar(std::string_view text, Record& scalar) {
-  if (text.size() >= 2 && text.front() == '"' && text.back() == '"') {
-    scalar = Record::String(text.substr(1, text.size() - 2));
-    return UnescapedPrefix(scalar.string) == scalar.string.size() && IsUtf8(scalar.string);
-  }
-  if (text == "true" || text == "false") {
-    scalar = Record::Boolean(text == "true");
-    return true;
-  }
-  return text == "null" || ScanWholeNumber(text, scalar);
+  size_t bytes = 0;
+  return ScanNumber(text, number, bytes) == NumberScan::kValid && bytes == text.size();
 }
 
 // Receives the events of nlohmann/json's SAX parser, which prescribes the names of the methods.
@@ -57,7 +44,8 @@ class ParserEvents {
   bool string(const std::string& value) { return builder_.Add(Record::String(value)); }
   bool binary(const nlohmann::json::binary_t&) { return false; }
   bool key(const std::string& name) {
-    builder_.SetName(name);
+    name_ = name;  // The parser reuses its buffer for the value.
+    builder_.SetName(name_);
     return true;
   }
   bool start_object(size_t) { return builder_.Begin(Kind::kObject); }
@@ -81,6 +69,7 @@ class ParserEvents {
 
   ValueBuilder& builder_;
   const Precision precision_;
+  std::string name_;
   uint64_t numbers_ = 0;
   OversizedNumber oversized_;
 };
@@ -90,14 +79,9 @@ class ParserEvents {
 Status ParseText(std::string_view text, Precision precision, Value& value) {
   if (text.size() > kMostRecordBytes)
     return MakeError(ErrorCode::kInvalidArgument, "ERR the JSON text is too long");
-  if (Record scalar; ParseSimpleScalar(text, scalar)) {
-    value.items.clear();
-    AppendRecord(value.items, scalar);
-    value.records = 1;
-    value.depth = 0;
-    return {};
-  }
-  ValueBuilder builder(value, text.size() + text.size() / 8 + 16);
+  if (TryQuickParse(text, precision, value)) return {};
+  if (!IsUtf8(text)) return NotUtf8();
+  ValueBuilder builder(value, text.size());
   ParserEvents events(builder, precision);
   // The parser would skip a byte order mark, and would take a NUL for the end of the text.
   if (!text.starts_with('\xef') && !text.contains('\0') &&
@@ -105,7 +89,6 @@ Status ParseText(std::string_view text, Precision precision, Value& value) {
     builder.Finish();
     return {};
   }
-  if (!IsUtf8(text)) return NotUtf8();
   return MakeError(ErrorCode::kInvalidArgument, DescribeTextError(text, events.oversized()));
 }
 

@@ -2,7 +2,8 @@
 // which do not begin with an error code. Of members with the same name, the last value is kept in
 // the place of the first.
 //
-// This is a plain function for any thread. It builds no tree, and writes records as it reads.
+// This is a plain function for any thread. It builds no tree, and writes records as it reads. The
+// parser is nlohmann/json, which has a fast path in front of it (quick_parser.h).
 #pragma once
 
 #include <string_view>

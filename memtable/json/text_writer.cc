@@ -1,10 +1,12 @@
 #include "memtable/json/text_writer.h"
 
 #include <algorithm>
+#include <charconv>
 #include <string>
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/json/copy_bytes.h"
 #include "memtable/json/numbers.h"
 #include "memtable/json/utf8.h"
 
@@ -36,7 +38,7 @@ TextWriter::TextWriter(TextOptions options)
       breaks_lines_(!options_.indent.empty() || !options_.newline.empty()),
       checked_bytes_(std::min(options_.most_bytes, options_.sink ? kTextPartBytes : UINT64_MAX)) {}
 
-void TextWriter::Add(const Record& record) {
+[[gnu::flatten]] void TextWriter::Add(const Record& record) {
   if (failed()) return;
   if (complete_ || open_.size() > kMostOpenContainers) return Fail(DamagedDocument().error());
   Precision precision = Precision::kNone;
@@ -50,7 +52,7 @@ void TextWriter::Add(const Record& record) {
     if (parent.is_object) {
       PutString(record.name);
       Put(':');
-      Put(options_.space);
+      if (!options_.space.empty()) Put(options_.space);
     }
   }
   if (record.IsContainer() && record.children > 0) {
@@ -89,8 +91,16 @@ Status TextWriter::Finish() {
   return {};
 }
 
-// A long string is written in parts, so that the buffer stays small if there is a sink.
 void TextWriter::PutString(std::string_view string) {
+  if (string.size() > kTextPartBytes || UnescapedPrefix(string) < string.size()) [[unlikely]]
+    return PutStringInParts(string);
+  char* const out = text_.Extend(string.size() + 2);
+  out[0] = '"';
+  *CopyBytes(out + 1, string.data(), string.size()) = '"';
+}
+
+// The parts keep the buffer small if there is a sink.
+[[gnu::noinline]] void TextWriter::PutStringInParts(std::string_view string) {
   Put('"');
   while (!string.empty() && !failed()) {
     const std::string_view part = string.substr(0, kTextPartBytes);
@@ -114,11 +124,15 @@ void TextWriter::PutScalar(const Record& record, Precision precision) {
       return Put("null");
     case Kind::kBoolean:
       return Put(record.boolean ? "true" : "false");
-    case Kind::kInteger:
+    case Kind::kInteger: {
+      constexpr size_t kMostDigits = 20;
+      char* const out = text_.Extend(kMostDigits);
+      const char* const end = std::to_chars(out, out + kMostDigits, record.integer).ptr;
+      return text_.Truncate(static_cast<size_t>(end - text_.data()));
+    }
     case Kind::kUnsigned:
     case Kind::kDouble:
-      return Put(
-          (options_.exact ? NumberText::Exact(record) : NumberText(record, precision)).view());
+      return PutNumber(record, precision);
     case Kind::kString:
       return PutString(record.string);
     case Kind::kArray:
@@ -128,7 +142,11 @@ void TextWriter::PutScalar(const Record& record, Precision precision) {
   }
 }
 
-void TextWriter::BreakLine() {
+[[gnu::noinline]] void TextWriter::PutNumber(const Record& number, Precision precision) {
+  Put((options_.exact ? NumberText::Exact(number) : NumberText(number, precision)).view());
+}
+
+[[gnu::noinline]] void TextWriter::BreakLine() {
   Put(options_.newline);
   CheckSize();
   for (size_t level = 0; level < open_.size() && !failed(); ++level) {
@@ -147,7 +165,7 @@ void TextWriter::CloseContainers() {
   complete_ = open_.empty();
 }
 
-void TextWriter::Drain() {
+[[gnu::noinline]] void TextWriter::Drain() {
   if (bytes() > options_.most_bytes) {
     Fail({ErrorCode::kInvalidArgument,
           "ERR the JSON text is longer than " + std::to_string(options_.most_bytes) + " bytes"});
@@ -161,7 +179,7 @@ void TextWriter::Drain() {
   checked_bytes_ = std::min<uint64_t>(options_.most_bytes - passed_bytes_, kTextPartBytes);
 }
 
-void TextWriter::Fail(Error error) {
+[[gnu::noinline]] void TextWriter::Fail(Error error) {
   if (!failed()) error_ = std::move(error);
   text_.clear();
 }

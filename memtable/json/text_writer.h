@@ -58,6 +58,8 @@ class TextWriter {
   void Put(char byte) { text_.push_back(byte); }
   void Put(std::string_view bytes) { text_.Append(bytes.data(), bytes.size()); }
   void PutString(std::string_view string);
+  void PutStringInParts(std::string_view string);
+  void PutNumber(const Record& number, Precision precision);
   void PutScalar(const Record& record, Precision precision);
   void BreakLine();
   void CloseContainers();

@@ -1,6 +1,7 @@
 #include "memtable/json/utf8.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <charconv>
 #include <cstring>
@@ -10,19 +11,32 @@
 namespace holdfast::memtable::json {
 namespace {
 
-constexpr uint64_t kEachByte = 0x0101010101010101;
-constexpr uint64_t kHighBits = 0x80 * kEachByte;
+// The compiler maps this to SSE2 or NEON.
+using ByteVector = uint8_t __attribute__((vector_size(16)));
 
-uint64_t LoadWord(const char* bytes) {
-  uint64_t word;
-  std::memcpy(&word, bytes, sizeof(word));
-  return word;
+ByteVector LoadVector(const char* bytes) {
+  ByteVector vector;
+  std::memcpy(&vector, bytes, sizeof(vector));
+  return vector;
 }
 
-// The lowest bit of the result marks the first byte below the limit. Higher bits may be wrong.
-uint64_t BytesBelow(uint64_t word, uint8_t limit) {
-  return (word - limit * kEachByte) & ~word & kHighBits;
+// Returns how many bytes precede the first for which a comparison of vectors holds.
+template <typename Mask>
+size_t BytesBefore(Mask mask) {
+  uint64_t halves[2];
+  std::memcpy(halves, &mask, sizeof(halves));
+  if ((halves[0] | halves[1]) == 0) return sizeof(halves);
+  return static_cast<size_t>(halves[0] != 0 ? std::countr_zero(halves[0])
+                                            : 64 + std::countr_zero(halves[1])) /
+         8;
 }
+
+constexpr std::array<bool, 256> kNeedsEscape = [] {
+  std::array<bool, 256> needs = {};
+  for (size_t byte = 0; byte < needs.size(); ++byte)
+    needs[byte] = byte < ' ' || byte == '"' || byte == '\\';
+  return needs;
+}();
 
 bool IsContinuation(char byte) { return (static_cast<uint8_t>(byte) & 0xc0) == 0x80; }
 
@@ -46,11 +60,11 @@ size_t SequenceBytes(std::string_view text) {
 bool IsUtf8(std::string_view text) {
   while (!text.empty()) {
     size_t bytes = 1;
-    if (text.size() >= sizeof(uint64_t) && (LoadWord(text.data()) & kHighBits) == 0) {
-      bytes = sizeof(uint64_t);
-    } else if (static_cast<uint8_t>(text.front()) >= 0x80) {
+    if (static_cast<uint8_t>(text.front()) >= 0x80) {
       bytes = SequenceBytes(text);
       if (bytes == 0) return false;
+    } else if (text.size() >= sizeof(ByteVector)) {
+      bytes = BytesBefore(LoadVector(text.data()) >= uint8_t{0x80});
     }
     text.remove_prefix(bytes);
   }
@@ -80,15 +94,13 @@ char* PutCodePoint(char* out, uint32_t code_point) {
 
 size_t UnescapedPrefix(std::string_view text) {
   size_t at = 0;
-  for (; at + sizeof(uint64_t) <= text.size(); at += sizeof(uint64_t)) {
-    const uint64_t word = LoadWord(text.data() + at);
-    const uint64_t found = BytesBelow(word, ' ') | BytesBelow(word ^ ('"' * kEachByte), 1) |
-                           BytesBelow(word ^ ('\\' * kEachByte), 1);
-    if (found != 0) return at + static_cast<size_t>(std::countr_zero(found)) / 8;
+  for (; at + sizeof(ByteVector) <= text.size(); at += sizeof(ByteVector)) {
+    const ByteVector bytes = LoadVector(text.data() + at);
+    const size_t plain =
+        BytesBefore((bytes < uint8_t{' '}) | (bytes == uint8_t{'"'}) | (bytes == uint8_t{'\\'}));
+    if (plain < sizeof(ByteVector)) return at + plain;
   }
-  for (; at < text.size(); ++at) {
-    if (static_cast<uint8_t>(text[at]) < ' ' || text[at] == '"' || text[at] == '\\') break;
-  }
+  while (at < text.size() && !kNeedsEscape[static_cast<uint8_t>(text[at])]) ++at;
   return at;
 }
 

@@ -13,31 +13,45 @@
 #include "memtable/json/reader.h"
 
 namespace holdfast::memtable::json {
+namespace {
 
-ValueBuilder::ValueBuilder(Value& value, size_t expected_bytes) : value_(value) {
+// Equal hashes cost only time, because the names are then sorted and compared.
+size_t HashOfName(std::string_view name) {
+  if (name.size() > 16) return std::hash<std::string_view>()(name);
+  uint64_t hash = name.size();
+  for (const char byte : name) hash = hash * 257 + static_cast<uint8_t>(byte);
+  return hash;
+}
+
+}  // namespace
+
+ValueBuilder::ValueBuilder(Value& value, size_t input_bytes) : value_(value) {
   value_.items.clear();
-  value_.items.reserve(expected_bytes);
+  value_.items.reserve(input_bytes + input_bytes / 4 + 4);
   value_.records = 0;
   value_.depth = 0;
 }
 
-bool ValueBuilder::Add(Record scalar) {
+bool ValueBuilder::Add(const Record& scalar) {
   HF_DCHECK(!scalar.IsContainer());
-  if (!open_.empty() && open_.back().precision != Precision::kNone && scalar.IsNumber()) {
-    scalar = Record::Double(RoundToPrecision(scalar.AsDouble(), open_.back().precision));
-    if (!std::isfinite(scalar.number)) return false;
+  if (open_.empty() || open_.back().precision == Precision::kNone || !scalar.IsNumber()) {
+    Append(scalar);
+    return true;
   }
-  Append(scalar);
+  const double rounded = RoundToPrecision(scalar.AsDouble(), open_.back().precision);
+  if (!std::isfinite(rounded)) return false;
+  Append(Record::Double(rounded));
   return true;
 }
 
 bool ValueBuilder::Begin(Kind kind, Precision precision) {
   HF_DCHECK(kind == Kind::kArray || (kind == Kind::kObject && precision == Precision::kNone));
   if (open_.size() == kMostDepth) return false;
-  const Open container = {size_, value_.records, 0, kind == Kind::kObject, precision};
-  Record record = Record::Container(kind, 0, 0);
-  Append(record);
-  open_.push_back(container);
+  static constexpr Record kEmptyArray = {.kind = Kind::kArray};
+  static constexpr Record kEmptyObject = {.kind = Kind::kObject};
+  const size_t at = size_;
+  Append(kind == Kind::kObject ? kEmptyObject : kEmptyArray);
+  open_.push_back({at, size_, value_.records - 1, 0, kind == Kind::kObject, precision});
   value_.depth = std::max(value_.depth, open_.size());
   return true;
 }
@@ -66,19 +80,17 @@ void ValueBuilder::Finish() {
   value_.depth = *depth;
 }
 
-void ValueBuilder::Append(Record& record) {
+[[gnu::flatten]] void ValueBuilder::Append(const Record& record) {
   HF_CHECK(open_.empty() == (value_.records == 0));
+  bool named = false;
   if (!open_.empty()) {
     Open& parent = open_.back();
     ++parent.children;
     if (record.kind != Kind::kDouble) parent.precision = Precision::kNone;
-    if (parent.is_object) {
-      record.named = true;
-      record.name = {name_.data(), name_.size()};
-      members_.push_back({size_, std::hash<std::string_view>()(record.name)});
-    }
+    named = parent.is_object;
+    if (named) members_.push_back({size_, HashOfName(name_)});
   }
-  const RecordCode code(record);
+  const RecordCode code(record, named, name_);
   code.CopyTo(Extend(code.size()));
   ++value_.records;
 }
@@ -142,15 +154,19 @@ void ValueBuilder::RemoveDuplicates(Open& object, size_t first_member) {
 
 // The record grows if a count needs more than one byte.
 void ValueBuilder::WriteCounts(const Open& container) {
+  const uint64_t descendants = value_.records - container.rank - 1;
+  HF_CHECK(descendants < value_.records);
+  if (container.precision == Precision::kNone &&
+      PutSmallCounts(value_.items.data() + container.children_at, container.children, descendants))
+    return;
   Record record;
   const size_t old_bytes = DecodeRecord(BytesFrom(container.at), record);
-  HF_CHECK(old_bytes != 0 && record.IsContainer());
-  SetName(record.name);
-  record.name = {name_.data(), name_.size()};
+  HF_CHECK(old_bytes == container.children_at - container.at && record.IsContainer());
+  const std::string name(record.name);
+  record.name = name;
   record.precision = container.precision;
   record.children = container.children;
-  record.descendants = value_.records - container.rank - 1;
-  HF_CHECK(record.descendants < value_.records);
+  record.descendants = descendants;
   const RecordCode code(record);
   HF_CHECK(code.size() >= old_bytes);
   if (code.size() > old_bytes) {

@@ -16,15 +16,12 @@ namespace holdfast::memtable::json {
 class ValueBuilder {
  public:
   // It replaces `value`, which is complete after Finish.
-  ValueBuilder(Value& value, size_t expected_bytes);
+  ValueBuilder(Value& value, size_t input_bytes);
 
-  // Sets the name of the next member.
-  void SetName(std::string_view name) {
-    name_.clear();
-    name_.Append(name.data(), name.size());
-  }
+  // Sets the name of the next member. It must stay valid until that member's Add or Begin.
+  void SetName(std::string_view name) { name_ = name; }
   // Returns false if the scalar is a number that is too large for the precision of its array.
-  [[nodiscard]] bool Add(Record scalar);
+  [[nodiscard]] bool Add(const Record& scalar);
   // Returns false if the container is nested too deeply. An array keeps its precision only if all
   // of its elements are numbers.
   [[nodiscard]] bool Begin(Kind kind, Precision precision = Precision::kNone);
@@ -34,6 +31,7 @@ class ValueBuilder {
  private:
   struct Open {
     size_t at;  // This is the offset of the container's record.
+    size_t children_at;
     uint64_t rank;
     uint64_t children;
     bool is_object;
@@ -44,7 +42,7 @@ class ValueBuilder {
     size_t hash;
   };
 
-  void Append(Record& record);
+  void Append(const Record& record);
   char* Extend(size_t bytes);
   std::string_view BytesFrom(size_t at) const { return {value_.items.data() + at, size_ - at}; }
   bool HasEqualHashes(size_t first_member) const;
@@ -56,7 +54,7 @@ class ValueBuilder {
   bool removed_members_ = false;
   InlineVector<Open, 16> open_;
   InlineVector<Member, 64> members_;  // These are the members of all open objects.
-  InlineVector<char, 128> name_;
+  std::string_view name_;
 };
 
 }  // namespace holdfast::memtable::json

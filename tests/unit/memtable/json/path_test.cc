@@ -172,6 +172,12 @@ TEST(JsonPathTest, StepsAreLimited) {
             "ERR the JSON path takes too many steps");
 }
 
+TEST(JsonPathTest, AWideExpressionCostsMoreStepsThanAShortOne) {
+  const std::string text = "[\"" + std::string(100000, 'b') + "\"]";
+  EXPECT_EQ(Selected(text, "$[?@ =~ 'a[ab]{900}c']"), "ERR the JSON path takes too many steps");
+  EXPECT_EQ(Selected(text, R"($[?search(@, '\\p{Lu}+')])"), "[]");
+}
+
 TEST(JsonPathTest, MatchesAreLimited) {
   const std::string too_many = "ERR the JSON path selects more than 2 values";
   EXPECT_EQ(Selected("[1,2]", "$[*]", {.most_matches = 2}), "[1,2]");

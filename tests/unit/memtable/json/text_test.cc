@@ -21,6 +21,11 @@ std::string Rewritten(std::string_view text, Precision precision = Precision::kN
   return parsed ? TextOf(value) : parsed.error().message;
 }
 
+// The fast path gives up at this escape.
+std::string ForTheFullParser(std::string_view text) {
+  return "[" + std::string(text) + R"(,"\u0061"])";
+}
+
 TEST(JsonTextTest, RandomDocumentsComeBackUnchanged) {
   SeededRandom random(1);
   Value value;
@@ -31,6 +36,26 @@ TEST(JsonTextTest, RandomDocumentsComeBackUnchanged) {
     Reader reader(value);
     ASSERT_EQ(CheckDocument(reader).value(), value.depth);
   }
+}
+
+TEST(JsonTextTest, TheFastPathAgreesWithTheFullParserOnDamagedText) {
+  using std::string_view_literals::operator""sv;
+  constexpr std::string_view kBytes = "[]{},:\"\\ \t\n\r\f-+.e01tn/\0\x80"sv;
+  SeededRandom random(8);
+  int accepted = 0;
+  for (int round = 0; round < TestRounds(2000); ++round) {
+    std::string text = RandomText(random, 2);
+    text.replace(random.Below(text.size()), random.Below(2), 1,
+                 kBytes[random.Below(kBytes.size())]);
+    Value quick;
+    Value full;
+    const Precision precision = round % 4 == 0 ? Precision::kBf16 : Precision::kNone;
+    const bool is_valid = ParseText(ForTheFullParser(text), precision, full).has_value();
+    ASSERT_EQ(ParseText("[" + text + R"(,"a"])", precision, quick).has_value(), is_valid) << text;
+    ASSERT_TRUE(!is_valid || quick.items == full.items) << text;
+    accepted += is_valid;
+  }
+  EXPECT_GT(accepted, TestRounds(200));
 }
 
 TEST(JsonTextTest, ScalarsAreFormattedAsInRedisWithAndWithoutTheFastPath) {
@@ -49,7 +74,7 @@ TEST(JsonTextTest, ScalarsAreFormattedAsInRedisWithAndWithoutTheFastPath) {
            {R"("\u00e9\/\ud83d\ude00\u007f\u001f\b")", "\"é/😀\x7f\\u001f\\b\""},
        }) {
     EXPECT_EQ(Rewritten(text), expected);
-    EXPECT_EQ(Rewritten(std::string(text) + "\n"), expected);
+    EXPECT_EQ(Rewritten(ForTheFullParser(text)), "[" + std::string(expected) + ",\"a\"]");
   }
 }
 
@@ -120,7 +145,7 @@ TEST(JsonTextTest, EveryNumberOfSixteenBitsSurvivesItsConversions) {
       if (!std::isfinite(value)) continue;
       ASSERT_EQ(ToBits(value, precision), bits);
       const double shown =
-          ScanNumber(NumberText(Record::Double(value), precision).view()).record.number;
+          std::stod(std::string(NumberText(Record::Double(value), precision).view()));
       ASSERT_EQ(RoundToPrecision(shown, precision), value);
     }
   }
@@ -138,7 +163,7 @@ TEST(JsonTextTest, ExactTextReadsBackAsTheSameDouble) {
     std::string items;
     AppendRecord(items, number);
     ASSERT_EQ(Parsed(text).items, items) << text;
-    ASSERT_EQ(Parsed(text + " ").items, items) << text;
+    ASSERT_TRUE(Parsed(ForTheFullParser(text)).items.contains(items)) << text;
     other_digits += text != NumberText(number).view();
     last_resorts += text.contains('E');
   }
@@ -151,8 +176,8 @@ TEST(JsonTextTest, ExactTextOfTheExtremesReadsBack) {
        {0x1.fffffffffffffp1023, -0x1.ffffffffffffep1023, 0x1p-1074, 0x1p-1022}) {
     std::string items;
     AppendRecord(items, Record::Double(value));
-    EXPECT_EQ(Parsed(std::string(NumberText::Exact(Record::Double(value)).view()) + " ").items,
-              items);
+    const NumberText text = NumberText::Exact(Record::Double(value));
+    EXPECT_TRUE(Parsed(ForTheFullParser(text.view())).items.contains(items)) << text.view();
   }
 }
 

@@ -98,7 +98,7 @@ CollectionEditor::CollectionEditor(Table& table, const KeyRef& key, Entry* entry
       first_(entry),
       entry_(entry),
       order_(PageOrder::Of(entry->type(), seed)) {
-  HF_CHECK(entry->type() != ValueType::kString || entry->object() != nullptr);
+  HF_CHECK(!IsPlainBytes(entry->type()) || entry->object() != nullptr);
   table_->BeginEdit(*entry);
 }
 

@@ -43,7 +43,7 @@ size_t Entry::EditedBytes() const {
 }
 
 std::string_view Entry::StringBytes(Scratch& scratch) const {
-  HF_CHECK(type() == ValueType::kString);
+  HF_CHECK(IsPlainBytes(type()));
   switch (form()) {
     case ValueForm::kInline:
       return {bytes() + ValueOffset(), value_length_};
@@ -64,7 +64,7 @@ std::string_view Entry::StringBytes(Scratch& scratch) const {
 }
 
 uint64_t Entry::Size() const {
-  if (type() == ValueType::kString) return StringLength();
+  if (IsPlainBytes(type())) return StringLength();
   if (form() == ValueForm::kElsewhere) return Load<uint64_t>(ValueOffset());
   if (form() == ValueForm::kReference) return ReferenceIn(*reference()).size;
   const CollectionView view(this);

@@ -143,7 +143,7 @@ inline UnixMs Entry::expiry_ms() const {
 }
 
 inline std::string_view Entry::Packed() const {
-  HF_DCHECK(type() != ValueType::kString || form() == ValueForm::kObject);
+  HF_DCHECK(!IsPlainBytes(type()) || form() == ValueForm::kObject);
   if (form() == ValueForm::kInline) return {bytes() + ValueOffset(), value_length_};
   return form() == ValueForm::kBlock ? block()->view() : std::string_view();
 }

@@ -62,7 +62,7 @@ char* EntryBuilder::MoveRun(Entry*& entry, size_t at, size_t erased, size_t inse
 }
 
 void EntryBuilder::SetObject(Entry*& entry, std::unique_ptr<Collection> object) {
-  HF_CHECK(object != nullptr && entry->type() != ValueType::kString);
+  HF_CHECK(object != nullptr && !IsPlainBytes(entry->type()));
   size_t allocated = 0;
   entry = Replace(entry, NewValue::Object(entry->type(), object.release()), entry->expiry_ms(),
                   allocated);

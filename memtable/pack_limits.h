@@ -7,15 +7,8 @@
 
 namespace holdfast::memtable {
 
-// Lists and streams are changed at their ends: the longer the pack, the more is moved, or read to
-// find the last item.
-constexpr bool ChangesAtEnds(ValueType type) {
-  return type == ValueType::kList || type == ValueType::kStream;
-}
-constexpr size_t MostPackItems(ValueType type) { return ChangesAtEnds(type) ? 128 : 512; }
-constexpr size_t MostPackBytes(ValueType type) {
-  return ChangesAtEnds(type) ? size_t{4} << 10 : size_t{16} << 10;
-}
+constexpr size_t MostPackItems(ValueType type) { return RowOf(type).pack.items; }
+constexpr size_t MostPackBytes(ValueType type) { return RowOf(type).pack.bytes; }
 
 // `bytes`: of its run.
 constexpr bool FitsPack(ValueType type, size_t items, size_t bytes) {

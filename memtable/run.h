@@ -30,31 +30,6 @@ enum RunShape : uint8_t {
   kAllShapeBits = 15,
 };
 
-// What an item of each type is made of.
-struct ItemKind {
-  uint8_t elements = 1;  // to an item
-  uint8_t name = 0;      // which of them must be there once
-  bool scored = false;   // the first is a score
-  bool hashed = false;   // pages are in the order of the names' hashes
-  bool expires = false;  // its second element may say when
-  bool records = false;  // of a stream (stream_record.h)
-};
-
-constexpr ItemKind KindOf(ValueType type) {
-  switch (type) {
-    case ValueType::kHash:
-      return {.elements = 2, .hashed = true, .expires = true};
-    case ValueType::kSet:
-      return {.elements = 1, .hashed = true};
-    case ValueType::kSortedSet:
-      return {.elements = 2, .name = 1, .scored = true};
-    case ValueType::kStream:
-      return {.records = true};
-    default:
-      return {};
-  }
-}
-
 inline uint8_t ShapeOfRun(std::string_view run) { return static_cast<uint8_t>(run[0]); }
 inline uint16_t ItemsOfRun(std::string_view run) {
   uint16_t items;

@@ -100,7 +100,7 @@ Entry* Table::SetReference(const KeyRef& key, Entry* existing, BlockRef referenc
 
 Table::Writable Table::ResizeString(const KeyRef& key, Entry* existing, size_t length) {
   if (existing == nullptr) existing = Put(key, nullptr, NewValue::Inline({}, true), kNoExpiry);
-  HF_CHECK(existing->type() == ValueType::kString);
+  HF_CHECK(IsPlainBytes(existing->type()));
   if (length > kInlineValueLimit) return ResizeBlock(key, existing, length);
   Entry* entry = EntryBuilder::ResizeInline(existing, length, entry_bytes_);
   if (entry != existing) index_.Update(key, existing, entry);
@@ -142,7 +142,7 @@ CollectionValue::~CollectionValue() = default;
 
 Entry* Table::SetCollection(const KeyRef& key, Entry* existing, ValueType type,
                             CollectionValue value, UnixMs expiry_ms) {
-  HF_CHECK(type != ValueType::kString || value.object != nullptr);
+  HF_CHECK(!IsPlainBytes(type) || value.object != nullptr);
   Entry* entry = nullptr;
   if (value.object != nullptr) {
     entry = Put(key, existing, NewValue::Object(type, value.object.release()), expiry_ms);
@@ -202,7 +202,7 @@ Entry* Table::CopyValue(const KeyRef& key, Entry* existing, const Entry& from, U
   const bool raw = from.Has(kRawString);
   if (CountedBlock* reference = from.reference())
     return SetReference(key, existing, BlockRef::Share(reference), expiry_ms, raw);
-  if (from.type() != ValueType::kString || from.object() != nullptr)
+  if (!IsPlainBytes(from.type()) || from.object() != nullptr)
     return CopyCollection(key, existing, from, expiry_ms);
   if (const auto integer = from.Integer()) return SetInteger(key, existing, *integer, expiry_ms);
   if (CountedBlock* block = from.block()) {

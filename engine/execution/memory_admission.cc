@@ -58,7 +58,7 @@ std::optional<uint64_t> CostOfResidentWrite(keyspace::Keyspace& keyspace, const 
   if (entry == nullptr || entry->Has(memtable::kTombstone) || entry->IsPartial())
     return std::nullopt;
   uint64_t bytes = ArgumentBytes(command.args) + kEntryBytes;
-  if (entry->type() == memtable::ValueType::kString) {
+  if (IsPlainBytes(entry->type())) {
     const uint64_t length = entry->StringLength();
     const bool counts = entry->Integer() && IsCounting(*command.entry);
     const bool fits = overwrites && command.args.size() == 3 && command.args[2].size() <= length &&

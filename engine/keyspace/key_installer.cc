@@ -145,8 +145,8 @@ void KeyInstaller::OpenString(const KeyHandle& key) {
   HF_DCHECK(key.shard->lock.Held());
   const Table* table = key.shard->table(key.database);
   Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-  if (entry == nullptr || entry->reference() == nullptr ||
-      entry->type() != memtable::ValueType::kString || IsMarker(*entry))
+  if (entry == nullptr || entry->reference() == nullptr || !IsPlainBytes(entry->type()) ||
+      IsMarker(*entry))
     return;
   ColdValue value{.collection = keyspace_.cold_store()->OpenString(*entry->reference())};
   ReplaceReference(key, entry, value);
@@ -172,7 +172,7 @@ void KeyInstaller::ReplaceReference(const KeyHandle& key, Entry* entry, ColdValu
 Entry* KeyInstaller::PutValue(Table& table, const memtable::KeyRef& key, Entry* existing,
                               ColdValue& value) {
   const ColdFacts& facts = value.facts;
-  if (facts.type != memtable::ValueType::kString || value.collection != nullptr) {
+  if (!IsPlainBytes(facts.type) || value.collection != nullptr) {
     memtable::CollectionValue collection(value.bytes);
     collection.block = std::move(value.block);
     if (value.collection != nullptr)

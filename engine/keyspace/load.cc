@@ -178,8 +178,7 @@ LoadSet::Presence LoadSet::WantPages(Keyspace& keyspace, const KeyHandle& key, c
   HF_CHECK(!started_);
   const std::vector<memtable::MissingPart> missing = MissingPages(keyspace, key, plan);
   if (missing.empty()) return Presence::kThere;
-  const bool is_limited =
-      most_page_bytes_ != 0 && PartlyCold(key)->type() != memtable::ValueType::kString;
+  const bool is_limited = most_page_bytes_ != 0 && !IsPlainBytes(PartlyCold(key)->type());
   if (const uint64_t needed = is_limited ? NeededBytes(missing) : 0; needed > most_page_bytes_) {
     error_ = {ErrorCode::kDenied,
               fmt::format("command needs {} bytes of a collection from disk, which is more than "

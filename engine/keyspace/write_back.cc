@@ -40,7 +40,7 @@ ColdItem WriteBack::ItemOf(const KeyHandle& key, const Entry& entry,
     item.collection = Paging::ImageOf(*object);
   } else if (CountedBlock* block = entry.block(); block != nullptr) {
     item.block = BlockRef::Share(block);
-  } else if (entry.type() != memtable::ValueType::kString) {
+  } else if (!IsPlainBytes(entry.type())) {
     item.bytes = entry.Packed();
   } else {
     item.bytes = entry.StringBytes(scratch);

@@ -15,7 +15,7 @@ void RdbWalkSink::Image(const keyspace::CutImage& image) {
                    .name = std::string(entry.key()),
                    .type = entry.type(),
                    .expiry_ms = entry.expiry_ms()};
-  if (entry.type() != memtable::ValueType::kString) {
+  if (!IsPlainBytes(entry.type())) {
     queued.small = entry.Packed();
     if (const memtable::Collection* object = entry.object())
       queued.large = std::make_unique<memtable::Collection>(object->shape, object->pages);

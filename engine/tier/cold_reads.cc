@@ -55,8 +55,7 @@ bool IsSmall(const Load& load) {
 
 // Subtrees take many reads, and so do the chunks of a long string.
 bool SuitsInlineRead(const keyspace::PieceLoad& load) {
-  return load.extent == memtable::ReadExtent::kPiece &&
-         load.hold->kind().type != memtable::ValueType::kString &&
+  return load.extent == memtable::ReadExtent::kPiece && !IsPlainBytes(load.hold->kind().type) &&
          BytesToRead(load) <= keyspace::kMostCachedPieceBytes;
 }
 
@@ -72,7 +71,7 @@ Result<keyspace::ColdValue> ValueOf(snapshot::ColdValue& row, const memtable::Ha
   value.collection = std::move(row.collection);
   if (value.block || value.collection != nullptr) return value;
   const std::string_view bytes = row.payload;
-  if (value.facts.type != memtable::ValueType::kString) {
+  if (!IsPlainBytes(value.facts.type)) {
     const auto order = memtable::PageOrder::Of(value.facts.type, seed);
     if (!row.pages.empty()) {
       value.collection = memtable::Collection::Of(std::move(row.pages), row.header.shape, order);

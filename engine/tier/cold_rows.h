@@ -65,7 +65,7 @@ class ColdRows {
 // The value that a header names: of a row that may have gone since.
 inline Result<snapshot::ColdValue> ReadNamed(ColdRows& rows, const snapshot::ColdHeader& header) {
   snapshot::ColdValue value{.header = header, .payload = {}};
-  if (header.type == memtable::ValueType::kString) {
+  if (IsPlainBytes(header.type)) {
     value.block = HF_TRY(rows.ReadValue(header));
   } else {
     value.pages = HF_TRY(rows.ReadPages(header));

@@ -210,7 +210,7 @@ Status ColdTier::LandPieces(const memtable::CollectionImage& image) {
 
 std::shared_ptr<memtable::Collection> ColdTier::OpenString(const CountedBlock& reference) {
   const snapshot::ColdHeader header = HeaderOfReference(reference);
-  HF_CHECK(header.type == memtable::ValueType::kString);
+  HF_CHECK(IsPlainBytes(header.type));
   return tier_->OpenChunks(header.value_id, header.size);
 }
 

@@ -81,7 +81,7 @@ std::string BytesOf(const memtable::CollectionView& view, const memtable::PageOr
 }
 
 std::string BytesOf(const keyspace::ColdValue& value, const memtable::HashSeed& seed) {
-  if (value.facts.type != memtable::ValueType::kString || value.collection != nullptr)
+  if (!IsPlainBytes(value.facts.type) || value.collection != nullptr)
     return BytesOf(value.View(), memtable::PageOrder::Of(value.facts.type, seed));
   return std::string(value.block ? value.block->view() : value.bytes);
 }
@@ -101,7 +101,7 @@ CleanCopy CopyOf(const KeyHandle& key, const Entry& entry, const memtable::HashS
             .reference = BlockRef::Share(reference)};
   }
   Entry::Scratch scratch;
-  const bool is_string = entry.type() == memtable::ValueType::kString && entry.object() == nullptr;
+  const bool is_string = IsPlainBytes(entry.type()) && entry.object() == nullptr;
   return {.order = key.ref.order(),
           .value = is_string ? std::string(entry.StringBytes(scratch))
                              : BytesOf(memtable::CollectionView(&entry),

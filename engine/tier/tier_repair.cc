@@ -139,7 +139,7 @@ Status TierRepair::ContainValues() {
     }
     damaged_values_.insert(found.begin(), found.end());
     const uint64_t replaced = VisitUsers(found, [&](const auto& key, memtable::Entry* entry) {
-      if (entry->IsPartial() || entry->type() == memtable::ValueType::kString)
+      if (entry->IsPartial() || IsPlainBytes(entry->type()))
         return keyspace::PutMarker(keyspace, key, rule);
       keyspace::WriteAsNewValue(keyspace, key, entry, rule);
     });

@@ -35,7 +35,7 @@ BlockRef ValueReferences::To(const snapshot::ColdHeader& header) {
   if (references_.size() >= forget_at_) ForgetUnheld();
   BlockRef& reference = references_[header.value_id];
   if (reference && memtable::ReferenceIn(*reference.get()) == named) return reference;
-  HF_CHECK(!reference || header.type != memtable::ValueType::kString);
+  HF_CHECK(!reference || !IsPlainBytes(header.type));
   reference = memtable::MakeReference(named);
   return reference;
 }

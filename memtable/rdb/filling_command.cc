@@ -15,19 +15,8 @@ constexpr size_t kNumberBytes = 32;  // a double's shortest text has 24 at most
 }  // namespace
 
 std::string_view CommandThatFills(ValueType type) {
-  switch (type) {
-    case ValueType::kList:
-      return "RPUSH";
-    case ValueType::kSet:
-      return "SADD";
-    case ValueType::kSortedSet:
-      return "ZADD";
-    case ValueType::kHash:
-      return "HSET";
-    default:
-      HF_CHECK(false);
-      return "";
-  }
+  HF_CHECK(!RowOf(type).filling_command.empty());
+  return RowOf(type).filling_command;
 }
 
 FillingCommand::FillingCommand(ValueType type, std::string_view key)

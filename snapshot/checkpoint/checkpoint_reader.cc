@@ -32,28 +32,6 @@ using memtable::ValueType;
 constexpr uint64_t kRowsBetweenProgress = 4096;
 constexpr std::string_view kTableEnd = ".sst";
 
-// As TYPE answers.
-std::string_view NameOfType(ValueType type) {
-  switch (type) {
-    case ValueType::kString:
-      return "string";
-    case ValueType::kList:
-      return "list";
-    case ValueType::kSet:
-      return "set";
-    case ValueType::kSortedSet:
-      return "zset";
-    case ValueType::kHash:
-      return "hash";
-    case ValueType::kStream:
-      return "stream";
-    case ValueType::kModule:
-      return "module";
-  }
-  HF_CHECK(false);
-  return "";
-}
-
 class NoVisitor final : public aof::CheckpointVisitor {
  public:
   Status Row(const aof::CheckpointRow& row) override {
@@ -229,7 +207,7 @@ Status CheckpointReader::ReadStored(const CheckpointDatabase& database, const Ta
       const auto parts = [&](const auto& take_part) { return ReadParts(row, take_part); };
       return take({.name = key.name, .header = header, .parts = parts});
     }
-    if (header.type != ValueType::kString) HF_TRY_STATUS(CheckInlineRun(header, row.payload));
+    if (!IsPlainBytes(header.type)) HF_TRY_STATUS(CheckInlineRun(header, row.payload));
     return take({.name = key.name, .header = header, .value = row.payload});
   };
   return ReadDatabase(database, {0, metadata_.shards}, give,
@@ -250,14 +228,14 @@ Status CheckpointReader::CheckRow(const ColdKey& key, const ColdRow& row) const 
     return MakeError(ErrorCode::kCorruption, "a cold row is stored under the wrong key hash");
   if (row.header.type != ValueType::kModule) return {};
   return MakeError(ErrorCode::kUnsupported,
-                   fmt::format("values of type {} are not supported", NameOfType(row.header.type)));
+                   fmt::format("values of type {} are not supported", RowOf(row.header.type).name));
 }
 
 // The value lies outside its row.
 Status CheckpointReader::ReadParts(const ColdRow& row,
                                    const std::function<Status(std::string_view)>& take) {
   const ColdHeader& header = row.header;
-  const bool is_string = header.type == ValueType::kString;
+  const bool is_string = IsPlainBytes(header.type);
   if (header.paged) {
     const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
     const auto value = HF_TRY(PieceStore::Open(header, holds));
@@ -334,14 +312,14 @@ Status CheckpointReader::ReadRow(const CheckpointDatabase& database, const ColdK
   const ColdHeader& header = row.header;
   aof::CheckpointRow out{.database = database.database,
                          .key = key.name,
-                         .type = NameOfType(header.type),
+                         .type = RowOf(header.type).name,
                          .expiry_ms = std::nullopt,
                          .size = header.size,
                          .payload_bytes = header.payload_bytes};
   if (header.expiry_ms != memtable::kNoExpiry) out.expiry_ms = header.expiry_ms;
-  if (header.type == ValueType::kString) out.payload_bytes = header.size;
+  if (IsPlainBytes(header.type)) out.payload_bytes = header.size;
   HF_TRY_STATUS(visitor.Row(out));
-  if (header.type != ValueType::kString) return ReadCollection(key, row, visitor);
+  if (!IsPlainBytes(header.type)) return ReadCollection(key, row, visitor);
   if (header.paged || header.value_id != 0)
     return ReadParts(row, [&](std::string_view piece) { return visitor.Piece(piece); });
   return row.payload.empty() ? Status() : visitor.Piece(row.payload);

@@ -16,8 +16,7 @@ Status AddStoredKey(uint32_t database, const StoredKey& stored, RdbWriter& write
                    .expiry_ms = header.expiry_ms};
   if (!stored.parts) return writer.AddValue(key, stored.value);
   HF_DCHECK(stored.value.empty());
-  if (header.type == memtable::ValueType::kString)
-    return writer.AddLongString(key, header.size, stored.parts);
+  if (IsPlainBytes(header.type)) return writer.AddLongString(key, header.size, stored.parts);
   return writer.AddPages(key, header.shape, header.size, stored.parts);
 }
 

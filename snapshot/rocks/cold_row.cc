@@ -12,17 +12,6 @@ namespace {
 using memtable::ValueType;
 
 // Stored on disk: never renumber.
-enum class ColdType : uint8_t {
-  kString = 0,
-  kList = 1,
-  kSet = 2,
-  kSortedSet = 3,
-  kHash = 4,
-  kStream = 5,
-  kModule = 6,
-};
-
-// Stored on disk: never renumber.
 enum RowFlag : uint8_t {
   kHasExpiry = 1,
   kHasValueId = 2,
@@ -35,44 +24,8 @@ constexpr size_t kFixedBytes = 4;  // version, type, flags, rank
 // Stored on disk: in the place of the version, where the key's name comes first.
 constexpr char kNameFirst = '\xff';
 
-ColdType StoredType(ValueType type) {
-  switch (type) {
-    case ValueType::kString:
-      return ColdType::kString;
-    case ValueType::kList:
-      return ColdType::kList;
-    case ValueType::kSet:
-      return ColdType::kSet;
-    case ValueType::kSortedSet:
-      return ColdType::kSortedSet;
-    case ValueType::kHash:
-      return ColdType::kHash;
-    case ValueType::kStream:
-      return ColdType::kStream;
-    case ValueType::kModule:
-      return ColdType::kModule;
-  }
-  HF_CHECK(false);
-  return ColdType::kString;
-}
-
 Result<ValueType> TypeOfStored(uint8_t stored) {
-  switch (static_cast<ColdType>(stored)) {
-    case ColdType::kString:
-      return ValueType::kString;
-    case ColdType::kList:
-      return ValueType::kList;
-    case ColdType::kSet:
-      return ValueType::kSet;
-    case ColdType::kSortedSet:
-      return ValueType::kSortedSet;
-    case ColdType::kHash:
-      return ValueType::kHash;
-    case ColdType::kStream:
-      return ValueType::kStream;
-    case ColdType::kModule:
-      return ValueType::kModule;
-  }
+  if (const auto type = memtable::TypeOfStoredCode(stored)) return *type;
   return MakeError(ErrorCode::kCorruption, fmt::format("a cold row of unknown type {}", stored));
 }
 
@@ -87,7 +40,7 @@ Status CheckSizes(const ColdRow& row) {
     return Broken("both an inline and an external value");
   if (header.value_id == 0 && header.payload_bytes != row.payload.size())
     return Broken("a value of the wrong length");
-  const bool is_string = header.type == ValueType::kString;
+  const bool is_string = IsPlainBytes(header.type);
   if (is_string && header.value_id != 0 && header.payload_bytes <= kInlineBytes)
     return Broken("an external value that is too short");
   if (header.value_id == 0 && header.payload_bytes > kInlineBytes)
@@ -101,11 +54,11 @@ Status CheckSizes(const ColdRow& row) {
 
 uint8_t VersionFor(const ColdHeader& header) {
   if (header.paged) return kPagedRowVersion;
-  return header.type == ValueType::kString ? kStringRowVersion : kColdRowVersion;
+  return IsPlainBytes(header.type) ? kStringRowVersion : kColdRowVersion;
 }
 
 bool HasShape(const ColdHeader& header) {
-  return header.type != ValueType::kString && header.value_id != 0;
+  return !IsPlainBytes(header.type) && header.value_id != 0;
 }
 
 Status ReadShapeAndSum(ByteParser& parser, ColdHeader& header) {
@@ -147,7 +100,7 @@ void AppendColdHeader(std::string& out, const ColdHeader& header, std::string_vi
   if (header.raw_string) flags |= kRawString;
   if (header.integer) flags |= kInteger;
   out.push_back(static_cast<char>(VersionFor(header)));
-  out.push_back(static_cast<char>(StoredType(header.type)));
+  out.push_back(static_cast<char>(RowOf(header.type).stored_code));
   out.push_back(static_cast<char>(flags));
   out.push_back(static_cast<char>(header.rank));
   if (expires) AppendFixed(out, static_cast<uint64_t>(header.expiry_ms));

@@ -139,7 +139,7 @@ Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
   roots.holds = value.Holds();
   const ValueSweep::Namers namers = HF_TRY(ValueSweep(database_).NamersOf(value.id()));
   for (const ColdValue& row : namers.rows) {
-    if (!row.header.paged && row.header.type == memtable::ValueType::kString) {
+    if (!row.header.paged && IsPlainBytes(row.header.type)) {
       roots.rows.push_back(
           {.kind = {row.header.type, false}, .base = ImpliedRoot(row.header.size)});
       continue;

@@ -87,14 +87,11 @@ bool CheckStringRun(std::string_view run) {
          memtable::ItemsOfRun(run) == memtable::BytesOfStringPage(run).size();
 }
 
-// In a list and in a string, only the position of an item counts.
-bool HasKeys(TreeKind kind) {
-  return kind.type != ValueType::kList && kind.type != ValueType::kString;
-}
+bool HasKeys(TreeKind kind) { return RowOf(kind.type).shape == memtable::ValueShape::kKeyed; }
 
 bool CheckItems(std::string_view run, TreeKind kind) {
   if (kind.second) return CheckSecondRun(run, kind.type);
-  if (kind.type == ValueType::kString) return CheckStringRun(run);
+  if (IsPlainBytes(kind.type)) return CheckStringRun(run);
   const memtable::ItemKind items = memtable::KindOf(kind.type);
   return memtable::CheckRun(run, items, items.expires ? memtable::kFieldsExpire : 0);
 }

@@ -35,7 +35,7 @@ Result<TreePart> PartOf(std::string_view bytes, const PieceRef& piece, memtable:
 
 // Such a piece is not stored as it is, but is made from the chunks of a long string.
 bool IsMadeFromChunks(const TreeHold& hold, const PieceRef& piece) {
-  return hold.kind().type == ValueType::kString && IsImplied(piece);
+  return IsPlainBytes(hold.kind().type) && IsImplied(piece);
 }
 
 bool RootsFitRow(const TreeRoots& roots, const ColdHeader& header) {

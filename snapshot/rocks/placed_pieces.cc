@@ -19,7 +19,7 @@ uint64_t ChecksumOfPiece(std::string_view key, std::string_view page) {
 
 Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
                         const TakePlacedPage& take, const rocksdb::Snapshot* moment) {
-  HF_CHECK(header.value_id != 0 && header.type != ValueType::kString);
+  HF_CHECK(header.value_id != 0 && !IsPlainBytes(header.type));
   const std::string behind = BigEndianKey(header.value_id, std::string(1, kPagePiece + 1));
   const rocksdb::Slice bound = ToSlice(behind);
   const auto piece = database.Iterate(kChunks, &bound, moment);

@@ -2,9 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <array>
-
 #include "holdfast/check.h"
 #include "snapshot/rocks/byte_coding.h"
 
@@ -18,10 +15,6 @@ constexpr uint8_t kPackedMethodMask = 3;
 constexpr uint8_t kPackedRawOrFieldsExpire = 0x10;
 constexpr uint8_t kPackedExpires = 0x08;
 constexpr uint8_t kPackedTypeMask = 0x07;
-// Stored on disk: the position of a type is its number, as in a plain row.
-constexpr std::array<memtable::ValueType, 6> kPackedTypes = {
-    memtable::ValueType::kString,    memtable::ValueType::kList, memtable::ValueType::kSet,
-    memtable::ValueType::kSortedSet, memtable::ValueType::kHash, memtable::ValueType::kStream};
 
 // Returns what follows the name, if the row begins with one. It is empty if the name is invalid.
 std::string_view AfterRowName(std::string_view stored, std::string_view& name) {
@@ -40,11 +33,11 @@ Status ParseFirstByte(uint8_t first, PackedRow& packed) {
   ColdHeader& header = packed.row.header;
   packed.method = static_cast<RowMethod>(first >> kPackedMethodShift & kPackedMethodMask);
   if (packed.method > RowMethod::kZstd) return BadPackedRow("an unknown compression");
-  const size_t type = first & kPackedTypeMask;
-  if (type >= kPackedTypes.size()) return BadPackedRow("an unknown type");
-  header.type = kPackedTypes[type];
+  const auto type = memtable::TypeOfStoredCode(first & kPackedTypeMask);
+  if (!type || !RowOf(*type).packs_rows) return BadPackedRow("an unknown type");
+  header.type = *type;
   if ((first & kPackedRawOrFieldsExpire) == 0) return {};
-  header.raw_string = header.type == memtable::ValueType::kString;
+  header.raw_string = IsPlainBytes(header.type);
   header.fields_expire = header.type == memtable::ValueType::kHash;
   if (!header.raw_string && !header.fields_expire) return BadPackedRow("unknown flags");
   return {};
@@ -78,7 +71,7 @@ Result<PackedRow> ParsePackedRow(std::string_view stored) {
       header.payload_bytes > kInlineBytes)
     return BadPackedRow("an invalid length");
   header.size = header.payload_bytes;
-  if (header.type != memtable::ValueType::kString &&
+  if (!IsPlainBytes(header.type) &&
       (!parser.Varint(header.size) ||
        (header.size == 0 && header.type != memtable::ValueType::kStream)))
     return BadPackedRow("an invalid size");
@@ -94,8 +87,7 @@ Result<PackedRow> ParsePackedRow(std::string_view stored) {
 
 bool CanBePacked(const ColdHeader& header) {
   return header.value_id == 0 && header.payload_bytes != 0 && !header.integer &&
-         (!header.raw_string || header.type == memtable::ValueType::kString) &&
-         std::ranges::find(kPackedTypes, header.type) != kPackedTypes.end();
+         (!header.raw_string || IsPlainBytes(header.type)) && RowOf(header.type).packs_rows;
 }
 
 void AppendPackedHeader(std::string& out, const ColdRow& row, RowMethod method,
@@ -107,8 +99,7 @@ void AppendPackedHeader(std::string& out, const ColdRow& row, RowMethod method,
   HF_CHECK(!header.fields_expire || header.type == memtable::ValueType::kHash);
   if (!row.name.empty()) AppendRowName(out, row.name);
   const bool expires = header.expiry_ms != memtable::kNoExpiry;
-  auto first =
-      static_cast<uint64_t>(std::ranges::find(kPackedTypes, header.type) - kPackedTypes.begin());
+  uint64_t first = RowOf(header.type).stored_code;
   first |= kPackedBit | uint64_t{static_cast<uint8_t>(method)} << kPackedMethodShift;
   if (expires) first |= kPackedExpires;
   if (header.raw_string || header.fields_expire) first |= kPackedRawOrFieldsExpire;
@@ -116,7 +107,7 @@ void AppendPackedHeader(std::string& out, const ColdRow& row, RowMethod method,
   AppendFixed(out, header.rank, 1);
   if (expires) AppendFixed(out, static_cast<uint64_t>(header.expiry_ms));
   AppendVarint(out, header.payload_bytes);
-  if (header.type != memtable::ValueType::kString) AppendVarint(out, header.size);
+  if (!IsPlainBytes(header.type)) AppendVarint(out, header.size);
   if (method == RowMethod::kZstd) AppendVarint(out, dictionary);
 }
 

@@ -20,7 +20,7 @@ class StoredTreeWalk {
       : pieces_(pieces), value_id_(value_id), kind_(kind), take_(take) {}
 
   Status Visit(const memtable::PieceRef& piece) {
-    if (kind_.type == memtable::ValueType::kString && IsImplied(piece)) return VisitChunks(piece);
+    if (IsPlainBytes(kind_.type) && IsImplied(piece)) return VisitChunks(piece);
     std::vector<StoredChild> children;
     const auto take = [&](const memtable::PieceRef&, std::string_view bytes) -> Status {
       if (piece.height == 0) {
@@ -74,7 +74,7 @@ Status VisitStoredParts(const TierDatabase& database, const ColdRow& row,
     }
     return {};
   }
-  if (header.type != memtable::ValueType::kString) {
+  if (!IsPlainBytes(header.type)) {
     return ReadPlacedPieces(database, header, [&take](uint64_t place, std::string_view page) {
       return take(PieceKey(place), page);
     });
@@ -85,7 +85,7 @@ Status VisitStoredParts(const TierDatabase& database, const ColdRow& row,
 }
 
 Status CheckStoredValue(const TierDatabase& database, const ColdRow& row) {
-  if (row.header.value_id == 0 && row.header.type != memtable::ValueType::kString)
+  if (row.header.value_id == 0 && !IsPlainBytes(row.header.type))
     return CheckInlineRun(row.header, row.payload);
   return VisitStoredParts(database, row,
                           [](std::string_view, std::string_view) { return Status(); });

@@ -48,7 +48,7 @@ Status ValueReader::ReadBehindRow(const ColdKey& key, ReadDepth depth,
 Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
                                                        const ColdHeader& header) {
   if (header.paged) return HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0];
-  if (header.type != memtable::ValueType::kString) return ReadCollection(key);
+  if (!IsPlainBytes(header.type)) return ReadCollection(key);
   for (ColdHeader named = header;;) {
     auto block = ReadValue(named);
     if (block) return ColdValue{.header = named, .payload = {}, .block = *std::move(block)};
@@ -56,7 +56,7 @@ Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
       return std::unexpected(WithKey(std::move(block).error(), key));
     std::optional<ColdValue> now = HF_TRY(Read({&key, 1}, ReadDepth::kRow))[0];
     if (!now || now->header.value_id == 0 || now->header.paged) return now;
-    if (now->header.type != memtable::ValueType::kString) return ReadLong(key, now->header);
+    if (!IsPlainBytes(now->header.type)) return ReadLong(key, now->header);
     if (now->header.value_id == named.value_id)
       return std::unexpected(WithKey(std::move(block).error(), key));
     named = now->header;
@@ -69,8 +69,7 @@ Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key)
   rocksdb::ManagedSnapshot moment(database_.db.get());
   std::optional<ColdValue> value = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
   if (!value || value->header.value_id == 0) return value;
-  if (value->header.paged || value->header.type == memtable::ValueType::kString)
-    return ReadLong(key, value->header);
+  if (value->header.paged || IsPlainBytes(value->header.type)) return ReadLong(key, value->header);
   auto pages = ReadPages(value->header, moment.snapshot());
   if (!pages) return std::unexpected(WithKey(std::move(pages).error(), key));
   value->pages = *std::move(pages);

@@ -90,7 +90,7 @@ uint64_t BytesInUse(const memtable::Entry& entry) {
   const bool is_here = entry.form() != memtable::ValueForm::kElsewhere &&
                        entry.form() != memtable::ValueForm::kReference;
   if (is_here) return entry.AllocatedBytes();
-  const bool is_string = entry.type() == memtable::ValueType::kString;
+  const bool is_string = IsPlainBytes(entry.type());
   return entry.AllocatedBytes() + (is_string ? entry.StringLength() : entry.StoredBytes());
 }
 

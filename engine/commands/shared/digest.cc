@@ -41,12 +41,6 @@ void MixNumber(Host& host, Digest& digest, uint32_t number) {
   Mix(host, digest, {bytes, sizeof(bytes)});
 }
 
-// As Redis counts the types.
-uint32_t NumberOf(memtable::ValueType type) {
-  constexpr uint32_t kRedisStream = 6;
-  return type == memtable::ValueType::kStream ? kRedisStream : static_cast<uint32_t>(type);
-}
-
 // As Redis does it: the order counts for lists alone.
 void MixItem(Host& host, Digest& digest, memtable::ValueType type, const char* item) {
   const memtable::ItemKind kind = memtable::KindOf(type);
@@ -96,7 +90,7 @@ void MixCollection(Host& host, Digest& digest, memtable::ValueType type,
 Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& value, bool expires,
                       UnixMs due_ms) {
   const memtable::ValueType type = value.facts.type;
-  MixNumber(host, digest, NumberOf(type));
+  MixNumber(host, digest, RowOf(type).digest_code);
   bool exists = type != memtable::ValueType::kHash;
   const auto mix_run = [&](std::string_view run) {
     const memtable::CollectionView items(run);
@@ -105,9 +99,9 @@ Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& val
     return Status();
   };
   const std::string_view bytes = value.block ? value.block->view() : value.bytes;
-  if (type == memtable::ValueType::kString && value.collection != nullptr) {
+  if (IsPlainBytes(type) && value.collection != nullptr) {
     Mix(host, digest, HF_TRY(memtable::ReadWholeString(value.collection->pages))->view());
-  } else if (type == memtable::ValueType::kString) {
+  } else if (IsPlainBytes(type)) {
     Mix(host, digest, bytes);
   } else {
     HF_TRY_STATUS(value.collection != nullptr
@@ -119,8 +113,8 @@ Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& val
 }
 
 void MixValue(Host& host, Digest& digest, const memtable::Entry& entry, UnixMs due_ms) {
-  MixNumber(host, digest, NumberOf(entry.type()));
-  if (entry.type() == memtable::ValueType::kString) {
+  MixNumber(host, digest, RowOf(entry.type()).digest_code);
+  if (IsPlainBytes(entry.type())) {
     memtable::Entry::Scratch scratch;
     Mix(host, digest, entry.StringBytes(scratch));
   } else {

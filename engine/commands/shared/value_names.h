@@ -7,7 +7,7 @@
 
 namespace holdfast::commands {
 
-// "string", "list", "set", "zset", "hash", "stream"
+// What TYPE answers.
 std::string_view TypeName(memtable::ValueType type);
 // What OBJECT ENCODING answers.
 std::string_view EncodingName(const memtable::Entry& entry);

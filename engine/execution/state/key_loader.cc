@@ -95,7 +95,7 @@ struct KeyLoader::Planner {
   // With `cold-collection-limit` the range of a collection is always wanted, so that it can be
   // refused.
   uint64_t MostLoadedBytes(memtable::ValueType type) const {
-    const bool may_refuse = loader.CollectionLimit() != 0 && type != memtable::ValueType::kString;
+    const bool may_refuse = loader.CollectionLimit() != 0 && !IsPlainBytes(type);
     return keeps_locks || may_refuse ? UINT64_MAX : RoomForPages();
   }
 
@@ -177,7 +177,7 @@ LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_l
   for (const WantedKey& wanted : wanted_) {
     HF_DCHECK(wanted.key.shard->lock.Held());
     // A plan names the part of a long string that it needs, so the string is not read whole.
-    const bool in_pages = wanted.plan != nullptr && wanted.type == memtable::ValueType::kString;
+    const bool in_pages = wanted.plan != nullptr && wanted.type && IsPlainBytes(*wanted.type);
     Presence presence =
         set.Want(keyspace_, wanted.key, in_pages ? Need::kRow : wanted.need, wanted.type);
     if (presence == Presence::kFailed && wanted.replaces && memtable::IsDamagedKey(set.error()))
@@ -396,7 +396,7 @@ void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
     session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
     const Planner planner{*this, wanted, nullptr};
     if (wanted.plan == nullptr) continue;
-    if (wanted.type == memtable::ValueType::kString)
+    if (wanted.type && IsPlainBytes(*wanted.type))
       keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
     session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
   }

@@ -28,6 +28,7 @@ enum RunShape : uint8_t {
   kLargeEncoding = 4,  // OBJECT ENCODING gives it the name that Redis has for large ones
   kFieldsExpire = 8,   // a hash with fields that do, one at least
   kAllShapeBits = 15,
+  kZeroPage = 16,  // Only a page of single bytes has this. It stands for any number of zeros.
 };
 
 inline uint8_t ShapeOfRun(std::string_view run) { return static_cast<uint8_t>(run[0]); }

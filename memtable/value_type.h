@@ -12,7 +12,22 @@
 
 namespace holdfast::memtable {
 
-enum class ValueType : uint8_t { kString = 0, kList, kSet, kSortedSet, kHash, kStream, kModule };
+enum class ValueType : uint8_t {
+  kString = 0,
+  kList,
+  kSet,
+  kSortedSet,
+  kHash,
+  kStream,
+  kModule,
+  kJson,
+  kBloom,
+};
+
+// Each of these is defined in the folder of its type. See rdb/type_codec.h.
+struct TypeCodec;
+const TypeCodec& JsonCodec();
+const TypeCodec& BloomCodec();
 
 // How the store keeps a value, whatever its contents mean.
 enum class ValueShape : uint8_t {
@@ -29,6 +44,7 @@ struct ItemKind {
   bool hashed = false;   // pages are in the order of the names' hashes
   bool expires = false;  // its second element may say when
   bool records = false;  // of a stream (stream_record.h)
+  bool bytes = false;    // An item is one byte rather than an element.
 };
 
 // A collection is one run up to these limits, and a tree beyond them (collection.h).
@@ -40,6 +56,18 @@ inline constexpr PackLimits kUsualPack{512, 16 << 10};
 // Lists and streams are changed at their ends. A longer pack would mean that more is moved, or read
 // to find the last item.
 inline constexpr PackLimits kShortPack{128, 4 << 10};
+
+// What a type has if Redis keeps it in a module. Version 0.3.0 has no such type, so a checkpoint
+// names it as a feature, and a cluster needs level 2 for it. All fields are empty for other types.
+struct ModuleTraits {
+  std::string_view name;  // MODULE LIST shows this name and version.
+  int64_t version;
+  std::string_view command_prefix;  // It is in lower case.
+  std::string_view feature;         // Stored on disk: never rename.
+  std::string_view plural;          // Messages call the values by this name.
+  const TypeCodec& (*codec)();
+};
+inline constexpr ModuleTraits kNoModule{};
 
 struct TypeRow {
   ValueType type;
@@ -55,6 +83,7 @@ struct TypeRow {
   std::string_view large_encoding;
   // This command adds items as they are stored. It is empty if the type has no such command.
   std::string_view filling_command;
+  ModuleTraits module;
 };
 
 // The rows are in the order of the enum.
@@ -69,7 +98,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 0,
      .small_encoding = "embstr",
      .large_encoding = "raw",
-     .filling_command = ""},
+     .filling_command = "",
+     .module = kNoModule},
     {.type = ValueType::kList,
      .name = "list",
      .shape = ValueShape::kSequence,
@@ -80,7 +110,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 1,
      .small_encoding = "listpack",
      .large_encoding = "quicklist",
-     .filling_command = "RPUSH"},
+     .filling_command = "RPUSH",
+     .module = kNoModule},
     {.type = ValueType::kSet,
      .name = "set",
      .shape = ValueShape::kKeyed,
@@ -91,7 +122,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 2,
      .small_encoding = "listpack",
      .large_encoding = "hashtable",
-     .filling_command = "SADD"},
+     .filling_command = "SADD",
+     .module = kNoModule},
     {.type = ValueType::kSortedSet,
      .name = "zset",
      .shape = ValueShape::kKeyed,
@@ -102,7 +134,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 3,
      .small_encoding = "listpack",
      .large_encoding = "skiplist",
-     .filling_command = "ZADD"},
+     .filling_command = "ZADD",
+     .module = kNoModule},
     {.type = ValueType::kHash,
      .name = "hash",
      .shape = ValueShape::kKeyed,
@@ -113,7 +146,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 4,
      .small_encoding = "listpack",
      .large_encoding = "hashtable",
-     .filling_command = "HSET"},
+     .filling_command = "HSET",
+     .module = kNoModule},
     {.type = ValueType::kStream,
      .name = "stream",
      .shape = ValueShape::kKeyed,
@@ -124,7 +158,8 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 6,
      .small_encoding = "stream",
      .large_encoding = "stream",
-     .filling_command = ""},
+     .filling_command = "",
+     .module = kNoModule},
     // This code is reserved. No key in memory has this type.
     {.type = ValueType::kModule,
      .name = "module",
@@ -136,7 +171,42 @@ inline constexpr TypeRow kValueTypes[] = {
      .digest_code = 5,
      .small_encoding = "unknown",
      .large_encoding = "unknown",
-     .filling_command = ""},
+     .filling_command = "",
+     .module = kNoModule},
+    {.type = ValueType::kJson,
+     .name = "ReJSON-RL",
+     .shape = ValueShape::kSequence,
+     .items = {},
+     .pack = {1024, 16 << 10},
+     .stored_code = 7,
+     .packs_rows = true,
+     .digest_code = 5,
+     .small_encoding = "raw",
+     .large_encoding = "raw",
+     .filling_command = "",
+     .module = {.name = "ReJSON",
+                .version = 80800,
+                .command_prefix = "json.",
+                .feature = "json",
+                .plural = "JSON documents",
+                .codec = JsonCodec}},
+    {.type = ValueType::kBloom,
+     .name = "MBbloom--",
+     .shape = ValueShape::kSequence,
+     .items = {.bytes = true},
+     .pack = {4000, 4 << 10},
+     .stored_code = 8,
+     .packs_rows = false,
+     .digest_code = 5,
+     .small_encoding = "raw",
+     .large_encoding = "raw",
+     .filling_command = "",
+     .module = {.name = "bf",
+                .version = 80800,
+                .command_prefix = "bf.",
+                .feature = "bloom",
+                .plural = "Bloom filters",
+                .codec = BloomCodec}},
 };
 inline constexpr size_t kValueTypeCount = std::size(kValueTypes);
 
@@ -149,12 +219,13 @@ static_assert([] {
         (row.packs_rows && row.stored_code > kMostPackedCode))
       return false;
   }
-  return kValueTypeCount == static_cast<size_t>(ValueType::kModule) + 1 &&
+  return kValueTypeCount == static_cast<size_t>(ValueType::kBloom) + 1 &&
          kValueTypeCount <= kMostTypes;
 }());
 
 constexpr const TypeRow& RowOf(ValueType type) { return kValueTypes[static_cast<size_t>(type)]; }
 constexpr ItemKind KindOf(ValueType type) { return RowOf(type).items; }
+constexpr bool IsModuleType(ValueType type) { return !RowOf(type).module.name.empty(); }
 
 constexpr std::optional<ValueType> TypeOfStoredCode(uint8_t code) {
   return code < kValueTypeCount ? std::optional(kValueTypes[code].type) : std::nullopt;

@@ -22,9 +22,23 @@ constexpr size_t kMaxNameBytes = 64;
 // What a data set as of a cut makes its collections with, and of which type these are.
 constexpr std::pair<std::string_view, std::string_view> kFilling[] = {
     {"HSET", "hash"}, {"RPUSH", "list"}, {"SADD", "set"}, {"ZADD", "zset"}, {"XADD", "stream"}};
+// All commands with such a prefix add to a value of the type.
+constexpr std::pair<std::string_view, std::string_view> kFillingPrefixes[] = {
+    {"JSON.", "ReJSON-RL"}, {"BF.", "MBbloom--"}};
 // After its first XADD, a stream gets its groups and counters from these.
 constexpr std::string_view kCompletingStream[] = {"XACK",   "XCLAIM", "XDEL",
                                                   "XGROUP", "XSETID", "XTRIM"};
+
+// Returns an empty text if the command fills no collection.
+std::string_view TypeFilledByCommand(std::string_view name) {
+  for (const auto& [command, type] : kFilling) {
+    if (name == command) return type;
+  }
+  for (const auto& [prefix, type] : kFillingPrefixes) {
+    if (name.starts_with(prefix)) return type;
+  }
+  return {};
+}
 
 std::string JsonString(std::string_view text) {
   std::string out = "\"";
@@ -149,12 +163,13 @@ bool CheckReport::CountKey(std::string_view name, uint32_t database,
   const bool same = filled_.database == database && filled_.key == args[name == "XGROUP" ? 2 : 1];
   if (std::ranges::find(kCompletingStream, name) != std::end(kCompletingStream))
     return same && filled_.type == "stream";
-  // Only the reader of RDB files puts RESTORE into a data set, and only for a small stream.
+  // A data set has RESTORE only for a small stream, or for a document that text cannot express.
+  constexpr char kModulePayload = 7;
   if (name == "RESTORE" && args.size() > 3) {
     CountFilled();
     filled_ = {.database = database,
                .key = std::string(args[1]),
-               .type = "stream",
+               .type = args[3].starts_with(kModulePayload) ? "ReJSON-RL" : "stream",
                .expiry_ms = args[2] == "0" ? std::nullopt : ParseInteger(args[2]),
                .bytes = args[3].size()};
     return true;
@@ -163,12 +178,10 @@ bool CheckReport::CountKey(std::string_view name, uint32_t database,
     filled_.expiry_ms = ParseInteger(args[2]);
     return true;
   }
-  const auto type =
-      std::ranges::find(kFilling, name, &std::pair<std::string_view, std::string_view>::first);
-  if (type != std::end(kFilling)) {
-    if (!same || filled_.type != type->second) {
+  if (const std::string_view type = TypeFilledByCommand(name); !type.empty()) {
+    if (!same || filled_.type != type) {
       CountFilled();
-      filled_ = {.database = database, .key = std::string(args[1]), .type = type->second};
+      filled_ = {.database = database, .key = std::string(args[1]), .type = type};
     }
     for (const std::string_view arg : args.subspan(2)) filled_.bytes += arg.size();
     return true;

@@ -56,6 +56,8 @@ constexpr Word kCategories[] = {
     {kAclConnection, "connection"},
     {kAclTransaction, "transaction"},
     {kAclScripting, "scripting"},
+    {kAclBloom, "bloom"},
+    {kAclJson, "json"},
 };
 
 constexpr Word kKeySpecFlags[] = {
@@ -80,9 +82,9 @@ constexpr Word kArgumentFlags[] = {
 
 // In the order of the enum.
 constexpr std::string_view kGroups[] = {
-    "generic", "string",       "list",       "set",    "sorted-set", "hash",
-    "pubsub",  "transactions", "connection", "server", "scripting",  "hyperloglog",
-    "cluster", "geo",          "stream",     "bitmap", "module",
+    "generic",      "string",     "list",   "set",       "sorted-set",  "hash",    "pubsub",
+    "transactions", "connection", "server", "scripting", "hyperloglog", "cluster", "geo",
+    "stream",       "bitmap",     "json",   "bf",        "module",
 };
 static_assert(std::size(kGroups) == static_cast<size_t>(Group::kModule) + 1);
 

@@ -11,6 +11,7 @@ CommandTable::CommandTable() {
       StreamCommands(), GenericCommands(),     SortCommands(),        ConnectionCommands(),
       ServerCommands(), ReplicationCommands(), TransactionCommands(), PubSubCommands(),
       AclCommands(),    ScriptingCommands(),   ModuleCommands(),      ClusterCommands(),
+      JsonCommands(),   BloomCommands(),
   };
   for (const auto& family : families) {
     for (const CommandSpec& spec : family) top_level_.push_back(Add(spec, nullptr));

@@ -55,7 +55,8 @@ enum class ConfigRule : uint8_t {
   kOfMachine,  // a percentage is of the machine's memory
   kPaths,      // without white space
   kPathPairs,
-  kTerabytes,  // The units t and tb are allowed too.
+  kTerabytes,    // The units t and tb are allowed too.
+  kProbability,  // The text is a number above 0 and below 1.
 };
 
 // Redis's. Whoever sets others wants the size of the log to decide when it is cut short.
@@ -389,6 +390,14 @@ inline constexpr ConfigRow kRows[] = {
            "Maximum length of a member in a sorted set that is reported as `listpack`."),
     Memory("hll-sparse-max-bytes", "", 0, 3000, 0,
            "Maximum size of a HyperLogLog in the sparse encoding."),
+    Text("bf-error-rate", "", "0.01", kShared,
+         "False positive rate of a Bloom filter that is created without one.",
+         ConfigRule::kProbability),
+    Int("bf-initial-size", "", 1, 1 << 30, 100, kShared,
+        "Capacity of a Bloom filter that is created without one."),
+    Int("bf-expansion-factor", "", 0, 32768, 2, kShared,
+        "Factor by which each new layer of a Bloom filter is larger than the previous one, unless "
+        "the command gives another. With 0, the filter does not grow."),
     Memory("stream-node-max-bytes", "", 0, 4096, kShared,
            "Maximum size of a stream node. Approximate trimming (`~`) removes only whole nodes. 0 "
            "means no limit."),
@@ -462,6 +471,9 @@ inline constexpr ConfigRow kRows[] = {
     Bool("repl-allow-unsafe-sync", "", true, 0,
          "Let a full synchronization go on, with a warning, if the disk has no room to keep a "
          "whole copy of the data until the new data is durable."),
+    Bool("repl-module-types", "", false, 0,
+         "Send JSON documents and Bloom filters to replicas other than Holdfast and Redis 8. Set "
+         "it only if those replicas have loaded the modules for these types."),
     Enum("repl-field-expiry", "", kFieldExpiryNames, 0, 0,
          "The format in which hash fields with an expiry time are sent to a replica that does not "
          "announce its version: `redis` for Redis 7.4 or `valkey` for Valkey 9. With `auto` such a "

@@ -211,6 +211,14 @@ bool IsTitleTemplate(std::string_view text) {
   return true;
 }
 
+std::optional<std::string> CheckProbability(std::string_view text) {
+  double value = 0;
+  const char* const end = text.data() + text.size();
+  const auto parsed = std::from_chars(text.data(), end, value);
+  if (parsed.ec == std::errc() && parsed.ptr == end && value > 0 && value < 1) return std::nullopt;
+  return "argument must be a number above 0 and below 1";
+}
+
 std::optional<std::string> CheckHostname(std::string_view text) {
   constexpr size_t kLongest = 255;
   if (text.size() > kLongest) return "Hostnames must be less than 256 characters";
@@ -236,6 +244,8 @@ std::optional<std::string> CheckText(const ConfigRow& row, std::string_view text
     case ConfigRule::kTitleTemplate:
       if (IsTitleTemplate(text)) return std::nullopt;
       return "template format is invalid or contains unknown variables";
+    case ConfigRule::kProbability:
+      return CheckProbability(text);
     case ConfigRule::kHostname:
       return CheckHostname(text);
     default:

@@ -59,7 +59,9 @@ class Paging {
   void Note(const KeyHandle& key, memtable::Entry& entry);
   // N0: such a collection must not share pages with another key, as it has no value id yet.
   static bool MustBeCopied(const memtable::Collection& object) {
-    return object.pages.hold() == nullptr && object.pages.allocated_bytes() <= kMostRowBytes;
+    // Pages of zeros take little memory, however many items they stand for.
+    return object.pages.hold() == nullptr && object.pages.allocated_bytes() <= kMostRowBytes &&
+           object.pages.items() <= kMostRowBytes - memtable::kRunHeaderBytes;
   }
   static std::shared_ptr<const memtable::CollectionImage> ImageOf(memtable::Collection& object);
   // N6: a write of the key that now has this collection has landed.

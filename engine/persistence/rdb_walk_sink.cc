@@ -47,6 +47,8 @@ Status RdbWalkSink::Write(const QueuedKey& queued, snapshot::RdbWriter& writer) 
                              .expiry_ms = queued.expiry_ms};
   if (queued.long_string) return writer.AddValue(key, queued.long_string->view());
   if (queued.large == nullptr) return writer.AddValue(key, queued.small);
+  if (IsModuleType(key.type))
+    return writer.AddModuleValue(key, memtable::CollectionView(*queued.large));
   const memtable::PageTree& pages = queued.large->pages;
   HF_CHECK(!pages.HasColdParts());
   return writer.AddPages(

@@ -74,6 +74,11 @@ std::string BytesOf(const memtable::CollectionView& view, const memtable::PageOr
     return snapshot::EncodeRoots(
         {memtable::RootRefOf(object->pages), memtable::RootRefOf(object->second)});
   }
+  if (order.kind.bytes) {
+    bytes = view.object() != nullptr ? memtable::JoinedRun(view.object()->pages, 0)
+                                     : std::string(view.pack());
+    return bytes.substr(memtable::kRunHeaderBytes);
+  }
   view.ForEachItem(order, [&](const char* item) {
     bytes.append(item, static_cast<size_t>(memtable::NextItem(item, order.kind) - item));
   });

@@ -96,8 +96,11 @@ class RdbDecoder {
   Result<uint64_t> GetLittleEndian(size_t bytes);
   Result<std::string> GetString();
   Status GetString(std::string& out);  // replaces what `out` holds
+  // The result is valid until the next call.
+  Result<std::string_view> Take(uint64_t size);
 
  private:
+  friend class RdbStringReader;
   struct LengthOrForm {
     bool special = false;
     uint64_t value = 0;  // a length, or the number of a special form
@@ -107,7 +110,6 @@ class RdbDecoder {
 
   Result<LengthOrForm> GetLengthOrForm();
   Result<uint64_t> GetBytesBigEndian(size_t count);
-  Result<std::string_view> Take(uint64_t size);
   Status GetRaw(uint64_t length, std::string& out);
   Status GetInteger(size_t bytes, std::string& out);
   Status GetCompressed(std::string& out);

@@ -11,8 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "holdfast/check.h"
 #include "memtable/collection.h"
 #include "memtable/rdb/stream_commands.h"
+#include "memtable/rdb/type_codec.h"
 
 namespace holdfast::memtable {
 
@@ -59,6 +61,14 @@ template <typename Use>
 void ForEachFillingCommand(ValueType type, std::string_view key, const CollectionView& items,
                            const PageOrder& order, const Use& use) {
   if (type == ValueType::kStream) return ForEachStreamCommand(key, items, use);
+  if (const TypeCodec* codec = CodecOf(type)) {
+    const Status rewritten = codec->rewrite(key, items, [&use](auto args) {
+      use(args);
+      return Status();
+    });
+    HF_CHECK(rewritten.has_value());  // Only cold pages and the callback can fail.
+    return;
+  }
   FillingCommand command(type, key);
   const auto give = [&] {
     do {

@@ -1,27 +1,19 @@
 #include "memtable/rdb/module_data.h"
 
+#include <string>
 #include <string_view>
+
+#include "memtable/rdb/module_fields.h"
 
 namespace holdfast::memtable {
 namespace {
 
-// Stored on disk: never renumber. A module writes one of these before each of its values.
-enum class ModuleField : uint8_t {
-  kEnd = 0,
-  kSigned = 1,
-  kUnsigned = 2,
-  kFloat = 3,
-  kDouble = 4,
-  kString = 5,
-};
-
-// The name is in the lowest bits, with six for each character. The two kinds of names differ in the
-// last two characters of their alphabet.
-std::string UnpackName(uint64_t bits, int characters, std::string_view last_two) {
-  std::string alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-  alphabet += last_two;
+// The name of a class of metadata is in the lowest bits, with six for each character.
+std::string NameOfMetadataClass(uint64_t bits) {
+  constexpr std::string_view kAlphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-";
   std::string name;
-  while (characters-- > 0) name += alphabet[bits >> (6 * characters) & 63];
+  for (int i = 3; i >= 0; --i) name += kAlphabet[bits >> (6 * i) & 63];
   return name;
 }
 
@@ -52,11 +44,6 @@ Status SkipModuleFields(RdbDecoder& in) {
 
 }  // namespace
 
-Result<std::string> ReadModuleName(RdbDecoder& in) {
-  constexpr int kVersionBits = 10;
-  return UnpackName(HF_TRY(in.GetLength()) >> kVersionBits, 9, "-_");
-}
-
 // The first field says whether the record was written before or after the keys.
 Status SkipModuleAux(RdbDecoder& in) {
   if (HF_TRY(in.GetLength()) != static_cast<uint64_t>(ModuleField::kUnsigned))
@@ -73,7 +60,7 @@ Status SkipKeyMetadata(RdbDecoder& in) {
     if ((description & kOptionalFlag) == 0) {
       return MakeError(ErrorCode::kUnsupported,
                        "a key has module metadata of the class " +
-                           UnpackName(description >> kVersionAndFlagBits, 4, "_-") +
+                           NameOfMetadataClass(description >> kVersionAndFlagBits) +
                            ", which is not supported");
     }
     HF_TRY_STATUS(SkipModuleFields(in));

@@ -1,5 +1,5 @@
-// Reads as much of the data that Redis's modules put into RDB files and DUMP payloads as is needed
-// to name it or to skip it.
+// Skips the auxiliary data and the key metadata that Redis's modules put into RDB files and DUMP
+// payloads. Their values are read with module_fields.h.
 //
 // These are plain functions that any thread may call. Their errors are:
 //   kUnsupported  The data must not be dropped. The message names it.
@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "holdfast/result.h"
 #include "memtable/codec/rdb_encoding.h"
@@ -19,10 +18,6 @@ namespace holdfast::memtable {
 // the type of a value. Valkey uses the same number for something else.
 inline constexpr uint8_t kRdbKeyMetadata = 243;
 inline constexpr int kFirstVersionWithKeyMetadata = 13;
-
-// Reads the ID with which a module's value or auxiliary data begins, and returns the name of its
-// type, such as "vectorset".
-Result<std::string> ReadModuleName(RdbDecoder& in);
 
 // Skips the rest of an auxiliary record, which follows its ID and belongs to no key.
 Status SkipModuleAux(RdbDecoder& in);

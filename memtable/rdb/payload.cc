@@ -3,12 +3,14 @@
 #include <isa-l/crc64.h>
 
 #include "holdfast/check.h"
+#include "memtable/codec/lzf_pieces.h"
 #include "memtable/codec/rdb_encoding.h"
 #include "memtable/collection.h"
 #include "memtable/field_expiry.h"
 #include "memtable/rdb/field_time_limit.h"
 #include "memtable/rdb/module_data.h"
 #include "memtable/rdb/stream_rdb.h"
+#include "memtable/rdb/type_codec.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -35,14 +37,59 @@ std::unexpected<Error> BadFormat(std::string why) {
 }
 
 // Why the payload's first byte, which is no type that can be read, is refused.
-std::unexpected<Error> RefuseType(uint8_t type, RdbDecoder& value) {
+std::unexpected<Error> RefuseType(uint8_t type, std::string_view module_name) {
   std::string name(RdbTypeName(type));
   if (name.empty()) return BadFormat("unknown value type " + std::to_string(type));
-  if (type == static_cast<uint8_t>(RdbType::kModule2)) {
-    if (const auto module = ReadModuleName(value)) name += " (" + *module + ")";
-  }
+  if (!module_name.empty()) name.append(" (").append(module_name).append(")");
   return MakeError(ErrorCode::kUnsupported, "values of type " + name + " are not supported");
 }
+
+class ModulePayloadWriter final : public ModuleWriter {
+ public:
+  ModulePayloadWriter(std::string& payload, bool compress)
+      : payload_(payload), compress_(compress) {}
+
+ private:
+  void WriteBytes(std::string_view bytes) override { payload_ += bytes; }
+  void WriteString(std::string_view bytes) override {
+    RdbEncoder(payload_).PutString(bytes, compress_);
+  }
+
+  // A short string is encoded as a whole, so that it gets the same form as in Redis.
+  Status WriteLongString(uint64_t size, const EachPart& each) override {
+    constexpr uint64_t kShortBytes = uint64_t{1} << 20;
+    // Older readers keep both lengths of a compressed string in 32 bits.
+    constexpr uint64_t kLongestCompressedBytes = uint64_t{1} << 31;
+    constexpr uint8_t kCompressedMarker = 0xc3;
+    constexpr uint64_t kCopies = 4;  // Both strings may double, and the reply is another copy.
+    const bool is_short = size <= kShortBytes;
+    const bool compresses = !is_short && compress_ && size <= kLongestCompressedBytes;
+    if (!is_short && !CanAllocate(kCopies * size + payload_.size()))
+      return MakeError(ErrorCode::kNoSpace, "the system has no memory for a value of this size");
+    std::string bytes;
+    uint64_t taken = 0;
+    HF_TRY_STATUS(each([&](std::string_view part) {
+      taken += part.size();
+      if (!compresses) bytes += part;
+      if (compresses && !part.empty()) AppendLzfPiece(bytes, part);
+      return Status();
+    }));
+    HF_CHECK(taken == size);
+    RdbEncoder encoder(payload_);
+    if (!compresses) {
+      encoder.PutString(bytes, is_short && compress_);
+      return {};
+    }
+    encoder.PutByte(kCompressedMarker);
+    encoder.PutLength(bytes.size());
+    encoder.PutLength(size);
+    payload_ += bytes;
+    return {};
+  }
+
+  std::string& payload_;
+  const bool compress_;
+};
 
 // Reads up to the value, past any metadata of the key.
 Result<uint8_t> ReadPayloadType(RdbDecoder& decoder, uint16_t version) {
@@ -133,6 +180,7 @@ std::string EncodePayload(const Entry& entry, const HashSeed& seed, bool compres
 
 std::string EncodePayload(const CollectionView& view, const PageOrder& order, ValueType type,
                           bool compress, UnixMs due_ms) {
+  HF_CHECK(!IsModuleType(type));
   if (type == ValueType::kStream) {
     std::string payload;
     EncodeStream(payload, view, RdbType::kStreamListpacks2, compress);
@@ -164,6 +212,38 @@ std::string EncodePayload(const CollectionView& view, const PageOrder& order, Va
   return EncodeCollectionPayload(form, each, compress);
 }
 
+Result<std::string> EncodeModulePayload(ValueType type, const CollectionView& value,
+                                        bool compress) {
+  HF_CHECK(IsModuleType(type));
+  std::string payload(1, static_cast<char>(RdbType::kModule2));
+  ModulePayloadWriter writer(payload, compress);
+  HF_TRY_STATUS(RowOf(type).module.codec().write(value, writer));
+  writer.End();
+  PutFooter(payload);
+  return payload;
+}
+
+Result<CollectionValue> DecodeModuleValue(const DecodedValue& decoded) {
+  HF_CHECK(IsModuleType(decoded.type));
+  RdbDecoder decoder(decoded.value);
+  ModuleReader reader(decoder);
+  Result<CollectionValue> value =
+      RowOf(decoded.type).module.codec().read_value(decoded.module, reader);
+  const Status read = value ? reader.GetEnd() : Status(std::unexpected(value.error()));
+  if (!read && read.error().code == ErrorCode::kCorruption) return BadFormat(read.error().message);
+  HF_CHECK(!value || value->block || value->object != nullptr);
+  return value;
+}
+
+std::optional<ModuleId> ModuleOfPayload(std::string_view payload) {
+  RdbDecoder decoder(payload);
+  if (ReadPayloadType(decoder, kFirstVersionWithKeyMetadata) !=
+      static_cast<uint8_t>(RdbType::kModule2))
+    return std::nullopt;
+  Result<ModuleId> id = ReadModuleId(decoder);
+  return id ? std::optional(*std::move(id)) : std::nullopt;
+}
+
 Result<DecodedValue> DecodePayload(std::string_view payload) {
   const uint16_t version = HF_TRY(CheckFooter(payload));
   // As in Redis, a value whose length says so reaches into the footer.
@@ -172,15 +252,19 @@ Result<DecodedValue> DecodePayload(std::string_view payload) {
   DecodedValue value;
   value.of_valkey = version >= kValkeyPayloadVersion;
   value.version = version;
-  const auto collection = IsStreamRdbType(type) ? std::optional(ValueType::kStream)
-                                                : CollectionOfRdbType(type, value.of_valkey);
+  auto collection = IsStreamRdbType(type) ? std::optional(ValueType::kStream)
+                                          : CollectionOfRdbType(type, value.of_valkey);
+  if (type == static_cast<uint8_t>(RdbType::kModule2)) {
+    value.module = ReadModuleId(decoder).value_or(ModuleId());
+    collection = TypeOfModule(value.module.name);
+  }
   if (collection) {
     value.type = *collection;
     value.rdb_type = type;
     value.value = decoder.rest();
     return value;
   }
-  if (type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(type, decoder);
+  if (type != static_cast<uint8_t>(RdbType::kString)) return RefuseType(type, value.module.name);
   auto bytes = decoder.GetString();
   if (!bytes) return BadFormat(std::move(bytes).error().message);
   value.bytes = *std::move(bytes);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "holdfast/result.h"
 #include "memtable/collection.h"
 #include "memtable/entry.h"
+#include "memtable/rdb/module_fields.h"
 #include "memtable/rdb/rdb_collection.h"
 
 namespace holdfast::memtable {
@@ -37,6 +39,7 @@ struct DecodedValue {
   bool of_valkey = false;
   std::string_view value;
   uint16_t version = 0;  // of the payload
+  ModuleId module = {};  // If the type has a codec, `value` begins behind this ID.
 };
 
 // `seed`: the data set's, by which large collections are in order. `compress`: Redis's
@@ -45,6 +48,10 @@ std::string EncodePayload(const Entry& entry, const HashSeed& seed, bool compres
                           UnixMs due_ms = kNoExpiry);
 std::string EncodePayload(const CollectionView& view, const PageOrder& order, ValueType type,
                           bool compress = true, UnixMs due_ms = kNoExpiry);
+// The two functions above do not take a type that has a codec (type_codec.h), and this one takes no
+// other. It returns kNoSpace if the system has no memory for the payload.
+Result<std::string> EncodeModulePayload(ValueType type, const CollectionView& value,
+                                        bool compress = true);
 // With all that this version knows of a stream: redis-server 7.0 does not read it.
 std::string EncodeWholeStream(const CollectionView& stream);
 std::string EncodeStringPayload(std::string_view bytes, bool compress = true);
@@ -59,6 +66,10 @@ std::string EncodeCollectionPayload(const CollectionForm& form, const EachItem& 
 //   kUnsupported      a type that Redis has and this version does not, by name
 // As in Redis, bytes between value and footer are ignored, and a length may reach into the footer.
 Result<DecodedValue> DecodePayload(std::string_view payload);
+// Makes the value of a type that has a codec. Its errors are those of DecodePayload.
+Result<CollectionValue> DecodeModuleValue(const DecodedValue& decoded);
+// Returns the ID of a module's value without checking the rest of the payload.
+std::optional<ModuleId> ModuleOfPayload(std::string_view payload);
 
 // The payload of FUNCTION DUMP: libraries by their code, in the same frame.
 std::string EncodeLibraries(std::span<const std::string_view> codes, bool compress = true);

@@ -60,6 +60,8 @@ class CommandSink {
 
 Status VisitCommands(ValueType type, std::string_view key, const memtable::CollectionView& items,
                      const memtable::PageOrder& order, aof::CheckpointVisitor& visitor) {
+  if (const memtable::TypeCodec* codec = memtable::CodecOf(type))
+    return codec->rewrite(key, items, [&visitor](auto args) { return visitor.Command(args); });
   CommandSink sink(visitor);
   memtable::ForEachFillingCommand(type, key, items, order, std::ref(sink));
   return sink.status();
@@ -71,6 +73,8 @@ Status ReadPaged(std::string_view key, const memtable::Collection& collection,
   const ValueType type = collection.pages.hold()->kind().type;
   HF_TRY_STATUS(
       memtable::ForEachPage(collection.second, [](std::string_view) { return Status(); }));
+  if (IsModuleType(type))
+    return VisitCommands(type, key, memtable::CollectionView(collection), order, visitor);
   if (type == ValueType::kStream) {
     CommandSink sink(visitor);
     HF_TRY_STATUS(memtable::ForEachStreamCommand(key, collection.pages, std::ref(sink),
@@ -203,6 +207,11 @@ Status CheckpointReader::ReadStored(const CheckpointDatabase& database, const Ta
   const auto give = [&](const ColdKey& key, const ColdRow& row) -> Status {
     HF_TRY_STATUS(CheckRow(key, row));
     const ColdHeader& header = row.header;
+    if (header.paged && IsModuleType(header.type)) {
+      const RootHolds holds = HF_TRY(rows_->database->pieces->Hold(header, row.payload));
+      const auto value = HF_TRY(PieceStore::Open(header, holds));
+      return take({.name = key.name, .header = header, .paged = value.get()});
+    }
     if (header.paged || header.value_id != 0) {
       const auto parts = [&](const auto& take_part) { return ReadParts(row, take_part); };
       return take({.name = key.name, .header = header, .parts = parts});

@@ -28,6 +28,8 @@ struct StoredKey {
   // It is null unless the value is large. Each call reads the value again, and passes the pieces of
   // a string or the pages of a collection to its argument, in order, until that fails.
   std::function<Status(const std::function<Status(std::string_view)>&)> parts = {};
+  // A large value of a type that has a codec is here instead. Its pages are cold.
+  const memtable::Collection* paged = nullptr;
 };
 
 class CheckpointReader final : public aof::CheckpointSource {

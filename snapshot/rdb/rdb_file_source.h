@@ -24,6 +24,7 @@ class RdbFileSource final : public memtable::RdbSource {
   Result<std::string_view> More(std::string_view rest, uint64_t wanted) override;
   Result<std::string_view> Fill(std::string_view rest, uint64_t size, std::string& out) override;
 
+  uint64_t file_bytes() const { return size_; }
   // Where the first byte of `rest` stands in the file.
   uint64_t OffsetOf(std::string_view rest) const;
   // CRC-64 of everything before `rest`.

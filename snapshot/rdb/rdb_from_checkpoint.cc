@@ -14,6 +14,8 @@ Status AddStoredKey(uint32_t database, const StoredKey& stored, RdbWriter& write
                    .name = stored.name,
                    .type = header.type,
                    .expiry_ms = header.expiry_ms};
+  if (stored.paged != nullptr)
+    return writer.AddModuleValue(key, memtable::CollectionView(*stored.paged));
   if (!stored.parts) return writer.AddValue(key, stored.value);
   HF_DCHECK(stored.value.empty());
   if (IsPlainBytes(header.type)) return writer.AddLongString(key, header.size, stored.parts);

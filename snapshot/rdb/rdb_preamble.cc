@@ -89,6 +89,7 @@ class RdbPreamble final : public aof::Preamble {
 
   Status AddNext(aof::LogBatch& batch) {
     if (stream_ != nullptr) return AddStreamCommand(batch);
+    if (in_module_value_) return AddModuleCommand(batch);
     return in_collection_ ? AddItems(batch) : AddKey(batch);
   }
 
@@ -109,6 +110,8 @@ class RdbPreamble final : public aof::Preamble {
       if (stream_ == nullptr) AddSmallStream(batch);
       return {};
     }
+    in_module_value_ = IsModuleType(entry_.type);
+    if (in_module_value_) return {};
     in_collection_ = HF_TRY(reader_->NextItem(item_));
     HF_CHECK(in_collection_);
     return {};
@@ -204,6 +207,22 @@ class RdbPreamble final : public aof::Preamble {
     return {};
   }
 
+  // Adds the next command of a type that has a codec, or else the key's expiry.
+  Status AddModuleCommand(aof::LogBatch& batch) {
+    if (!collection_key_) PutCollectionKey(batch);
+    const std::span<const std::string_view> args = HF_TRY(reader_->NextCommand());
+    if (args.empty()) {
+      in_module_value_ = false;
+      EndCollection(batch);
+      return {};
+    }
+    const size_t first_arg = batch.args.size();
+    for (size_t i = 0; i < args.size(); ++i)
+      batch.args.push_back(i == 1 ? *collection_key_ : PutCopy(batch, args[i]));
+    AddCommand(batch, first_arg);
+    return {};
+  }
+
   // All commands of a batch share the key's bytes. They count when the collection ends, or a long
   // key would be written out again every few items.
   void PutCollectionKey(aof::LogBatch& batch) {
@@ -274,6 +293,7 @@ class RdbPreamble final : public aof::Preamble {
   // `entry_` is a collection, `item_` the next of its items that no command has yet.
   bool in_collection_ = false;
   memtable::CollectionItem item_;
+  bool in_module_value_ = false;
   RdbStreamCommands* stream_ = nullptr;             // This is set while `entry_` is a large stream.
   std::optional<std::string_view> collection_key_;  // in the batch; null: not there yet
   std::vector<std::pair<UnixMs, std::string_view>> timed_fields_;

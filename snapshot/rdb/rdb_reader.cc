@@ -178,13 +178,18 @@ Result<bool> RdbReader::ReadKey(uint8_t type, RdbEntry& entry) {
   HF_TRY_STATUS(in_.GetString(entry.key));
   const auto collection = memtable::CollectionOfRdbType(type, of_valkey_);
   const bool is_stream = memtable::IsStreamRdbType(type);
-  if (type != static_cast<uint8_t>(RdbType::kString) && !is_stream && !collection)
+  const bool is_module = type == static_cast<uint8_t>(RdbType::kModule2);
+  if (type != static_cast<uint8_t>(RdbType::kString) && !is_stream && !is_module && !collection)
     return RefuseValue(type, entry.key);
   entry.is_library = false;
   entry.database = database_;
   entry.type = collection.value_or(memtable::ValueType::kString);
   entry.expiry_ms = std::exchange(expiry_ms_, memtable::kNoExpiry);
   if (collection) return BeginCollection(type, entry.key);
+  if (is_module) {
+    HF_TRY_STATUS(BeginModuleValue(entry));
+    return true;
+  }
   if (is_stream) {
     shown_key_ = entry.key.substr(0, kShownBytes + 1);
     if (Status read = ReadStream(type, entry); !read)
@@ -245,7 +250,38 @@ Result<bool> RdbReader::NextItem(memtable::CollectionItem& item) {
   return *more;
 }
 
+Status RdbReader::BeginModuleValue(RdbEntry& entry) {
+  constexpr uint64_t kLookAheadBytes = uint64_t{16} << 10;
+  const memtable::ModuleId id = memtable::ReadModuleId(in_).value_or(memtable::ModuleId());
+  const auto type = memtable::TypeOfModule(id.name);
+  if (!type) return RefuseValue(static_cast<uint8_t>(RdbType::kModule2), entry.key, id.name);
+  entry.type = *type;
+  entry.value.clear();
+  module_key_ = entry.key;
+  shown_key_ = entry.key.substr(0, kShownBytes + 1);
+  module_fields_.emplace(in_, [this]() -> std::unique_ptr<memtable::RdbSource> {
+    return std::make_unique<RdbFileSource>(file_, source_.file_bytes(), uint64_t{kLookAheadBytes},
+                                           position());
+  });
+  auto commands = RowOf(*type).module.codec().read_commands(id, *module_fields_, module_key_);
+  if (!commands) return std::unexpected(OfKey(std::move(commands).error()));
+  module_commands_ = *std::move(commands);
+  return {};
+}
+
+Result<std::span<const std::string_view>> RdbReader::NextCommand() {
+  HF_CHECK(module_commands_ != nullptr);
+  auto command = module_commands_->Next();
+  if (!command) return std::unexpected(OfKey(std::move(command).error()));
+  if (!command->empty()) return command;
+  module_commands_.reset();
+  if (Status ended = module_fields_->GetEnd(); !ended)
+    return std::unexpected(OfKey(std::move(ended).error()));
+  return command;
+}
+
 Status RdbReader::SkipItems() {
+  while (module_commands_ != nullptr) HF_TRY(NextCommand());
   memtable::CollectionItem item;
   while (collection_) HF_TRY(NextItem(item));
   return {};
@@ -293,19 +329,18 @@ std::unexpected<Error> RdbReader::RefuseOldLibrary() {
 // Some modules write such a record into every file, even if nobody has used them.
 Status RdbReader::SkipModuleRecord() {
   constexpr size_t kMostNames = 16;
-  std::string name = HF_TRY(memtable::ReadModuleName(in_));
+  std::string name = HF_TRY(memtable::ReadModuleId(in_)).name;
   HF_TRY_STATUS(memtable::SkipModuleAux(in_));
   if (skipped_modules_.size() < kMostNames && std::ranges::count(skipped_modules_, name) == 0)
     skipped_modules_.push_back(std::move(name));
   return {};
 }
 
-std::unexpected<Error> RdbReader::RefuseValue(uint8_t type, std::string_view key) {
+std::unexpected<Error> RdbReader::RefuseValue(uint8_t type, std::string_view key,
+                                              std::string_view module_name) {
   std::string what = fmt::format("the key {} of database {} is a {}, which is not supported yet",
                                  Shown(key), database_, TypeName(type));
-  if (type == static_cast<uint8_t>(RdbType::kModule2)) {
-    if (const auto name = memtable::ReadModuleName(in_)) what += " (module type " + *name + ")";
-  }
+  if (!module_name.empty()) what += fmt::format(" (module type {})", module_name);
   return Unsupported(std::move(what));
 }
 

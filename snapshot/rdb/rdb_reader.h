@@ -5,6 +5,7 @@
 //   RdbEntry entry;
 //   while (HF_TRY(reader->Next(entry))) {
 //     if (reader->large_stream()) while (HF_TRY(reader->large_stream()->Next())) ...;
+//     else if (IsModuleType(entry.type)) while (!HF_TRY(reader->NextCommand()).empty()) ...;
 //     else if (entry.type == ValueType::kString || entry.type == ValueType::kStream) Take(entry);
 //     else while (HF_TRY(reader->NextItem(item))) Take(entry, item);
 //   }
@@ -15,13 +16,14 @@
 //
 // Owned by whoever loads or checks, one thread. Errors name no file; offset() says where:
 //   kCorruption   cut short or damaged
-//   kUnsupported  a newer version, or what this store cannot hold, by name: keys of modules
+//   kUnsupported  a newer version, or what this store cannot hold, by name: other modules' keys
 //   kIoError
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +33,7 @@
 #include "memtable/codec/rdb_encoding.h"
 #include "memtable/entry.h"
 #include "memtable/rdb/rdb_collection.h"
+#include "memtable/rdb/type_codec.h"
 #include "snapshot/rdb/rdb_file_source.h"
 #include "snapshot/rdb/rdb_stream_commands.h"
 
@@ -69,6 +72,9 @@ class RdbReader {
   // call. False: that was the last; not called again. There is at least one: Next leaves empty
   // collections out, as Redis does. Whoever does not want the rest calls Next.
   Result<bool> NextItem(memtable::CollectionItem& item);
+  // After Next gave a type that has a codec: returns the next command that creates its value. The
+  // result is empty after the last one. Whoever does not want the rest calls Next.
+  Result<std::span<const std::string_view>> NextCommand();
   // This is null unless Next has just given a large stream, which has been checked already.
   RdbStreamCommands* large_stream() { return large_stream_ ? &*large_stream_ : nullptr; }
 
@@ -98,6 +104,7 @@ class RdbReader {
   Result<bool> ReadKey(uint8_t type, RdbEntry& entry);
   Result<bool> BeginCollection(uint8_t type, std::string_view key);
   Status ReadStream(uint8_t type, RdbEntry& entry);
+  Status BeginModuleValue(RdbEntry& entry);
   Status SkipItems();
   Error OfKey(Error error) const;
   Status ReadDatabase();
@@ -105,7 +112,8 @@ class RdbReader {
   Status ReadEnd();
   std::unexpected<Error> RefuseOldLibrary();
   Status SkipModuleRecord();
-  std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key);
+  std::unexpected<Error> RefuseValue(uint8_t type, std::string_view key,
+                                     std::string_view module_name = {});
   std::string_view TypeName(uint8_t type) const;
   uint64_t position() const { return source_.OffsetOf(in_.rest()); }
 
@@ -129,6 +137,10 @@ class RdbReader {
   std::optional<memtable::CollectionReader> collection_;
   std::optional<memtable::CollectionItem> first_item_;  // read already
   std::optional<RdbStreamCommands> large_stream_;
+  // These describe the module's value that is being given.
+  std::string module_key_;
+  std::optional<memtable::ModuleReader> module_fields_;
+  std::unique_ptr<memtable::ValueCommands> module_commands_;
   std::string shown_key_;  // as much of the key as messages show
 };
 

@@ -7,6 +7,7 @@
 #include "memtable/rdb/field_time_limit.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/stream_rdb.h"
+#include "memtable/rdb/type_codec.h"
 #include "snapshot/rdb/rdb_large_collection.h"
 #include "snapshot/rdb/rdb_large_stream.h"
 #include "snapshot/rocks/placed_pieces.h"
@@ -32,6 +33,30 @@ constexpr size_t kPayloadFooterBytes = 10;  // the version and the checksum
 
 // A stream whose pages have up to this size is encoded in memory, as DUMP does it.
 constexpr uint64_t kWholeStreamBytes = uint64_t{1} << 20;
+
+class ModuleFileWriter final : public memtable::ModuleWriter {
+ public:
+  explicit ModuleFileWriter(RdbOutput& out) : out_(out) {}
+
+ private:
+  void WriteBytes(std::string_view bytes) override { out_.PutBytes(bytes); }
+  void WriteString(std::string_view bytes) override { out_.PutString(bytes); }
+  // The lengths of a long compressed string would take more than it saves on a short one.
+  Status WriteLongString(uint64_t size, const EachPart& each) override {
+    constexpr uint64_t kShortBytes = uint64_t{64} << 10;
+    if (size > kShortBytes) return out_.PutLongString(size, each);
+    std::string bytes;
+    HF_TRY_STATUS(each([&bytes](std::string_view part) {
+      bytes += part;
+      return Status();
+    }));
+    HF_CHECK(bytes.size() == size);
+    out_.PutString(bytes);
+    return {};
+  }
+
+  RdbOutput& out_;
+};
 
 }  // namespace
 
@@ -96,6 +121,7 @@ Status RdbWriter::AddValue(const RdbKey& key, std::string_view value) {
   }
   const memtable::CollectionView items(value);
   HF_CHECK(items.size() > 0);
+  if (IsModuleType(key.type)) return AddModuleValue(key, items);
   if (key.type == ValueType::kStream) return AddSmallStream(key, items);
   // DUMP's encoder knows only Redis's format for fields that expire, and it takes a run for a pack.
   if (items.Has(memtable::kFieldsExpire) || items.Has(memtable::kTreeOrder)) {
@@ -115,13 +141,24 @@ Status RdbWriter::AddLongString(const RdbKey& key, uint64_t size, const EachPart
 
 Status RdbWriter::AddPages(const RdbKey& key, uint8_t shape, uint64_t items,
                            const EachPart& pages) {
-  HF_CHECK(key.type != ValueType::kString && key.type != ValueType::kModule);
+  HF_CHECK(!IsPlainBytes(key.type) && !IsModuleType(key.type) && key.type != ValueType::kModule);
   if (key.type == ValueType::kStream) return AddStream(key, pages);
   RdbLargeCollection collection(out_, key.type, valkey_format_);
   if ((shape & memtable::kFieldsExpire) != 0) HF_TRY_STATUS(collection.FindFirstExpiry(pages));
   has_field_expiry_ |= collection.has_field_expiry();
   BeginKey(key, collection.rdb_type());
   return collection.Write(items, pages);
+}
+
+Status RdbWriter::AddModuleValue(const RdbKey& key, const memtable::CollectionView& value) {
+  HF_CHECK(IsModuleType(key.type));
+  BeginKey(key, RdbType::kModule2);
+  ModuleFileWriter fields(out_);
+  HF_TRY_STATUS(RowOf(key.type).module.codec().write(value, fields));
+  fields.End();
+  has_module_types_ = true;
+  has_own_types_ |= fields.is_own();
+  return out_.Proceed();
 }
 
 Status RdbWriter::AddStream(const RdbKey& key, const EachPart& pages) {
@@ -151,7 +188,10 @@ Result<RdbSummary> RdbWriter::Finish() {
   out_.PutByte(kEndOpcode);
   if (has_field_expiry_) out_.Overwrite(0, valkey_format_ ? kHeaderOfValkey80 : kHeaderOfVersion12);
   const uint64_t bytes = HF_TRY(out_.Finish());
-  return RdbSummary{.bytes = bytes, .has_field_expiry = has_field_expiry_};
+  return RdbSummary{.bytes = bytes,
+                    .has_field_expiry = has_field_expiry_,
+                    .has_module_types = has_module_types_,
+                    .has_own_types = has_own_types_};
 }
 
 }  // namespace holdfast::snapshot

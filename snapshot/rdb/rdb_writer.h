@@ -37,6 +37,8 @@ struct RdbKey {
 struct RdbSummary {
   uint64_t bytes = 0;
   bool has_field_expiry = false;
+  bool has_module_types = false;
+  bool has_own_types = false;  // Only Holdfast can load the file.
 };
 
 class RdbWriter {
@@ -55,6 +57,8 @@ class RdbWriter {
   Status AddLongString(const RdbKey& key, uint64_t size, const EachPart& pieces);
   // `shape` is the collection's RunShape. `items` is ignored for a stream.
   Status AddPages(const RdbKey& key, uint8_t shape, uint64_t items, const EachPart& pages);
+  // A large value of a type that has a codec is added with this instead. It may have cold pages.
+  Status AddModuleValue(const RdbKey& key, const memtable::CollectionView& value);
 
   // Settles the version and appends the checksum. It does not sync the file.
   Result<RdbSummary> Finish();
@@ -70,6 +74,8 @@ class RdbWriter {
   const bool valkey_format_;
   std::optional<uint32_t> database_;
   bool has_field_expiry_ = false;
+  bool has_module_types_ = false;
+  bool has_own_types_ = false;
 };
 
 }  // namespace holdfast::snapshot

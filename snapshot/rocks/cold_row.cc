@@ -40,6 +40,8 @@ Status CheckSizes(const ColdRow& row) {
     return Broken("both an inline and an external value");
   if (header.value_id == 0 && header.payload_bytes != row.payload.size())
     return Broken("a value of the wrong length");
+  if (header.value_id != 0 && !header.paged && IsModuleType(header.type))
+    return Broken("an external value in a form that its type never has");
   const bool is_string = IsPlainBytes(header.type);
   if (is_string && header.value_id != 0 && header.payload_bytes <= kInlineBytes)
     return Broken("an external value that is too short");

@@ -121,7 +121,7 @@ class Test:
                      for client in (self.redis, self.ours)]
             names[1] = [name for name in names[1] if name not in SECTIONS_OURS_ALONE]
             self.check("sections of INFO %s" % " ".join(call), *names)
-        for call in (["nonsense"], ["modules"], ["cluster"]):
+        for call in (["nonsense"], ["cluster"]):
             self.check("INFO %s" % call[0], info(self.redis, *call), info(self.ours, *call))
 
     def fields(self):

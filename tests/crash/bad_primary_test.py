@@ -146,8 +146,8 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
         ([start + b"garbage\r\n" + never], "damaged at offset %d" % (101 + len(WHOLE)), False),
         ([start + OPEN + b"*2\r\n$-5\r\n" + never], "damaged", False),
         ([start + encode("EXEC") + never], "EXEC without MULTI", False),
-        ([start + OPEN + encode("JSON.SET", "j", "$", 1) + encode("EXEC") + never],
-         "'JSON.SET': the command is unknown", True),
+        ([start + OPEN + encode("TS.ADD", "t", 1, 1) + encode("EXEC") + never],
+         "'TS.ADD': the command is unknown", True),
         ([start + encode("SET", "a", 5, "NEWER") + never], "'SET': ERR syntax error", True),
         ([start + encode("EVAL", "return 1", 0) + never], "'EVAL': only the effects", True),
         ([start + encode("CONFIG", "SET", "port", 1) + never], "does not belong", True),
@@ -176,11 +176,11 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
 
 
 def case_stopped_link_is_synchronized_anew(binary, _folder):
-    first = [with_length(rdb_of()) + encode("JSON.SET", "j", "$", 1), HANG]
+    first = [with_length(rdb_of()) + encode("TS.ADD", "t", 1, 1), HANG]
     second = [with_length(rdb_of(["SET", "k", "v"])), HANG]
     with ServerProcess(binary) as replica, ScriptedPrimary(first, second) as primary:
         run(replica, "REPLICAOF", "127.0.0.1", primary.port)
-        await_error(replica, "JSON.SET")
+        await_error(replica, "TS.ADD")
         follow(replica, primary)
         expect("both asked for everything", primary.requests == [[b"?", b"-1"]] * 2)
         expect("the data came", run(replica, "GET", "k") == b"v")

@@ -48,6 +48,7 @@ void CheckCollection(const holdfast::snapshot::ColdRow& row) {
   }
   const CollectionView view = ViewOf(*value);
   HF_CHECK(view.size() == row.header.size);
+  if (IsModuleType(row.header.type)) return;  // Only the type's own code interprets its items.
   const auto order = holdfast::memtable::PageOrder::Of(row.header.type, kSeed);
   uint64_t items = 0;
   std::string run = holdfast::memtable::EmptyRun(view.shape());

@@ -93,7 +93,9 @@ void ReplyHello(CommandContext& ctx) {
       node != nullptr ? node->Leader().is_self : ctx.services.config->Text("replicaof").empty();
   ctx.reply.BulkString(is_master ? "master" : "replica");
   ctx.reply.BulkString("modules");
-  ctx.services.modules == nullptr ? ctx.reply.Array(0) : ModuleList(ctx);
+  // Every connection gets this reply, so it leaves out the built-in modules of MODULE LIST.
+  if (ctx.services.modules == nullptr) return ctx.reply.Array(0);
+  ReplyModules(ctx, ctx.services.modules->List());
 }
 
 }  // namespace

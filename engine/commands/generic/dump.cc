@@ -93,6 +93,10 @@ class RestoredValue : public PreparedWork {
   }
 
   Entry* StoreIn(CommandContext& ctx, Entry* existing, UnixMs expiry_ms) {
+    if (IsModuleType(value_.type)) {
+      return keyspace::CollectionChange::Replace(ctx.access, ctx.keys[0], existing, value_.type,
+                                                 std::move(module_value_), expiry_ms);
+    }
     if (collection_) return collection_->StoreIn(ctx.access, ctx.keys[0], existing, expiry_ms);
     return ctx.access.SetString(ctx.keys[0], existing,
                                 {.bytes = value_.bytes, .expiry_ms = expiry_ms});
@@ -102,6 +106,10 @@ class RestoredValue : public PreparedWork {
   Status Decode(CommandContext& ctx, std::string_view payload) {
     value_ = HF_TRY(memtable::DecodePayload(payload));
     if (value_.type == memtable::ValueType::kString) return {};
+    if (IsModuleType(value_.type)) {
+      module_value_ = HF_TRY(memtable::DecodeModuleValue(value_));
+      return {};
+    }
     collection_.emplace(ctx, value_.type);
     memtable::RdbDecoder decoder(value_.value);
     const Status decoded = value_.type == memtable::ValueType::kStream
@@ -124,6 +132,14 @@ class RestoredValue : public PreparedWork {
   }
 
   void TranslatePayload(const CommandContext& ctx) {
+    if (IsModuleType(value_.type)) {
+      auto payload = memtable::EncodeModulePayload(
+          value_.type, module_value_.object != nullptr
+                           ? memtable::CollectionView(*module_value_.object)
+                           : memtable::CollectionView(module_value_.block->view()));
+      if (payload) translated_ = *std::move(payload);
+      return;
+    }
     if (!collection_) {
       translated_ = memtable::EncodeStringPayload(value_.bytes);
       return;
@@ -139,7 +155,9 @@ class RestoredValue : public PreparedWork {
   Status status_;
   std::optional<std::string> translated_;
   memtable::DecodedValue value_;
-  std::optional<NewCollection> collection_;  // null: a string
+  // A string has neither of these.
+  std::optional<NewCollection> collection_;
+  memtable::CollectionValue module_value_;
 };
 
 // What the payload holds. Null: the handler returns at once.
@@ -238,6 +256,12 @@ void Dump(CommandContext& ctx) {
   Sources source(ctx, ctx.keys);
   source.Add(entry);
   if (!source.ReadyToAnswer(entry->Size())) return;
+  if (IsModuleType(type)) {
+    const auto payload = memtable::EncodeModulePayload(type, source.view(), compress);
+    if (payload) return ctx.reply.BulkString(*payload);
+    if (payload.error().code == ErrorCode::kNoSpace) return ctx.reply.Error(errors::kNoMemory);
+    return ctx.reply.Error("ERR " + payload.error().message);
+  }
   ctx.reply.BulkString(memtable::EncodePayload(source.views()[0], OrderIn(ctx, type), type,
                                                compress, ctx.access.due_ms()));
 }
@@ -256,6 +280,8 @@ void Restore(CommandContext& ctx) {
   if (!value->status()) {
     if (value->status().error().code == ErrorCode::kUnsupported)
       return ctx.reply.Error("ERR " + value->status().error().message);
+    if (value->status().error().code == ErrorCode::kNoSpace)
+      return ctx.reply.Error(errors::kNoMemory);
     const bool checksum = value->status().error().code == ErrorCode::kCorruption;
     return ctx.reply.Error(checksum ? "ERR DUMP payload version or checksum are wrong"
                                     : "ERR Bad data format");

@@ -1,7 +1,10 @@
 // The handlers of the module family; its rows are in table.cc.
 #pragma once
 
+#include <vector>
+
 #include "engine/commands/context.h"
+#include "engine/commands/modules.h"
 
 namespace holdfast::commands {
 
@@ -10,5 +13,7 @@ void ModuleList(CommandContext& ctx);
 void ModuleLoad(CommandContext& ctx);
 void ModuleLoadEx(CommandContext& ctx);
 void ModuleUnload(CommandContext& ctx);
+
+void ReplyModules(CommandContext& ctx, const std::vector<ModuleState>& modules);
 
 }  // namespace holdfast::commands

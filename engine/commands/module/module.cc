@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "engine/commands/arguments.h"
+#include "engine/commands/listed_modules.h"
 #include "engine/commands/module/handlers.h"
 #include "engine/commands/modules.h"
 #include "engine/commands/scripts.h"
@@ -79,8 +80,9 @@ void ModuleUnload(CommandContext& ctx) {
   ctx.reply.Error("ERR Error unloading module: " + unloaded.error().message);
 }
 
-void ModuleList(CommandContext& ctx) {
-  const std::vector<ModuleState> modules = ctx.services.modules->List();
+void ModuleList(CommandContext& ctx) { ReplyModules(ctx, ListedModules(ctx.services.modules)); }
+
+void ReplyModules(CommandContext& ctx, const std::vector<ModuleState>& modules) {
   ctx.reply.Array(modules.size());
   for (const ModuleState& module : modules) {
     ctx.reply.Map(4);

@@ -80,6 +80,11 @@ void DebugDigestValue(CommandContext& ctx) {
 // Bytes of the value in Redis's dump format, without the type before it and the footer behind it.
 size_t SerializedLength(const CommandContext& ctx, const memtable::Entry& entry) {
   constexpr size_t kTypeAndFooterBytes = 1 + 2 + 8;
+  if (IsModuleType(entry.type())) {
+    const auto payload =
+        memtable::EncodeModulePayload(entry.type(), memtable::CollectionView(&entry));
+    return payload ? payload->size() - kTypeAndFooterBytes : 0;
+  }
   return memtable::EncodePayload(entry, ctx.access.keyspace().seed()).size() - kTypeAndFooterBytes;
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/commands/arguments.h"
-#include "engine/commands/modules.h"
+#include "engine/commands/listed_modules.h"
 #include "engine/commands/server/info_sections.h"
 #include "engine/config/config.h"
 #include "engine/stats/info_field.h"
@@ -37,8 +37,7 @@ double PercentileUs(const Statistics::CommandTotals& totals, double percentile) 
 }  // namespace
 
 void FillModulesSection(const InfoView& view, InfoSection& section) {
-  if (view.services->modules == nullptr) return;
-  for (const ModuleState& module : view.services->modules->List()) {
+  for (const ModuleState& module : ListedModules(view.services->modules)) {
     std::vector<InfoField> fields = {
         {"name", kPlainText, module.name}, {"ver", kPlainNumber, module.version},
         {"api", kPlainNumber, 1},          {"filters", kPlainNumber, 0},

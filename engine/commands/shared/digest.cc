@@ -8,6 +8,7 @@
 #include "engine/keyspace/names_walk.h"
 #include "memtable/field_expiry.h"
 #include "memtable/paged_string.h"
+#include "memtable/rdb/type_codec.h"
 #include "memtable/stream_items.h"
 #include "memtable/tree_residency.h"
 
@@ -86,6 +87,14 @@ void MixCollection(Host& host, Digest& digest, memtable::ValueType type,
   });
 }
 
+Status MixModuleValue(Host& host, Digest& digest, const memtable::TypeCodec& codec,
+                      const memtable::CollectionView& value) {
+  return codec.digest(value, [&](std::string_view part) {
+    Mix(host, digest, part);
+    return Status();
+  });
+}
+
 // Cold pages are read a few at a time. Returns false for a hash whose fields have all expired.
 Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& value, bool expires,
                       UnixMs due_ms) {
@@ -103,6 +112,8 @@ Result<bool> MixValue(Host& host, Digest& digest, const keyspace::ColdValue& val
     Mix(host, digest, HF_TRY(memtable::ReadWholeString(value.collection->pages))->view());
   } else if (IsPlainBytes(type)) {
     Mix(host, digest, bytes);
+  } else if (const memtable::TypeCodec* codec = memtable::CodecOf(type)) {
+    HF_TRY_STATUS(MixModuleValue(host, digest, *codec, value.View()));
   } else {
     HF_TRY_STATUS(value.collection != nullptr
                       ? memtable::ForEachPage(value.collection->pages, mix_run)
@@ -117,6 +128,9 @@ void MixValue(Host& host, Digest& digest, const memtable::Entry& entry, UnixMs d
   if (IsPlainBytes(entry.type())) {
     memtable::Entry::Scratch scratch;
     Mix(host, digest, entry.StringBytes(scratch));
+  } else if (const memtable::TypeCodec* codec = memtable::CodecOf(entry.type())) {
+    // All pages are in memory, so nothing can fail.
+    static_cast<void>(MixModuleValue(host, digest, *codec, memtable::CollectionView(&entry)));
   } else {
     MixCollection(host, digest, entry.type(), memtable::CollectionView(&entry), due_ms);
   }

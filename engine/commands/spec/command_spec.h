@@ -52,6 +52,8 @@ enum CommandFlag : uint32_t {
   kAllowBusy = 1u << 18,
   kNoAsyncLoading = 1u << 19,
   kNoMandatoryKeys = 1u << 20,
+  // This is not shown. The table sets it for the commands of a type that Redis has in a module.
+  kOfModuleType = 1u << 27,
   // Ours, not shown: others hear of it, so it waits while they cannot keep up.
   kTellsOthers = 1u << 28,
   // ... may be used by a RESP2 client that has subscribed to something.
@@ -83,6 +85,8 @@ enum AclCategory : uint32_t {
   kAclConnection = 1u << 18,
   kAclTransaction = 1u << 19,
   kAclScripting = 1u << 20,
+  kAclBloom = 1u << 21,
+  kAclJson = 1u << 22,
 };
 
 // What a command is for, as COMMAND DOCS groups them.
@@ -103,6 +107,8 @@ enum class Group : uint8_t {
   kGeo,
   kStream,
   kBitmap,
+  kJson,
+  kBloom,
   kModule,
 };
 

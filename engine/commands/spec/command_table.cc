@@ -118,6 +118,10 @@ std::optional<memtable::ValueType> ValueTypeOf(const CommandSpec& spec) {
       return memtable::ValueType::kSortedSet;
     case Group::kStream:
       return memtable::ValueType::kStream;
+    case Group::kJson:
+      return memtable::ValueType::kJson;
+    case Group::kBloom:
+      return memtable::ValueType::kBloom;
     case Group::kSortedSet: {
       // ZUNION and its like take sets as well; what ZMPOP and BZMPOP take from is no set.
       const auto joins = [](const KeySpec& key) {
@@ -149,6 +153,7 @@ CommandEntry* CommandTable::MakeEntry(const CommandSpec& spec, const CommandEntr
   entry->one_key = spec.locking == Locking::kKeys && spec.keys.size() == 1 &&
                    entry->first_key == 1 && entry->last_key == 1;
   entry->value_type = ValueTypeOf(spec);
+  if (entry->value_type && IsModuleType(*entry->value_type)) entry->flags |= kOfModuleType;
   return entry;
 }
 

@@ -16,6 +16,8 @@ std::span<const CommandSpec> HyperLogLogCommands();
 std::span<const CommandSpec> SortedSetCommands();
 std::span<const CommandSpec> GeoCommands();
 std::span<const CommandSpec> StreamCommands();
+std::span<const CommandSpec> JsonCommands();
+std::span<const CommandSpec> BloomCommands();
 std::span<const CommandSpec> GenericCommands();
 std::span<const CommandSpec> SortCommands();
 std::span<const CommandSpec> ConnectionCommands();

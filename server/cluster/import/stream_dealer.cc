@@ -86,6 +86,9 @@ Result<bool> StreamDealer::Split(std::string_view name, const MovedCommand& comm
     for (const std::string_view key : args.subspan(1)) HF_TRY_STATUS(send({args[0], key}));
   } else if ((name == "mset" || name == "msetnx") && args.size() % 2 == 1) {
     for (size_t i = 1; i < args.size(); i += 2) HF_TRY_STATUS(send({"SET", args[i], args[i + 1]}));
+  } else if (name == "json.mset" && args.size() % 3 == 1) {
+    for (size_t i = 1; i < args.size(); i += 3)
+      HF_TRY_STATUS(send({"JSON.SET", args[i], args[i + 1], args[i + 2]}));
   } else if (name == "smove") {
     HF_TRY_STATUS(send({"SREM", args[1], args[3]}));
     HF_TRY_STATUS(send({"SADD", args[2], args[3]}));

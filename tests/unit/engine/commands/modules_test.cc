@@ -36,6 +36,13 @@ std::string LuaShop() {
   return folder / "tests/modules/shop.lua";
 }
 
+// The reply of MODULE LIST. `loaded` is empty, or ends with a comma and a space.
+std::string ModuleListWith(const std::string& loaded = {}) {
+  return "[" + loaded +
+         R"({"name": "ReJSON", "ver": 80800, "path": "", "args": []}, )"
+         R"({"name": "bf", "ver": 80800, "path": "", "args": []}])";
+}
+
 constexpr std::string_view kFailed =
     "ERR Error loading the extension. Please check the server logs.";
 
@@ -73,8 +80,8 @@ TEST_F(ModulesTest, CommandsInLuaDoWhatThoseOfAProgramDo) {
   ASSERT_EQ(ErrorOf(LuaShop()), "");
   for (const auto& [line, reply] : kShopExchanges) EXPECT_EQ(Run(line), reply) << line;
   EXPECT_EQ(Run("MODULE LIST"),
-            fmt::format("[{{\"name\": \"shop\", \"ver\": 0, \"path\": \"{}\", \"args\": []}}]",
-                        LuaShop()));
+            ModuleListWith(fmt::format(
+                R"({{"name": "shop", "ver": 0, "path": "{}", "args": []}}, )", LuaShop())));
   ASSERT_TRUE(db().UnloadModule("shop"));
   EXPECT_EQ(Run("COMMAND COUNT"), count);
 }
@@ -178,7 +185,7 @@ TEST_F(ModulesTest, WhatIsWrongInLuaIsNamed) {
   std::filesystem::create_directory(folder);
   EXPECT_EQ(ErrorOf(folder), folder + " cannot be read");
   std::filesystem::remove(folder);
-  EXPECT_EQ(Run("MODULE LIST"), "[]");
+  EXPECT_EQ(Run("MODULE LIST"), ModuleListWith());
 }
 
 TEST_F(ModulesTest, LuaMayBeSavedByAnyEditor) {
@@ -235,17 +242,18 @@ TEST_F(ModulesTest, MemoryOfLuaCounts) {
 }
 
 TEST_F(ModulesTest, ClientsLoadAndUnload) {
-  EXPECT_EQ(Run("MODULE LIST"), "[]");
+  EXPECT_EQ(Run("MODULE LIST"), ModuleListWith());
   EXPECT_THAT(Run("MODULE HELP"), HasSubstr("UNLOAD <name>"));
   EXPECT_EQ(Run("MODULE LOAD shop.so a b"), "OK");
-  EXPECT_EQ(Run("MODULE LIST"),
-            "[{\"name\": \"shop\", \"ver\": 3, \"path\": \"shop.so\", \"args\": [\"a\", \"b\"]}]");
+  EXPECT_EQ(
+      Run("MODULE LIST"),
+      ModuleListWith(R"({"name": "shop", "ver": 3, "path": "shop.so", "args": ["a", "b"]}, )"));
   EXPECT_EQ(Run("MODULE LOAD " + Shop()), kFailed) << "it is there already";
   EXPECT_EQ(Run("shelf size k"), "0");
   EXPECT_EQ(Run("MODULE UNLOAD nosuch"),
             "ERR Error unloading module: no such module with that name");
   EXPECT_EQ(Run("MODULE UNLOAD shop"), "OK");
-  EXPECT_EQ(Run("MODULE LIST"), "[]");
+  EXPECT_EQ(Run("MODULE LIST"), ModuleListWith());
   EXPECT_EQ(Run("MODULE LOADEX shop.so CONFIG shop.greeting hello ARGS x"), "OK");
   EXPECT_THAT(Run("MODULE LIST"), HasSubstr("\"args\": [\"x\"]"));
   EXPECT_EQ(Run("MULTI"), "OK");
@@ -269,8 +277,8 @@ TEST_F(ModulesTest, WhatCannotBeLoadedLeavesNothing) {
           {"MODULE LOADEX shop.so CONFIG a", kFailed},
           {"MODULE LOADEX shop.so x", kFailed},
           {"MODULE LOADEX shop.so CONFIG shop.nosuch 1", kFailed},
-          {"MODULE LIST", "[]"},
           {"COMMAND COUNT", count}});
+  EXPECT_EQ(Run("MODULE LIST"), ModuleListWith());
   ASSERT_TRUE(
       db().AddCommand({.name = "shop.show"}, [](CommandCall& call) { call.reply().Integer(1); }));
   EXPECT_EQ(ErrorOf(Shop()), "initialization failed") << "one of its names is taken";
@@ -283,7 +291,7 @@ class GuardedModulesTest : public CommandTest {};
 TEST_F(GuardedModulesTest, ClientsLoadNothingUnlessTheyMay) {
   EXPECT_THAT(Run("MODULE LOAD " + Shop()), HasSubstr("ERR MODULE command not allowed. If the "));
   EXPECT_THAT(Run("MODULE UNLOAD shop"), HasSubstr("ERR MODULE command not allowed. If the "));
-  EXPECT_EQ(Run("MODULE LIST"), "[]");
+  EXPECT_EQ(Run("MODULE LIST"), ModuleListWith());
   EXPECT_TRUE(db().LoadModule(Shop())) << "the program does what it likes";
 }
 

@@ -71,7 +71,7 @@ TEST(AdvisedRepair, ACommandThatChangesNoDataIsPassedOver) {
 
 TEST(AdvisedRepair, AnUnsupportedCommandIsRefusedByBothAndCutOff) {
   for (const char* line :
-       {"JSON.SET j . 1", "SET a 2 NEWOPTION", "HSET h f", "EVAL return 0",
+       {"TS.ADD t 1 1", "SET a 2 NEWOPTION", "HSET h f", "EVAL return 0",
         "XADD s NEWOPTION 6-0 f v", "RESTORE r 0 noise", "BITFIELD f NEWOPTION"}) {
     for (const Wrapping wrapping : kWrappings) {
       sim::SimulatedFileSystem disk;
@@ -96,7 +96,7 @@ TEST(AdvisedRepair, AnUnsupportedCommandIsRefusedByBothAndCutOff) {
 TEST(AdvisedRepair, AnUnsupportedFirstCommandIsCutOffToo) {
   sim::SimulatedFileSystem disk;
   PutLogAround(disk, "PING", Wrapping::kPlain);
-  disk.SetContents(kOnlyLog, PlainLog({"JSON.SET j . 1"}));
+  disk.SetContents(kOnlyLog, PlainLog({"TS.ADD t 1 1"}));
   EXPECT_EQ(CheckerRun(disk, {"--fix", "--yes", "/data"}).code, 0);
   EXPECT_EQ(AfterStart(disk, "DBSIZE"), "0");
 }

@@ -1,0 +1,11 @@
+// The codec of JSON documents. No command creates such a value yet, so it converts none.
+#include "memtable/rdb/type_codec.h"
+
+namespace holdfast::memtable {
+
+const TypeCodec& JsonCodec() {
+  static constexpr TypeCodec kCodec{};
+  return kCodec;
+}
+
+}  // namespace holdfast::memtable

@@ -30,6 +30,7 @@
 #include "snapshot/checkpoint/position_file.h"
 #include "snapshot/checkpoint/settings_file.h"
 #include "snapshot/checkpoint/text_file.h"
+#include "snapshot/checkpoint/type_files.h"
 
 namespace holdfast {
 
@@ -185,7 +186,10 @@ Result<RewriteOutcome> SnapshotRun::Take() {
   if (const RewriteOutcome walked = HF_TRY(Walk(walk, progress)); walked != RewriteOutcome::kDone)
     return walked;
   HF_TRY_STATUS(tier_.WaitUntilLanded());
-  hold->Freeze([this] { TakeDamage(); });
+  hold->Freeze([this] {
+    TakeDamage();
+    tier_.stored_types().CheckAtCut(tier_, metadata_);
+  });
   HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
   Status made = tier_.LinkCheckpoint(PathOf(name));
@@ -247,7 +251,24 @@ Status SnapshotRun::Seal(const std::string& name) {
   HF_TRY_STATUS(snapshot::PutPosition(files, PathOf(name), position_note_));
   HF_TRY_STATUS(snapshot::PutSharedSettings(files, PathOf(name), shared_settings_));
   HF_TRY_STATUS(snapshot::PutTextFile(files, PathOf(name), snapshot::kMapFile, slot_map_));
+  HF_TRY_STATUS(PutTypes(PathOf(name)));
   return snapshot::SealCheckpoint(files, PathOf(name), metadata_);
+}
+
+// A shutdown does not wait for a search through more than about a million rows.
+Status SnapshotRun::PutTypes(const std::string& checkpoint) {
+  constexpr int kMostQuestionsAtStop = 256;
+  int questions = 0;
+  const auto proceed = [&]() -> Status {
+    const bool is_late = environment_.at_stop && ++questions > kMostQuestionsAtStop;
+    if (!is_late && !cancelled_.load(std::memory_order_relaxed)) return {};
+    return MakeError(ErrorCode::kUnavailable, "the store is closing");
+  };
+  const bool has_damage =
+      HF_TRY(metadata_files_.Exists(aof::JoinPath(checkpoint, snapshot::kDamageFile)));
+  return snapshot::PutTypeFiles(
+      metadata_files_, checkpoint,
+      tier_.stored_types().Settle(checkpoint, metadata_, has_damage, proceed));
 }
 
 // S6 to S8.

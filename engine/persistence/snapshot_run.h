@@ -45,6 +45,7 @@ class SnapshotRun final : public BackgroundRewrite, private keyspace::CutSink {
   Status Verify(const std::string& name);
   std::string PreviousCheckpoint() const;
   Status Seal(const std::string& name);
+  Status PutTypes(const std::string& checkpoint);
   Status Publish(const std::string& name, const std::string& first_log);
   std::string PathOf(const std::string& name) const;
 

@@ -105,8 +105,13 @@ Result<std::unique_ptr<ColdTier>> ColdTier::Open(Core& core,
   watched.lost_probe_tag = [&core](KeyOrder order) {
     return ProbeTagOfShard(core.keyspace().ShardAt(order).index);
   };
-  std::unique_ptr<snapshot::LiveTier> tier = HF_TRY(snapshot::LiveTier::Open(watched));
-  return std::unique_ptr<ColdTier>(new ColdTier(core, std::move(tier)));
+  std::vector<snapshot::TypeExample> examples;
+  if (!options.checkpoint.empty())
+    examples = HF_TRY(snapshot::ReadTypeFiles(core.file_system(), options.checkpoint));
+  std::unique_ptr<snapshot::LiveTier> live = HF_TRY(snapshot::LiveTier::Open(watched));
+  std::unique_ptr<ColdTier> tier(new ColdTier(core, std::move(live)));
+  tier->stored_types_.Begin(examples);
+  return tier;
 }
 
 void ColdTier::SetCompactionRate(int64_t bytes_per_s) {

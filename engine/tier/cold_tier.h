@@ -17,6 +17,7 @@
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
 #include "engine/tier/hint_sweep_thread.h"
+#include "engine/tier/stored_types.h"
 #include "engine/tier/sweep_thread.h"
 #include "engine/tier/value_sweep_schedule.h"
 #include "eviction/spill_pace.h"
@@ -46,7 +47,10 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
 
   // ---- ColdStore
   bool HasRoom(const keyspace::ColdItem& item) const override { return writes_->HasRoom(item); }
-  void Queue(keyspace::ColdItem item) override { writes_->Queue(std::move(item)); }
+  void Queue(keyspace::ColdItem item) override {
+    stored_types_.Note(item);
+    writes_->Queue(std::move(item));
+  }
   std::shared_ptr<memtable::StoredValue> NewValue() override { return tier_->NewValue(); }
   std::shared_ptr<memtable::Collection> OpenString(const CountedBlock& reference) override;
   Status LandPieces(const memtable::CollectionImage& image) override;
@@ -98,6 +102,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void KeepSpaces() { writes_->KeepSpaces(); }
   void LetSpacesGo() { writes_->LetSpacesGo(); }
   Status LinkCheckpoint(const std::string& path);
+  StoredTypes& stored_types() { return stored_types_; }
 
   // The damage that has been met and is not contained yet. No checkpoint is made meanwhile, because
   // the last one and the log may still have what is lost. A node of a cluster contains no damage.
@@ -174,6 +179,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   SweepThread sweep_thread_{collector_};
   HintSweepThread hint_sweep_thread_{core_, *tier_};
   ValueReferences references_;
+  StoredTypes stored_types_;
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;
   std::atomic<uint64_t> held_bytes_{0};    // as Housekeep last measured them

@@ -16,6 +16,7 @@
 #include "snapshot/checkpoint/map_file.h"
 #include "snapshot/checkpoint/settings_file.h"
 #include "snapshot/checkpoint/text_file.h"
+#include "snapshot/checkpoint/type_files.h"
 #include "snapshot/rocks/byte_coding.h"
 
 namespace holdfast::snapshot {
@@ -81,7 +82,7 @@ std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& par
         name <= previous)
       return std::nullopt;
     if (!std::ranges::binary_search(kCheckpointFeatures, name) && name != kLostKeysFeature &&
-        name != kSharedSettingsFeature && name != kSlotMapFeature)
+        name != kSharedSettingsFeature && name != kSlotMapFeature && !IsTypeFeature(name))
       unknown.push_back(name);
     previous = name;
   }
@@ -174,6 +175,7 @@ std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   if (HasDamagedKeys(metadata)) features.insert(kLostKeysFeature);
   if (HasSharedSettings(metadata)) features.insert(kSharedSettingsFeature);
   if (ListsTextFile(metadata, kMapFile)) features.insert(kSlotMapFeature);
+  for (const std::string_view feature : TypeFeaturesOf(metadata)) features.insert(feature);
   AppendVarint(out, features.size());
   for (const std::string_view feature : features) {
     AppendVarint(out, feature.size());

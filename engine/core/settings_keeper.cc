@@ -8,10 +8,12 @@
 #include <utility>
 
 #include "engine/acl/password.h"
+#include "engine/commands/type_level.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/core/live_settings.h"
 #include "holdfast/check.h"
+#include "memtable/rdb/type_codec.h"
 
 namespace holdfast {
 namespace {
@@ -83,6 +85,12 @@ bool SettingsKeeper::IsShared() const {
 }
 
 bool SettingsKeeper::HasCaughtUp() const { return core_.role()->catch_up().IsGranted(ticket_); }
+
+std::string SettingsKeeper::RefusalOfLogged(std::span<const std::string_view> args) const {
+  if (core_.role() == nullptr || HasSettings()) return {};
+  const auto type = memtable::ModuleTypeOfCommand(args);
+  return type ? commands::RefusalOfType(*type, level()) : std::string();
+}
 
 bool SettingsKeeper::IsCurrent() const {
   const SettingsMark committed = core_.role()->settings().committed();

@@ -61,6 +61,9 @@ class SettingsKeeper final : public commands::SharedSettings {
   uint32_t level() const override { return level_.load(std::memory_order_acquire); }
   // Whether the store or, as far as this node knows, its cluster has reached level 2.
   bool IsShared() const;
+  // Returns why the level forbids this logged command, or an empty text. A standalone store has no
+  // level, and refuses nothing.
+  std::string RefusalOfLogged(std::span<const std::string_view> args) const;
   // Whether the store has caught up once, and has every change that it knows to be committed.
   bool IsCurrent() const;
   bool HasCaughtUp() const;

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "engine/commands/context.h"
+#include "engine/commands/type_level.h"
 #include "engine/execution/replica_write.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/keyspace/key_access.h"
@@ -67,6 +68,9 @@ inline commands::CommandContext MakeContext(ThreadState& thread, commands::Sessi
 
 // Runs the handler, and records its changes for the log and for other clients.
 [[gnu::always_inline]] inline void Invoke(ThreadState& thread, commands::CommandContext& context) {
+  if (context.entry.Has(commands::kOfModuleType) && context.services.settings != nullptr &&
+      commands::RefuseTypeBelowLevel(context, *context.entry.value_type)) [[unlikely]]
+    return;
   const int database = context.session.database;
   const uint64_t changes = context.access.changes();
   const bool replaces_all = context.entry.spec->locking == commands::Locking::kGate;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "aof/read/preamble.h"
+#include "engine/core/settings_keeper.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/sync_load.h"
 #include "holdfast/check.h"
@@ -145,7 +146,8 @@ Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {
             ErrorCode::kUnsupported,
             fmt::format("it has keys in database {}, so raise 'databases'", command.database));
       }
-      const std::string refusal = HF_TRY(screen_(batch.Args(command), /*of_preamble=*/true));
+      std::string refusal = parts_.core.settings().RefusalOfLogged(batch.Args(command));
+      if (refusal.empty()) refusal = HF_TRY(screen_(batch.Args(command), /*of_preamble=*/true));
       if (!refusal.empty()) return MakeError(ErrorCode::kUnsupported, refusal);
     }
     parts_.control.UpdateFigures(

@@ -10,6 +10,7 @@
 
 #include "aof/read/group_parser.h"
 #include "engine/commands/network.h"
+#include "engine/core/settings_keeper.h"
 #include "engine/execution/command_traits.h"
 #include "engine/execution/invoke.h"
 #include "engine/execution/library_keeper.h"
@@ -166,6 +167,9 @@ Status PrimaryWriter::ResolveCommand(PreparedCommand& command, uint32_t database
   }
   if (HasNoEffect(command) && !IsStreamControl(*command.entry))
     return CannotApply(command.args, "it does not belong in a replication stream");
+  if (const std::string refusal = thread_.core.settings().RefusalOfLogged(command.args);
+      !refusal.empty())
+    return CannotApply(command.args, refusal);
   return {};
 }
 

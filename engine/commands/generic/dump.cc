@@ -10,6 +10,7 @@
 #include "engine/commands/shared/long_value.h"
 #include "engine/commands/shared/new_collection.h"
 #include "engine/commands/shared/sources.h"
+#include "engine/commands/type_level.h"
 #include "engine/config/config.h"
 #include "engine/keyspace/damaged_keys.h"
 #include "holdfast/bytes.h"
@@ -85,6 +86,7 @@ class RestoredValue : public PreparedWork {
     if (value_.type == memtable::ValueType::kStream) status_ = Decode(ctx, *translated_);
   }
   const Status& status() const { return status_; }
+  memtable::ValueType type() const { return value_.type; }
   // The value as redis-server 7.0 reads it, for the log; nothing, if it cannot, as fields expire.
   std::optional<std::string_view> PayloadForAll(const CommandContext& ctx) const {
     if (translated_) return *translated_;
@@ -286,6 +288,7 @@ void Restore(CommandContext& ctx) {
     return ctx.reply.Error(checksum ? "ERR DUMP payload version or checksum are wrong"
                                     : "ERR Bad data format");
   }
+  if (RefuseTypeBelowLevel(ctx, value->type())) return;
   Entry* existing = ctx.access.ForWrite(ctx.keys[0]);
   const auto expiry_ms = ExpiryOf(ctx, *ttl, options->absolute);
   if (expiry_ms) {

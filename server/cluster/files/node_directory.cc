@@ -31,6 +31,7 @@
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/spare_file.h"
+#include "snapshot/checkpoint/type_files.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -199,6 +200,30 @@ Status PlantFunctions(Store& store, std::string_view dump) {
                    "the cluster's functions cannot be loaded: " + reply.text());
 }
 
+// A save is refused only while another runs, and the store starts one by itself only rarely.
+Status SaveWhenIdle(StorePersistence& persistence) {
+  Status saved = persistence.Save();
+  while (!saved && saved.error().code == ErrorCode::kBusy) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    saved = persistence.Save();
+  }
+  return saved;
+}
+
+// Only a checkpoint tells which types the data has, so a second one is needed for the settings.
+Status RaiseLevelForTypes(Store& store, std::map<std::string, std::string> parameters) {
+  if (store.core().settings().KeepsSettings()) return {};
+  const DataDirectory& directory = store.log().directory();
+  const std::string checkpoint = aof::JoinPath(
+      directory.LogDirectory(), directory.catalog()->manifest().checkpoints.back().name);
+  if (HF_TRY(snapshot::ReadTypeFiles(store.core().file_system(), checkpoint)).empty()) return {};
+  store.core().Report(LogLevel::kWarning,
+                      "The data has JSON documents or Bloom filters, so the new cluster is at "
+                      "level 2. All its nodes get the users and shared parameters of this one.");
+  ChooseSharedSettings(store.core(), commands::kSharedSettingsLevel, std::move(parameters));
+  return SaveWhenIdle(store.log());
+}
+
 // Puts the whole data set into one checkpoint, and returns the manifest that lists it. No log
 // follows that checkpoint, so any later write of a standalone store changes the manifest.
 Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts, uint32_t level,
@@ -226,18 +251,13 @@ Result<aof::Manifest> SnapshotStandaloneStore(StoreParts parts, uint32_t level,
   store->core().position().Set({});  // The new cluster follows no primary until it is told to.
   if (seed) {
     HF_TRY_STATUS(PlantFunctions(*store, seed->functions));
-    PlantGroupSeed(store->core(), *std::move(seed), std::move(parameters));
+    PlantGroupSeed(store->core(), *std::move(seed), parameters);
   } else {
-    ChooseSharedSettings(store->core(), level, std::move(parameters));
+    ChooseSharedSettings(store->core(), level, parameters);
   }
   HF_TRY_STATUS(persistence.SetLogEnabled(false));
-  // A save is refused only while another runs, and the store starts one by itself only rarely.
-  Status saved = persistence.Save();
-  while (!saved && saved.error().code == ErrorCode::kBusy) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    saved = persistence.Save();
-  }
-  HF_TRY_STATUS(std::move(saved));
+  HF_TRY_STATUS(SaveWhenIdle(persistence));
+  HF_TRY_STATUS(RaiseLevelForTypes(*store, std::move(parameters)));
   HF_TRY_STATUS(store->Close());
   return persistence.directory().catalog()->manifest();
 }

@@ -10,6 +10,7 @@
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "holdfast/text.h"
+#include "memtable/rdb/type_codec.h"
 
 namespace holdfast {
 namespace {
@@ -29,6 +30,11 @@ constexpr std::string_view kFieldExpiryCommands[] = {"hpexpireat", "hpersist", "
 std::string_view ReasonOfLack(uint8_t feature) {
   if (feature == kOriginalNames)
     return "the primary has sent a renamed command, so it needs a new copy of the data";
+  if (feature == kModuleTypes) {
+    return "a JSON document or a Bloom filter was written, which it may not support (see "
+           "'repl-module-types')";
+  }
+  if (feature == kOwnTypes) return "a PAGED Bloom filter was written, which only Holdfast has";
   if (feature == kDistantFieldTimes)
     return "a hash field expires later than Redis allows, so it needs a new copy of the data";
   return "a hash field was given an expiry time, which it may not support (see "
@@ -46,6 +52,8 @@ std::string NewStreamId(RandomSource& random) {
 }
 
 uint8_t FeaturesOfCommand(std::span<const std::string_view> args) {
+  if (const auto type = memtable::ModuleTypeOfCommand(args))
+    return kModuleTypes | (memtable::NeedsHoldfast(*type, args) ? kOwnTypes : 0);
   const auto is_named = [&args](std::string_view name) { return EqualIgnoringCase(args[0], name); };
   if (std::ranges::none_of(kFieldExpiryCommands, is_named)) [[likely]]
     return 0;
@@ -256,7 +264,8 @@ void ChangeFeed::Trim() {
 }
 
 void ChangeFeed::RequireFeatures(uint8_t features, uint64_t offset) {
-  for (const uint8_t feature : {kFieldExpiry, kDistantFieldTimes, kOriginalNames}) {
+  for (const uint8_t feature :
+       {kFieldExpiry, kDistantFieldTimes, kOriginalNames, kOwnTypes, kModuleTypes}) {
     if ((features & feature) == 0) continue;
     last_needed_[feature] = offset;
     for (auto& [id, reader] : readers_) {

@@ -48,6 +48,8 @@ enum StreamFeature : uint8_t {
   kDistantFieldTimes = 2,
   kAllFieldFeatures = 3,
   kOriginalNames = 4,  // It knows a renamed command by its original name too.
+  kModuleTypes = 8,    // It has JSON documents and Bloom filters.
+  kOwnTypes = 16,      // It has the forms of those types that only Holdfast has.
 };
 // Returns a new replication ID.
 std::string NewStreamId(RandomSource& random);

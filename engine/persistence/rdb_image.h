@@ -30,6 +30,8 @@ struct RdbImage {
   std::unique_ptr<File> file;  // already unlinked, so that nothing is left after a crash
   uint64_t bytes = 0;
   bool has_field_expiry = false;
+  bool has_module_types = false;
+  bool has_own_types = false;  // Only Holdfast can load the file.
 };
 
 }  // namespace holdfast

@@ -185,7 +185,9 @@ Result<RdbImage> RdbImageWriter::Write(const RdbImageRequest& request) {
   const snapshot::RdbSummary summary = HF_TRY(Job(*this, request, *file).Run());
   return RdbImage{.file = std::move(file),
                   .bytes = summary.bytes,
-                  .has_field_expiry = summary.has_field_expiry};
+                  .has_field_expiry = summary.has_field_expiry,
+                  .has_module_types = summary.has_module_types,
+                  .has_own_types = summary.has_own_types};
 }
 
 // If the data disk is full, the temporary directory is no way out: it may well be in memory.

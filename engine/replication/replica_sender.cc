@@ -26,7 +26,25 @@ std::unexpected<Error> Disconnect(std::string reason) {
   return MakeError(ErrorCode::kUnavailable, std::move(reason));
 }
 
+// Returns a feature that the file needs and the replica lacks, or 0.
+uint8_t LackingFeature(const RdbImage& image, uint8_t features) {
+  if (image.has_own_types && (features & kOwnTypes) == 0) return kOwnTypes;
+  if (image.has_module_types && (features & kModuleTypes) == 0) return kModuleTypes;
+  if (image.has_field_expiry && (features & kFieldExpiry) == 0) return kFieldExpiry;
+  return 0;
+}
+
 }  // namespace
+
+std::string_view ReplicaSender::RefusalFor(uint8_t feature) {
+  if (feature == kOwnTypes) return "ERR the data has PAGED Bloom filters, which only Holdfast has";
+  if (feature == kModuleTypes) {
+    return "ERR the data has JSON documents or Bloom filters, which need modules before Redis 8. "
+           "If this replica has loaded them, set 'repl-module-types' on the primary";
+  }
+  return "ERR hash fields have expiry times, which Redis before 7.4 and Valkey before 9 cannot "
+         "hold. If this replica can, set 'repl-field-expiry' on the primary";
+}
 
 ReplicaSender::ReplicaSender(Core& core, StorePersistence& persistence, SenderTotals& totals,
                              SenderPlan plan)
@@ -151,8 +169,9 @@ Status ReplicaSender::SendSnapshot() {
         "ERR the RDB file could not be written: " + commands::Printable(image.error().message);
   } else if (incomplete) {
     refusal = commands::kLoadingText;
-  } else if (image->has_field_expiry && (plan_.features & kFieldExpiry) == 0) {
-    refusal = kFieldExpiryRefusal;
+  } else if (const uint8_t lacking = LackingFeature(*image, plan_.features); lacking != 0) {
+    refusal = RefusalFor(lacking);
+    totals_.refused_feature = lacking;
     totals_.refused_at_ms = core_.clock().MonotonicMs();
   }
   if (!refusal.empty()) {

@@ -30,8 +30,9 @@ struct SenderTotals {
   StreamHistory& history;
   std::atomic<uint64_t> output_bytes{0};
   std::atomic<bool> closing{false};
-  // A replica was refused at this time, because it may not support expiring hash fields.
+  // A replica was refused at this time, because it lacked this StreamFeature.
   std::atomic<int64_t> refused_at_ms{-1};
+  std::atomic<uint8_t> refused_feature{0};
 };
 
 struct SenderPlan {
@@ -46,9 +47,8 @@ struct SenderPlan {
 
 class ReplicaSender {
  public:
-  static constexpr std::string_view kFieldExpiryRefusal =
-      "ERR hash fields have expiry times, which Redis before 7.4 and Valkey before 9 cannot hold. "
-      "If this replica can, set 'repl-field-expiry' on the primary";
+  // The error for a replica that lacks a StreamFeature which the data needs.
+  static std::string_view RefusalFor(uint8_t feature);
 
   ReplicaSender(Core& core, StorePersistence& persistence, SenderTotals& totals, SenderPlan plan);
   // It waits for the thread, which ends when the client has gone or `totals.closing` is set.

@@ -53,6 +53,11 @@ SenderPlan ReplicaSet::PlanFor(const commands::Session& session, bool sent_psync
   plan.valkey_format =
       known ? offer.product != Product::kRedis8 : format == FieldExpiryFormat::kValkey;
   if (plan.valkey_format) plan.features = kAllFieldFeatures;
+  if (offer.product == Product::kRedis8 || core_.config().Bool("repl-module-types"))
+    plan.features |= kModuleTypes;
+  // A tool that only copies the file loses nothing if it cannot load it.
+  if (offer.product == Product::kHoldfast || offer.only_rdb || !sent_psync)
+    plan.features |= kModuleTypes | kOwnTypes;
   if (offer.product == Product::kHoldfast) plan.features |= kOriginalNames;
   return plan;
 }
@@ -76,9 +81,10 @@ Status ReplicaSet::Serve(commands::Session& session,
     plan.resumed_id = core_.feed().Resume(session.id, plan.features, *resume);
   const bool resumed = !plan.resumed_id.empty();
   const int64_t refused_ms = totals_.refused_at_ms;
-  if (!resumed && (plan.features & kFieldExpiry) == 0 && refused_ms >= 0 &&
+  const uint8_t refused_feature = totals_.refused_feature;
+  if (!resumed && (plan.features & refused_feature) != refused_feature && refused_ms >= 0 &&
       !HasPassed(refused_ms, now_ms, kRefusalSeconds))
-    return MakeError(ErrorCode::kDenied, std::string(ReplicaSender::kFieldExpiryRefusal));
+    return MakeError(ErrorCode::kDenied, std::string(ReplicaSender::RefusalFor(refused_feature)));
   plan.socket = session.connection->DuplicateIdleSocket();
   auto sender = std::make_unique<ReplicaSender>(core_, persistence_, totals_, std::move(plan));
   // If the sender's bytes go through this I/O thread, it reads them only after this command.

@@ -20,6 +20,12 @@ constexpr int64_t kMostScratchDatabases = 65536;
 constexpr int64_t kScratchDatabasesGrowth = 4;
 constexpr uint64_t kImageCopyBytes = uint64_t{1} << 20;
 
+std::unexpected<Error> RefuseExportOfOwnTypes() {
+  return MakeError(ErrorCode::kUnsupported,
+                   "nothing was exported: the data has PAGED Bloom filters, which Redis cannot "
+                   "load; delete them, or use --export to copy the data to another Holdfast");
+}
+
 }  // namespace
 
 RdbFileExport::RdbFileExport(FileSystem& files) : files_(files) {}
@@ -78,13 +84,16 @@ Status RdbFileExport::EndOfSource() {
   snapshot::RdbWriter writer(*file_, {.valkey_format = valkey_format_});
   HF_TRY_STATUS(AddStandardRdbFields(writer, SystemClock().NowMs()));
   if (!checkpoint_.empty()) HF_TRY_STATUS(AddOwnKeysToRdb(files_, checkpoint_, writer));
-  has_field_expiry_ = HF_TRY(writer.Finish()).has_field_expiry;
+  const snapshot::RdbSummary summary = HF_TRY(writer.Finish());
+  if (summary.has_own_types) return RefuseExportOfOwnTypes();
+  has_field_expiry_ = summary.has_field_expiry;
   return {};
 }
 
 Status RdbFileExport::CopyImageOfScratchStore() {
   const RdbImage image = HF_TRY(scratch_->WriteImage(valkey_format_));
   scratch_.reset();  // This makes room for the copy.
+  if (image.has_own_types) return RefuseExportOfOwnTypes();
   has_field_expiry_ = image.has_field_expiry;
   std::string piece;
   for (uint64_t at = 0; at < image.bytes; at += piece.size()) {

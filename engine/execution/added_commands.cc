@@ -127,6 +127,12 @@ Status AddedCommands::Declare(std::shared_ptr<AddedCommand> command) {
   const commands::CommandEntry* entry = HF_TRY(core_.changing_table().Declare(command));
   core_.users().FollowCommands();
   core_.changing_table().Open(*entry);
+  if (entry->hidden != nullptr) {
+    core_.Report(LogLevel::kWarning,
+                 fmt::format("The added command '{}' hides the built-in command of that name from "
+                             "clients and scripts. Rename it to use both.",
+                             entry->name));
+  }
   std::string name = command->declaration.name;
   added_.insert_or_assign(std::move(name), Added{std::move(command), entry});
   return {};
@@ -141,7 +147,8 @@ Status AddedCommands::Add(CommandDeclaration declaration, CommandHandler handler
   const std::string_view container = name.substr(0, name.find('|'));
   YieldSentinelName(core_, container);
   const bool needs_container =
-      container != name && core_.table().FindOriginal(container) == nullptr;
+      container != name && (core_.table().FindOriginal(container) == nullptr ||
+                            core_.table().FindHideable(container) != nullptr);
   if (needs_container) HF_TRY_STATUS(Declare(commands::MakeContainer(container, module)));
   return Declare(std::move(command));
 }
@@ -172,12 +179,16 @@ Status AddedCommands::RemoveInTurn(std::string_view given_name, std::vector<Comm
   const auto found = added_.find(name);
   if (found == added_.end())
     return MakeError(ErrorCode::kNotFound, fmt::format("no command '{}' was added", name));
-  core_.changing_table().Remove(*found->second.entry);
+  if (const auto* uncovered = core_.changing_table().Remove(*found->second.entry)) {
+    core_.users().FollowCommands();
+    core_.changing_table().Open(*uncovered);
+  }
   Forget(name, gone);
   // A container goes with its last subcommand, and takes those that it has along.
   std::vector<std::string> lost;
   for (const auto& [other, added] : added_) {
-    if (core_.table().FindOriginal(other) == nullptr) lost.push_back(other);
+    const commands::CommandEntry* entry = core_.table().FindOriginal(other);
+    if (entry == nullptr || entry->Has(commands::kOfModuleType)) lost.push_back(other);
   }
   for (const std::string& other : lost) Forget(other, gone);
   if (name.substr(0, name.find('|')) == commands::kSentinelCommandName)

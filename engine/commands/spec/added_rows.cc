@@ -17,7 +17,15 @@ std::string_view ContainerOf(std::string_view name) {
 
 }  // namespace
 
+// A renamed command is still in use under its other name, so it cannot share its permissions.
+const CommandEntry* CommandTable::FindHideable(std::string_view name) const {
+  const CommandEntry* entry = original_.Find(name);
+  return entry != nullptr && entry->Has(kOfModuleType) && called_.Find(name) == entry ? entry
+                                                                                      : nullptr;
+}
+
 Status CommandTable::MayDeclare(const CommandSpec& spec) const {
+  if (FindHideable(spec.name) != nullptr) return {};
   const std::string_view container = ContainerOf(spec.name);
   if (FindOriginal(spec.name) != nullptr || FindFull(spec.name) != nullptr) {
     return MakeError(ErrorCode::kInvalidArgument,
@@ -59,6 +67,11 @@ const CommandEntry* CommandTable::WithSubcommands(const CommandEntry& container,
 Result<const CommandEntry*> CommandTable::Declare(std::shared_ptr<const CommandSpec> spec) {
   const std::lock_guard lock(mutex_);
   HF_TRY_STATUS(MayDeclare(*spec));
+  const CommandEntry* hidden = FindHideable(spec->name);
+  if (hidden != nullptr) {
+    Withdraw(*hidden);
+    added_indexes_.insert_or_assign(std::string(spec->name), hidden->index);
+  }
   const size_t index = IndexFor(spec->name);
   if (index == std::string::npos) {
     return MakeError(
@@ -69,6 +82,7 @@ Result<const CommandEntry*> CommandTable::Declare(std::shared_ptr<const CommandS
   const std::string_view container = ContainerOf(spec->name);
   const CommandEntry* parent = container.empty() ? nullptr : original_.Find(container);
   CommandEntry* entry = MakeEntry(*added_specs_.emplace_back(std::move(spec)), parent, index);
+  entry->hidden = hidden;
   by_index_[index] = entry;
   if (parent == nullptr) {
     original_.Put(*entry);
@@ -90,15 +104,28 @@ void CommandTable::Open(const CommandEntry& entry) {
   known != top_level_.end() ? void(*known = now) : top_level_.push_back(now);
 }
 
-void CommandTable::RemoveTopLevel(const CommandEntry& entry) {
+// The log can still find the command afterwards.
+void CommandTable::Withdraw(const CommandEntry& entry) {
   called_.Remove(entry.name);
-  original_.Remove(entry.name);
   std::erase_if(top_level_, [&](const CommandEntry* known) { return known->index == entry.index; });
   for (const CommandEntry* subcommand : entry.subcommands) by_index_[subcommand->index] = nullptr;
   by_index_[entry.index] = nullptr;
 }
 
-void CommandTable::Remove(const CommandEntry& entry) {
+const CommandEntry* CommandTable::RemoveTopLevel(const CommandEntry& entry) {
+  Withdraw(entry);
+  if (entry.hidden == nullptr) {
+    original_.Remove(entry.name);
+    return nullptr;
+  }
+  original_.Put(*entry.hidden);
+  by_index_[entry.index] = entry.hidden;
+  for (const CommandEntry* subcommand : entry.hidden->subcommands)
+    by_index_[subcommand->index] = subcommand;
+  return entry.hidden;
+}
+
+const CommandEntry* CommandTable::Remove(const CommandEntry& entry) {
   const std::lock_guard lock(mutex_);
   HF_CHECK(added_indexes_.contains(entry.spec->name));
   if (entry.parent == nullptr) return RemoveTopLevel(*by_index_[entry.index]);
@@ -111,6 +138,7 @@ void CommandTable::Remove(const CommandEntry& entry) {
   called_.Put(*rest);
   std::ranges::replace_if(
       top_level_, [rest](const CommandEntry* known) { return known->index == rest->index; }, rest);
+  return nullptr;
 }
 
 }  // namespace holdfast::commands

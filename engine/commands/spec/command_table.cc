@@ -212,7 +212,8 @@ const CommandEntry* CommandTable::Resolve(std::span<const std::string_view> args
 }
 
 const CommandEntry* CommandTable::ResolveOriginal(std::span<const std::string_view> args) const {
-  return SubcommandOf(original_.Find(args[0]), args);
+  const CommandEntry* entry = original_.Find(args[0]);
+  return SubcommandOf(entry != nullptr && entry->hidden != nullptr ? entry->hidden : entry, args);
 }
 
 const CommandEntry* CommandTable::FindFullIn(const NameIndex& index, std::string_view full_name) {

@@ -42,6 +42,9 @@ struct CommandEntry {
   std::optional<memtable::ValueType> value_type;
   const CommandEntry* parent = nullptr;
   std::vector<CommandEntry*> subcommands;
+  // An added command may have the name of a built-in one that version 0.3.0 lacked. This is that
+  // built-in command then. Both have the same index.
+  const CommandEntry* hidden = nullptr;
 
   bool Has(CommandFlag flag) const { return (flags & flag) != 0; }
   bool renamed() const {
@@ -90,6 +93,7 @@ class CommandTable {
   const CommandEntry* FindOriginal(std::string_view full_name) const {
     return FindFullIn(original_, full_name);
   }
+  // The log has only the effects of added commands, so this finds a hidden command instead.
   const CommandEntry* ResolveOriginal(std::span<const std::string_view> args) const;
 
   // Those that there are now: without subcommands, as clients may call them; and all, by index.
@@ -103,8 +107,11 @@ class CommandTable {
   // is there already, and was added too. One that comes again has the index that it had.
   Result<const CommandEntry*> Declare(std::shared_ptr<const CommandSpec> spec);
   void Open(const CommandEntry& entry);
-  // Unknown from now on, as are its subcommands; a container goes with the last of them.
-  void Remove(const CommandEntry& entry);
+  // Unknown from now on, as are its subcommands; a container goes with the last of them. Returns
+  // the built-in command that is no longer hidden, if any. That is declared, and has to be opened.
+  const CommandEntry* Remove(const CommandEntry& entry);
+  // Returns the built-in command that an added command of this name would hide, or null.
+  const CommandEntry* FindHideable(std::string_view name) const;
 
   // Appends the positions of all keys; false if the arguments do not fit the key specs.
   static bool FindKeys(const CommandEntry& entry, std::span<const std::string_view> args,
@@ -121,7 +128,8 @@ class CommandTable {
   size_t IndexFor(std::string_view name);
   const CommandEntry* WithSubcommands(const CommandEntry& container,
                                       std::vector<CommandEntry*> subcommands);
-  void RemoveTopLevel(const CommandEntry& entry);
+  void Withdraw(const CommandEntry& entry);
+  const CommandEntry* RemoveTopLevel(const CommandEntry& entry);
 
   NameIndex called_{NameIndex::By::kCalled};
   NameIndex original_{NameIndex::By::kOriginal};

@@ -7,12 +7,14 @@
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
+#include <utility>
 #include <vector>
 
 #include "engine/commands/secrets.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "holdfast/plain_locale.h"
+#include "holdfast/text.h"
 
 namespace holdfast::commands {
 namespace {
@@ -170,7 +172,17 @@ void ReplyWrongArity(CommandContext& ctx) {
       fmt::format("ERR wrong number of arguments for '{}' command", ctx.entry.spec->name));
 }
 
+// Client libraries recognize the error by its first words, so they are the same for all names.
 std::string UnknownCommandText(std::span<const std::string_view> args) {
+  constexpr std::pair<std::string_view, std::string_view> kAbsentModules[] = {
+      {"FT.", "search"},         {"TS.", "time series"},
+      {"CF.", "cuckoo filters"}, {"CMS.", "count-min sketches"},
+      {"TOPK.", "top-k lists"},  {"TDIGEST.", "t-digests"}};
+  for (const auto& [prefix, what] : kAbsentModules) {
+    if (!EqualIgnoringCase(args[0].substr(0, prefix.size()), InLowerCase(prefix))) continue;
+    return fmt::format("ERR unknown command '{}': Holdfast does not have {} ({}*)",
+                       UntilNul(args[0]).substr(0, kShownBytes), what, prefix);
+  }
   std::string shown;
   std::vector<std::string_view> redacted;
   for (const std::string_view arg : RedactedUnknown(args, redacted).subspan(1)) {

@@ -179,7 +179,7 @@ std::string UnknownCommandText(std::span<const std::string_view> args) {
       {"CF.", "cuckoo filters"}, {"CMS.", "count-min sketches"},
       {"TOPK.", "top-k lists"},  {"TDIGEST.", "t-digests"}};
   for (const auto& [prefix, what] : kAbsentModules) {
-    if (!EqualIgnoringCase(args[0].substr(0, prefix.size()), InLowerCase(prefix))) continue;
+    if (!EqualIgnoringCase(args[0].substr(0, prefix.size()), prefix)) continue;
     return fmt::format("ERR unknown command '{}': Holdfast does not have {} ({}*)",
                        UntilNul(args[0]).substr(0, kShownBytes), what, prefix);
   }

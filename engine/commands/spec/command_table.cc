@@ -20,6 +20,8 @@ uint32_t ImpliedAcl(const CommandSpec& spec) {
   if (spec.Has(kAdmin)) acl |= kAclAdmin | kAclDangerous;
   if (spec.Has(kPubSub)) acl |= kAclPubSub;
   if (spec.Has(kBlocking)) acl |= kAclBlocking;
+  // Redis gives the commands of its modules neither of the last two categories by itself.
+  if (spec.group == Group::kJson || spec.group == Group::kBloom) return acl;
   return acl | (spec.Has(kFast) ? kAclFast : kAclSlow);
 }
 

@@ -44,7 +44,7 @@ BELOW_COMMANDS = (
 
 LAYERS = (
     Layer(PUBLIC),
-    Layer("memtable", (PUBLIC,), parts=("codec", "rdb", "json", "bloom")),
+    Layer("memtable", (PUBLIC,), parts=("codec", "rdb", "bloom")),
     Layer("eviction", (PUBLIC, "memtable")),
     Layer("aof", (PUBLIC,), parts=("format", "write", "read", "check")),
     # The records, text and paths of JSON documents.

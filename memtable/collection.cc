@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "holdfast/check.h"
+#include "memtable/bloom/pages.h"
 #include "memtable/entry_builder.h"
 #include "memtable/field_expiry.h"
 #include "memtable/pack_limits.h"
@@ -67,6 +68,7 @@ std::unique_ptr<Collection> Collection::Of(PageTree pages, uint8_t shape, const 
 
 std::unique_ptr<Collection> Collection::Of(std::string_view run, const PageOrder& order) {
   HF_CHECK(ItemsOfRun(run) > 0);
+  if (order.kind.bytes) return Of(bloom::PagesOfRun(run), ShapeOfRun(run), order);
   std::vector<PlacedItem> items;
   ItemsInOrder(run, order, items);
   PageTree pages;

@@ -7,6 +7,7 @@
 #include "memtable/run.h"
 #include "memtable/stored_value.h"
 #include "memtable/tree_window.h"
+#include "memtable/zero_page.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -249,7 +250,7 @@ void PageTree::Close(Place& place, CountedBlock* page) {
   const auto before = static_cast<int64_t>(LeafOf(place).items);
   At(place, place.levels_ - 1).below = page;
   totals_.bytes += page->AllocatedBytes();
-  CountItems(place, ItemsOfRun(page->view()) - before);
+  CountItems(place, static_cast<int64_t>(ItemsOfPage(page->view())) - before);
 }
 
 void PageTree::CountItems(Place& place, int64_t added) {
@@ -277,7 +278,7 @@ void PageTree::RecountAbove(Place& place, size_t level) {
 }
 
 void PageTree::InsertAfter(Place place, uint64_t key, CountedBlock* page) {
-  Child added{.key = key, .items = ItemsOfRun(page->view()), .below = page};
+  Child added{.key = key, .items = ItemsOfPage(page->view()), .below = page};
   totals_ += TotalsOf(added, 0);
   if (empty()) {
     root_ = {.key = key, .below = NewNode(0, 1)};

@@ -3,8 +3,10 @@
 #include <array>
 
 #include "holdfast/check.h"
+#include "memtable/bloom/pages.h"
 #include "memtable/sorted_items.h"
 #include "memtable/stream_record.h"
+#include "memtable/zero_page.h"
 
 namespace holdfast::memtable {
 
@@ -98,6 +100,7 @@ bool InOrder(std::string_view run, const ItemKind& kind) {
 }  // namespace
 
 bool CheckRun(std::string_view run, const ItemKind& kind, uint8_t shape) {
+  if (kind.bytes) return bloom::IsValidRun(run);
   if (run.size() < kRunHeaderBytes || (ShapeOfRun(run) & ~kAllShapeBits) != 0) return false;
   const bool expires = ((ShapeOfRun(run) | shape) & kFieldsExpire) != 0;
   if (expires && !kind.expires) return false;
@@ -116,7 +119,7 @@ bool CheckRun(std::string_view run, const ItemKind& kind, uint8_t shape) {
 }
 
 uint64_t SizeOfRun(std::string_view run, const ItemKind& kind) {
-  return kind.records ? EntriesInRun(run) : ItemsOfRun(run);
+  return kind.records ? EntriesInRun(run) : ItemsOfPage(run);
 }
 
 CountedBlock* MakeBlock(size_t size) {

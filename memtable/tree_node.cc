@@ -8,6 +8,7 @@
 #include "holdfast/check.h"
 #include "memtable/run.h"
 #include "memtable/stream_record.h"
+#include "memtable/zero_page.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -165,7 +166,7 @@ TreeChild ColdChild(const PieceRef& piece, std::string_view fence) {
 }
 
 TreePart TreePart::OfPage(const PieceRef& piece, std::string_view run) {
-  HF_CHECK(piece.height == 0 && piece.items == ItemsOfRun(run));
+  HF_CHECK(piece.height == 0 && piece.items == ItemsOfPage(run));
   TreePart part;
   CountedBlock* page = MakeBlock(run);
   PieceMark(*page).SetNumber(piece.number);

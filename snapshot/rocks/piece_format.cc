@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/bloom/pages.h"
 #include "memtable/paged_string.h"
 #include "memtable/run.h"
 #include "memtable/short_fence.h"
 #include "memtable/stream_record.h"
+#include "memtable/zero_page.h"
 #include "snapshot/rocks/byte_coding.h"
 
 namespace holdfast::snapshot {
@@ -65,7 +67,7 @@ bool ParseCounts(ByteParser& parser, PieceRef& piece) {
 
 // The second tree of a sorted set has names with scores, and that of a hash times with names.
 bool CheckSecondRun(std::string_view run, ValueType type) {
-  if (run.size() < memtable::kRunHeaderBytes) return false;
+  if (run.size() < memtable::kRunHeaderBytes || memtable::IsZeroPage(run)) return false;
   size_t items = 0;
   for (std::string_view rest = run.substr(memtable::kRunHeaderBytes); !rest.empty(); ++items) {
     const size_t first = memtable::CheckElement(rest);
@@ -93,6 +95,7 @@ bool CheckItems(std::string_view run, TreeKind kind) {
   if (kind.second) return CheckSecondRun(run, kind.type);
   if (IsPlainBytes(kind.type)) return CheckStringRun(run);
   const memtable::ItemKind items = memtable::KindOf(kind.type);
+  if (items.bytes) return memtable::bloom::IsValidPage(run);
   return memtable::CheckRun(run, items, items.expires ? memtable::kFieldsExpire : 0);
 }
 
@@ -234,7 +237,7 @@ Result<std::vector<StoredChild>> DecodeNode(std::string_view bytes, const PieceR
 Status CheckPage(std::string_view run, const PieceRef& piece, TreeKind kind) {
   HF_CHECK(piece.height == 0);
   if (run.size() != piece.bytes || !CheckItems(run, kind) ||
-      memtable::ItemsOfRun(run) != piece.items ||
+      memtable::ItemsOfPage(run) != piece.items ||
       (kind.type == ValueType::kStream && memtable::EntriesInRun(run) != piece.tally))
     return WrongPiece(piece);
   return {};

@@ -2,9 +2,9 @@
 
 #include <bit>
 #include <cmath>
-#include <cstring>
 
 #include "holdfast/check.h"
+#include "memtable/murmur_hash.h"
 
 namespace holdfast::commands {
 namespace {
@@ -12,28 +12,8 @@ namespace {
 constexpr int kIndexBits = 14;
 constexpr int kRankBits = 64 - kIndexBits;
 
-// MurmurHash2 for 64 bits (Austin Appleby, public domain), with the seed that Redis uses: who
-// merges sketches of both needs equal hashes.
-uint64_t Hash(std::string_view bytes) {
-  constexpr uint64_t kMultiplier = 0xc6a4a7935bd1e995;
-  constexpr int kShift = 47;
-  constexpr uint64_t kSeed = 0xadc83b19;
-  const auto load = [&](size_t at, size_t size) {
-    uint64_t word = 0;
-    std::memcpy(&word, bytes.data() + at, size);
-    return word;
-  };
-  uint64_t hash = kSeed ^ (bytes.size() * kMultiplier);
-  size_t at = 0;
-  for (; bytes.size() - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
-    uint64_t word = load(at, sizeof(uint64_t)) * kMultiplier;
-    word = (word ^ (word >> kShift)) * kMultiplier;
-    hash = (hash ^ word) * kMultiplier;
-  }
-  if (at < bytes.size()) hash = (hash ^ load(at, bytes.size() - at)) * kMultiplier;
-  hash = (hash ^ (hash >> kShift)) * kMultiplier;
-  return hash ^ (hash >> kShift);
-}
+// Sketches can be merged with those of Redis only if they use its seed.
+uint64_t Hash(std::string_view bytes) { return memtable::MurmurHash64(bytes, 0xadc83b19); }
 
 // The paper's functions sigma and tau, summed until nothing changes any more.
 double Sigma(double x) {

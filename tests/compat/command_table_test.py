@@ -26,6 +26,9 @@ NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}
 NEWER |= {"xackdel", "xcfgset", "xdelex", "xidmprecord", "xnack"}
 NEWER |= {name.lower() for name in family_grammars.NEWER}
 NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}
+# These belong to a module of Redis 8. bloom_test.py compares them with its recorded replies.
+NEWER |= {"bf." + name for name in ("add", "card", "debug", "exists", "info", "insert", "loadchunk",
+                                    "madd", "mexists", "reserve", "scandump")}
 
 # Holdfast's own.
 OWN = {"backup", "compact", "cluster|consistency", "cluster|status", "cluster|transfer",

@@ -101,6 +101,10 @@ FORMS = {
         !DELEX K IFEQ y; !DIGEST K; !BITOP NOT D K; !LCS K D LEN; !INCR K; !DECR K; !INCRBY K 1
         !DECRBY K 1; !INCRBYFLOAT K 1; !INCREX K; !PFADD K x; !PFCOUNT K; !PFMERGE D K
         !PFDEBUG ENCODING K""",
+    "bloom": """BF.ADD K x; BF.ADD K @7; BF.MADD K x y z; BF.INSERT K NOCREATE ITEMS x @7
+        BF.EXISTS K @7; BF.EXISTS K x; BF.MEXISTS K @7 x @8; BF.CARD K; BF.INFO K; BF.DEBUG K
+        BF.SCANDUMP K 0; BF.SCANDUMP K 1100000; BF.LOADCHUNK K 500000 x; BF.RESERVE K 0.1 1
+        !DUMP K""",
 }
 # The reply of these commands is the whole value, so they have no form with a small one.
 WHOLE_REPLIES = "get getdel getex getset mget hgetall hkeys hvals smembers"
@@ -108,7 +112,8 @@ WHOLE_REPLIES = "get getdel getex getset mget hgetall hkeys hvals smembers"
 NO_VALUES = """eval eval_ro evalsha evalsha_ro fcall fcall_ro migrate watch spublish ssubscribe
     sunsubscribe"""
 # These forms are answered with an error. An error of any other shows that it is mistyped.
-REFUSED = re.compile(r"!|MOVE |OBJECT (FREQ|IDLETIME)|RESTORE|XCFGSET|XIDMPRECORD|SORT K LIMIT")
+REFUSED = re.compile(r"!|MOVE |OBJECT (FREQ|IDLETIME)|RESTORE|XCFGSET|XIDMPRECORD|SORT K LIMIT|"
+                     r"BF.RESERVE")
 
 CALL = "return redis.pcall(unpack(ARGV))"
 FRAMINGS = {
@@ -137,6 +142,8 @@ def filling_commands():
             yield [name, PREFIX + key, *(word for n in numbers for word in words(n))]
     yield ["HEXPIREAT", PREFIX + "hash", FUTURE, "FIELDS", ITEMS // 2, *range(1, ITEMS, 2)]
     yield ["SETRANGE", PREFIX + "string", STRING_BYTES, "x"]
+    yield ["BF.RESERVE", PREFIX + "bloom", 0.01, 800_000]
+    yield ["BF.MADD", PREFIX + "bloom", *map(item, range(500))]
     yield ["SADD", PREFIX + "small set", item(7), item(2000), "x"]
     yield ["ZADD", PREFIX + "small zset", 0.5, item(7), 9999, item(2000), 1, "x"]
     stream = PREFIX + "stream"
@@ -176,7 +183,8 @@ def listed_commands():
 def commands_with_keys(rows):
     """Yields names such as "xinfo stream". Commands that a module has added are left out."""
     for name, _, flags, *_, key_specs, subcommands in rows:
-        if (key_specs or "movablekeys" in flags) and "module" not in flags:
+        is_added = "module" in flags and not name.startswith((b"json.", b"bf."))
+        if (key_specs or "movablekeys" in flags) and not is_added:
             yield name.decode().replace("|", " ")
         yield from commands_with_keys(subcommands)
 

@@ -23,6 +23,7 @@
 #include "holdfast/check.h"
 #include "holdfast/db.h"
 #include "memtable/rdb/stream_commands.h"
+#include "memtable/rdb/type_codec.h"
 #include "tests/unit/engine/commands/handler_run.h"
 
 namespace {
@@ -122,6 +123,14 @@ std::string TextOf(const holdfast::memtable::Entry& entry,
   Entry::Scratch scratch;
   if (entry.type() == ValueType::kString) return std::string(entry.StringBytes(scratch));
   std::string text;
+  // The items of a filter are not elements.
+  if (entry.type() == ValueType::kBloom) {
+    HF_CHECK(BloomCodec().digest(CollectionView(&entry), [&text](std::string_view part) {
+      text += part;
+      return holdfast::Status();
+    }));
+    return text;
+  }
   // All but when consumers were last seen, which no log has.
   if (entry.type() == ValueType::kStream) {
     ForEachStreamCommand("", CollectionView(&entry), [&text](auto args) {

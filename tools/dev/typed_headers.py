@@ -20,6 +20,7 @@ FAMILIES = {
     "stream": ("streams", "streams"),
     "geo": ("geo", "geospatial indexes"),
     "hyperloglog": ("hyperloglog", "HyperLogLog"),
+    "bf": ("bloom", "Bloom filters"),
     "scripting": ("scripts", "scripts and functions"),
     "pubsub": ("pubsub", "pub/sub"),
     "transactions": ("transactions", "transactions"),
@@ -49,7 +50,7 @@ class Row:
 
 
 def check_function(row: Row, function: Function, types: dict[str, Type]) -> None:
-    if not function.name.upper().startswith(re.sub("[ _]", "", row.name)):
+    if not function.name.upper().startswith(re.sub("[ _.]", "", row.name)):
         raise DeclarationError(f"{function.name} is not named after {row.name}")
     syntax = syntax_of_words(function.words, function.parameters, types)
     fewest, most = (count + len(row.name.split()) for count in (syntax.fewest, syntax.most))

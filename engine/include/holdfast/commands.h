@@ -5,6 +5,7 @@
 #pragma once
 
 #include "holdfast/commands/bitmaps.h"
+#include "holdfast/commands/bloom.h"
 #include "holdfast/commands/connection.h"
 #include "holdfast/commands/geo.h"
 #include "holdfast/commands/hashes.h"

@@ -18,6 +18,7 @@ namespace holdfast::cmd::test {
   }
 HF_SHOW(LcsMatch, v.in_first, v.in_second, v.length)
 HF_SHOW(LcsMatches, v.matches, v.len)
+HF_SHOW(BfChunk, v.iterator, v.data)
 HF_SHOW(SyncedCopies, v.local, v.replicas)
 HF_SHOW(PoppedElement, v.key, v.element)
 HF_SHOW(PoppedElements, v.key, v.elements)
@@ -141,6 +142,26 @@ TEST_P(TypedFunctionsTest, BitmapsAndHyperLogLog) {
   Expect(PfAdd("q", "c"), "true");
   Expect(PfMerge("r", {"p", "q"}), "done");
   Expect(PfCount("r"), "3");
+}
+
+TEST_P(TypedFunctionsTest, BloomFilters) {
+  Expect(BfReserve("f", 0.25, 9, {.expansion = 3, .paged = true}),
+         "BF.RESERVE f 0.25 9 EXPANSION 3 PAGED", "done");
+  Expect(BfReserve("g", 0.25, 9, {.non_scaling = true}), "done");
+  Expect(BfInfo("g"),
+         "[Capacity=9 Expansion rate=nil Number of filters=1 Number of items inserted=0 Size=104]");
+  Expect(BfInsert("h", "a", {.no_create = true}), "ERR not found");
+  Expect(BfInsert("h", {"a", "a"}, {.capacity = 50, .error_rate = 0.125, .expansion = 4}),
+         "BF.INSERT h CAPACITY 50 ERROR 0.125 EXPANSION 4 ITEMS a a", "[true false]");
+  Expect(BfInsert("i", "a", {.non_scaling = true, .paged = true}),
+         "BF.INSERT i NONSCALING PAGED ITEMS a", "[true]");
+  Expect(BfAdd("h", "b"), "true");
+  Expect(BfMAdd("h", {"b", "c"}), "[false true]");
+  Expect(BfExists("h", "a"), "true");
+  Expect(BfMExists("h", {"c", "d"}), "[true false]");
+  Expect(BfCard("h"), "3");
+  Expect(BfLoadChunk("g", 9, "abcdefgh"), "done");
+  Expect(BfScanDump("g", 1), "(9 abcdefgh)");
 }
 
 TEST_P(TypedFunctionsTest, Keys) {

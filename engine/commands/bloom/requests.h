@@ -1,0 +1,29 @@
+// Parses the options of BF.RESERVE and BF.INSERT, with the errors and the leniency of Redis. A
+// replica receives these commands as they were sent, so it has to read them as its primary did.
+//
+// These are plain functions for the thread that runs the command or its plan. If one returns
+// nothing, the reader has been given the error.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "engine/commands/shared/argument_reader.h"
+#include "memtable/bloom/header.h"
+
+namespace holdfast::commands {
+
+// What the parameters bf-error-rate, bf-initial-size and bf-expansion-factor say.
+memtable::bloom::Settings DefaultFilterSettings(const config::Config& config);
+
+std::optional<memtable::bloom::Settings> ParseReserve(const ArgumentReader& in);
+
+struct InsertRequest {
+  memtable::bloom::Settings settings;
+  bool creates = true;
+  std::span<const std::string_view> items = {};
+};
+std::optional<InsertRequest> ParseInsert(const ArgumentReader& in);
+
+}  // namespace holdfast::commands

@@ -1,0 +1,36 @@
+// Decides how large a Bloom filter may become, and whether a command has room for the pages that it
+// touches. A command that has none works in a window (engine/commands/shared/windows.h).
+//
+// These functions are called under the lock of the key's shard. None of them sends a reply.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "engine/commands/context.h"
+#include "engine/commands/spec/plan_context.h"
+#include "memtable/collection.h"
+
+namespace holdfast::commands {
+
+inline constexpr std::string_view kFilterNotFound = "ERR not found";
+
+// A filter takes room only as it is filled, so its full size is checked beforehand.
+struct FilterLimit {
+  uint64_t bytes;
+  std::string_view error;
+};
+// Parameters do not limit a replay.
+FilterLimit LimitOfFilters(const CommandContext& ctx);
+
+// Returns true if the header is in memory and the pages of so many items fit. The plan then asks
+// for them.
+bool MayWantItems(PlanContext& plan, uint64_t items);
+
+// Whether a change that writes to so many pages is made in a window. That is also so without cold
+// pages, if the pages that replace zero pages might not fit.
+bool ChangesFilterInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
+                           uint64_t pages);
+uint64_t PagesOfItems(const memtable::CollectionView& filter, uint64_t items);
+
+}  // namespace holdfast::commands

@@ -29,6 +29,10 @@ NEWER |= {"delex", "delifeq", "digest", "increx", "msetex", "script|show"}
 # These belong to a module of Redis 8. bloom_test.py compares them with its recorded replies.
 NEWER |= {"bf." + name for name in ("add", "card", "debug", "exists", "info", "insert", "loadchunk",
                                     "madd", "mexists", "reserve", "scandump")}
+# Redis has these in a module. json_test.py checks them.
+NEWER |= {"json." + name for name in """arrappend arrindex arrinsert arrlen arrpop arrtrim clear
+    debug del forget get merge mget mset numincrby nummultby numpowby objkeys objlen resp set
+    strappend strlen toggle type""".split()}
 
 # Holdfast's own.
 OWN = {"backup", "compact", "cluster|consistency", "cluster|status", "cluster|transfer",

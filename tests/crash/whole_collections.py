@@ -11,6 +11,7 @@ other keys are cold afterwards.
 """
 
 import contextlib
+import json
 import os
 import re
 import sys
@@ -94,6 +95,20 @@ FORMS = {
         XADD K DELREF MAXLEN 9 9000 f v; XADD K ACKED MINID 7000 9000 f v
         XCFGSET K IDMP-DURATION 1; XIDMPRECORD K a b 1-0
         !XREADGROUP GROUP g one COUNT 1 CLAIM 999999999 STREAMS K >""",
+    "json": """JSON.GET K $.list[1500].n; JSON.GET K .object.m2900 .numbers[9000]
+        JSON.GET K $.list[?@.n==7].n; JSON.GET K $..absent; JSON.GET K $.small[?@==$.list[-1].n]
+        JSON.MGET K L $.list[-1].n; JSON.RESP K $.small; JSON.TYPE K $.object.m7; JSON.OBJKEYS K
+        JSON.OBJLEN K .object; JSON.STRLEN K $.list[2900].text; JSON.ARRLEN K $.*
+        JSON.DEBUG MEMORY K; JSON.ARRTRIM K $.list 1500 1502
+        JSON.ARRINDEX K $.numbers 19999; JSON.SET K $.object.m1500 1; JSON.SET K $.object.new 1 NX
+        JSON.SET K $.list []; JSON.SET K $ 1; JSON.SET K $.list[::500].n 1
+        JSON.MSET K $.small 1 D $ 2 K $.list[2900].n 3; JSON.MERGE K $.small[0] {}
+        JSON.MERGE K $ {"object":{"m7":null,"new":1},"list":2}; JSON.NUMINCRBY K $.numbers[15000] 1
+        JSON.NUMMULTBY K $.list[7].n 2; JSON.NUMPOWBY K $.list[2000:2003].n 2; JSON.TOGGLE K .flag
+        JSON.STRAPPEND K $.object.m2999 "x"; JSON.ARRAPPEND K $.list 1; JSON.ARRPOP K $.list
+        JSON.ARRINSERT K $.list 1500 1; JSON.ARRPOP K $.numbers 9000
+        JSON.CLEAR K $.object; JSON.DEL K $.list[1500]; JSON.DEL K $.object.m7; JSON.DEL K $.small
+        JSON.DEL K $.list[?@.n>2990]; JSON.FORGET K""",
     "string": """STRLEN K; GETRANGE K 500000 500009; SUBSTR K 0 9; SETRANGE K 500000 x; APPEND K x
         GETBIT K 77; SETBIT K 77 1; BITFIELD K SET u8 77 1; BITFIELD_RO K GET u8 77; BITCOUNT K
         BITCOUNT K 9 -9 BIT; BITPOS K 1; BITPOS K 1 0 -2; SET K x; SETNX K x; SETEX K 9999 x
@@ -146,6 +161,10 @@ def filling_commands():
     yield ["BF.MADD", PREFIX + "bloom", *map(item, range(500))]
     yield ["SADD", PREFIX + "small set", item(7), item(2000), "x"]
     yield ["ZADD", PREFIX + "small zset", 0.5, item(7), 9999, item(2000), 1, "x"]
+    yield ["JSON.SET", PREFIX + "json", "$", json.dumps({
+        "small": [7, 2999], "list": [{"n": n, "text": "x" * 150} for n in range(ITEMS)],
+        "object": {"m%d" % n: "x" * 150 for n in range(ITEMS)}, "flag": True,
+        "numbers": list(range(20_000))})]
     stream = PREFIX + "stream"
     yield ["EVAL", "for id = 1, ARGV[1] do redis.call('XADD', KEYS[1], id, 'f', ARGV[2]) end", 1,
            stream, PENDING, "v" * 60]

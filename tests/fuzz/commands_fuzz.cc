@@ -5,7 +5,8 @@
 // engine/commands/string/counter.cc engine/commands/generic/key_transfer.cc
 // engine/commands/generic/expire.cc engine/commands/bitmap/bit_field.cc
 // engine/commands/bitmap/bits.cc engine/commands/hyperloglog/sketch.cc
-// engine/commands/hyperloglog/sketch_editor.cc
+// engine/commands/hyperloglog/sketch_editor.cc engine/commands/json/editor.cc
+// engine/commands/json/member_order.cc engine/commands/json/merge_patch.cc
 #include <atomic>
 #include <cstddef>
 #include <cstdint>

@@ -21,6 +21,7 @@ FAMILIES = {
     "geo": ("geo", "geospatial indexes"),
     "hyperloglog": ("hyperloglog", "HyperLogLog"),
     "bf": ("bloom", "Bloom filters"),
+    "json": ("json", "JSON documents"),
     "scripting": ("scripts", "scripts and functions"),
     "pubsub": ("pubsub", "pub/sub"),
     "transactions": ("transactions", "transactions"),

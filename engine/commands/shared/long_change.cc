@@ -1,29 +1,14 @@
 #include "engine/commands/shared/long_change.h"
 
-#include <algorithm>
 #include <memory>
 
-#include "engine/config/config.h"
+#include "engine/commands/shared/window_size.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/shard_residency.h"
 #include "memtable/tree_window.h"
 
 namespace holdfast::commands {
 namespace {
-
-// Each landing is a file, so a larger store collects more changed pages for one.
-uint64_t ChangedBytesOfWindow(const CommandContext& ctx) {
-  constexpr uint64_t kPartOfLimit = 32;
-  constexpr uint64_t kLeastBytes = uint64_t{1} << 20;
-  constexpr uint64_t kMostBytes = uint64_t{8} << 20;
-  constexpr uint64_t kLeastLimitedBytes = uint64_t{64} << 10;
-  const eviction::MemoryBudget& budget = ctx.access.keyspace().budget();
-  const uint64_t bytes = budget.limited()
-                             ? std::clamp(budget.limit() / kPartOfLimit, kLeastBytes, kMostBytes)
-                             : kMostBytes;
-  const auto limit = static_cast<uint64_t>(ctx.services.config->Integer("cold-collection-limit"));
-  return limit == 0 ? bytes : std::clamp(limit, kLeastLimitedBytes, bytes);
-}
 
 // Returns false after replying with the error.
 bool ChangeCopyInWindow(CommandContext& ctx, const memtable::PageOrder& order,

@@ -526,6 +526,44 @@ TEST_P(TypedFunctionsTest, Scripts) {
   Expect(FunctionFlush(FlushMode::kAsync), "FUNCTION FLUSH ASYNC", "done");
 }
 
+TEST_P(TypedFunctionsTest, JsonValues) {
+  const bool resp3 = GetParam() == 3;
+  Expect(JsonSet("d", "$", R"({"n":2,"s":"a","t":true})"), "true");
+  Expect(JsonSet("d", "$.n", "3", {.when = When::kAbsent}), "false");
+  Expect(JsonNumIncrBy("d", "$.n", "1"), resp3 ? "reply:3" : "reply:[3]");
+  Expect(JsonNumMultBy("d", "$.n", "2"), resp3 ? "reply:6" : "reply:[6]");
+  Expect(JsonNumPowBy("d", "$.n", "2"), resp3 ? "reply:36" : "reply:[36]");
+  Expect(JsonStrAppend("d", "$.*", R"("b")"), "[nil 2 nil]");
+  Expect(JsonStrLen("d", "$.s"), "[2]");
+  Expect(JsonToggle("d", "$.*"), "[nil nil false]");
+  Expect(JsonType("d", "$.n"), "reply:integer");
+  Expect(JsonResp("d", "$.s"), "reply:ab");
+  Expect(JsonObjKeys("d", "$"), "[[n s t]]");
+  Expect(JsonMerge("d", "$", R"({"s":null})"), "true");
+  Expect(JsonDel("d", "$.t"), "1");
+  Expect(JsonObjLen("d", "$"), "[1]");
+  Expect(JsonGet("d", ".", {.indent = ">", .newline = "/", .space = "_"}), R"({/>"n":_36/})");
+  Expect(JsonClear("d", "$.n"), "1");
+  Expect(JsonMSet({{"a", "$", "1"}, {"b", "$", "2"}}), "done");
+  Expect(JsonMGet({"a", "none", "b"}, "$"), "[[1] nil [2]]");
+}
+
+TEST_P(TypedFunctionsTest, JsonArrays) {
+  for (const auto& [precision, element] : {std::pair{JsonPrecision::kBf16, "0.10009765625"},
+                                           {JsonPrecision::kFp16, "0.0999755859375"},
+                                           {JsonPrecision::kFp32, "0.10000000149011612"},
+                                           {JsonPrecision::kFp64, "0.1"}}) {
+    Expect(JsonSet("d", "$", "[0.1]", {.precision = precision}), "true");
+    Expect(JsonGet("d", "[0]"), element);
+  }
+  Expect(JsonArrAppend("d", "$", {"1", "2"}), "[3]");
+  Expect(JsonArrInsert("d", "$", 1, "null"), "[4]");
+  Expect(JsonArrIndex("d", "$", "1"), "[2]");
+  Expect(JsonArrPop("d", "$"), "[2]");
+  Expect(JsonArrTrim("d", "$", 1, -1), "[2]");
+  Expect(JsonArrLen("d", "$"), "[2]");
+}
+
 TEST_P(TypedFunctionsTest, PubSub) {
   const auto listener = db_->NewSession();
   listener->Execute({"SUBSCRIBE", "news"});

@@ -27,6 +27,7 @@ import routing_cases
 import safety_cases
 import sentinel_cases
 import settings_cases
+import type_cases
 from cases import ONLY, cases_in, option, run_campaign
 from stage import run_on_stage
 
@@ -34,7 +35,7 @@ MODULES = (bootstrap_cases,
            safety_cases, recovery_cases, operation_cases, feature_cases, peer_port_cases,
            restore_cases, primary_cases, monitoring_cases, reachability_cases, health_cases,
            export_cases, routing_cases, repair_cases, full_disk_cases, settings_cases,
-           hot_key_cases, sentinel_cases)
+           hot_key_cases, sentinel_cases, type_cases)
 CASES = [case for module in MODULES for case in cases_in(vars(module))]
 
 

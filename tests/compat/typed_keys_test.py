@@ -1,0 +1,239 @@
+#!/usr/bin/env python3
+"""Carries JSON documents and Bloom filters through every kind of file and copy.
+
+It also checks what keeps them from programs that lack them: the features of a checkpoint, and the
+refusal of replicas.
+"""
+
+import glob
+import os
+import subprocess
+import sys
+
+from cases import cases_in, eventually, expect, run_suite
+from replication import PATIENCE_S, attempt, catch_up, follow, info, peer, run
+from server_process import REDIS_SERVER, ServerProcess, aof_check, logged
+from typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys
+
+DEBUG = ["--enable-debug-command", "yes"]
+TIER = logged("no", DEBUG)
+NO_TIER = TIER + ["--eviction-action", "drop"]
+HIDING_MODULE = """#!lua name=own
+redis.register_command{name = 'json.get', arity = 2, flags = {'readonly'}, keys = {1},
+                       callback = function(args) return 'own ' .. args[1] end}
+redis.register_command{name = 'bf.add', arity = 3, flags = {'write'}, keys = {1},
+                       callback = function(args) return redis.call('SADD', args[1], args[2]) end}
+"""
+
+
+def check_files(*arguments, status=0):
+    done = subprocess.run([aof_check(), *arguments], stdin=subprocess.DEVNULL, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
+                          check=False)
+    expect("aof-check %s exits with %d: %s" % (arguments, status, done.stdout),
+           done.returncode == status)
+    return done.stdout
+
+
+def expect_import(binary, path, digests):
+    with ServerProcess(binary, DEBUG + ["--import", path]) as server:
+        expect("the import of %s has the same digests" % path,
+               expect_keys(server, "after the import of " + path) == digests)
+
+
+def save(server):
+    eventually("a snapshot is taken", lambda: attempt(server, "SAVE") == "OK", PATIENCE_S)
+
+
+def listed_features(server):
+    """Takes a snapshot, and returns the types that its metadata names."""
+    save(server)
+    newest = max(glob.glob(os.path.join(server.folder, "**", "HOLDFAST"), recursive=True),
+                 key=lambda path: (len(path), path))
+    with open(newest, "rb") as metadata:
+        content = metadata.read()
+    names, at = [], 13
+    for _ in range(content[12]):
+        names.append(content[at + 1:at + 1 + content[at]].decode())
+        at += 1 + content[at]
+    return [name for name in names if name in ("bloom", "json")]
+
+
+def case_generic_commands(binary, _folder):
+    with ServerProcess(binary, TIER) as server, server.connect(timeout_s=PATIENCE_S) as client:
+        create_keys(server)
+        digests, whole = expect_keys(server, "at first"), client.must("DEBUG", "DIGEST")
+        expect("the digests differ", len(set(digests)) == len(digests))
+        for name in [*DOCUMENTS, *CAPACITIES]:
+            client.must("DEBUG", "SPILL")
+            facts = describe_key(client, name)
+            payload = client.must("DUMP", name)
+            client.must("DEBUG", "SPILL")
+            client.must("COPY", name, "copy")
+            client.must("DEBUG", "SPILL")
+            client.must("RENAME", "copy", name)
+            expect("%s moves" % name, client.must("MOVE", name, 1) == 1)
+            client.must("RESTORE", name, max(facts[1], 0), payload, "ABSTTL")
+            expect("%s is restored" % name, describe_key(client, name) == facts)
+            client.must("SELECT", 1)
+            expect("%s is copied, renamed and moved" % name, describe_key(client, name) == facts)
+            client.must("DEL", name)
+            client.must("SELECT", 0)
+            expect("its encoding is raw", client.must("OBJECT", "ENCODING", name) == b"raw")
+            expect("it takes memory", client.must("MEMORY", "USAGE", name) > 0)
+            expect("it has a length", "serializedlength:%d " % (len(payload) - 11)
+                   in client.must("DEBUG", "OBJECT", name))
+            for command in (("GET", name), ("LLEN", name), ("SETBIT", name, 1, 1), ("SORT", name)):
+                expect("%s is refused" % (command,),
+                       client.command(*command).startswith("WRONGTYPE"))
+        client.must("DEBUG", "SPILL")
+        expect("cold keys have the same digest", client.must("DEBUG", "DIGEST") == whole)
+        for kind, names in (("ReJSON-RL", DOCUMENTS), ("mbbloom--", CAPACITIES)):
+            found = client.must("SCAN", 0, "TYPE", kind, "COUNT", 1000)[1]
+            expect("SCAN finds %s" % kind, sorted(found) == sorted(map(str.encode, names)))
+        server.kill()
+        expect("the log has all of it", run(server.start(), "DEBUG", "DIGEST") == whole)
+
+
+def case_checkpoints_backups_and_exports(binary, folder):
+    backup, log, rdb, image = (os.path.join(folder, name) for name in ("b", "aof", "rdb", "image"))
+    with ServerProcess(binary, TIER) as server:
+        create_keys(server)
+        digests = expect_keys(server, "at first")
+        run(server, "BACKUP", "TO", backup)
+        subprocess.run(["redis-cli", *server.tool_flags(), "--rdb", image], check=True,
+                       capture_output=True, timeout=PATIENCE_S)
+        run(server, "DEBUG", "RELOAD")
+        expect("a reload keeps them", expect_keys(server, "after a reload") == digests)
+        server.terminate()
+        statistics = check_files("--stats", server.folder)
+        expect("aof-check names the types: " + statistics,
+               "ReJSON-RL" in statistics and "MBbloom--" in statistics)
+        check_files("--export", log, server.folder)
+        check_files("--export-rdb", rdb, server.folder)
+    for path in (backup, log, rdb, image):
+        expect_import(binary, path, digests)
+
+
+def case_log_without_a_tier(binary, folder):
+    rdb = os.path.join(folder, "dump.rdb")
+    with ServerProcess(binary, NO_TIER) as server:
+        create_keys(server)
+        digests = expect_keys(server, "at first")
+        with server.connect(timeout_s=PATIENCE_S) as client:
+            client.must("BGREWRITEAOF")
+        eventually("the log is rewritten", lambda: (
+            info(server, "persistence")["aof_rewrites"] != "0"
+            and info(server, "persistence")["aof_rewrite_in_progress"] == "0"), PATIENCE_S)
+        run(server, "JSON.SET", "last", "$", "1")
+        server.terminate()
+        newest = max(glob.glob(os.path.join(server.folder, "**", "*.incr.aof"), recursive=True))
+        with open(newest, "ab") as file:
+            file.write(b"*4\r\n$8\r\nJSON.SET\r\n$4\r\nto")
+        check_files("--fix", "--yes", server.folder)
+        check_files("--export-rdb", rdb, server.folder)
+        expect("the rewritten log has them",
+               expect_keys(server.start(), "after a rewrite") == digests)
+        expect("the last write is there", run(server, "JSON.GET", "last") == b"1")
+    expect_import(binary, rdb, digests)
+
+
+def case_features_follow_the_keys(binary, _folder):
+    with ServerProcess(binary, TIER) as server:
+        run(server, "DEBUG", "POPULATE", 300)
+        expect("plain data needs neither", listed_features(server) == [])
+        for number in range(8):
+            run(server, "JSON.SET", "j%d" % number, "$", "1")
+        expect("a document is named", listed_features(server) == ["json"])
+        run(server, "BF.ADD", "filter", "x")
+        run(server, "MOVE", "filter", 5)
+        expect("both are named", listed_features(server) == ["bloom", "json"])
+        server.kill()
+        server.start()
+        run(server, "SWAPDB", 5, 6)
+        for number in range(8):
+            expect("cold keys count", listed_features(server) == ["bloom", "json"])
+            run(server, "SET", "j%d" % number, "overwritten without a look")
+        expect("the last document is gone", listed_features(server) == ["bloom"])
+        run(server, "JSON.SET", "brief", "$", "1")
+        run(server, "DEBUG", "SPILL")
+        run(server, "DEL", "brief")
+        expect("a deleted key does not count", listed_features(server) == ["bloom"])
+        run(server, "FLUSHALL")
+        expect("flushed keys do not count", listed_features(server) == [])
+
+
+def case_holdfast_replica(binary, folder):
+    with ServerProcess(binary, TIER) as primary, ServerProcess(binary, DEBUG) as replica:
+        create_keys(primary)
+        run(primary, "BF.RESERVE", "paged", 0.01, 10000, "PAGED")
+        follow(replica, primary)
+        create_keys(primary, "later:")
+        run(primary, "RESTORE", "restored", 0, run(primary, "DUMP", "paged"))
+        catch_up(primary, replica)
+        expect("the replica has the same data",
+               run(replica, "DEBUG", "DIGEST") == run(primary, "DEBUG", "DIGEST"))
+        expect_keys(replica, "on the replica")
+        expect("it was never cut off", info(primary, "stats")["sync_full"] == "1")
+        primary.terminate()
+        said = check_files("--export-rdb", os.path.join(folder, "x.rdb"), primary.folder, status=2)
+        expect("the export names the filter: " + said, "PAGED" in said and not os.listdir(folder))
+
+
+def case_replica_without_the_modules(binary, _folder):
+    for flags, command, cause in (
+            ([], ("JSON.SET", "k", "$", "1"), "repl-module-types"),
+            (["--repl-module-types", "yes"], ("BF.RESERVE", "k", 0.01, 10000, "PAGED"), "PAGED")):
+        with ServerProcess(binary, flags) as primary, peer(REDIS_SERVER) as replica:
+            run(primary, "SET", "kept", 1)
+            follow(replica, primary)
+            run(primary, *command)
+            eventually("it is told why", lambda: cause in replica.output(), PATIENCE_S)
+            expect("the link is down", info(replica)["master_link_status"] == "down")
+            expect("it has kept its data", run(replica, "KEYS", "*") == [b"kept"])
+
+
+def case_added_commands_keep_their_names(binary, folder):
+    module = os.path.join(folder, "own.lua")
+    with open(module, "w", encoding="ascii") as file:
+        file.write(HIDING_MODULE)
+    with ServerProcess(binary, TIER + ["--enable-module-command", "yes"]) as server:
+        run(server, "JSON.SET", "document", "$", "[1]")
+        run(server, "BF.ADD", "filter", "first")
+        run(server, "BF.ADD", "filter", "second")
+        count = run(server, "COMMAND", "COUNT")
+        server.kill()
+        server.flags += ["--loadmodule", module, "--user", "u", "on", "nopass", "~*", "+@json"]
+        server.start()
+        expect("the log warns", "'bf.add' hides the built-in" in server.output(1 << 20))
+        expect("the replay used the built-in", run(server, "BF.EXISTS", "filter", "second") == 1)
+        expect("clients get the added one", run(server, "JSON.GET", "k") == b"own k")
+        expect("so do scripts",
+               run(server, "EVAL", "return redis.call('bf.add', 's', 'x')", 0) == 1
+               and run(server, "TYPE", "s") == "set")
+        expect("no name is listed twice", run(server, "COMMAND", "COUNT") == count)
+        with server.connect() as user:
+            user.must("AUTH", "u", "any")
+            expect("the added command is not in the category",
+                   user.command("JSON.GET", "document").startswith("NOPERM"))
+            run(server, "MODULE", "UNLOAD", "own")
+            expect("the built-in is back", user.must("JSON.GET", "document") == b"[1]")
+        expect("it is listed again", run(server, "COMMAND", "COUNT") == count)
+
+
+def case_modules_are_named(binary, _folder):
+    with ServerProcess(binary) as server:
+        names = [module[1] for module in run(server, "MODULE", "LIST")]
+        expect("both are listed: %s" % names, names == [b"ReJSON", b"bf"])
+        expect("INFO has them", b"module:name=ReJSON,ver=" in run(server, "INFO", "modules"))
+        for name in ("FT.SEARCH", "ts.add", "CF.ADD", "CMS.QUERY", "TOPK.ADD", "TDIGEST.ADD"):
+            reply = attempt(server, name, "k")
+            expect("%s is explained: %s" % (name, reply),
+                   reply.startswith("ERR unknown command '%s': Holdfast does not have " % name))
+        for value in ("0", "1", "nan", "0.1x", ""):
+            expect("the error rate %r is refused" % value,
+                   "above 0 and below 1" in attempt(server, "CONFIG", "SET", "bf-error-rate", value))
+
+
+if __name__ == "__main__":
+    sys.exit(run_suite(__doc__, cases_in(globals())))

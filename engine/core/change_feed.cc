@@ -34,7 +34,8 @@ std::string_view ReasonOfLack(uint8_t feature) {
     return "a JSON document or a Bloom filter was written, which it may not support (see "
            "'repl-module-types')";
   }
-  if (feature == kOwnTypes) return "a PAGED Bloom filter was written, which only Holdfast has";
+  if (feature == kOwnTypes)
+    return "a write has used a PAGED Bloom filter or a JSON path that only Holdfast supports";
   if (feature == kDistantFieldTimes)
     return "a hash field expires later than Redis allows, so it needs a new copy of the data";
   return "a hash field was given an expiry time, which it may not support (see "

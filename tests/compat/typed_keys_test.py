@@ -231,8 +231,8 @@ def case_modules_are_named(binary, _folder):
             expect("%s is explained: %s" % (name, reply),
                    reply.startswith("ERR unknown command '%s': Holdfast does not have " % name))
         for value in ("0", "1", "nan", "0.1x", ""):
-            expect("the error rate %r is refused" % value,
-                   "above 0 and below 1" in attempt(server, "CONFIG", "SET", "bf-error-rate", value))
+            reply = attempt(server, "CONFIG", "SET", "bf-error-rate", value)
+            expect("the error rate %r is refused" % value, "above 0 and below 1" in reply)
 
 
 if __name__ == "__main__":

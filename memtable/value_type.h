@@ -24,7 +24,7 @@ enum class ValueType : uint8_t {
   kBloom,
 };
 
-// Each of these is defined in the folder of its type. See rdb/type_codec.h.
+// Each of these is defined in the folder of its type. See memtable/rdb/type_codec.h.
 struct TypeCodec;
 const TypeCodec& JsonCodec();
 const TypeCodec& BloomCodec();

@@ -102,7 +102,8 @@ def case_lost_key(fixture):
 def case_lost_item(fixture):
     fixture.model.drops = DROPS_ALL  # A key may be dropped, but not a part of it.
     for name, *rest in (("HDEL", "hash:0", 1), ("RPOP", "list:0"), ("SPOP", "set:0"),
-                        ("ZPOPMIN", "zset:0"), ("XTRIM", "stream:0", "MAXLEN", 4)):
+                        ("ZPOPMIN", "zset:0"), ("XTRIM", "stream:0", "MAXLEN", 4),
+                        ("JSON.DEL", "json:0", "$.k1"), ("BF.ADD", "bloom:0", 20)):
         fixture.server.must(name, *rest)
         expect_finding("contents", fixture.compare)
         fixture.server.must("DEL", rest[0])

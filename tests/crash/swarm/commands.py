@@ -37,7 +37,9 @@ def whole(target):
 
 
 def size(target):
-    return target.read((target.type.size_command, target.name), len)
+    # JSON.OBJLEN answers nil for an absent key.
+    decode = (lambda reply: reply or 0) if target.shape.kind == "json" else None
+    return target.read((target.type.size_command, target.name), len, decode)
 
 
 def add(target):
@@ -333,6 +335,93 @@ def xrevrange(target):
                        lambda value: list(value[:-3:-1]))
 
 
+# JSON documents and Bloom filters
+
+def change_array(target, name, step, words, update, no_match):
+    """A command on one array of a document. `update(array)` returns the reply and the new array."""
+    member = b"k%d" % target.index()
+
+    def update_document(old):
+        if member not in old:
+            return no_match if old else "ERR no such key", old
+        reply, array = update(old[member])
+        return reply, {**old, member: array}
+    return target.change((name, target.name, b"$." + member + step, *words), update_document,
+                         grows=True)
+
+
+@command("json", "json")
+def json_get(target):
+    member, text = b"k%d" % target.index(), target.type.text
+    return target.read((b"JSON.GET", target.name, b"$." + member), lambda value: text(
+        [text(value[member])] if member in value else []) if value else None)
+
+
+@command("json", "json")
+def json_set(target):
+    member, string = b"k%d" % target.index(), target.type.string(target)
+    return target.change((b"JSON.SET", target.name, b"$.%b[0]" % member, string, b"XX"),
+                         lambda old: (OK, {**old, member: (string, *old[member][1:])})
+                         if member in old else (None, old), grows=True)
+
+
+@command("json", "json")
+def json_del(target):
+    """Deleting the last member deletes the key."""
+    member = b"k%d" % target.index()
+    return target.change((b"JSON.DEL", target.name, b"$." + member),
+                         lambda old: (int(member in old), without(old, member)))
+
+
+@command("json", "json")
+def json_numincrby(target):
+    def update(array):
+        number = b"%d" % (int(array[1]) + 7)
+        return b"[%b]" % number, (array[0], number, *array[2:])
+    return change_array(target, b"JSON.NUMINCRBY", b"[1]", [b"7"], update, b"[]")
+
+
+@command("json", "json")
+def json_strappend(target):
+    tail = target.type.string(target, 20)
+
+    def update(array):
+        string = array[0][:-1] + tail[1:]
+        return [len(string) - 2], (string, *array[1:])
+    return change_array(target, b"JSON.STRAPPEND", b"[0]", [tail], update, [])
+
+
+@command("json", "json")
+def json_arrappend(target):
+    number = b"%d" % next(target.counter)
+    return change_array(target, b"JSON.ARRAPPEND", b"", [number],
+                        lambda array: ([len(array) + 1], (*array, number)), [])
+
+
+@command("json", "json")
+def json_clear(target):
+    """The path has a filter and many matches. It sets the first integer of each array to 0."""
+    def update(old):
+        cleared = {name: (array[0], b"0", *array[2:])
+                   for name, array in old.items() if array[1] != b"0"}
+        return len(cleared) if old else "ERR no such key", {**old, **cleared}
+    return target.change((b"JSON.CLEAR", target.name, b"$[?(@[1] > 0)][1]"), update, grows=True)
+
+
+@command("bloom", "bloom")
+def bf_exists(target):
+    item = target.rng.choice(target.type.ITEMS)
+    return target.read((b"BF.EXISTS", target.name, item), lambda value: int(item in value))
+
+
+@command("bloom")
+def bf_grow(target):
+    """These filters are scratch keys, because they fill up and have false positives."""
+    name = SCRATCH + b"bloom:%d" % target.rng.randrange(5)
+    items = (b"%d" % next(target.counter) for _ in range(target.rng.randint(1, 60)))
+    return unchecked(target, b"BF.MADD", name, *items, grows=True)
+
+
 # Expiry
 
 @command("expiry")
@@ -405,7 +494,7 @@ def exists(target):
 
 @command("keys")
 def key_type(target):
-    kind = target.shape.kind.encode()
+    kind = target.type.type_name or target.shape.kind.encode()
     return Operation((b"TYPE", target.name), (target.key,),
                      lambda state: (kind if state else b"none", state))
 

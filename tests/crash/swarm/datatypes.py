@@ -4,6 +4,8 @@ A command is a function that takes a Target and returns an Operation. It joins i
 decorator `command`. It must not look at the model, because it runs before earlier replies arrive.
 """
 
+import json
+
 from swarm.model import NEVER, Operation
 
 OK = b"OK"
@@ -64,6 +66,7 @@ class DataType:
     exists_when_empty = False
     size_command = b""
     read_command = ()
+    type_name = None  # This is the reply of TYPE, if that is not the name of the kind.
 
     def state(self, value, before):
         if value or (before and self.exists_when_empty):
@@ -210,8 +213,70 @@ class Stream(DataType):
                              lambda old: (entry[0], (*old, entry)[-most:]), grows=True)
 
 
+class Document(DataType):
+    """The document is an object of arrays. Each array has a string and then integers.
+
+    The value maps each name to a tuple with the JSON texts of those elements."""
+
+    empty, size_command, read_command = {}, b"JSON.OBJLEN", (b"JSON.GET",)
+    type_name = b"ReJSON-RL"
+    # This turns every byte into one that a JSON string can hold without an escape.
+    PLAIN = bytes(byte if 32 <= byte < 127 and byte not in b'"\\' else 48 + byte % 43
+                  for byte in range(256))
+
+    def string(self, target, most_bytes=None):
+        return b'"%b"' % target.value()[:most_bytes].translate(self.PLAIN)
+
+    @staticmethod
+    def text(elements):
+        return b"[%b]" % b",".join(elements)
+
+    def fill(self, target):
+        return [self.add(target, chunk) for chunk in target.chunks()]
+
+    def add(self, target, indexes):
+        items = {b"k%d" % index: (self.string(target), b"0") for index in indexes}
+        patch = b",".join(b'"%b":%b' % (name, self.text(array)) for name, array in items.items())
+        return target.change((b"JSON.MERGE", target.name, b"$", b"{%b}" % patch),
+                             lambda old: (OK, {**old, **items}), grows=True)
+
+    def decode(self, reply):
+        members = json.loads(reply or b"{}", object_pairs_hook=list)
+        return pairs([word for name, (string, *numbers) in members for word in (
+            name.encode(), (b'"%b"' % string.encode(), *(b"%r" % number for number in numbers)))])
+
+
+class Filter(DataType):
+    """The value is the set of the items that were added. There are so few items, and the filter is
+    so large for them, that it has no false positives."""
+
+    ITEMS = tuple(b"%d" % number for number in range(24))
+    ERROR_RATE, BYTES_PER_ITEM, LEAST_CAPACITY = b"1e-6", 4, 700
+    empty, size_command, read_command = frozenset(), b"BF.CARD", (b"BF.MEXISTS", *ITEMS)
+    type_name = b"MBbloom--"
+
+    def element_bytes(self, shape):
+        return 16 << 10  # An item has 21 bits, each in another page.
+
+    def fill(self, target):
+        return [self.add(target, range(min(target.shape.items, len(self.ITEMS) // 2)))]
+
+    def add(self, target, indexes):
+        """BF.ADD would create a small filter if the key is absent."""
+        shape = target.shape
+        items = list(dict.fromkeys(self.ITEMS[index % len(self.ITEMS)] for index in indexes))
+        capacity = max(self.LEAST_CAPACITY, shape.bytes // self.BYTES_PER_ITEM)
+        args = (b"BF.INSERT", target.name, b"CAPACITY", b"%d" % capacity, b"ERROR", self.ERROR_RATE,
+                *[b"PAGED"] * (shape.item_bytes % 2), b"ITEMS", *items)
+        return target.change(args, lambda old: ([int(item not in old) for item in items],
+                                                old.union(items)), grows=True)
+
+    def decode(self, reply):
+        return frozenset(item for item, found in zip(self.ITEMS, reply, strict=True) if found)
+
+
 TYPES = {"string": String(), "hash": Hash(), "list": List(), "set": Set(), "zset": SortedSet(),
-         "stream": Stream()}
+         "stream": Stream(), "json": Document(), "bloom": Filter()}
 
 
 def type_of(name):

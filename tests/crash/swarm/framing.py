@@ -25,6 +25,11 @@ GAVE_UP_WAITING = "gave up waiting"
 # Among the allowed refusals, this says that a file is damaged. Any command may then fail with that
 # error, and has changed nothing in that case.
 DAMAGED = "IOERR"
+# A Bloom filter that could not be filled within a limit is refused when it is created.
+TOO_LARGE = {"ERR the filter would be larger than maxmemory": "OOM",
+             "ERR the filter would be larger than max-disk": "MAXDISK"}
+# The model calls both errors "ERR no such key". The second is that of the JSON commands.
+ABSENT_KEY = ("ERR no such key", "ERR could not perform this operation on a key that doesn't exist")
 
 
 def gave_up(reply, refusals):
@@ -32,7 +37,7 @@ def gave_up(reply, refusals):
 
 
 def is_refusal(reply, codes):
-    return isinstance(reply, ReplyError) and reply.split(" ", 1)[0] in codes
+    return isinstance(reply, ReplyError) and TOO_LARGE.get(reply, reply.split(" ", 1)[0]) in codes
 
 
 class Request:
@@ -72,7 +77,7 @@ class Request:
                         or (not operation.clears and gave_up(reply, refusals))):
                     refused += 1
                     continue
-                if not reply.startswith("ERR no such key"):
+                if not reply.startswith(ABSENT_KEY):
                     raise Finding("reply", "%s in %s was answered %s" % (
                         short(operation.args), type(self).__name__, short(reply)))
                 reply = "ERR no such key"

@@ -18,7 +18,7 @@ from swarm.invariants import MemoryCeiling, check_dictionaries_retire, memory_of
 from swarm.model import Model
 from swarm.round import Killed, Round
 from swarm.server import Server
-from swarm.traffic import PATTERNS, Traffic, subset
+from swarm.traffic import PATTERNS, MODULE_FAMILIES, Traffic, subset
 from swarm.volumes import SmallDisk
 
 SMALLEST_LIMIT = 8 * MB
@@ -57,9 +57,10 @@ class Life:
             scale *= self.incident.scale
         pages = self.first.evicts_any_page and self.first["maxmemory"]
         with_giant = self.rng.random() < (GIANT_SHARE_WITH_PAGING if pages else GIANT_SHARE)
+        left_out = MODULE_FAMILIES if options.released or self.clustered else ()
         # A later configuration may have the smallest limit, so collections are sized for that one.
         self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
-                               with_giant, scale)
+                               with_giant, scale, left_out)
         # The bytes of the values have their own random source, so they do not shift the commands.
         self.value_rng = random.Random("%d/values" % seed)
         population.draw_members(self.value_rng, self.traffic.shapes)

@@ -76,10 +76,12 @@ def draw_population(rng, kinds, largest_collection, with_giant, scale):
     volume = max(rng.choice(VOLUMES), GIANT_LEAST_VOLUME if with_giant else 0) * scale
     collections = [kind for kind in kinds if kind != "string"]
     shapes, giants = [], []
-    if collections and with_giant:
+    # A Bloom filter of the swarm test is nearly empty, so it takes little memory.
+    fillable = [kind for kind in collections if kind != "bloom"]
+    if fillable and with_giant:
         items = max(1, int(log_uniform(rng, *GIANT_ITEMS) * scale))
         item_bytes = int(volume * rng.uniform(0.65, 0.8)) // items
-        giants.append(Shape(rng.choice(collections), -1, items, item_bytes, giant=True))
+        giants.append(Shape(rng.choice(fillable), -1, items, item_bytes, giant=True))
         volume -= giants[0].bytes
     if collections:
         shapes = _collections(rng, collections, volume * rng.choice((0.1, 0.3, 0.6, 0.9)),

@@ -18,8 +18,12 @@ GROUP_BYTES = 2 * MB  # A transaction or script ends when its keys reach this si
 # These commands need all of a collection. The others need a few elements, which may be the ten of a
 # scan and their neighbours, and the pages that the server reads ahead.
 NEED_EVERY_PAGE = {datatype.read_command[0] for datatype in TYPES.values()} | {
-    b"DUMP", b"SORT_RO", b"SUNIONSTORE", b"ZUNIONSTORE"}
+    b"DUMP", b"SORT_RO", b"SUNIONSTORE", b"ZUNIONSTORE", b"JSON.CLEAR"}
 ELEMENTS_NEEDED, READ_AHEAD_BYTES = 16, 256 << 10
+
+# The last release does not have these. Neither do the clusters of this test, which stay at level 1
+# so that each node can have its own eviction settings.
+MODULE_FAMILIES = ("json", "bloom")
 
 # A sweep prefers these, whatever the families of the seed are, because they change a key of any
 # type and size with a request of a few bytes.
@@ -57,9 +61,10 @@ def paged_bytes(shape, operation):
 class Traffic:
     """The keys, command families and framings of one seed."""
 
-    def __init__(self, rng, largest_collection, with_giant, scale):
+    def __init__(self, rng, largest_collection, with_giant, scale, left_out=()):
         self.rng, self.scale = rng, scale
-        self.families = subset(rng, commands.FAMILIES, 0.5) or ["string"]
+        self.families = [family for family in subset(rng, commands.FAMILIES, 0.5)
+                         if family not in left_out] or ["string"]
         self.framings = subset(rng, FRAMINGS, 0.25)
         kinds = [family for family in self.families if family in TYPES]
         self.shapes = draw_population(rng, kinds, largest_collection, with_giant, scale)

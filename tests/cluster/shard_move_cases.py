@@ -79,6 +79,36 @@ def large_keys(rng, megabytes):
     yield from plain_keys(rng, (megabytes - 1) * MEGABYTE - hash_bytes)
 
 
+def small_module_keys(tag):
+    """These are apart from `small_keys`, which is also sent to a Redis without modules."""
+    def key(name):
+        return named(tag, name)
+    return [("JSON.SET", key("document"), "$", '{"n":1,"é":[1.0,-0.0,null,{"n":2}],"log":[]}'),
+            ("PEXPIREAT", key("document"), FAR_MS + 3), ("JSON.SET", key("scalar"), "$", '""'),
+            ("JSON.SET", key("vector"), "$", "[0.1,2.5]", "FPHA", "FP16"),
+            ("BF.MADD", key("filter"), *range(350)), ("BF.RESERVE", key("empty filter"), 0.1, 5)]
+
+
+def large_module_keys(rng):
+    document, plain, paged = (named(MOVING_TAGS[1], "large " + name)
+                              for name in ("document", "filter", "paged filter"))
+    rows = ('{"n":%d,"text":"%s"}' % (number, rng.randbytes(100).hex()) for number in range(1000))
+    return [("JSON.SET", document, "$", "[%s]" % ",".join(rows)),
+            ("BF.INSERT", plain, "CAPACITY", 200_000, "ITEMS", *range(100)),
+            ("BF.INSERT", paged, "CAPACITY", 200_000, "PAGED", "ITEMS", *range(20))]
+
+
+def module_writes(rng, tag, number):
+    def key(name):
+        return named(tag, name)
+    writes = [("JSON.NUMINCRBY", key("document"), "$..n", 1), ("BF.ADD", key("filter"), -number),
+              ("JSON.ARRAPPEND", key("document"), "$.log", number)]
+    if tag == MOVING_TAGS[1]:
+        writes += [("JSON.DEL", key("large document"), "$[%d]" % rng.randrange(100)),
+                   ("BF.ADD", key(rng.choice(("large filter", "large paged filter"))), -number)]
+    return writes
+
+
 def plain_keys(rng, total_bytes):
     for number in range(total_bytes // 16000):
         yield ("SET", named(rng.choice(MOVING_TAGS), number), rng.randbytes(16000))
@@ -172,7 +202,7 @@ class Pair:
     def load_small_keys(self):
         for database in DATABASES:
             for tag in TAGS if database == 0 else TAGS[::3]:
-                self.load(small_keys(tag), database)
+                self.load(small_keys(tag) + small_module_keys(tag), database)
 
     def write(self, clients, tag, commands):
         """Only an election makes a write fail, and the keys of its tag are then left out."""
@@ -193,7 +223,8 @@ class Pair:
                 with self.clients() as clients:
                     while not stop.wait(0.005):
                         tag = rng.choice(TAGS)
-                        self.write(clients, tag, some_writes(rng, tag, len(done) + 1))
+                        draw = module_writes if rng.random() < 0.15 else some_writes
+                        self.write(clients, tag, draw(rng, tag, len(done) + 1))
                         done.append(tag)
             except Exception as error:  # The case's own thread raises it.
                 failures.append(error)
@@ -276,6 +307,7 @@ def case_move_more_than_memory_under_writes(stage):
     pair = Pair(stage, (1, 2), STEADY + ["--cluster-leader-wait-ms", "60000"])
     pair.load_small_keys()
     pair.load(large_keys(random.Random(1), stage.size(3, 20) * MAXMEMORY // MEGABYTE))
+    pair.load(large_module_keys(random.Random(1)))
     source = pair.source.leader()
     source.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     source.must("SET", named(MOVING_TAGS[0], "expired"), "v", "PX", 1)

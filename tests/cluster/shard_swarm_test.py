@@ -51,6 +51,10 @@ TYPES = (lambda key, text: (("SET", key, text), ("GET", key)),
          lambda key, text: (("HSET", key, "field", text), ("HGETALL", key)),
          lambda key, text: (("SADD", key, text), ("SMEMBERS", key)),
          lambda key, text: (("ZADD", key, 1.5, text), ("ZRANGE", key, 0, -1, "WITHSCORES")),
+         lambda key, text: (("JSON.SET", key, "$", '{"a":[1.5,"%s"]}' % text.hex()),
+                            ("JSON.GET", key)),
+         lambda key, text: (("BF.INSERT", key, "CAPACITY", len(text), "ITEMS", text, key),
+                            ("BF.SCANDUMP", key, 1)),
          lambda key, text: (("SET", key, text, "PXAT", 1 << 42), ("PEXPIRETIME", key)))
 
 

@@ -19,9 +19,7 @@ CPU is the server's own (user and system time of all its threads).
 
 import argparse
 import contextlib
-import csv
 import ctypes
-import io
 import os
 import re
 import shutil
@@ -78,8 +76,10 @@ def benchmark(server, test, requests, pipeline, clients=50, threads=1, keys=KEYS
     command += test if isinstance(test, list) else ["-t", test]
     run = subprocess.run([str(word) for word in command], capture_output=True, text=True,
                          check=True, timeout=600)
-    rows = list(csv.DictReader(io.StringIO(run.stdout)))
-    return float(rows[0]["rps"]), float(rows[0]["p50_latency_ms"]), float(rows[0]["p99_latency_ms"])
+    # The first column has the command, whose quotes and commas are not escaped.
+    names, values = (line.rstrip('"').split('","')[::-1] for line in run.stdout.splitlines()[:2])
+    row = dict(zip(names, values))
+    return float(row["rps"]), float(row["p50_latency_ms"]), float(row["p99_latency_ms"])
 
 
 def exact_cpu_seconds(server: ServerProcess) -> float:

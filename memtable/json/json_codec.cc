@@ -50,13 +50,14 @@ Status EncodeAsText(const CollectionView& document, const TakePart& take, bool& 
 Status EncodeAsCbor(const CollectionView& document, const TakePart& take) {
   CborWriter writer;
   std::string part;
-  HF_TRY_STATUS(ForEachRecordOf(document, [&](const Record& record) -> Status {
+  const auto add = [&](const Record& record) -> Status {
     HF_TRY_STATUS(writer.Add(record, part));
     if (part.size() < kCodecPartBytes) return {};
     HF_TRY_STATUS(take(part));
     part.clear();
     return {};
-  }));
+  };
+  HF_TRY_STATUS(ForEachRecordOf(document, add));
   if (!writer.IsComplete()) return DamagedDocument();
   return part.empty() ? Status() : take(part);
 }
@@ -155,14 +156,15 @@ Status RewriteDocument(std::string_view key, const CollectionView& document,
 
 Status DigestDocument(const CollectionView& document, const TakePart& take) {
   std::string part;
-  HF_TRY_STATUS(ForEachRecordOf(document, [&](const Record& record) -> Status {
+  const auto add = [&](const Record& record) -> Status {
     if (part.size() >= kCodecPartBytes) {
       HF_TRY_STATUS(take(part));
       part.clear();
     }
     AppendRecord(part, record);
     return {};
-  }));
+  };
+  HF_TRY_STATUS(ForEachRecordOf(document, add));
   return take(part);
 }
 

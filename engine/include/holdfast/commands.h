@@ -10,6 +10,7 @@
 #include "holdfast/commands/geo.h"
 #include "holdfast/commands/hashes.h"
 #include "holdfast/commands/hyperloglog.h"
+#include "holdfast/commands/json.h"
 #include "holdfast/commands/keys.h"
 #include "holdfast/commands/lists.h"
 #include "holdfast/commands/pubsub.h"

@@ -10,7 +10,7 @@ import random
 NAMES = {"number": ("n", "m"), "string": ("s", "é"), "boolean": ("t",), "null": ("z",),
          "array": ("a", "i", "f", "r"), "object": ("o", "p")}
 KIND_OF = {name: kind for kind, names in NAMES.items() for name in names}
-ODD_NAMES = ("", "0", "12", "a b", "it's", 'say "x"', "x.y", "a,b", "back\\slash", "new\nline", "$",
+ODD_NAMES = ("", "0", "12", "a b", "it's", 'say "x"', "x.y", "x,y", "back\\slash", "new\nline", "$",
              "*", "[0]", "a-b", "名前", "😀", "long" * 70)
 INTEGERS = ("0", "1", "2", "3", "7", "-1", "-5", "100", "255", "-129", "70000", "4294967296")
 FRACTIONS = ("0.5", "1.5", "-2.25", "1.0", "3.0", "0.1", "3.14159", "-7.3", "1e2", "2.5E-3", "0.0")

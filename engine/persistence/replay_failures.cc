@@ -7,6 +7,7 @@
 #include "engine/core/core.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
+#include "memtable/bloom/header.h"
 
 namespace holdfast {
 namespace {
@@ -40,9 +41,38 @@ constexpr std::string_view kDataErrors[] = {
     "ERR The XGROUP subcommand requires the key to exist",
     "ERR The stream has exhausted the last possible ID",
     "ERR Library not found",
+    "ERR Path does not exist",
 };
 
+// These come from JSON and Bloom filter commands. They are whole texts, because the errors for
+// invalid arguments may begin with the same words.
+constexpr std::string_view kDataErrorsOfModuleTypes[] = {
+    "Existing key has wrong Redis type",
+    "Err wrong static path",
+    "ERR could not perform this operation on a key that doesn't exist",
+    "ERR new objects must be created at the root",
+    "ERR array index out of range",
+    "ERR index out of bounds",
+    "ERR recursion limit exceeded",
+    "ERR numeric overflow",
+    "ERR result is not a number",
+    "ERR not found",
+    "ERR item exists",
+    "ERR invalid offset - no link found",
+    "ERR invalid chunk - Too big for current filter",
+    "ERR problem inserting into filter",
+};
+
+// A valid header for a filter that exists already gets the same reply as an invalid header.
+bool LoadsValidFilterHeader(std::span<const std::string_view> args) {
+  if (args.size() != 4 || !EqualIgnoringCase(args[0], "bf.loadchunk") || args[2] != "1")
+    return false;
+  const auto header = memtable::bloom::Header::Check(args[3]);
+  return header && header->size() == args[3].size();
+}
+
 bool IsDataError(std::string_view text) {
+  if (std::ranges::count(kDataErrorsOfModuleTypes, text) > 0) return true;
   const bool of_libraries = text.starts_with("ERR Library ") || text.starts_with("ERR Function ");
   if (of_libraries && text.ends_with(" already exists")) return true;
   return std::ranges::any_of(kDataErrors,
@@ -82,6 +112,7 @@ Status ReplayFailures::Judge(const Error& error, std::span<const std::string_vie
                                    "start with a higher value of 'databases'",
                                    place));
     case ReplayFailure::kNotSupported:
+      if (LoadsValidFilterHeader(args)) break;
       return MakeError(ErrorCode::kUnsupported,
                        fmt::format("{}, which this server cannot apply: {}", place, error.message));
     case ReplayFailure::kOfTheStore:

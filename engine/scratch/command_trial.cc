@@ -81,6 +81,9 @@ Result<std::string> CommandTrial::Refusal(std::span<const std::string_view> args
     HF_TRY_STATUS(Run({"DEL", args[1]}));
     HF_TRY_STATUS(Run({"RPUSH", args[1], ""}));
   }
+  // A filter of another database would make a valid header fail, and a large one takes much memory.
+  if (command.entry->value_type == memtable::ValueType::kBloom)
+    HF_TRY_STATUS(Run({"DEL", args[1]}));
   const Status applied = scratch_->replayer->Replay(0, command, 0);
   HF_TRY_STATUS(EmptyIfLarge(args));
   if (applied || ClassifyReplayFailure(applied.error()) != ReplayFailure::kNotSupported)

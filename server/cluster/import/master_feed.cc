@@ -88,7 +88,8 @@ Result<std::string> MasterFeed::RequestStream(const std::string& id, const std::
   connection_.reset();
   connection_ =
       HF_TRY(RedisConnection::Open(access_, endpoint_, [this] { return !stops_.load(); }));
-  HF_TRY(connection_->Ask({"REPLCONF", "capa", "eof", "capa", "psync2"}));
+  // Without the last capability, a Holdfast source would not send JSON documents or Bloom filters.
+  HF_TRY(connection_->Ask({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "holdfast"}));
   // Valkey chooses the format of its RDB file by this version, and Redis refuses the option.
   HF_TRY_STATUS(connection_->Send({"REPLCONF", "version", "9.1.0"}));
   HF_TRY(connection_->NextLine());

@@ -163,13 +163,12 @@ bool CheckReport::CountKey(std::string_view name, uint32_t database,
   const bool same = filled_.database == database && filled_.key == args[name == "XGROUP" ? 2 : 1];
   if (std::ranges::find(kCompletingStream, name) != std::end(kCompletingStream))
     return same && filled_.type == "stream";
-  // A data set has RESTORE only for a small stream, or for a document that text cannot express.
-  constexpr char kModulePayload = 7;
+  // Only the reader of RDB files puts RESTORE into a data set, and only for a small stream.
   if (name == "RESTORE" && args.size() > 3) {
     CountFilled();
     filled_ = {.database = database,
                .key = std::string(args[1]),
-               .type = args[3].starts_with(kModulePayload) ? "ReJSON-RL" : "stream",
+               .type = "stream",
                .expiry_ms = args[2] == "0" ? std::nullopt : ParseInteger(args[2]),
                .bytes = args[3].size()};
     return true;

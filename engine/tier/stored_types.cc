@@ -45,7 +45,8 @@ void StoredTypes::CheckAtCut(keyspace::ColdStore& tier,
     Known& known = known_[type];
     known.is_confirmed = known.example && HasExampleKey(tier, metadata, *known.example);
     if (known.is_confirmed || !noted[type]) continue;
-    known = {.example = noted[type], .is_confirmed = HasExampleKey(tier, metadata, *noted[type])};
+    known.example = noted[type];
+    known.is_confirmed = HasExampleKey(tier, metadata, *noted[type]);
   }
 }
 
@@ -53,11 +54,19 @@ std::vector<snapshot::TypeExample> StoredTypes::Settle(const std::string& checkp
                                                        const snapshot::CheckpointMetadata& metadata,
                                                        bool has_damage,
                                                        const std::function<Status()>& proceed) {
+  constexpr uint32_t kCallsPerSnapshot = 16;  // The search calls back after every 4,096 rows.
   std::vector<snapshot::TypeExample> examples;
   for (Known& known : known_) {
-    if (known.example && !known.is_confirmed && !has_damage) {
-      const auto found = snapshot::FindKeyOfType(checkpoint, metadata, *known.example, proceed);
+    if (known.snapshots_without_search > 0) {
+      --known.snapshots_without_search;
+    } else if (known.example && !known.is_confirmed && !has_damage) {
+      uint32_t calls = 0;
+      const auto found = snapshot::FindKeyOfType(checkpoint, metadata, *known.example, [&] {
+        ++calls;
+        return proceed();
+      });
       if (found) known.example = *found;
+      known.snapshots_without_search = calls / kCallsPerSnapshot;
     }
     if (known.example) examples.push_back(*known.example);
   }

@@ -2,7 +2,8 @@
 //
 // Keys are overwritten without a look at their old type, so they cannot be counted. Instead, this
 // class remembers the place of a key of each type. A snapshot checks that the key is still there,
-// and searches its checkpoint for another one only if it is not.
+// and searches its checkpoint for another one only if it is not. After a long search, the next
+// snapshots make none, so that the average cost of a snapshot does not grow with the store.
 //
 // The ColdTier owns it. Any thread may call Note, and the snapshot's thread calls the rest.
 #pragma once
@@ -10,6 +11,7 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -38,7 +40,7 @@ class StoredTypes {
   // The tier equals the checkpoint that is being made, and no write is queued meanwhile (R8).
   void CheckAtCut(keyspace::ColdStore& tier, const snapshot::CheckpointMetadata& metadata);
   // Returns the examples for that checkpoint, which is linked now. A type counts as present if the
-  // search for it fails or `proceed` ends it, or if damaged keys may have had it.
+  // search for it is postponed, fails or is ended by `proceed`, or if damaged keys may have had it.
   std::vector<snapshot::TypeExample> Settle(const std::string& checkpoint,
                                             const snapshot::CheckpointMetadata& metadata,
                                             bool has_damage,
@@ -50,6 +52,7 @@ class StoredTypes {
   struct Known {
     std::optional<snapshot::TypeExample> example;  // Without one, no key has the type.
     bool is_confirmed = false;
+    uint32_t snapshots_without_search = 0;
   };
 
   void NoteFirst(const keyspace::ColdItem& item);

@@ -12,6 +12,7 @@ import sys
 
 from cases import cases_in, eventually, expect, run_suite
 from replication import PATIENCE_S, attempt, catch_up, follow, info, peer, run
+from resp import encode
 from server_process import REDIS_SERVER, ServerProcess, aof_check, logged
 from typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys
 
@@ -163,7 +164,94 @@ def case_features_follow_the_keys(binary, _folder):
         expect("flushed keys do not count", listed_features(server) == [])
 
 
-def case_holdfast_replica(binary, folder):
+def case_long_search_is_not_repeated_at_once(binary, _folder):
+    with ServerProcess(binary, TIER) as server:
+        run(server, "DEBUG", "POPULATE", 70000)
+        found = []
+        for _ in range(2):
+            run(server, "JSON.SET", "brief", "$", "1")
+            run(server, "DEBUG", "SPILL")
+            run(server, "DEL", "brief")
+            found.append(listed_features(server))
+        found.append(listed_features(server))
+        expect("the second snapshot makes no search: %s" % found, found == [[], ["json"], []])
+
+
+def case_log_changes_keys_of_the_checkpoint(binary, folder):
+    """aof-check tries each logged command without the data, where it fails."""
+    log, rdb = os.path.join(folder, "aof"), os.path.join(folder, "rdb")
+    with ServerProcess(binary, TIER) as server:
+        run(server, "JSON.SET", "j", "$", '{"n":1,"s":"a","list":[1,2,3],"o":{},"gone":1}')
+        run(server, "BF.RESERVE", "f", 0.01, 100)
+        save(server)
+        with server.connect(timeout_s=PATIENCE_S) as client:
+            for command in (
+                    ("JSON.NUMINCRBY", "j", "$.n", 1), ("JSON.STRAPPEND", "j", "$.s", '"b"'),
+                    ("JSON.ARRAPPEND", "j", "$.list", 4), ("JSON.ARRINSERT", "j", "$.list", 1, 5),
+                    ("JSON.ARRPOP", "j", "$.list", 0), ("JSON.ARRTRIM", "j", "$.list", 1, 2),
+                    ("JSON.MERGE", "j", "$.o", '{"a":1}'), ("JSON.DEL", "j", "$.gone"),
+                    ("BF.LOADCHUNK", "f", 9, "12345678"), ("BF.ADD", "f", "x"),
+                    ("SELECT", 1), ("BF.RESERVE", "f", 0.1, 5), ("JSON.SET", "j", "$", "[]"),
+                    ("SELECT", 0), ("JSON.SET", "j", "$.n", 7), ("JSON.CLEAR", "j", "$.list")):
+                client.must(*command)
+        digest = run(server, "DEBUG", "DIGEST")
+        server.kill()
+        check_files(server.folder)
+        check_files("--fix", "--yes", server.folder)
+        check_files("--export", log, server.folder)
+        check_files("--export-rdb", rdb, server.folder)
+        expect("the repair has removed nothing", run(server.start(), "DEBUG", "DIGEST") == digest)
+    for path in (log, rdb):
+        with ServerProcess(binary, DEBUG + ["--import", path]) as server:
+            expect("%s has all changes" % path, run(server, "DEBUG", "DIGEST") == digest)
+
+
+def case_replay_skips_what_does_not_fit_the_data(binary, folder):
+    def write_log(*commands):
+        with open(path, "wb") as file:
+            file.write(b"".join(encode(*command) for command in commands))
+
+    path = os.path.join(folder, "appendonly.aof")
+    with ServerProcess(binary) as server:
+        run(server, "BF.RESERVE", "f", 0.01, 10)
+        header = run(server, "BF.SCANDUMP", "f", 0)[1]
+    fitting = [("JSON.SET", "j", "$", '{"list":[],"n":9223372036854775807,"x":1e308}'),
+               ("BF.LOADCHUNK", "f", 1, header)]
+    misfits = [("JSON.SET", "absent", "$.a", 1), ("JSON.ARRAPPEND", "absent", "$", 1),
+               ("JSON.SET", "f", "$", 1), ("JSON.SET", "j", "$..absent", 1),
+               ("JSON.SET", "j", "$.list[0]", 1), ("JSON.ARRINSERT", "j", "$.list", 5, 1),
+               ("JSON.ARRAPPEND", "j", ".absent", 1), ("JSON.NUMINCRBY", "j", "$.n", 1),
+               ("JSON.NUMMULTBY", "j", "$.x", 10),
+               ("JSON.ARRAPPEND", "j", "$.list", "[" * 127 + "]" * 127),
+               ("BF.RESERVE", "f", 0.01, 10), ("BF.LOADCHUNK", "f", 1, header),
+               ("BF.LOADCHUNK", "absent", 2, "x"), ("BF.LOADCHUNK", "f", 9999, "x"),
+               ("BF.LOADCHUNK", "f", 101, "x" * 100), ("BF.ADD", "j", "x")]
+    write_log(*fitting, *misfits, ("SET", "last", 1))
+    check_files(path)
+    with ServerProcess(binary, ["--import", path]) as server:
+        expect("the replay has reached the end", run(server, "GET", "last") == b"1")
+        expect("it has skipped each of them",
+               "%d commands in the log failed" % len(misfits) in server.output(1 << 20))
+    write_log(("BF.LOADCHUNK", "f", 1, "an unknown header"))
+    expect("an invalid command is still reported", "bad data" in check_files(path, status=1))
+
+
+def case_export_refuses_paged_filters(binary, folder):
+    rdb = os.path.join(folder, "dump.rdb")
+    with ServerProcess(binary, TIER) as server:
+        run(server, "BF.RESERVE", "paged", 0.01, 10000, "PAGED")
+        for place in ("the log", "the checkpoint"):
+            server.kill()
+            said = check_files("--export-rdb", rdb, server.folder, status=2)
+            expect("a filter in %s is named: %s" % (place, said),
+                   "PAGED" in said and not os.listdir(folder))
+            save(server.start())
+        run(server, "DEL", "paged")
+        server.kill()
+        check_files("--export-rdb", rdb, server.folder)
+
+
+def case_holdfast_replica(binary, _folder):
     with ServerProcess(binary, TIER) as primary, ServerProcess(binary, DEBUG) as replica:
         create_keys(primary)
         run(primary, "BF.RESERVE", "paged", 0.01, 10000, "PAGED")
@@ -175,15 +263,16 @@ def case_holdfast_replica(binary, folder):
                run(replica, "DEBUG", "DIGEST") == run(primary, "DEBUG", "DIGEST"))
         expect_keys(replica, "on the replica")
         expect("it was never cut off", info(primary, "stats")["sync_full"] == "1")
-        primary.terminate()
-        said = check_files("--export-rdb", os.path.join(folder, "x.rdb"), primary.folder, status=2)
-        expect("the export names the filter: " + said, "PAGED" in said and not os.listdir(folder))
 
 
 def case_replica_without_the_modules(binary, _folder):
-    for flags, command, cause in (
-            ([], ("JSON.SET", "k", "$", "1"), "repl-module-types"),
-            (["--repl-module-types", "yes"], ("BF.RESERVE", "k", 0.01, 10000, "PAGED"), "PAGED")):
+    paged, allowed = ("BF.RESERVE", "k", 0.01, 10000, "PAGED"), ["--repl-module-types", "yes"]
+    with ServerProcess(binary) as server:
+        run(server, *paged)
+        payload = run(server, "DUMP", "k")
+    for flags, command, cause in (([], ("JSON.SET", "k", "$", "1"), "repl-module-types"),
+                                  (allowed, paged, "PAGED"),
+                                  (allowed, ("RESTORE", "k", 0, payload), "PAGED")):
         with ServerProcess(binary, flags) as primary, peer(REDIS_SERVER) as replica:
             run(primary, "SET", "kept", 1)
             follow(replica, primary)

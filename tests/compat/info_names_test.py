@@ -20,6 +20,7 @@ from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, lo
 # Fields that redis-server 7.0 does not have.
 OURS_ALONE = {
     "holdfast_version": "our own version; redis_version is the one we are compatible with",
+    "module": "the built-in types that are modules in Redis 8",
     "listener0": "Redis 7.2's",
     "total_blocking_keys": "Redis 7.2's",
     "total_blocking_keys_on_nokey": "Redis 7.2's",

@@ -10,7 +10,9 @@ own here, so that many values are left to compare.
 """
 
 import functools
+import math
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -20,11 +22,12 @@ from json_bloom.grammar import DOCUMENTS, FILTERS, SECTION_COMMANDS, draw_sectio
 from json_bloom.reference import MODULES, expected_replies, redis_with_modules
 from log_cases import rewrite
 from replication import PATIENCE_S, PEER_FLAGS, catch_up, follow, run, syncs
-from server_process import ServerProcess, aof_check, logged
+from server_process import ServerProcess, aof_check, is_redis, logged
 
 DOCUMENT, FILTER = "ReJSON-RL", "MBbloom--"
 KEYS = {name.encode() for name in ("text", "other", "absent", "vector", *DOCUMENTS, *FILTERS)}
 PHASES = 5
+DOUBLE = re.compile(rb"(?<=[:,[])(-?\d+(?:\.\d+|(?:\.\d+)?e-?\d+))(?=[],}])")
 SPILLING = ["--enable-debug-command", "yes", "--maxmemory", "8mb"]
 PLAIN_LOG = logged("no", ["--auto-aof-rewrite-percentage", 0, "--aof-use-rdb-preamble", "no"])
 # Without a cold tier, Holdfast's directory has no checkpoint, and Redis can load it.
@@ -82,9 +85,22 @@ def contents(server):
     return found
 
 
+def differ_in_last_bits(found, wanted):
+    """Whether two keys are equal documents, except for the last bits of some doubles."""
+    if not (found and wanted and found[:2] == wanted[:2] and found[0] == DOCUMENT):
+        return False
+    parts, others = (DOUBLE.split(b"[%s]" % key[2]) for key in (found, wanted))
+    return parts[::2] == others[::2] and all(
+        math.isclose(float(number), float(other), rel_tol=5e-16)
+        for number, other in zip(parts[1::2], others[1::2]))
+
+
 def expect_contents(what, server, wanted):
+    """For some doubles there is no text that Redis reads exactly. Holdfast must have all bits."""
     found = contents(server)
     for key in sorted(found.keys() | wanted.keys()):
+        if is_redis(server.binary) and differ_in_last_bits(found.get(key), wanted.get(key)):
+            continue
         if found.get(key) != wanted.get(key):
             texts = repr(found.get(key)), repr(wanted.get(key))
             start = max(0, len(os.path.commonprefix(texts)) - 60)

@@ -37,14 +37,14 @@ INTEGERS_ONLY = re.compile(rb"\[[-\d,]+\]")
 LONG_INTEGER = re.compile(rb"(?<![.\d])\d{19,20}(?![.\de])")
 
 
-def redis_with_modules(folder, flags=("--save", ""), **options):
+def redis_with_modules(modules, flags=("--save", ""), **options):
     """Ends the program if Redis or a module is missing."""
     binary = newer_server.redis8_server()
     if not binary:
         sys.exit("Redis 8.8 is missing: run tools/dev/install-references")
-    paths = [os.path.abspath(os.path.join(folder or "", name))
+    paths = [os.path.abspath(os.path.join(modules or "", name))
              for name in ("rejson.so", "redisbloom.so")]
-    if not folder or not all(map(os.path.isfile, paths)):
+    if not modules or not all(map(os.path.isfile, paths)):
         sys.exit("--modules must name a folder with rejson.so and redisbloom.so")
     loads = [word for path in paths for word in ("--loadmodule", path)]
     return ServerProcess(binary, [*loads, "--crash-log-enabled", "no", *flags], **options)

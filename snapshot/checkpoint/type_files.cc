@@ -64,6 +64,7 @@ Result<std::optional<TypeExample>> FindKeyOfType(const std::string& checkpoint,
                                                  const TypeExample& last,
                                                  const std::function<Status()>& proceed) {
   constexpr uint64_t kRowsBetweenQuestions = 4096;
+  HF_CHECK(IsModuleType(last.type) && proceed != nullptr);
   std::vector<SpaceId> spaces;
   for (const CheckpointDatabase& database : metadata.databases)
     spaces.insert(database.space == last.space ? spaces.begin() : spaces.end(), database.space);

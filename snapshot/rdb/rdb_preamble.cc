@@ -216,6 +216,7 @@ class RdbPreamble final : public aof::Preamble {
       EndCollection(batch);
       return {};
     }
+    HF_CHECK(args.size() >= 3 && args[1].size() == entry_.key.size());
     const size_t first_arg = batch.args.size();
     for (size_t i = 0; i < args.size(); ++i)
       batch.args.push_back(i == 1 ? *collection_key_ : PutCopy(batch, args[i]));

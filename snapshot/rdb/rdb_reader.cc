@@ -252,6 +252,7 @@ Result<bool> RdbReader::NextItem(memtable::CollectionItem& item) {
 
 Status RdbReader::BeginModuleValue(RdbEntry& entry) {
   constexpr uint64_t kLookAheadBytes = uint64_t{16} << 10;
+  HF_CHECK(module_commands_ == nullptr);  // They would refer to the reader that is replaced below.
   const memtable::ModuleId id = memtable::ReadModuleId(in_).value_or(memtable::ModuleId());
   const auto type = memtable::TypeOfModule(id.name);
   if (!type) return RefuseValue(static_cast<uint8_t>(RdbType::kModule2), entry.key, id.name);

@@ -165,7 +165,8 @@ def case_features_follow_the_keys(binary, _folder):
 
 
 def case_long_search_is_not_repeated_at_once(binary, _folder):
-    with ServerProcess(binary, TIER) as server:
+    no_own_snapshots = ["--auto-aof-rewrite-percentage", "0", "--max-replay-time", "0"]
+    with ServerProcess(binary, TIER + no_own_snapshots) as server:
         run(server, "DEBUG", "POPULATE", 70000)
         found = []
         for _ in range(2):

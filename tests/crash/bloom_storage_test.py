@@ -10,9 +10,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from bloom_filters import add_items, chunks_of, items  # noqa: E402
+from bloom_filters import add_items, chunks_of, header_of, items  # noqa: E402
 from cases import cases_in, eventually, expect, run_suite  # noqa: E402
 from replication import catch_up, follow, info  # noqa: E402
+from resp import encode  # noqa: E402
 from server_process import ServerProcess, aof_check  # noqa: E402
 
 DEADLINE_S = 180
@@ -35,9 +36,9 @@ class Fixture:
     def connect(self, server):
         return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
 
-    def start(self, *flags):
+    def start(self, *flags, folder=None):
         server = self.stack.enter_context(
-            ServerProcess(self.binary, [*FLAGS, *flags], ready_timeout_s=DEADLINE_S))
+            ServerProcess(self.binary, [*FLAGS, *flags], folder, ready_timeout_s=DEADLINE_S))
         return server, self.connect(server)
 
     def crash(self, server):
@@ -86,6 +87,25 @@ def case_log_needs_no_parameter(fixture):
     expect("items that change nothing are not logged", figure(server, "aof_current_size") == size)
     expected = contents(client)
     expect("the replay gives the same", contents(fixture.crash(server)) == expected)
+
+
+def case_log_of_redis(fixture):
+    """Redis logs refused items too, and accepts any capacity before version 8."""
+    log = [("SELECT", 0), ("BF.RESERVE", "full", 0.01, 1, "NONSCALING"),
+           ("BF.MADD", "full", "a", "b"),
+           ("BF.LOADCHUNK", "rate", 1, header_of(rate=5e-324, capacity=1)),
+           ("BF.MADD", "rate", "a", "b"),
+           ("BF.LOADCHUNK", "expansion", 1, header_of(expansion=0, capacity=1)),
+           ("BF.ADD", "expansion", "a"), ("BF.ADD", "expansion", "b"),
+           ("BF.RESERVE", "reserved", 0.01, 5 * 10**9), ("BF.ADD", "reserved", "a"),
+           ("BF.INSERT", "inserted", "CAPACITY", 5 * 10**9, "ITEMS", "a")]
+    with open(os.path.join(fixture.folder, "appendonly.aof"), "wb") as file:
+        file.write(b"".join(encode(*command) for command in log))
+    _, client = fixture.start(folder=fixture.folder)
+    for key in ("full", "rate", "expansion", "reserved", "inserted"):
+        expect("the filter %r has one item" % key,
+               client.must("BF.MEXISTS", key, "a", "b") == [1, 0])
+    expect("the capacity is kept", client.must("BF.INFO", "inserted", "CAPACITY") == [5 * 10**9])
 
 
 def case_rewritten_log(fixture):

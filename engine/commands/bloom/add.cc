@@ -23,7 +23,19 @@ using keyspace::CollectionChange;
 using memtable::ValueType;
 using Items = std::span<const std::string_view>;
 
-enum class ItemOutcome : uint8_t { kPresent, kAdded, kFull, kTooLarge, kCannotGrow };
+enum class ItemOutcome : uint8_t {
+  kPresent,
+  kAdded,
+  kFull,
+  kTooLarge,
+  kEmptyLayer,  // The next layer would have a capacity or an error rate of 0. Redis fails too.
+  kCannotGrow,
+};
+
+bool NextLayerIsEmpty(const bloom::Header& header) {
+  const bloom::Layer last = header.last_layer();
+  return last.capacity == 0 || header.expansion() == 0 || last.error_rate / 2 == 0;
+}
 
 // `change` is a CollectionChange or a CopyChange.
 template <typename Change>
@@ -36,7 +48,8 @@ ItemOutcome AddItem(Change& change, std::string_view item, uint64_t most_bytes) 
   if (const bloom::Layer last = header.last_layer(); last.items >= last.capacity) [[unlikely]] {
     if (header.Has(bloom::kNonScaling)) return ItemOutcome::kFull;
     const std::optional<bloom::Layer> next = header.NextLayer();
-    if (!next) return ItemOutcome::kCannotGrow;
+    if (!next)
+      return NextLayerIsEmpty(header) ? ItemOutcome::kEmptyLayer : ItemOutcome::kCannotGrow;
     if (change.view().size() + bloom::Header::kLayerBytes + next->bytes > most_bytes)
       return ItemOutcome::kTooLarge;
     bloom::AppendLayer(change.Edit(), *next);
@@ -58,13 +71,14 @@ std::vector<ItemOutcome> AddEachItem(Change& change, Items items, uint64_t most_
   return outcomes;
 }
 
-// Redis also logs and replicates a command that has found its filter full, so a replay does not
-// count that as an error.
+// Redis logs and replicates a command even if it has refused an item. A replay therefore does not
+// report the errors that Redis has had too.
 void ReplyOutcome(CommandContext& ctx, ItemOutcome outcome, const FilterLimit& limit) {
   if (outcome == ItemOutcome::kTooLarge) return ctx.reply.Error(limit.error);
-  if (outcome == ItemOutcome::kCannotGrow)
+  const bool replaying = ctx.access.replaying();
+  if (outcome == ItemOutcome::kCannotGrow || (outcome == ItemOutcome::kEmptyLayer && !replaying))
     return ctx.reply.Error("ERR problem inserting into filter");
-  if (outcome == ItemOutcome::kFull && !ctx.access.replaying())
+  if (outcome == ItemOutcome::kFull && !replaying)
     return ctx.reply.Error("ERR non scaling filter is full");
   ctx.reply.Boolean(outcome == ItemOutcome::kAdded);
 }
@@ -167,7 +181,7 @@ void BfAdd(CommandContext& ctx) {
 void BfMadd(CommandContext& ctx) { AddToFilter(ctx, {.items = ctx.args.subspan(2)}); }
 
 void BfInsert(CommandContext& ctx) {
-  const auto request = ParseInsert(ctx);
+  const auto request = ParseInsert(ctx, /*any_capacity=*/ctx.access.replaying());
   if (!request) return;
   AddToFilter(
       ctx, {.items = request->items, .creates = request->creates, .settings = &request->settings});
@@ -176,7 +190,8 @@ void BfInsert(CommandContext& ctx) {
 void PlanBfAdd(PlanContext& plan) { WantToAddItems(plan, plan.args.subspan(2)); }
 
 void PlanBfInsert(PlanContext& plan) {
-  if (const auto request = ParseInsert(plan)) WantToAddItems(plan, request->items);
+  if (const auto request = ParseInsert(plan, /*any_capacity=*/true))
+    WantToAddItems(plan, request->items);
 }
 
 }  // namespace holdfast::commands

@@ -46,10 +46,12 @@ bool HasLetterAt(std::string_view word, size_t at, std::string_view lower) {
 }
 
 // Reads ERROR, EXPANSION or CAPACITY with its value. Returns false after an error.
-bool ParseInsertValue(const ArgumentReader& in, size_t index, Settings& settings) {
+bool ParseInsertValue(const ArgumentReader& in, size_t index, bool any_capacity,
+                      Settings& settings) {
   const std::string_view word = in.args()[index];
   if (HasLetterAt(word, 0, "c")) {
-    const auto capacity = in.IntegerIn(index + 1, 1, kMostCapacity, "Bad capacity");
+    const int64_t most = any_capacity ? INT64_MAX : kMostCapacity;
+    const auto capacity = in.IntegerIn(index + 1, 1, most, "Bad capacity");
     if (capacity) settings.capacity = static_cast<uint64_t>(*capacity);
     return capacity.has_value();
   }
@@ -79,7 +81,7 @@ Settings DefaultFilterSettings(const config::Config& config) {
 }
 
 // Redis ignores unknown words, including PAGED. Holdfast never logs this command, so a replayed one
-// comes from Redis.
+// comes from Redis, which has no limit for the capacity before version 8.
 std::optional<Settings> ParseReserve(const ArgumentReader& in) {
   constexpr size_t kFirstOption = 4;
   constexpr size_t kMostArguments = 7;
@@ -93,7 +95,7 @@ std::optional<Settings> ParseReserve(const ArgumentReader& in) {
     return in.Refuse("ERR error rate must be in the range (0.000000, 1.000000)");
   const auto capacity = in.Integer(3, "ERR bad capacity");
   if (!capacity) return std::nullopt;
-  if (*capacity < 1 || *capacity > kMostCapacity)
+  if (*capacity < 1 || (*capacity > kMostCapacity && !in.replaying()))
     return in.Refuse("ERR capacity must be in the range [1, 1073741824]");
   settings.error_rate = std::min(*rate, kHighestErrorRate);
   settings.capacity = static_cast<uint64_t>(*capacity);
@@ -101,7 +103,7 @@ std::optional<Settings> ParseReserve(const ArgumentReader& in) {
 }
 
 // Redis tells the options by their first letters.
-std::optional<InsertRequest> ParseInsert(const ArgumentReader& in) {
+std::optional<InsertRequest> ParseInsert(const ArgumentReader& in, bool any_capacity) {
   const std::span<const std::string_view> args = in.args();
   InsertRequest request{.settings = DefaultFilterSettings(in.config())};
   size_t index = 2;
@@ -109,7 +111,7 @@ std::optional<InsertRequest> ParseInsert(const ArgumentReader& in) {
     const std::string_view word = args[index];
     if (HasLetterAt(word, 0, "e") || HasLetterAt(word, 0, "c")) {
       if (index + 1 == args.size()) return in.Refuse(kInsertArity);
-      if (!ParseInsertValue(in, index++, request.settings)) return std::nullopt;
+      if (!ParseInsertValue(in, index++, any_capacity, request.settings)) return std::nullopt;
     } else if (HasLetterAt(word, 0, "n")) {
       (HasLetterAt(word, 2, "c") ? request.creates : request.settings.scales) = false;
     } else if (EqualIgnoringCase(word, "paged")) {

@@ -24,6 +24,7 @@ struct InsertRequest {
   bool creates = true;
   std::span<const std::string_view> items = {};
 };
-std::optional<InsertRequest> ParseInsert(const ArgumentReader& in);
+// Redis before version 8 has no limit for the capacity, so a replay accepts any.
+std::optional<InsertRequest> ParseInsert(const ArgumentReader& in, bool any_capacity);
 
 }  // namespace holdfast::commands

@@ -213,6 +213,17 @@ def case_ten_times_memory(fixture):
             client = fixture.crash(server)
 
 
+def case_new_layer_beyond_memory(fixture):
+    """The first layer fits into memory, but the pages that the command sets in the next do not."""
+    limit = 4 * MB
+    _, client = fixture.start("--maxmemory", limit)
+    client.must("BF.LOADCHUNK", "f", 1,
+                header_of(size=120_000, count=100_000, capacity=100_000, expansion=1000))
+    replies = client.pipeline([("BF.MADD", "f", *items(0, 600)), ("MEMORY", "USAGE", "f")])
+    expect("the filter takes %r bytes" % replies[1], int(replies[1][1:]) < limit)
+    expect("it has its items", client.must("BF.MEXISTS", "f", *items(0, 600)) == [1] * 600)
+
+
 def case_pages_of_a_check(fixture):
     """The bytes are counted, because cold_pages_read includes the small nodes of the tree."""
     server, client = fixture.start("--appendonly", "no")

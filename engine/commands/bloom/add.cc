@@ -137,10 +137,7 @@ void AddToFilter(CommandContext& ctx, const Addition& addition) {
                                          ? *addition.settings
                                          : DefaultFilterSettings(*ctx.services.config);
     if (!CreateFilter(ctx, change, settings)) return;
-  } else if (NeedsWindow(ctx, change.view()) ||
-             (items.size() > 1 &&
-              ChangesFilterInWindow(ctx, change.view(),
-                                    PagesOfItems(change.view(), items.size())))) {
+  } else if (AddsItemsInWindow(ctx, change.view(), items.size())) {
     const auto outcomes = ChangeInWindow(
         ctx, change, [&](CopyChange& copy) { return AddEachItem(copy, items, limit.bytes); });
     if (outcomes != nullptr) FinishAddition(ctx, addition, limit, *outcomes);
@@ -155,9 +152,7 @@ void AddToFilter(CommandContext& ctx, const Addition& addition) {
 // A new layer is appended behind the last page.
 void WantToAddItems(PlanContext& plan, Items items) {
   if (!MayWantItems(plan, items.size())) return;
-  const bloom::Header header = bloom::HeaderOf(plan.view);
-  const bloom::Layer last = header.last_layer();
-  if (!header.Has(bloom::kNonScaling) && last.items + items.size() > last.capacity)
+  if (MayGrow(bloom::HeaderOf(plan.view), items.size()))
     plan.wants.Ranks(memtable::WhichTree::kFirst, plan.view.size() - 1, plan.view.size());
   for (const std::string_view item : items) bloom::WantToInsert(plan.wants, plan.view, item);
 }

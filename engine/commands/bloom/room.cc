@@ -1,6 +1,7 @@
 #include "engine/commands/bloom/room.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "engine/commands/shared/windows.h"
 #include "engine/config/config.h"
@@ -21,6 +22,24 @@ bool FiltersSpill(const CommandContext& ctx) {
          ctx.services.config->Enum<EvictionAction>("eviction-action") == EvictionAction::kSpill;
 }
 
+uint64_t PagesOfItems(const bloom::Header& header, uint64_t items) {
+  return header.Has(bloom::kPaged) ? items : items * header.last_layer().hashes;
+}
+
+// The change writes to pages of `bytes` in all, and may add a layer of `added_bytes`. A transaction
+// that keeps its locks must not wait for the tier.
+bool NewPagesNeedWindow(const CommandContext& ctx, const memtable::PageTree& tree, uint64_t bytes,
+                        uint64_t added_bytes) {
+  constexpr uint64_t kPartOfLimit = 16;
+  const eviction::MemoryBudget& budget = ctx.access.keyspace().budget();
+  if (tree.hold() == nullptr || ctx.in_transaction || !budget.limited() || !FiltersSpill(ctx))
+    return false;
+  const uint64_t absent = tree.items() - std::min(tree.items(), tree.allocated_bytes());
+  const uint64_t unused = budget.limit() - std::min(budget.limit(), budget.used());
+  return std::min(bytes, absent + added_bytes) >
+         std::max({kFewBytes, budget.limit() / kPartOfLimit, unused / 2});
+}
+
 }  // namespace
 
 FilterLimit LimitOfFilters(const CommandContext& ctx) {
@@ -36,34 +55,38 @@ FilterLimit LimitOfFilters(const CommandContext& ctx) {
   return {bytes, "ERR the filter would be larger than maxmemory"};
 }
 
-uint64_t PagesOfItems(const memtable::CollectionView& filter, uint64_t items) {
-  const bloom::Header header = bloom::HeaderOf(filter);
-  return header.Has(bloom::kPaged) ? items : items * header.last_layer().hashes;
-}
-
 // A check reads about two pages of each older layer. FitOrUseWindow counts smaller pages.
 bool MayWantItems(PlanContext& plan, uint64_t items) {
   if (!bloom::WantHeader(plan.wants)) return false;
   const bloom::Header header = bloom::HeaderOf(plan.view);
   const uint64_t older = items * (header.layers() - 1) * (header.Has(bloom::kPaged) ? 1 : 2);
-  const uint64_t bytes = (PagesOfItems(plan.view, items) + older) * bloom::kPageBytes;
+  const uint64_t bytes = (PagesOfItems(header, items) + older) * bloom::kPageBytes;
   if (bytes <= kFewBytes && plan.config.Integer("cold-collection-limit") == 0) return true;
   return FitOrUseWindow(plan, bytes / memtable::kMostPageBytes);
 }
 
-// A transaction that keeps its locks must not wait for the tier.
-bool ChangesFilterInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
-                           uint64_t pages) {
-  constexpr uint64_t kPartOfLimit = 16;
+bool MayGrow(const bloom::Header& header, uint64_t items) {
+  const bloom::Layer last = header.last_layer();
+  return !header.Has(bloom::kNonScaling) && last.items + items > last.capacity;
+}
+
+// A single item takes at most one page for each hash.
+bool AddsItemsInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
+                       uint64_t items) {
   if (NeedsWindow(ctx, filter)) return true;
-  const uint64_t bytes = std::min(pages * bloom::kPageBytes, filter.size());
-  if (bytes <= kFewBytes || ctx.in_transaction || !FiltersSpill(ctx)) return false;
-  const memtable::PageTree& tree = filter.object()->pages;
-  const eviction::MemoryBudget& budget = ctx.access.keyspace().budget();
-  if (tree.hold() == nullptr || !budget.limited()) return false;
-  const uint64_t absent = filter.size() - std::min(filter.size(), tree.allocated_bytes());
-  const uint64_t unused = budget.limit() - std::min(budget.limit(), budget.used());
-  return std::min(bytes, absent) > std::max({kFewBytes, budget.limit() / kPartOfLimit, unused / 2});
+  if (items == 1 || filter.object() == nullptr) return false;
+  const bloom::Header header = bloom::HeaderOf(filter);
+  const uint64_t bytes = PagesOfItems(header, items) * bloom::kPageBytes;
+  if (bytes <= kFewBytes) return false;
+  const std::optional<bloom::Layer> next =
+      MayGrow(header, items) ? header.NextLayer() : std::nullopt;
+  return NewPagesNeedWindow(ctx, filter.object()->pages, bytes, next ? next->bytes : 0);
+}
+
+bool LoadsChunkInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
+                        uint64_t bytes) {
+  return NeedsWindow(ctx, filter) ||
+         (filter.object() != nullptr && NewPagesNeedWindow(ctx, filter.object()->pages, bytes, 0));
 }
 
 }  // namespace holdfast::commands

@@ -9,6 +9,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/spec/plan_context.h"
+#include "memtable/bloom/header.h"
 #include "memtable/collection.h"
 
 namespace holdfast::commands {
@@ -27,10 +28,14 @@ FilterLimit LimitOfFilters(const CommandContext& ctx);
 // for them.
 bool MayWantItems(PlanContext& plan, uint64_t items);
 
-// Whether a change that writes to so many pages is made in a window. That is also so without cold
-// pages, if the pages that replace zero pages might not fit.
-bool ChangesFilterInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
-                           uint64_t pages);
-uint64_t PagesOfItems(const memtable::CollectionView& filter, uint64_t items);
+// Whether so many new items would make the filter add a layer.
+bool MayGrow(const memtable::bloom::Header& header, uint64_t items);
+
+// These two say whether a change is made in a window. That is also so without cold pages, if the
+// pages that replace zero pages might not fit.
+bool AddsItemsInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
+                       uint64_t items);
+bool LoadsChunkInWindow(const CommandContext& ctx, const memtable::CollectionView& filter,
+                        uint64_t bytes);
 
 }  // namespace holdfast::commands

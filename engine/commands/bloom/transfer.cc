@@ -100,7 +100,7 @@ void LoadFilterBits(CommandContext& ctx, CollectionChange& change, int64_t itera
     bloom::WriteBytes(filter.Edit(), range->first, bytes);
     return true;
   };
-  if (ChangesFilterInWindow(ctx, change.view(), bytes.size() / bloom::kPageBytes)) {
+  if (LoadsChunkInWindow(ctx, change.view(), bytes.size())) {
     if (ChangeInWindow(ctx, change, load) == nullptr) return;
   } else {
     if (!RequireMemory(ctx, bytes.size())) return;

@@ -98,7 +98,8 @@ void LogAddedItems(const CommandContext& ctx, Items items, std::span<const ItemO
 }
 
 // Returns false after replying with the error.
-bool CreateFilter(CommandContext& ctx, CollectionChange& change, const bloom::Settings& settings) {
+bool CreateFilter(CommandContext& ctx, CollectionChange& change, bloom::Settings settings) {
+  if (settings.error_rate == 0) settings.error_rate = DefaultFilterErrorRate(*ctx.services.config);
   const std::optional<std::string> header = bloom::NewHeader(settings);
   const FilterLimit limit = LimitOfFilters(ctx);
   if (!header || bloom::Header(*header).FilterBytes() > limit.bytes) {

@@ -71,11 +71,13 @@ bool ParseInsertValue(const ArgumentReader& in, size_t index, bool any_capacity,
 
 }  // namespace
 
+double DefaultFilterErrorRate(const config::Config& config) {
+  return std::min(ParseDouble(config.Text("bf-error-rate")).value_or(0), kHighestErrorRate);
+}
+
 Settings DefaultFilterSettings(const config::Config& config) {
   const auto expansion = static_cast<uint32_t>(config.Integer("bf-expansion-factor"));
-  const double rate = ParseDouble(config.Text("bf-error-rate")).value_or(0);
   return {.capacity = static_cast<uint64_t>(config.Integer("bf-initial-size")),
-          .error_rate = std::min(rate, kHighestErrorRate),
           .expansion = expansion,
           .scales = expansion != 0};
 }

@@ -14,7 +14,9 @@
 
 namespace holdfast::commands {
 
-// What the parameters bf-error-rate, bf-initial-size and bf-expansion-factor say.
+// Reads bf-error-rate. That takes a lock, so it is done only when a filter is created.
+double DefaultFilterErrorRate(const config::Config& config);
+// Reads bf-initial-size and bf-expansion-factor. The error rate is 0, which stands for the default.
 memtable::bloom::Settings DefaultFilterSettings(const config::Config& config);
 
 std::optional<memtable::bloom::Settings> ParseReserve(const ArgumentReader& in);

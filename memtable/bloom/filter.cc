@@ -59,52 +59,79 @@ bool FindInLayers(const Header& header, uint64_t filter_bytes, const ItemHash& h
   return false;
 }
 
-// Sets some bits that lie in different pages. It finds all of them before it reads one, so that
-// their cache misses overlap. A page whose bit is set already need not be written to the tier.
-class ScatteredBits {
- public:
-  static constexpr uint32_t kMostBits = 8;
-
-  explicit ScatteredBits(CollectionEditor& editor)
-      : editor_(editor), pages_(editor.object()->pages) {}
-
-  void Set(const Probes& probes, uint32_t first) {
-    const std::span<Target> targets(targets_.data(), std::min(kMostBits, probes.count() - first));
-    for (Target& target : targets) Find(probes.At(first++), target);
-    // A change may free a page that was shared, so all pages are read before the first change.
-    for (Target& target : targets)
-      target.is_unset = target.byte != nullptr && !target.bit.IsSetIn(*target.byte);
-    for (Target& target : targets) {
-      if (target.is_unset)
-        target.bit.SetIn(pages_.Overwrite(target.place)[kRunHeaderBytes + target.skipped]);
-    }
-    // Dividing a zero page makes all places void, so it comes last.
-    for (const Target& target : targets) {
-      if (target.byte == nullptr) target.bit.SetIn(OpenBytes(editor_, target.bit.byte).front());
-    }
-  }
-
- private:
-  struct Target {
-    PageTree::Place place;
-    Bit bit;
-    uint64_t skipped = 0;
-    const char* byte = nullptr;
-    bool is_unset = false;
-  };
-
-  void Find(const Bit& bit, Target& target) const {
-    target.bit = bit;
-    target.skipped = bit.byte;
-    target.place = pages_.AtRank(target.skipped);
-    target.byte = ByteInRun(pages_.page(target.place), target.skipped);
-    __builtin_prefetch(target.byte);
-  }
-
-  CollectionEditor& editor_;
-  PageTree& pages_;
-  std::array<Target, kMostBits> targets_;
+// A bit in a tree.
+struct BitInPage {
+  Bit bit;
+  CountedBlock* page;  // It is null unless the nodes above the page may be changed in place.
+  uint64_t skipped;    // So many bytes of the page come before the bit.
 };
+
+// N2: a part may be changed in place if no other tree shares it and it has no piece number.
+template <typename Part>
+bool MayChangeInPlace(const Part& part) {
+  return !part.Shared() && PieceMark(part).number() == 0;
+}
+
+// It only prefetches the page, so that the cache misses of several bits overlap.
+BitInPage LocateBit(const PageTree& pages, const Bit& bit) {
+  HF_CHECK(bit.byte < pages.items());
+  uint64_t skipped = bit.byte;
+  bool in_place = true;
+  const TreeChild* child = &pages.root();
+  for (bool is_page = false; !is_page;) {
+    const auto& node = *static_cast<const TreeNode*>(child->below);
+    in_place &= MayChangeInPlace(node);
+    for (child = node.children(); skipped >= child->items; ++child) skipped -= child->items;
+    if (child->cold()) return {.bit = bit, .page = nullptr, .skipped = 0};
+    is_page = node.level == 0;
+  }
+  // The byte's address is computed as a number, because it lies outside a zero page.
+  const auto address = reinterpret_cast<uintptr_t>(child->below);
+  __builtin_prefetch(child->below);
+  __builtin_prefetch(
+      reinterpret_cast<const void*>(address + sizeof(CountedBlock) + kRunHeaderBytes + skipped));
+  return {.bit = bit,
+          .page = in_place ? static_cast<CountedBlock*>(child->below) : nullptr,
+          .skipped = skipped};
+}
+
+// Returns false if the tree has to copy, read or divide the page first.
+bool SetBitInPlace(const BitInPage& found) {
+  CountedBlock* page = found.page;
+  if (page == nullptr || !MayChangeInPlace(*page) || IsZeroPage(page->view())) return false;
+  HF_CHECK(kRunHeaderBytes + found.skipped < page->size);
+  found.bit.SetIn(page->data()[kRunHeaderBytes + found.skipped]);
+  return true;
+}
+
+// A page whose bit is set already is left alone, so that it need not be written to the tier again.
+void SetScatteredBits(CollectionEditor& editor, const Probes& probes) {
+  constexpr uint32_t kBitsAtOnce = 16;
+  const PageTree& pages = editor.object()->pages;
+  for (uint32_t first = 0; first < probes.count(); first += kBitsAtOnce) {
+    const uint32_t count = std::min(kBitsAtOnce, probes.count() - first);
+    std::array<BitInPage, kBitsAtOnce> bits;
+    for (uint32_t i = 0; i < count; ++i) bits[i] = LocateBit(pages, probes.At(first + i));
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < count; ++i) {
+      if (!SetBitInPlace(bits[i])) bits[left++] = bits[i];
+    }
+    // These changes may free the pages that were found, so they come last.
+    for (const BitInPage& found : std::span(bits).first(left)) {
+      if (!IsBitSet(editor.view(), found.bit))
+        found.bit.SetIn(OpenBytes(editor, found.bit.byte).front());
+    }
+  }
+}
+
+// `bytes` are those of the filter from `first` on.
+void SetBitsIn(std::span<char> bytes, uint64_t first, const Probes& probes) {
+  for (uint32_t i = 0; i < probes.count(); ++i) {
+    const Bit bit = probes.At(i);
+    HF_CHECK(bit.byte - first < bytes.size());
+    bit.SetIn(bytes[bit.byte - first]);
+  }
+}
 
 bool WantFilterByte(PageWants& wants, uint64_t byte) {
   return wants.Ranks(WhichTree::kFirst, byte, byte + 1);
@@ -144,16 +171,15 @@ bool Filter::Contains(const ItemHash& hash) const {
 
 void Insert(CollectionEditor& editor, const ItemHash& hash) {
   const Probes probes = Filter(editor.view()).ProbesOfLastLayer(hash);
-  if (probes.InOnePage() || editor.object() == nullptr) {
-    const std::span<char> page = OpenBytes(editor, probes.first());
-    for (uint32_t i = 0; i < probes.count(); ++i) {
-      const Bit bit = probes.At(i);
-      HF_CHECK(bit.byte - probes.first() < page.size());
-      bit.SetIn(page[bit.byte - probes.first()]);
-    }
+  if (editor.object() == nullptr) {
+    const std::span<char> pack = OpenBytes(editor, 0);
+    SetBitsIn(pack, 0, probes);
+    return Header::CountItem(pack.data());
+  }
+  if (probes.InOnePage()) {
+    SetBitsIn(OpenBytes(editor, probes.first()), probes.first(), probes);
   } else {
-    ScatteredBits bits(editor);
-    for (uint32_t i = 0; i < probes.count(); i += ScatteredBits::kMostBits) bits.Set(probes, i);
+    SetScatteredBits(editor, probes);
   }
   Header::CountItem(OpenBytes(editor, 0).data());
 }

@@ -44,7 +44,8 @@ class Probes {
         first_(first),
         bits_(layer.power != 0 ? uint64_t{1} << layer.power : layer.bits()),
         count_(layer.hashes),
-        paged_(paged) {
+        paged_(paged),
+        reciprocal_(paged ? 0 : UINT64_MAX / bits_) {
     if (!paged || layer.bytes <= kPageBytes) return;
     first_ += hash.step % (layer.bytes / kPageBytes) * kPageBytes;
     bits_ = kPageBytes * 8;
@@ -58,7 +59,7 @@ class Probes {
   // A page has too few bits for plain double hashing, because many items would share all of theirs.
   Bit At(uint32_t index) const {
     const uint64_t value = hash_.start + index * hash_.step;
-    const uint64_t bit = paged_ ? (Scramble(value) >> 32) * bits_ >> 32 : value % bits_;
+    const uint64_t bit = paged_ ? (Scramble(value) >> 32) * bits_ >> 32 : Remainder(value);
     return {.byte = first_ + bit / 8, .mask = static_cast<uint8_t>(1U << (bit % 8))};
   }
 
@@ -69,11 +70,19 @@ class Probes {
     return (value ^ (value >> 27)) * 0x94d049bb133111eb;
   }
 
+  // Returns value % bits_ without a division. The estimated quotient is at most one too low.
+  uint64_t Remainder(uint64_t value) const {
+    const auto quotient = static_cast<uint64_t>(__uint128_t{value} * reciprocal_ >> 64);
+    const uint64_t rest = value - quotient * bits_;
+    return std::min(rest, rest - bits_);
+  }
+
   ItemHash hash_;
   uint64_t first_;
   uint64_t bits_;
   uint32_t count_;
   bool paged_;
+  uint64_t reciprocal_;
 };
 
 }  // namespace holdfast::memtable::bloom

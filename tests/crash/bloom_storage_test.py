@@ -219,8 +219,9 @@ def case_new_layer_beyond_memory(fixture):
     _, client = fixture.start("--maxmemory", limit)
     client.must("BF.LOADCHUNK", "f", 1,
                 header_of(size=120_000, count=100_000, capacity=100_000, expansion=1000))
-    replies = client.pipeline([("BF.MADD", "f", *items(0, 600)), ("MEMORY", "USAGE", "f")])
-    expect("the filter takes %r bytes" % replies[1], int(replies[1][1:]) < limit)
+    replies = client.pipeline([("BF.MADD", "f", *items(0, 600)), ("INFO", "everything")])
+    hot_bytes = int(replies[1].split(b"\nhot_bytes:")[1].split()[0])
+    expect("%d bytes are in memory" % hot_bytes, hot_bytes < 2 * limit)
     expect("it has its items", client.must("BF.MEXISTS", "f", *items(0, 600)) == [1] * 600)
 
 

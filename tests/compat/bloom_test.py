@@ -112,6 +112,38 @@ def case_redis_bad_headers(_, client):
     expect("no key was created", client.must("EXISTS", "f") == 0)
 
 
+def case_redis_last_layer(_, client):
+    """Each layer halves the error rate, until a double cannot hold it."""
+    client.must("BF.RESERVE", "f", "1e-320", 1, "EXPANSION", 1)
+    expect("growth ends", client.must("BF.MADD", "f", *items(0, 14))
+           == [1] * 8 + [0] + [1] * 3 + ["ERR problem inserting into filter"] * 2)
+    client.must("RESTORE", "g", 0, client.must("DUMP", "f"))
+    expect("the filter can be restored", chunks_of(client, "g") == chunks_of(client, "f"))
+
+
+def case_more_than_2_to_the_32_bits(_, client):
+    """Old versions of RedisBloom then found every item, or used only a part of the filter."""
+    client.must("BF.RESERVE", "f", "1e-6", 600_000_000)
+    expect("all items are new", add_items(client, "f", 0, 20) == [1] * 20)
+    expect("only they are found",
+           client.must("BF.MEXISTS", "f", *items(0, 40)) == [1] * 20 + [0] * 20)
+    size = client.must("BF.INFO", "f", "SIZE")[0]
+    tail = client.must("BF.SCANDUMP", "f", size - (16 << 20))[1]
+    expect("bits are set near the end", size > 1 << 31 and tail.count(0) < len(tail))
+
+
+def case_copies_are_independent(_, client):
+    """The later items find nodes that are no longer shared, above pages that still are."""
+    client.must("BF.RESERVE", "f", 0.01, 200_000)
+    add_items(client, "f", 0, 200)
+    before = chunks_of(client, "f")
+    client.must("COPY", "f", "g")
+    add_items(client, "g", 200, 400)
+    expect("the original is unchanged", chunks_of(client, "f") == before)
+    add_items(client, "f", 200, 400)
+    expect("both get the same bits", chunks_of(client, "f") == chunks_of(client, "g") != before)
+
+
 def case_limits_of_headers(_, client):
     for what, header in (("a layer of 64 GiB", header_of(size=64 << 30)),
                          ("a size that overflows", header_of(size=(1 << 61) + 64, bits=512)),

@@ -32,8 +32,7 @@ class ArgumentReader {
     return plan_->config;
   }
   bool replaying() const {
-    return command_ != nullptr ? command_->access.replaying()
-                               : plan_->due_ms == memtable::kNoExpiry;
+    return command_ != nullptr ? command_->access.replaying() : plan_->replaying;
   }
   bool in_script() const { return command_ != nullptr && command_->session.in_script; }
 

@@ -31,7 +31,8 @@ struct PlanContext {
   memtable::CollectionView view;
   memtable::PageOrder order;
   UnixMs now_ms;
-  UnixMs due_ms;  // Fields that expire up to this time are due. It is kNoExpiry during a replay.
+  UnixMs due_ms;   // Fields that expire up to this time are due. It is kNoExpiry during a start.
+  bool replaying;  // The command comes from the log, from a primary or from a cluster's leader.
   // A copy of the generator that the handler is going to get. It is null if that is not known yet,
   // because the plan only reads ahead for a later command of a pipeline.
   SeededRandom* random;

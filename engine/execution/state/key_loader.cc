@@ -45,7 +45,7 @@ struct KeyLoader::Planner {
   KeyLoader& loader;
   const WantedKey& wanted;
   SeededRandom* random;
-  bool keeps_locks = false;  // The handler is going to run in a transaction or a replay.
+  Caller caller = Caller::kCommand;
 
   // A replay has to read the pages that a write has read, so they count towards its duration.
   void operator()(memtable::PageWants& wants, const memtable::Entry& entry) const {
@@ -75,6 +75,7 @@ struct KeyLoader::Planner {
         .order = memtable::PageOrder::Of(entry.type(), loader.keyspace_.seed()),
         .now_ms = now_ms,
         .due_ms = due_ms,
+        .replaying = caller == Caller::kReplay || loader.batch_.loading(),
         .random = random,
         .config = loader.execution_.core().config(),
         .most_loaded_bytes = MostLoadedBytes(entry.type()),
@@ -96,6 +97,7 @@ struct KeyLoader::Planner {
   // refused.
   uint64_t MostLoadedBytes(memtable::ValueType type) const {
     const bool may_refuse = loader.CollectionLimit() != 0 && !IsPlainBytes(type);
+    const bool keeps_locks = caller != Caller::kCommand;
     return keeps_locks || may_refuse ? UINT64_MAX : RoomForPages();
   }
 
@@ -171,7 +173,7 @@ uint64_t KeyLoader::CollectionLimit() const {
   return static_cast<uint64_t>(execution_.core().config().Integer("cold-collection-limit"));
 }
 
-LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_locks) {
+LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, Caller caller) {
   using Presence = LoadSet::Presence;
   Presence worst = Presence::kThere;
   for (const WantedKey& wanted : wanted_) {
@@ -184,7 +186,7 @@ LoadSet::Presence KeyLoader::Ask(LoadSet& set, SeededRandom random, bool keeps_l
       continue;
     if (presence == Presence::kThere) {
       if (in_pages) keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
-      const Planner planner{*this, wanted, &random, keeps_locks};
+      const Planner planner{*this, wanted, &random, caller};
       presence = set.WantPages(keyspace_, wanted.key, std::cref(planner));
     }
     if (presence == Presence::kFailed) return presence;
@@ -249,7 +251,8 @@ Fetched KeyLoader::FetchByLoads(Session& session, LockedShards& locks, ReplySink
   if (optional) set->MakeOptional();
   if (!session.is_applier) set->LimitPages(CollectionLimit());
   const SeededRandom random = parks ? RandomOfParkingCommand(session) : batch_.random();
-  const LoadSet::Presence presence = Ask(*set, random, session.transaction.open);
+  const LoadSet::Presence presence =
+      Ask(*set, random, session.transaction.open ? Caller::kTransaction : Caller::kCommand);
   if (presence != LoadSet::Presence::kCold) {
     batch_.random() = random;
     session.seed_of_picks.reset();
@@ -301,7 +304,7 @@ Fetched KeyLoader::FetchFound(const commands::CommandContext& context) {
 Status KeyLoader::FetchInPlace(LockedShards& locks) {
   if (wanted_.empty()) return {};
   auto set = std::make_shared<LoadSet>(nullptr);
-  const LoadSet::Presence presence = Ask(*set, batch_.random(), /*keeps_locks=*/true);
+  const LoadSet::Presence presence = Ask(*set, batch_.random(), Caller::kReplay);
   if (presence == LoadSet::Presence::kFailed) {
     const Error error = set->error();
     Abandon(std::move(set), locks);

@@ -122,8 +122,9 @@ class KeyLoader {
   Fetched FetchByLoads(commands::Session& session, keyspace::LockedShards& locks, ReplySink& reply,
                        bool optional);
   SeededRandom RandomOfParkingCommand(commands::Session& session);
+  enum class Caller : uint8_t { kCommand, kTransaction, kReplay };
   // Returns the worst presence of all wanted keys.
-  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, bool keeps_locks);
+  keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, Caller caller);
   struct Planner;
   uint64_t CollectionLimit() const;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);

@@ -1,5 +1,6 @@
 #include "memtable/json/evaluator.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -17,9 +18,11 @@ Status Evaluate(const Path& path, Reader& reader, Matches& matches,
     end = first;
     for (size_t i = 0; i < options.segments; ++i) end = syntax.terms[end].next;
   }
+  uint64_t own_steps = kStepsForAnyDocument;
+  uint64_t& spare = options.spare_steps != nullptr ? *options.spare_steps : own_steps;
   Evaluation evaluation = {
       syntax, reader, options,
-      options.limited ? StepBudget::ForDocument(reader.size()) : StepBudget::Unlimited()};
+      options.limited ? StepBudget::ForDocument(reader.size(), spare) : StepBudget::Unlimited()};
   matches.Clear();
   for (QueryWalk walk(evaluation, first, end, {}, {}); walk.Next();) {
     // The ancestors count too, because a match may bring a whole chain of them.
@@ -30,6 +33,7 @@ Status Evaluate(const Path& path, Reader& reader, Matches& matches,
     walk.AddTo(matches);
     if (options.first_only) break;
   }
+  spare = std::min(spare, evaluation.budget.left());
   if (evaluation.error) return std::unexpected(std::move(*evaluation.error));
   return {};
 }

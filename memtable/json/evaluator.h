@@ -21,6 +21,8 @@ struct EvaluationOptions {
   bool first_only = false;     // The evaluation ends at the first match.
   bool limited = true;         // The limits on steps and matches apply.
   size_t most_matches = kMostMatches;
+  // If this is set, it replaces kStepsForAnyDocument, and is lowered by what is used of it.
+  uint64_t* spare_steps = nullptr;
   // If this is set, it is told of the ranks from `first` to before `end` when most of them are
   // about to be read, so that a plan can ask for their pages together. If it returns false, the
   // evaluation fails with the code kUnavailable.

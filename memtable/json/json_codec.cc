@@ -79,6 +79,10 @@ Status WriteDocument(const CollectionView& document, ModuleWriter& out) {
     bytes.clear();
     HF_TRY_STATUS(EncodeAsCbor(document, measure));
   }
+  if (size > kMostRecordBytes) {
+    return MakeError(ErrorCode::kUnsupported,
+                     "a JSON document is too large for the RDB format, which holds at most 4 GiB");
+  }
   out.Begin({std::string(kModuleNames[0]), as_cbor ? kCborVersion : kTextVersion});
   if (size == bytes.size()) {
     out.PutString(bytes);

@@ -1,5 +1,6 @@
 #include "memtable/json/rebuilder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -15,6 +16,14 @@ constexpr uint64_t kUsualCommandBytes = uint64_t{64} << 10;
 constexpr size_t kMostAppendedValues = 4096;
 // Beyond this limit it ends within a value.
 constexpr uint64_t kMostCommandTextBytes = uint64_t{256} << 10;
+
+// Each member that follows a cut repeats the path, so a long path puts the cut off.
+uint64_t MostTextBytesAt(std::string_view path) {
+  constexpr uint64_t kShortPathBytes = 128;
+  constexpr uint64_t kMostFactor = 64;
+  return kMostCommandTextBytes *
+         std::clamp<uint64_t>(path.size() / kShortPathBytes, 1, kMostFactor);
+}
 
 Status AppendScalarText(std::string& text, const Record& scalar) {
   TextWriter writer({.exact = true});
@@ -130,7 +139,7 @@ Status Rebuilder::EndRecord() {
   if (open_.size() > created_) {
     // An array gets its precision together with its first element.
     const bool may_cut = !open_.back().has_precision || open_.back().next_index > 0;
-    return may_cut && Bytes() >= kMostCommandTextBytes ? CutCommand() : Status();
+    return may_cut && Bytes() >= MostTextBytesAt(path_) ? CutCommand() : Status();
   }
   argument_ends_.push_back(text_.size());
   if (verb_ != Verb::kAppend || open_.back().remaining == 0 || Bytes() >= kUsualCommandBytes ||

@@ -18,11 +18,12 @@ inline constexpr uint64_t kStepsPerRecord = 16;
 class StepBudget {
  public:
   explicit StepBudget(uint64_t steps) : left_(steps) {}
-  static StepBudget ForDocument(uint64_t records) {
-    return StepBudget(kStepsForAnyDocument + kStepsPerRecord * records);
+  static StepBudget ForDocument(uint64_t records, uint64_t spare = kStepsForAnyDocument) {
+    return StepBudget(spare + kStepsPerRecord * records);
   }
   static StepBudget Unlimited() { return StepBudget(UINT64_MAX); }
 
+  uint64_t left() const { return left_; }
   // Returns false if the budget is used up.
   [[nodiscard]] bool Spend(uint64_t steps) {
     const bool enough = steps <= left_;

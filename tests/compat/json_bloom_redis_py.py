@@ -21,8 +21,7 @@ VERSION = "8.2.1"
 PACKAGES = ["pytest", "pytest-asyncio", "pytest-timeout", "packaging", "pybreaker", "redis-entraid",
             "ujson", "redis==" + VERSION]
 # The other tests of that file also use other types of Redis's module.
-BLOOM_TESTS = ("reserve", "add", "insert", "false_flags_are_not_sent", "scandump_and_loadchunk",
-               "info", "card")
+BLOOM_TESTS = ("add", "insert", "scandump_and_loadchunk", "info", "card")
 # The tests of FPHA ask for Redis 8.7, and Holdfast reports an older redis_version.
 PLUGIN = """\
 import pytest

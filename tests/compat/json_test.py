@@ -170,6 +170,21 @@ def case_limits(fixture):
     fixture.expect_same_after_crash("--proto-max-bulk-len", "1mb")
 
 
+def case_limits_apply_to_the_whole_command(fixture):
+    client = fixture.client
+    zeros = json.dumps([0] * 60)
+    client.must("JSON.MSET", "a", "$", zeros, "b", "$", zeros)
+    slow = "$[?(@==0 && ($[?($[?(@==1)])] || @==0))]"  # It takes more steps than a lock allows.
+    expect("a slow path is read", json.loads(client.must("JSON.GET", "a", slow)) == [0] * 60)
+    expect("a slow path is changed", client.must("JSON.DEL", "b", slow) == 60)
+    expect_refusal(client, "too many steps", "JSON.MGET", *["a"] * 200, slow)
+    client.must("JSON.SET", "b", "$", zeros)
+    client.must("CONFIG", "SET", "maxmemory", "8mb")
+    text = '"%s"' % ("x" * 200_000)
+    expect_refusal(client, "OOM", "JSON.MSET", "a", "$[*]", text, "b", "$[*]", text)
+    client.must("JSON.SET", "a", "$[*]", text)
+
+
 def case_logged_effects(fixture):
     document = '{"a":{"n":1,"q\\"":[true,"s",[5,6,7]]},"b":{"n":0.5},"c":3}'
     for command in ("JSON.SET d . " + document, "JSON.NUMINCRBY d $..n 1", "JSON.SET d .c 4 XX",
@@ -204,6 +219,16 @@ def case_effects_that_are_logged_as_a_whole(fixture):
     expect("the small document is logged", found[1] == 'JSON.SET space $ {" a\\n":2,"b":3}')
     expect("the array is logged",
            found[3:] == ['JSON.SET many $["items"] [%s]' % ",".join(['{"n":0}'] * len(items))])
+    members = {"m%d" % number: number for number in range(5000)}
+    client.must("JSON.SET", "members", "$", json.dumps(members))
+    client.must("JSON.DEL", "members", "$[?@ < 100]")
+    expect("an object that has lost many members is logged",
+           fixture.logged_commands()[-1].startswith('JSON.SET members $ {"m'))
+    client.must("JSON.SET", "long", "$", json.dumps({"n" * 5000: {
+        "m%d" % number: 1 for number in range(30_000)}}))
+    client.must("JSON.NUMINCRBY", "long", "$.*.*", 1)
+    expect("a long path is not repeated for each member",
+           sum(map(len, fixture.logged_commands())) < 2 * MB)
     client.must("JSON.SET", "large", "$", json.dumps({" a\n": 1, "b": [0] * 20_000}))
     client.must("JSON.NUMINCRBY", "large", "$.*", 1)
     fixture.expect_same_after_crash()

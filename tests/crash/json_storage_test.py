@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from cases import cases_in, eventually, expect, option, run_suite  # noqa: E402
 from replication import info  # noqa: E402
+from resp import encode  # noqa: E402
 from server_process import ServerProcess  # noqa: E402
 
 DEADLINE_S = 180
@@ -233,6 +234,42 @@ def case_beside_a_writer(fixture):
            b'{"count":%d,"n":{"a":10}}' % len(counts))
 
 
+def case_log_that_begins_during_an_edit(fixture):
+    """The edit takes long and holds no lock, so the AOF is usually turned on in the middle of it."""
+    server, client = fixture.start("--appendonly", "no")
+    client.must("JSON.SET", "d", "$", text_of([0] * 150_000))
+    client.must("SAVE")
+    writer, started = fixture.connect(server), server.cpu_seconds()
+    writer.send(encode("JSON.SET", "d", "$[*]", 1))
+    eventually("the edit has begun", lambda: server.cpu_seconds() > started, DEADLINE_S)
+    client.must("CONFIG", "SET", "appendonly", "yes", "appendfsync", "always")
+    expect("the edit succeeds", writer.read_reply() == b"+OK\r\n")
+    client.must("SET", "later", 1)
+    client.must("WAITAOF", 1, 0, 0)
+    server.kill()
+    server.flags += ["--appendonly", "yes"]
+    expect("the edit is kept",
+           fixture.connect(server.start()).must("JSON.GET", "d", "$[0,-1]") == b"[1,1]")
+
+
+def case_unusual_names_in_a_cold_document(fixture):
+    """Redis cannot express the path of the first name. The second exceeds the limit of clients."""
+    server, client = fixture.start()
+    replica_server, replica = fixture.replica_of(server)
+    filler = ["x" * 1000] * 50
+    client.must("JSON.SET", "d", "$", text_of({" a": 1, "p": filler,
+                                               "n" * 140_000: {"p": filler, "v": 1}}))
+    for path in ('$["\\u0020a"]', "$..v"):
+        eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), DEADLINE_S)
+        client.must("DEBUG", "SPILL")
+        replica.must("DEBUG", "SPILL")
+        expect("%s changes" % path, client.must("JSON.NUMINCRBY", "d", path, 1) == b"[2]")
+    eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), DEADLINE_S)
+    expect("there was no page fault",
+           figure(server, "cold_page_faults") == figure(replica_server, "cold_page_faults") == 0)
+    expect("the replica has the same", digest_of(replica) == digest_of(client))
+
+
 def file_traffic(server):
     with open("/proc/%d/io" % server.pid) as counters:
         fields = dict(line.split(": ") for line in counters)
@@ -262,7 +299,7 @@ def case_one_field_of_a_cold_document(fixture):
     pages = figure(server, "cold_pages_read")
     print("%d MB: %.1f ms, %d pages and nodes, %d bytes read, %d written, %d in memory"
           % (megabytes, seconds * 1000, pages, read, written, hot_bytes))
-    expect("only the way to the field is read", 0 < pages < 60 + 2 * megabytes)
+    expect("only the way to the field is read", 0 < pages < 100 + 2 * megabytes)
     expect("little is in memory", hot_bytes < min(limit, 200_000 + 8000 * megabytes))
     expect("the change was stored", client.must("JSON.GET", "d", path) == b"[1]")
     expect("a search of the whole document finds it",

@@ -42,7 +42,8 @@ void NotifyKeys(const CommandContext& ctx, std::string_view event, const Notifie
 
 void ChangeInPlace(CommandContext& ctx, const ChangeRequest& request) {
   KeyDocument document(ctx.access, ctx.keys[0], ctx.access.ForWrite(ctx.keys[0]));
-  Editor editor(document, 1);
+  Allowance allowance;
+  Editor editor(document, 1, allowance);
   Editor* const editors[] = {&editor};
   Effects effects(ctx.access.log() != nullptr);
   NotifiedKeys notified;
@@ -60,22 +61,26 @@ void ChangeInPlace(CommandContext& ctx, const ChangeRequest& request) {
 class DraftedChange : public PreparedWork {
  public:
   using Entries = std::span<const memtable::Entry* const>;
-  DraftedChange(CommandContext& ctx, Entries entries);
+  enum class Mode : uint8_t { kBriefly, kUnderLocks, kWithoutLocks };
+  DraftedChange(CommandContext& ctx, Entries entries, Mode mode);
 
   // Returns false after replying with an error that the operation has not caused.
   bool Run(CommandContext& ctx, const ChangeRequest& request, bool in_windows);
+  bool LackedSteps() const { return !outcome_ && allowance_.spare_steps == 0; }
   bool StandsFor(Entries entries, bool is_step) const;
   void Commit(CommandContext& ctx, std::string_view event);
 
  private:
   struct DraftedKey {
-    DraftedKey(keyspace::Keyspace& keyspace, const memtable::Entry* entry, size_t of_key)
-        : key(of_key), draft(keyspace, entry), editor(draft, 1 + 3 * of_key) {}
+    DraftedKey(keyspace::Keyspace& keyspace, const memtable::Entry* entry, size_t of_key,
+               Allowance& allowance)
+        : key(of_key), draft(keyspace, entry), editor(draft, 1 + 3 * of_key, allowance) {}
     size_t key;
     Draft draft;
     Editor editor;
   };
 
+  Allowance allowance_;
   std::deque<DraftedKey> keys_;
   std::vector<Editor*> editors_;
   Effects effects_;
@@ -84,13 +89,17 @@ class DraftedChange : public PreparedWork {
   Status outcome_;
 };
 
-DraftedChange::DraftedChange(CommandContext& ctx, Entries entries)
-    : effects_(ctx.access.log() != nullptr), reply_(RecordingFor(ctx.reply)) {
+// While the command holds no locks, the AOF may be turned on or the first replica may attach. Its
+// effects are therefore collected even if the store has no log yet.
+DraftedChange::DraftedChange(CommandContext& ctx, Entries entries, Mode mode)
+    : allowance_(mode == Mode::kBriefly ? Allowance::Brief() : Allowance()),
+      effects_(mode == Mode::kWithoutLocks || ctx.access.log() != nullptr),
+      reply_(RecordingFor(ctx.reply)) {
   std::unordered_map<std::string_view, Editor*> by_name;
   for (size_t i = 0; i < entries.size(); ++i) {
     Editor*& editor = by_name[ctx.keys[i].name()];
     if (editor == nullptr)
-      editor = &keys_.emplace_back(ctx.access.keyspace(), entries[i], i).editor;
+      editor = &keys_.emplace_back(ctx.access.keyspace(), entries[i], i, allowance_).editor;
     editors_.push_back(editor);
   }
 }
@@ -135,28 +144,38 @@ bool MaySearch(const CommandContext& ctx, const ChangeRequest& request, size_t k
   return !request.has_one_match;
 }
 
+// Returns false, and has done nothing, if the paths take many steps.
+bool ChangeBriefly(CommandContext& ctx, const ChangeRequest& request,
+                   DraftedChange::Entries entries) {
+  DraftedChange change(ctx, entries, DraftedChange::Mode::kBriefly);
+  if (!change.Run(ctx, request, /*in_windows=*/false)) return true;
+  if (change.LackedSteps()) return false;
+  change.Commit(ctx, request.event);
+  return true;
+}
+
 void ChangeDrafts(CommandContext& ctx, const ChangeRequest& request) {
+  using Mode = DraftedChange::Mode;
   std::vector<const memtable::Entry*> entries;
   bool needs_windows = false;
-  bool takes_long = HasLongArguments(ctx);
+  bool takes_long = HasLongArguments(ctx) || (ctx.prepared != nullptr && *ctx.prepared != nullptr);
   for (size_t i = 0; i < ctx.keys.size(); ++i) {
     entries.push_back(ctx.access.Peek(ctx.keys[i]));
     const memtable::CollectionView document = DocumentIn(entries.back());
     needs_windows |= NeedsWindow(ctx, document);
     takes_long = takes_long || (document.size() > kManyItems && MaySearch(ctx, request, i));
   }
+  if (!needs_windows && !takes_long && ChangeBriefly(ctx, request, entries)) return;
   const auto stands = [&](const PreparedWork& work) {
     return static_cast<const DraftedChange&>(work).StandsFor(entries, RunsAsStep(ctx));
   };
-  const auto begin = [&] { return std::make_shared<DraftedChange>(ctx, entries); };
-  WorkStep step = WorkStep::kHere;
-  if (needs_windows) {
-    step = NextStepInWindow(ctx, stands, begin);
-  } else if (takes_long) {
-    step = NextStep(ctx, stands, begin);
-  }
+  const auto begin = [&] {
+    return std::make_shared<DraftedChange>(ctx, entries, Mode::kWithoutLocks);
+  };
+  const WorkStep step =
+      needs_windows ? NextStepInWindow(ctx, stands, begin) : NextStep(ctx, stands, begin);
   if (step == WorkStep::kHere) {
-    DraftedChange change(ctx, entries);
+    DraftedChange change(ctx, entries, Mode::kUnderLocks);
     if (change.Run(ctx, request, needs_windows)) change.Commit(ctx, request.event);
   } else if (step == WorkStep::kAside) {
     static_cast<DraftedChange&>(**ctx.prepared).Run(ctx, request, /*in_windows=*/true);

@@ -1,5 +1,6 @@
 #include "engine/commands/json/edit_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -73,7 +74,7 @@ Status EditLog::Decide() {
   constexpr uint64_t kSiblingsPerRecord = 64;  // Logging and parsing a record takes about as long.
   mode_ = change_.effects.wanted() ? Mode::kEachEdit : Mode::kNothing;
   if (mode_ == Mode::kNothing || matches_.size() < 2) return {};
-  const uint64_t siblings = SiblingsToPass(matches_);
+  const uint64_t siblings = SiblingsToPass(matches_) + further_siblings_;
   if (siblings <= kFewSiblings) return {};
   const Node& ancestor = CommonAncestor(matches_);
   if (siblings / kSiblingsPerRecord <= HF_TRY(editor_.Read(ancestor)).descendants) return {};
@@ -83,18 +84,25 @@ Status EditLog::Decide() {
   return {};
 }
 
+uint64_t EditLog::ChangedBytes() const {
+  return std::max(editor_.added_bytes() - added_before_, logged_bytes_);
+}
+
+// One match takes no more than the arguments do, and its edit must not fail afterwards.
+Status EditLog::CheckChanges() const {
+  if (matches_.size() < 2) return {};
+  return change_.limits.CheckChanges(editor_.allowance().changed_bytes + ChangedBytes());
+}
+
 Status EditLog::Begin(std::string_view command, const Node& node,
                       std::optional<std::string_view> member) {
-  constexpr uint64_t kFewRecords = 10'000;
   if (mode_ == Mode::kUndecided) HF_TRY_STATUS(Decide());
-  const uint64_t most_bytes = change_.limits.most_bytes;
-  if (editor_.added_bytes() - added_before_ > most_bytes || logged_bytes_ > most_bytes)
-    return Refuse(kTooManyChanges);
+  HF_TRY_STATUS(CheckChanges());
   if (mode_ != Mode::kEachEdit) return {};
   std::string path = HF_TRY(PlainPath(editor_, matches_, node));
   if (member) json::AppendNameStep(path, *member);
   // A small document is logged as a whole if Redis could not read the path.
-  if (json::IsBeyondRedis(path) && editor_.reader().size() <= kFewRecords) [[unlikely]] {
+  if (json::IsBeyondRedis(path) && editor_.IsSmall()) [[unlikely]] {
     ancestor_path_ = "$";
     mode_ = Mode::kAncestor;
     return {};
@@ -122,18 +130,26 @@ void EditLog::AddArgument(size_t index) {
 Status EditLog::LogAncestor() {
   Effects& effects = change_.effects;
   effects.RollBack(start_);
+  logged_bytes_ = 0;
   json::Rebuilder rebuilder({}, std::move(ancestor_path_), [&](Arguments command) {
     effects.Begin(command[0]);
     effects.AddArgument(editor_.key_argument());
-    for (const std::string_view word : command.subspan(2)) effects.Add(word);
-    return Status();
+    for (const std::string_view word : command.subspan(2)) {
+      effects.Add(word);
+      logged_bytes_ += word.size();
+    }
+    return CheckChanges();
   });
   for (uint64_t rank = ancestor_rank_; !rebuilder.IsComplete(); ++rank)
     HF_TRY_STATUS(rebuilder.Add(HF_TRY(editor_.Read(rank))));
   return {};
 }
 
-Status EditLog::Finish() { return mode_ == Mode::kAncestor ? LogAncestor() : Status(); }
+Status EditLog::Finish() {
+  if (mode_ == Mode::kAncestor) HF_TRY_STATUS(LogAncestor());
+  if (matches_.size() > 1) editor_.allowance().changed_bytes += ChangedBytes();
+  return {};
+}
 
 void EditLog::FinishWithDeletion() {
   Effects& effects = change_.effects;

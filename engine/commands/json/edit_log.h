@@ -26,6 +26,8 @@ class EditLog {
  public:
   EditLog(Change& change, Editor& editor, const Matches& matches);
 
+  // Counts siblings that a replay passes besides those before each match. Call it before Begin.
+  void CountSiblings(uint64_t siblings) { further_siblings_ += siblings; }
   // Call this before each edit. It begins a command with the key and the path of the node, or of
   // the node's member. The first call cannot exceed the limit.
   Status Begin(std::string_view command, const Node& node,
@@ -41,6 +43,8 @@ class EditLog {
   enum class Mode : uint8_t { kUndecided, kNothing, kEachEdit, kAncestor };
 
   Status Decide();
+  uint64_t ChangedBytes() const;
+  Status CheckChanges() const;
   Status LogAncestor();
 
   Change& change_;
@@ -49,6 +53,7 @@ class EditLog {
   const Effects::Mark start_;
   const uint64_t added_before_;
   uint64_t logged_bytes_ = 0;
+  uint64_t further_siblings_ = 0;
   Mode mode_ = Mode::kUndecided;
   uint64_t ancestor_rank_ = 0;
   std::string ancestor_path_;

@@ -46,6 +46,14 @@ Reader& Editor::reader() {
   return *reader_;
 }
 
+bool Editor::IsSmall() {
+  constexpr uint64_t kFewRecords = 10'000;
+  constexpr uint64_t kFewBytes = uint64_t{256} << 10;
+  const memtable::Collection* large = document_.View().object();
+  return large == nullptr || (!large->HasColdParts() && large->TreeBytes() <= kFewBytes &&
+                              large->pages.items() <= kFewRecords);
+}
+
 Result<Record> Editor::Read(uint64_t rank) {
   Record record;
   if (!reader().Read(rank, record) || record.descendants >= reader_->size() - rank)

@@ -30,10 +30,11 @@ struct ChildEdit {
 
 class Editor {
  public:
-  Editor(Document& document, size_t key_argument)
-      : document_(document), key_argument_(key_argument) {}
+  Editor(Document& document, size_t key_argument, Allowance& allowance)
+      : document_(document), key_argument_(key_argument), allowance_(allowance) {}
 
   size_t key_argument() const { return key_argument_; }
+  Allowance& allowance() const { return allowance_; }
   bool changed() const { return changed_; }
   uint64_t added_bytes() const { return added_bytes_; }
 
@@ -42,6 +43,8 @@ class Editor {
 
   // ---- reading; the document exists
   Reader& reader();
+  // Whether all of the document is in memory, and one logged command can hold it.
+  bool IsSmall();
   Result<Record> Read(uint64_t rank);
   Result<Record> Read(const Node& node);
   Result<json::Children> ChildrenOf(uint64_t rank);
@@ -72,6 +75,7 @@ class Editor {
 
   Document& document_;
   const size_t key_argument_;
+  Allowance& allowance_;
   std::optional<Reader> reader_;
   bool changed_ = false;
   uint64_t added_bytes_ = 0;

@@ -201,8 +201,8 @@ void JsonObjKeys(CommandContext& ctx) { Inspect(ctx, TellMemberNames); }
 
 void JsonArrIndex(CommandContext& ctx) {
   ElementSearch search;
-  if (const Status parsed = ParseElementSearch(ctx.args, search); !parsed)
-    return ctx.reply.Error(parsed.error().message);
+  const Status parsed = WithEncodingErrorFirst(ctx.args[3], ParseElementSearch(ctx.args, search));
+  if (!parsed) return ctx.reply.Error(parsed.error().message);
   RunQuery(ctx, [&](Query& query) {
     Inspection found(query, ctx.args[2]);
     return TellIndexes(query, found, search);

@@ -73,9 +73,13 @@ void ReadShares(CommandContext& ctx, const QueryOptions& options, const Limits& 
 
 Status Query::Find(Reader& reader, const PathArgument& path, Reads reads, bool first_only,
                    Matches& matches) {
-  if (!must_be_brief_ || !reader.IsPaged()) return path.Find(reader, matches, first_only);
-  if (path.MayMatchSeveral()) records_ += reader.size();
-  if (records_ <= kManyItems) HF_TRY_STATUS(path.Find(reader, matches, first_only));
+  const bool counts_records = must_be_brief_ && reader.IsPaged();
+  if (counts_records && path.MayMatchSeveral()) records_ += reader.size();
+  if (records_ <= kManyItems) {
+    Status found = path.Find(reader, allowance_, matches, first_only);
+    takes_long_ = must_be_brief_ && !found && allowance_.spare_steps == 0;
+    if (!found || !counts_records) return found;
+  }
   if (reads == Reads::kWholeValue && !path.MayMatchSeveral() && records_ <= kManyItems &&
       !matches.empty()) {
     Record record;

@@ -23,7 +23,11 @@ class Query {
  public:
   using Documents = std::span<const memtable::CollectionView>;
   Query(Documents documents, ReplySink& reply, const Limits& limits, bool must_be_brief)
-      : documents_(documents), reply_(reply), limits_(limits), must_be_brief_(must_be_brief) {}
+      : documents_(documents),
+        reply_(reply),
+        limits_(limits),
+        must_be_brief_(must_be_brief),
+        allowance_(must_be_brief ? Allowance::Brief() : Allowance()) {}
 
   ReplySink& reply() const { return reply_; }
   const Limits& limits() const { return limits_; }
@@ -43,6 +47,7 @@ class Query {
   ReplySink& reply_;
   const Limits& limits_;
   const bool must_be_brief_;
+  Allowance allowance_;
   uint64_t records_ = 0;
   bool takes_long_ = false;
 };

@@ -68,6 +68,10 @@ Result<int64_t> RemoveMembers(Editor& editor, EditLog& log, const Matches& match
 
 Result<int64_t> RemoveAll(Editor& editor, EditLog& log, Selection& nodes) {
   const std::vector<Removal> removals = HF_TRY(ListRemovals(editor, nodes));
+  // To remove a member, a replay also has to find the last one.
+  for (const Removal& removal : removals) {
+    if (removal.IsMember()) log.CountSiblings(HF_TRY(editor.Read(*removal.parent)).children);
+  }
   int64_t removed = 0;
   for (std::span<const Removal> rest = removals; !rest.empty();) {
     size_t count = 1;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string>
 
 #include "engine/config/config.h"
@@ -63,15 +64,31 @@ std::unexpected<Error> WrongArity(std::string_view command) {
 }
 
 Limits Limits::Of(const ArgumentReader& arguments) {
+  constexpr uint64_t kLeastMemoryBytes = uint64_t{16} << 20;
   const config::Config& config = arguments.config();
   if (arguments.replaying())
     return {.replaying = true, .follows_log = config.Bool("replica-read-only")};
-  return {.most_bytes = static_cast<uint64_t>(config.Integer("proto-max-bulk-len"))};
+  const auto memory = static_cast<uint64_t>(config.Integer("maxmemory"));
+  return {.most_bytes = static_cast<uint64_t>(config.Integer("proto-max-bulk-len")),
+          .most_memory_bytes = memory == 0 ? UINT64_MAX : std::max(memory, kLeastMemoryBytes)};
 }
 
-Status PathArgument::Find(Reader& reader, Matches& matches, bool first_only) const {
+Status Limits::CheckChanges(uint64_t bytes) const {
+  if (bytes > most_bytes)
+    return Refuse("ERR the changes to the JSON document exceed proto-max-bulk-len");
+  if (bytes <= most_memory_bytes) return {};
+  return Refuse("OOM the changes to the JSON document exceed maxmemory; select fewer values");
+}
+
+Status PathArgument::Find(Reader& reader, Allowance& allowance, Matches& matches,
+                          bool first_only) const {
   if (!status_) return status_;
-  return json::Evaluate(path_, reader, matches, {.first_only = first_only, .limited = limited_});
+  HF_TRY_STATUS(json::Evaluate(
+      path_, reader, matches,
+      {.first_only = first_only, .limited = limited_, .spare_steps = &allowance.spare_steps}));
+  if (limited_) allowance.matches += matches.size();
+  if (allowance.matches <= json::kMostMatches) return {};
+  return Refuse(fmt::format("ERR the JSON paths select more than {} values", json::kMostMatches));
 }
 
 Status PathArgument::FindParents(Reader& reader, Matches& matches) const {
@@ -96,6 +113,11 @@ Record FirstRecord(const Value& value) {
   const size_t bytes = json::DecodeRecord(value.items, record);
   HF_CHECK(bytes != 0);
   return record;
+}
+
+Status WithEncodingErrorFirst(std::string_view argument, Status outcome) {
+  if (!outcome && !json::IsUtf8(argument)) return json::NotUtf8();
+  return outcome;
 }
 
 Result<SetOptions> ParseSetOptions(Arguments args, bool only_format) {

@@ -17,6 +17,7 @@
 #include "memtable/json/path.h"
 #include "memtable/json/reader.h"
 #include "memtable/json/record.h"
+#include "memtable/json/step_budget.h"
 
 namespace holdfast::commands::documents {
 
@@ -36,8 +37,6 @@ inline constexpr std::string_view kNoDocument =
     "ERR could not perform this operation on a key that doesn't exist";
 inline constexpr std::string_view kNotDocument = "Existing key has wrong Redis type";
 inline constexpr std::string_view kNoPath = "ERR Path does not exist";
-inline constexpr std::string_view kTooManyChanges =
-    "ERR the changes to the JSON document exceed proto-max-bulk-len";
 inline constexpr std::string_view kTooDeep = "ERR recursion limit exceeded";
 
 std::unexpected<Error> Refuse(std::string_view reply);
@@ -57,9 +56,24 @@ struct Limits {
     return follows_log && object.kind == Kind::kObject && object.children >= kManyMembers;
   }
 
-  uint64_t most_bytes = UINT64_MAX;  // It bounds a reply, a string, and what a command adds.
+  // Checks what a command has added or logged for paths with several matches.
+  Status CheckChanges(uint64_t bytes) const;
+
+  uint64_t most_bytes = UINT64_MAX;         // It bounds a reply, a string, and what a command adds.
+  uint64_t most_memory_bytes = UINT64_MAX;  // It also bounds what a command adds or logs.
   bool replaying = false;
   bool follows_log = false;  // Only the replayed commands change the data.
+};
+
+// What all paths of one run of a command have used, or may still use.
+struct Allowance {
+  // A command that holds its locks gets the steps of about 10 ms. If it uses them up, it runs again
+  // without its locks.
+  static Allowance Brief() { return {.spare_steps = 200'000}; }
+
+  uint64_t spare_steps = json::kStepsForAnyDocument;
+  uint64_t matches = 0;
+  uint64_t changed_bytes = 0;  // They were added or logged for paths with several matches.
 };
 
 // Redis reports an invalid path only when it uses it, so the error is kept.
@@ -78,7 +92,8 @@ class PathArgument {
   bool IsRoot() const { return status_ && path_.IsRoot(); }
   bool MayMatchSeveral() const { return status_ && !path_.IsStatic(); }
 
-  Status Find(Reader& reader, Matches& matches, bool first_only = false) const;
+  Status Find(Reader& reader, Allowance& allowance, Matches& matches,
+              bool first_only = false) const;
   // Finds what the path without its last segment selects. The path is valid and not the root.
   Status FindParents(Reader& reader, Matches& matches) const;
 
@@ -98,6 +113,9 @@ Result<int64_t> ParseIndex(std::string_view text);
 // Parses an operand, whose errors begin with an error code, unlike those of a value to be stored.
 Status ParseOperand(std::string_view text, Value& value);
 Record FirstRecord(const Value& value);
+// Redis checks the encoding of some arguments before anything else. A parser finds that error too,
+// so the argument is checked again only after a failure.
+Status WithEncodingErrorFirst(std::string_view argument, Status outcome);
 
 enum class Condition : uint8_t { kAlways, kIfAbsent, kIfPresent };
 struct SetOptions {

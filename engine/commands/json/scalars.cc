@@ -92,6 +92,7 @@ Result<Precision> PrecisionAround(Editor& editor, const Matches& matches, const 
 // On RESP3, a legacy path has the same reply as any other.
 Status ChangeNumbers(Change& change, Arithmetic arithmetic) {
   Editor& editor = change.editor();
+  if (!json::IsUtf8(change.args[3])) return json::NotUtf8();
   const bool is_legacy = change.path.is_legacy() && change.reply.Protocol() != 3;
   Selection nodes(editor);
   HF_TRY_STATUS(

@@ -56,7 +56,7 @@ bool RedisEditsBefore(std::string_view one, std::string_view other) {
 }
 
 Status Selection::FindAll(const PathArgument& path) {
-  HF_TRY_STATUS(path.Find(editor_.reader(), matches_));
+  HF_TRY_STATUS(path.Find(editor_.reader(), editor_.allowance(), matches_));
   chosen_.clear();
   for (size_t i = 0; i < matches_.size(); ++i) chosen_.push_back(static_cast<uint32_t>(i));
   return {};

@@ -46,7 +46,7 @@ Status FindPlaces(Editor& editor, const Limits& limits, const PathArgument& argu
       condition == Condition::kIfAbsent &&
       (places.parent.empty() || !limits.KnowsNameIsNew(HF_TRY(editor.Read(places.parent[0]))));
   Matches found;
-  if (may_exist) HF_TRY_STATUS(argument.Find(editor.reader(), found));
+  if (may_exist) HF_TRY_STATUS(argument.Find(editor.reader(), editor.allowance(), found));
   if (!found.empty()) places.parent.Clear();
   if (found.empty() && !last.is_name) return Refuse("ERR array index out of range");
   return {};
@@ -150,7 +150,7 @@ class ValueStore {
     for (size_t i = 0; i < matches.size(); ++i) {
       paths.push_back(HF_TRY(PlainPath(editor_, matches, matches[i])));
       bytes += paths.back().size() + value_.items.size();
-      if (bytes > change_.limits.most_bytes) return Refuse(kTooManyChanges);
+      HF_TRY_STATUS(change_.limits.CheckChanges(bytes));
     }
     bool merged = false;
     for (const std::string& path : paths) {
@@ -249,8 +249,7 @@ class Triplet {
       HF_TRY_STATUS(FindPlaces(editor_, {}, path, condition, places));
       stored |= HF_TRY(store_.Set(places));
       added_bytes_ += change_.args[path_argument_ + 1].size();
-      if (&text != &paths_.back() && added_bytes_ > change_.limits.most_bytes)
-        return Refuse(kTooManyChanges);
+      if (&text != &paths_.back()) HF_TRY_STATUS(change_.limits.CheckChanges(added_bytes_));
     }
     return stored;
   }
@@ -264,7 +263,7 @@ class Triplet {
     Selection& nodes = places_->existing;
     HF_TRY_STATUS(nodes.KeepOutermost());
     for (size_t i = 0; i < nodes.size(); ++i) {
-      if (added_bytes_ > change_.limits.most_bytes) return Refuse(kTooManyChanges);
+      HF_TRY_STATUS(change_.limits.CheckChanges(added_bytes_));
       paths_.push_back(HF_TRY(PlainPath(editor_, nodes.matches(), nodes[i])));
       added_bytes_ += paths_.back().size();
     }
@@ -300,8 +299,18 @@ Status SetTriplets(Change& change) {
 
 }  // namespace
 
-void JsonSet(CommandContext& ctx) { RunChange(ctx, "json.set", ctx.args[2], SetValue); }
-void JsonMerge(CommandContext& ctx) { RunChange(ctx, "json.merge", ctx.args[2], MergeValue); }
+void JsonSet(CommandContext& ctx) {
+  RunChange(ctx, "json.set", ctx.args[2], [](Change& change) {
+    return WithEncodingErrorFirst(change.args[3], SetValue(change));
+  });
+}
+
+void JsonMerge(CommandContext& ctx) {
+  RunChange(ctx, "json.merge", ctx.args[2], [](Change& change) {
+    return WithEncodingErrorFirst(change.args[3], MergeValue(change));
+  });
+}
+
 void JsonMSet(CommandContext& ctx) { RunChangeOfKeys(ctx, "json.mset", SetTriplets); }
 
 }  // namespace holdfast::commands::documents

@@ -6,6 +6,8 @@ packs an array that has only integers or only fractions.
 - If one of several matches fails, Redis keeps its earlier changes. Holdfast must give the same
   error, but change nothing.
 - A filter finds a packed element unequal to the same number in another place. The paths avoid that.
+- If JSON.MSET names a key twice, and the last match of the second path has gone by then, Redis sends
+  no event for the other matches. Repeated events of JSON.MSET therefore count once.
 
 The commands that meet one of these faults are left out:
 
@@ -15,6 +17,7 @@ The commands that meet one of these faults are left out:
   started again.
 """
 
+import itertools
 import json
 import os
 import re
@@ -71,8 +74,14 @@ def run_section(server, section, send, left_out=()):
         events = [parse(listener.read_reply())[2:]]
         while events[-1] != [b"end", b"end"]:
             events.append(parse(listener.read_reply())[2:])
-    return replies + [b", ".join(b"%s %s" % (channel, event) for channel, event in events
-                                 if not channel.endswith(TRIAL_KEY))]
+    return replies + [b", ".join(_comparable_events(events))]
+
+
+def _comparable_events(events):
+    texts = [b"%s %s" % (channel, event) for channel, event in events
+             if not channel.endswith(TRIAL_KEY)]
+    for of_mset, run in itertools.groupby(texts, lambda text: text.endswith(b" json.mset")):
+        yield from dict.fromkeys(run) if of_mset else run
 
 
 def expected_replies(redis, section):

@@ -14,6 +14,7 @@
 #include "engine/execution/reject.h"
 #include "engine/execution/script_scheduler.h"
 #include "engine/execution/serve_overdue.h"
+#include "engine/execution/slot_gate.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -150,6 +151,14 @@ bool RejectIfTooLong(ThreadState& thread, Session& session, const PreparedComman
   return !refusal.empty();
 }
 
+// A node that will forward a transaction only queues its commands, so its own lack of room refuses
+// none of them. The node that runs EXEC applies its limits.
+bool QueuesForAnotherNode(ThreadState& thread, const SlotGate& slots, const Session& session,
+                          const CommandEntry& entry) {
+  return thread.role.in_cluster() && session.transaction.open && !IsExec(entry) &&
+         !(slots.IsForThisGroup() && thread.role.TryLead());
+}
+
 }  // namespace
 
 // The checks here and in RejectIfUnavailable have the order that they have in Redis.
@@ -199,12 +208,14 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
     return true;
   };
   const CommandEntry& entry = *command.entry;
-  if (log == aof::AdmissionState::kRefused) [[unlikely]]
+  const auto only_queues = [&] { return QueuesForAnotherNode(thread_, slots(), session, entry); };
+  if (log == aof::AdmissionState::kRefused && !only_queues()) [[unlikely]]
     return reject(thread_.core.log().RefusalText());
   const WriteVerdict& verdict = thread_.core.write_verdict();
   if (verdict.StopsWrites()) [[unlikely]] {
     const std::string_view refusal = WriteRefusal(verdict, session, entry);
-    if (!refusal.empty()) return reject(refusal);
+    // All nodes of a cluster that follows a primary give the same refusal.
+    if (!refusal.empty() && (verdict.HasPrimary() || !only_queues())) return reject(refusal);
   }
   if (session.subscribed && session.protocol == 2 && !entry.Has(commands::kWhileSubscribed))
       [[unlikely]]
@@ -268,7 +279,9 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
       memory != MemoryVerdict::kGranted) [[unlikely]] {
     if (memory == MemoryVerdict::kWait) return Park(thread_.core, session, WaitReason::kMemory);
     // On a full disk, a transaction of deletions may be what lets the tier work again.
-    if (memory != MemoryVerdict::kTierFails || !command.entry->Has(commands::kFrees)) {
+    const bool may_help =
+        memory == MemoryVerdict::kTierFails && command.entry->Has(commands::kFrees);
+    if (!may_help && !QueuesForAnotherNode(thread_, slots(), session, *command.entry)) {
       Reject(thread_, session, command, reply, memory_.RefusalText(memory));
       return Outcome::kReplied;
     }

@@ -97,6 +97,34 @@ def case_a_follower_above_its_disk_limit_comes_to_rest(stage):
     wait_for("the follower stops compacting", rests, 60)
 
 
+def case_only_the_leaders_limits_refuse_a_transaction(stage):
+    cluster = stage.own_cluster(size=2, flags=["--maxmemory-policy", "noeviction"])
+
+    def transaction_through(node):
+        with node.connect() as client:
+            return client.pipeline([("MULTI",), ("SET", "key", 1), ("EXEC",)])
+
+    def check():
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        leader.retry("SET", "key", 0)
+        try:
+            follower.retry("CONFIG", "SET", "max-disk", 1)
+            wait_for("the follower is at its limit",
+                     lambda: "max-disk" in str(follower.info().get("raft_problem", "")))
+            for limit in 0, 1:
+                follower.retry("CONFIG", "SET", "maxmemory", limit)
+                replies = transaction_through(follower)
+                expect("the transaction runs: %s" % replies, replies[-1] == b"*1\r\n+OK\r\n")
+            leader.retry("CONFIG", "SET", "maxmemory", 1)
+            replies = transaction_through(follower)
+            expect("EXEC names the leader's limit: %s" % replies,
+                   replies[-1].startswith(b"-EXECABORT") and b"OOM" in replies[-1])
+        finally:
+            for node in cluster.nodes:
+                node.retry("CONFIG", "SET", "max-disk", 0, "maxmemory", 0)
+    without_election(cluster, check)
+
+
 def case_many_clients_begin_to_forward_at_once(stage):
     """No command may wait so long for its twin that it gets CLUSTERDOWN."""
     cluster = stage.shared_cluster()

@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 
 #include "holdfast/result.h"
 #include "memtable/json/matches.h"
@@ -23,10 +22,6 @@ struct EvaluationOptions {
   size_t most_matches = kMostMatches;
   // If this is set, it replaces kStepsForAnyDocument, and is lowered by what is used of it.
   uint64_t* spare_steps = nullptr;
-  // If this is set, it is told of the ranks from `first` to before `end` when most of them are
-  // about to be read, so that a plan can ask for their pages together. If it returns false, the
-  // evaluation fails with the code kUnavailable.
-  std::function<bool(uint64_t first, uint64_t end)> announce = nullptr;
 };
 
 // Replaces `matches`. After an error, it holds those that had been found until then.

@@ -72,9 +72,7 @@ void QueryWalk::Enter(uint32_t segment) {
                      record_.kind};
   frames_.push_back({node, Node::kNoParent, segment, kNoTerm, record_.descendants,
                      Children(position_, record_), 0, 0, 0});
-  const Term& term = evaluation_.syntax.terms[segment];
-  if (term.op == Op::kDescendantSegment) Announce(frames_.back());
-  StartSelector(frames_.back(), term.first);
+  StartSelector(frames_.back(), evaluation_.syntax.terms[segment].first);
 }
 
 void QueryWalk::Restart(Frame& frame) {
@@ -100,11 +98,7 @@ void QueryWalk::StartSelector(Frame& frame, uint32_t selector) {
     if (is_array) StartSlice(frame, term);
   } else {
     Restart(frame);
-    if (term.op == Op::kName) {
-      frame.remaining = is_array ? 0 : 1;
-    } else if (size > 64 || frame.descendants / 256 <= frame.children.size()) {
-      Announce(frame);  // If there are only a few large children, most records are skipped.
-    }
+    if (term.op == Op::kName) frame.remaining = is_array ? 0 : 1;
   }
 }
 
@@ -128,7 +122,6 @@ void QueryWalk::StartSlice(Frame& frame, const Term& slice) {
   const int64_t count = distance <= 0 ? 0 : (distance - 1) / std::abs(step) + 1;
   frame.remaining = static_cast<uint64_t>(count);
   HF_DCHECK(count <= size);
-  if (count > size / 2) Announce(frame);
   if (step > 0) return;
   const EvaluationOptions& options = evaluation_.options;
   if (options.limited && reversed_.size() + frame.remaining > options.most_matches)
@@ -137,18 +130,6 @@ void QueryWalk::StartSlice(Frame& frame, const Term& slice) {
     if (MoveToElement(frame, static_cast<uint64_t>(frame.index + i * step)))
       reversed_.push_back(position_);
   }
-}
-
-void QueryWalk::Announce(const Frame& frame) {
-  HF_DCHECK(frame.node.position.rank + frame.descendants < evaluation_.reader.size());
-  const uint64_t first = frame.node.position.rank + 1;
-  const uint64_t end = first + frame.descendants;
-  if (!evaluation_.options.announce || evaluation_.error) return;
-  if (first >= evaluation_.announced_first && end <= evaluation_.announced_end) return;
-  evaluation_.announced_first = first;
-  evaluation_.announced_end = end;
-  if (!evaluation_.options.announce(first, end))
-    evaluation_.Fail(MakeError(ErrorCode::kUnavailable, "ERR the JSON document is not in memory"));
 }
 
 // Makes the selector's next child the current value. Returns false if there is none.

@@ -28,8 +28,6 @@ struct Evaluation {
   StepBudget budget;
   Patterns patterns = {};
   std::optional<Error> error = std::nullopt;
-  uint64_t announced_first = 0;
-  uint64_t announced_end = 0;
 
   // These return false after an error.
   bool Fail(std::unexpected<Error> failure) {
@@ -74,7 +72,6 @@ class QueryWalk {
   void Enter(uint32_t segment);
   void StartSelector(Frame& frame, uint32_t selector);
   void StartSlice(Frame& frame, const Term& slice);
-  void Announce(const Frame& frame);
   bool Select(Frame& frame);
   bool SelectElement(Frame& frame);
   bool NextChild(Frame& frame);

@@ -33,25 +33,22 @@ class JsonPagesTest : public testing::Test {
     ShedLandedParts(cold_);
   }
 
-  // Runs the path as a plan until nothing is missing, and returns the number of rounds of reads.
-  int Plan(std::string_view path) {
+  // Runs the path as a plan until nothing is missing.
+  void Plan(std::string_view path) {
     std::vector<std::pair<uint64_t, TreePart>> arrived;
-    for (int rounds = 0;; ++rounds) {
+    while (true) {
       PageWants wants(cold_, [&](uint64_t number) -> const TreePart* {
         for (const auto& [its_number, part] : arrived) {
           if (its_number == number) return &part;
         }
         return nullptr;
       });
-      const auto announce = [&](uint64_t first, uint64_t end) {
-        return wants.Ranks(WhichTree::kFirst, first, end);
-      };
       wants.Probe([&] {
         Reader reader((CollectionView(cold_)));
-        Selected(reader, path, {.announce = announce});
+        Selected(reader, path);
       });
       const std::vector<MissingPart> missing = wants.TakeMissing();
-      if (missing.empty()) return rounds;
+      if (missing.empty()) return;
       for (const MissingPart& part : missing) {
         auto parts = pieces_->Read(**part.hold, {&part.piece, 1}, ReadExtent::kPiece).value();
         arrived.emplace_back(part.piece.number, std::move(parts.front()));
@@ -89,11 +86,6 @@ TEST_F(JsonPagesTest, APlainPathSkipsThePagesOfOtherSubtrees) {
   Reader reader((CollectionView(cold_)));
   EXPECT_EQ(Selected(reader, "$.last.x"), R"(["needle"])");
   EXPECT_EQ(pieces_->faults, 0U);
-}
-
-TEST_F(JsonPagesTest, AScanAnnouncesItsPagesTogether) {
-  EXPECT_LE(Plan("$..x"), 5);
-  EXPECT_GT(cold_.pages.pages(), 100U);
 }
 
 }  // namespace

@@ -6,8 +6,8 @@ packs an array that has only integers or only fractions.
 - If one of several matches fails, Redis keeps its earlier changes. Holdfast must give the same
   error, but change nothing.
 - A filter finds a packed element unequal to the same number in another place. The paths avoid that.
-- If JSON.MSET names a key twice, and the last match of the second path has gone by then, Redis sends
-  no event for the other matches. Repeated events of JSON.MSET therefore count once.
+- If JSON.MSET names a key twice, and the last match of the second path has gone by then, Redis
+  sends no event for the other matches. Repeated events of JSON.MSET therefore count once.
 
 The commands that meet one of these faults are left out:
 
@@ -38,6 +38,7 @@ NESTED_CLEAR = b"JSON.CLEAR", b"-ERR Path does not exist\r\n"
 FRACTIONS_ONLY = re.compile(rb"\[(?:-?\d+[.e][-\de]+[,\]])+(?<=\])")
 INTEGERS_ONLY = re.compile(rb"\[[-\d,]+\]")
 LONG_INTEGER = re.compile(rb"(?<![.\d])\d{19,20}(?![.\de])")
+RESP3_DOUBLE = re.compile(rb"^,(-?\d[\d.]*(?:e[-+]\d+)?)\r$", re.MULTILINE)
 
 
 def redis_with_modules(modules, flags=("--save", ""), **options):
@@ -123,8 +124,10 @@ def _meets_packed_number(client, command, reply):
 
 
 def comparable(command, reply):
-    """Sorts what Redis keeps in a hash table with a random order. All else is left as it is."""
+    """Sorts what Redis keeps in a hash table with a random order, and spells a double with more
+    than 15 digits in one way. All else is left as it is."""
     name = command[0].upper()
+    reply = RESP3_DOUBLE.sub(_with_shortest_digits, reply)
     if name not in (b"JSON.GET", b"JSON.ARRPOP"):
         return reply
     if reply[:1] == b"*" and b"EXPAND" in command:
@@ -132,6 +135,13 @@ def comparable(command, reply):
     if name == b"JSON.GET" and reply[:1] == b"$" and reply[1:2] != b"-" and _paths(command) > 1:
         return _with_sorted_members(parse(reply).decode())
     return reply
+
+
+def _with_shortest_digits(double):
+    """Redis does not always find the shortest text of a double (docs/redis-differences.md)."""
+    shortest = repr(float(double[1])).encode()
+    is_long = len(double[1]) > 15 or abs(float(double[1])) >= 1e15
+    return b",%s\r" % (shortest if is_long else double[1])
 
 
 def _paths(command):

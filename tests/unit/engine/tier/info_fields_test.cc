@@ -171,7 +171,8 @@ TEST_F(InfoFieldsTest, TypesFollowTheNamingConventions) {
   const FieldsByName fields = Collect();
   for (const auto& [name, field] : fields) {
     ExpectTypeFitsName(name, field);
-    if (!name.starts_with("listener")) {
+    // As in Redis, each listener and each module has a line with the same name.
+    if (!name.starts_with("listener") && !name.starts_with("module:")) {
       EXPECT_EQ(fields.count(name), 1U) << name;
     }
   }

@@ -32,6 +32,7 @@ from server_process import ServerProcess, add_server_argument, logged, server_un
 ANY = "__rand_int__"  # redis-benchmark replaces each of these with a random number of 12 digits.
 MB = 1 << 20
 PIPELINE = 16
+FIRST_KEYS = 10_000
 FILTER_CAPACITY, FILTER_ERROR_RATE, FILTER_BYTES = 1000, 0.0001, 2576
 Command = list[object]
 
@@ -158,8 +159,9 @@ def memory(arguments: argparse.Namespace) -> None:
         sizes = []
         with beside_redis(arguments) as servers:
             for server in servers.values():
-                # The first command makes the server allocate its statistics and buffers.
-                send(server, [["JSON.SET", "first", "$", texts[0]], ["DEL", "first"]])
+                # These keys make the server allocate its statistics, buffers and first index.
+                send(server, (["JSON.SET", f"first:{number}", "$", "0"]
+                              for number in range(FIRST_KEYS)))
                 before = used_memory(server)
                 send(server, (["JSON.SET", f"doc:{number}", "$", text]
                               for number, text in enumerate(texts)), batch=1)
@@ -167,7 +169,7 @@ def memory(arguments: argparse.Namespace) -> None:
         text_bytes = statistics.mean(len(text.encode()) for text in texts)
         rows.append([os.path.basename(path), f"{len(texts):,}", ratio(sizes[1], sizes[0]),
                      *(f"{size:,.0f}" for size in (text_bytes, *sizes))])
-    table("Bytes per document, from the growth of used_memory",
+    table(f"Bytes per document, from the growth of used_memory after {FIRST_KEYS:,} other keys",
           ["File", "Documents", "Ratio", "Compact text", HOLDFAST, "Redis"], rows)
 
 

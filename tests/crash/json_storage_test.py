@@ -235,7 +235,7 @@ def case_beside_a_writer(fixture):
 
 
 def case_log_that_begins_during_an_edit(fixture):
-    """The edit takes long and holds no lock, so the AOF is usually turned on in the middle of it."""
+    """The edit is long and holds no lock, so the AOF is usually turned on in the middle of it."""
     server, client = fixture.start("--appendonly", "no")
     client.must("JSON.SET", "d", "$", text_of([0] * 150_000))
     client.must("SAVE")

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstring>
 #include <memory>
 #include <type_traits>
 
@@ -58,7 +57,7 @@ class InlineVector {
   [[gnu::noinline]] void Grow(size_t more) {
     const size_t capacity = std::max(capacity_ * 2, size_ + more);
     T* const items = std::allocator<T>().allocate(capacity);
-    std::memcpy(items, items_, size_ * sizeof(T));
+    std::uninitialized_copy_n(items_, size_, items);
     Release();
     items_ = items;
     capacity_ = capacity;

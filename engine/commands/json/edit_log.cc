@@ -10,9 +10,9 @@
 namespace holdfast::commands::documents {
 namespace {
 
-const Node& ParentOrRoot(const Matches& matches, const Node& node) {
-  const Node* parent = matches.ParentOf(node);
-  return parent != nullptr ? *parent : node;
+const Node* ParentOrRoot(const Matches& matches, const Node* node) {
+  const Node* parent = matches.ParentOf(*node);
+  return parent != nullptr ? parent : node;
 }
 
 // All other matches lie between the first and the last one.
@@ -23,8 +23,8 @@ const Node& CommonAncestor(const Matches& matches) {
     if (matches[i].position.rank < low->position.rank) low = &matches[i];
     if (matches[i].position.rank > high->position.rank) high = &matches[i];
   }
-  low = &ParentOrRoot(matches, *low);
-  high = &ParentOrRoot(matches, *high);
+  low = ParentOrRoot(matches, low);
+  high = ParentOrRoot(matches, high);
   while (low->position.rank != high->position.rank) {
     const Node*& later = low->position.rank > high->position.rank ? low : high;
     later = matches.ParentOf(*later);

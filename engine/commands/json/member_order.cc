@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include "holdfast/check.h"
 
@@ -72,12 +73,12 @@ Result<uint64_t> MemberOrder::Rearrange(Editor& editor, const Extents& extents) 
     shift += source.count;
   }
   uint64_t erased = 0;
-  for (auto member = extents.rbegin(); member != extents.rend(); ++member) {
-    if (member->first < least_size_) break;
-    const auto place = place_of_.find(member->first);
+  for (const auto& [index, extent] : std::views::reverse(extents)) {
+    if (index < least_size_) break;
+    const auto place = place_of_.find(index);
     if (place != place_of_.end() && place->second >= least_size_) continue;
-    editor.Splice(member->second.first + shift, member->second.count, {});
-    erased += member->second.count;
+    editor.Splice(extent.first + shift, extent.count, {});
+    erased += extent.count;
   }
   return erased - shift;
 }

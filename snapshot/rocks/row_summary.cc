@@ -6,6 +6,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/byte_coding.h"
+#include "snapshot/rocks/cold_row.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_form.h"
 #include "snapshot/rocks/row_table.h"
@@ -21,6 +22,12 @@ constexpr size_t kEntrySequenceBytes = 8;
 constexpr uint64_t kSampledBlockInterval = 48;
 // Compressed blocks save about this much of each key and header.
 constexpr uint64_t kUsualSavingPerRow = 22;
+
+bool IsRowOfBits(std::string_view stored) {
+  if (IsPackedRow(stored)) return false;
+  const Result<ColdRow> row = DecodeColdRow(stored);
+  return row && memtable::KindOf(row->header.type).bytes;
+}
 
 class RowSummaryCollector final : public rocksdb::TablePropertiesCollector {
  public:
@@ -70,18 +77,23 @@ class RowSummaryCollector final : public rocksdb::TablePropertiesCollector {
     sample_ += key;
     AppendFixed(sample_, 1, kEntrySequenceBytes);
     sample_ += value;
+    if (IsRowOfBits(value)) sampled_bit_bytes_ += value.size();
     if (sample_.size() >= kRowBlockBytes) EndSample();
   }
 
-  // RocksDB keeps a compressed block only if that saves an eighth.
+  // RocksDB keeps a compressed block only if that saves an eighth. The bits of a Bloom filter are
+  // slow to decompress unless most of them are zero, and the saving ends as the filter fills. They
+  // therefore count only if they shrink to a half.
   void EndSample() {
     HF_CHECK(blocks_ != nullptr);
     std::string packed;
-    if (blocks_->AppendZstd(packed, sample_, sample_.size() - sample_.size() / 8, nullptr))
+    const size_t least_saving = std::max(sample_.size() / 8, sampled_bit_bytes_ / 2);
+    if (blocks_->AppendZstd(packed, sample_, sample_.size() - least_saving, nullptr))
       saved_bytes_ += sample_.size() - packed.size();
     sampled_bytes_ += sample_.size();
     next_sample_at_ += sample_.size() * kSampledBlockInterval;
     sample_.clear();
+    sampled_bit_bytes_ = 0;
   }
 
   BlockCompressor* const blocks_;
@@ -90,6 +102,7 @@ class RowSummaryCollector final : public rocksdb::TablePropertiesCollector {
   std::set<uint32_t> dictionaries_;
   uint64_t next_sample_at_ = kRowBlockBytes * kSampledBlockInterval / 2;
   std::string sample_;
+  size_t sampled_bit_bytes_ = 0;  // So many bytes of `sample_` belong to Bloom filters.
   uint64_t sampled_bytes_ = 0;
   uint64_t saved_bytes_ = 0;
 };

@@ -68,7 +68,8 @@ class RowCompressionTest : public testing::Test {
     for (int i = 0; i < rows; ++i) {
       const std::string value = make_value();
       std::string row;
-      AppendColdRow(row, {.size = value.size(), .payload_bytes = value.size()}, value);
+      AppendColdRow(row, {.type = type_, .size = value.size(), .payload_bytes = value.size()},
+                    value);
       ++next_key_;
       ASSERT_TRUE(table.Put(EncodeColdKey({1, next_key_, fmt::format("key:{}", next_key_)}), row));
     }
@@ -138,6 +139,7 @@ class RowCompressionTest : public testing::Test {
   std::string folder_;
   aof::PosixFileSystem files_;
   std::unique_ptr<TierDatabase> database_;
+  memtable::ValueType type_ = memtable::ValueType::kString;  // IngestTable writes this type.
   uint64_t next_key_ = 0;
   std::chrono::hours hours_{0};
   std::unique_ptr<LiveTier> tier_;
@@ -182,6 +184,25 @@ TEST_F(RowCompressionTest, BlocksAreCompressedWhileShortRowsTakeMuchOfTheSpace) 
   EXPECT_FALSE(WantsCompactionWhenIdle());
   ASSERT_TRUE(database_->full_compaction->Run());
   EXPECT_THAT(BlockCompressions(), testing::ElementsAre("NoCompression"));
+}
+
+TEST_F(RowCompressionTest, BlocksOfBloomFiltersAreCompressedOnlyWhileFewBitsAreSet) {
+  const auto with_bits = [this](int bits) {
+    return [this, bits] {
+      std::string bytes(2500, '\0');
+      for (int i = 0; i < bits; ++i) {
+        char& byte = bytes[random_.Below(bytes.size())];
+        byte = static_cast<char>(static_cast<uint8_t>(byte) | 1U << random_.Below(8));
+      }
+      return bytes;
+    };
+  };
+  OpenDatabase();
+  type_ = memtable::ValueType::kBloom;
+  IngestTable(600, with_bits(3000));  // zstd would save more than a third.
+  EXPECT_FALSE(WantsCompactionWhenIdle());
+  IngestTable(600, with_bits(100));
+  EXPECT_TRUE(WantsCompactionWhenIdle());
 }
 
 TEST_F(RowCompressionTest, OneDamagedCopyOfTheDictionariesLosesNothing) {

@@ -5,6 +5,7 @@
   bench/json_and_bloom.py memory --modules FOLDER --documents FILE...
   bench/json_and_bloom.py beyond --kvrocks PATH      the speed with data of five times maxmemory
   bench/json_and_bloom.py field                      one change in a huge cold document
+  bench/json_and_bloom.py wide --modules FOLDER      the last member of a large object
 
 The load is redis-benchmark's, with 50 clients and pipelines of 16. The servers take turns in each
 round. A ratio above 1 means that Holdfast is better.
@@ -200,6 +201,11 @@ def file_bytes(server: ServerProcess) -> tuple[int, int]:
     return int(counts["rchar"]), int(counts["wchar"])
 
 
+def peak_resident_bytes(server: ServerProcess) -> int:
+    with open(f"/proc/{server.pid}/status") as lines:
+        return next(int(line.split()[1]) << 10 for line in lines if line.startswith("VmHWM:"))
+
+
 def change_one_field(binary: str, megabytes: float, grouped: bool) -> list[str]:
     """Changes the last order of a document that a restart has left on the disk."""
     rng, batches = random.Random(1), max(1, int(megabytes * MB) // DOCUMENT_BYTES // 100)
@@ -215,29 +221,45 @@ def change_one_field(binary: str, megabytes: float, grouped: bool) -> list[str]:
         server.terminate()
         server.start()
         with server.connect(timeout_s=600) as client:
+            resident = peak_resident_bytes(server)
             before, started = file_bytes(server), time.monotonic()
             client.must("JSON.SET", "doc", path, '"shipped"')
             seconds, after = time.monotonic() - started, file_bytes(server)
+            resident = peak_resident_bytes(server) - resident
             client.must("DEBUG", "SPILL")
             spilled = file_bytes(server)
-        peak = int(info(server, "memory")["used_memory_peak"])
         if run(server, "JSON.GET", "doc", path) != b'["shipped"]':
             sys.exit("the field has not changed")
     return [f"{megabytes:g} MB", "Groups of 100" if grouped else "One array",
             f"{seconds * 1e3:,.1f}", f"{after[0] - before[0]:,}", f"{after[1] - before[1]:,}",
-            f"{spilled[1] - after[1]:,}", f"{peak / MB:.1f}"]
+            f"{spilled[1] - after[1]:,}", f"{resident / MB:.1f}"]
 
 
 def field(arguments: argparse.Namespace) -> None:
     table("JSON.SET of one field of a cold document, with maxmemory 16mb",
           ["Document", "Its orders", "Time in ms", "Bytes read", "Bytes written",
-           "Bytes written by its eviction", "Peak of used_memory in MB"],
+           "Bytes written by its eviction", "Growth of the resident peak in MB"],
           [change_one_field(arguments.server, megabytes, grouped) for grouped in (True, False)
            for megabytes in (arguments.document_mb / 10, arguments.document_mb)])
 
 
+def wide(arguments: argparse.Namespace) -> None:
+    rows = []
+    for members in 1000, 100_000:
+        text = compact({f"member{number}": number for number in range(members)})
+        with beside_redis(arguments) as servers:
+            for server in servers.values():
+                send(server, [["JSON.SET", "doc", "$", text]])
+            command = ["JSON.GET", "doc", f"$.member{members - 1}"]
+            short = argparse.Namespace(rounds=arguments.rounds, requests=80_000_000 // members)
+            ours, theirs = compare_commands(servers, {"get": command}, 1, "cpu", short)["get"]
+        rows.append([f"{members:,}", f"{ours:,.1f}", f"{theirs:,.1f}"])
+    table("CPU time in µs of JSON.GET for the last member of an object",
+          ["Members", HOLDFAST, "Redis"], rows)
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (cpu, memory, beyond, field)}
+    parts = {part.__name__: part for part in (cpu, memory, beyond, field, wide)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=list(parts))

@@ -51,11 +51,12 @@ TYPES = (lambda key, text: (("SET", key, text), ("GET", key)),
          lambda key, text: (("HSET", key, "field", text), ("HGETALL", key)),
          lambda key, text: (("SADD", key, text), ("SMEMBERS", key)),
          lambda key, text: (("ZADD", key, 1.5, text), ("ZRANGE", key, 0, -1, "WITHSCORES")),
-         lambda key, text: (("JSON.SET", key, "$", '{"a":[1.5,"%s"]}' % text.hex()),
-                            ("JSON.GET", key)),
-         lambda key, text: (("BF.INSERT", key, "CAPACITY", len(text), "ITEMS", text, key),
-                            ("BF.SCANDUMP", key, 1)),
          lambda key, text: (("SET", key, text, "PXAT", 1 << 42), ("PEXPIRETIME", key)))
+# The Redis from which a seed imports does not have these.
+MODULE_TYPES = (lambda key, text: (("JSON.SET", key, "$", '{"a":[1.5,"%s"]}' % text.hex()),
+                                   ("JSON.GET", key)),
+                lambda key, text: (("BF.INSERT", key, "CAPACITY", len(text), "ITEMS", text, key),
+                                   ("BF.SCANDUMP", key, 1)))
 
 
 class SpreadAppends(Appends):
@@ -75,9 +76,10 @@ class Seed:
 
     def run(self, operations):
         size = self.rng.choice((20, 20000))
-        commands = [self.rng.choice(TYPES)("fixed:%d" % number, value_of(number, size))
-                    for number in range(KEYS)]
-        self.rng.choice((self.write_keys, self.write_keys, self.import_keys))(commands)
+        writing = self.write_keys, TYPES + MODULE_TYPES
+        fill, kinds = self.rng.choice((writing, writing, (self.import_keys, TYPES)))
+        fill([self.rng.choice(kinds)("fixed:%d" % number, value_of(number, size))
+              for number in range(KEYS)])
         with Workers(CLIENTS, self._step, rate=100) as workers:
             for _ in range(operations):
                 self.await_appends(workers)

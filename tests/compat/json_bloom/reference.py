@@ -166,12 +166,12 @@ def _with_sorted_maps(reply):
 
 def _with_sorted_members(text):
     """Sorts the members of the outermost object, and keeps the text of each with its blanks."""
-    skip, decode = json.decoder.WHITESPACE.match, json.JSONDecoder().raw_decode
+    blanks, decode = json.decoder.WHITESPACE.match, json.JSONDecoder().raw_decode
     members, at = [], 0
     try:
         while text[at] in "{,":
-            end = decode(text, skip(text, at + 1).end())[1]
-            end = decode(text, skip(text, skip(text, end).end() + 1).end())[1]
+            end = decode(text, blanks(text, at + 1).end())[1]
+            end = decode(text, blanks(text, blanks(text, end).end() + 1).end())[1]
             members.append(text[at + 1:end])
             at = end
     except (ValueError, IndexError):

@@ -55,13 +55,6 @@ Result<std::string_view> ModuleReader::GetPart(size_t bytes) {
   return string_->Read(bytes);
 }
 
-Result<uint64_t> ModuleReader::SkipString() {
-  constexpr size_t kPartBytes = size_t{64} << 10;
-  const uint64_t size = HF_TRY(BeginString());
-  while (string_->left() > 0) HF_TRY(GetPart(kPartBytes));
-  return size;
-}
-
 Status ModuleReader::GetEnd() { return Expect(ModuleField::kEnd); }
 
 Status ModuleReader::LookAhead(const std::function<Status(ModuleReader&)>& read) const {

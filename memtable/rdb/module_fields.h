@@ -61,13 +61,10 @@ class ModuleReader {
   // Returns the next `bytes` of that string, or its rest if that is shorter. The result is valid
   // until the next call.
   Result<std::string_view> GetPart(size_t bytes);
-  // Checks the next string without keeping it, and returns its length.
-  Result<uint64_t> SkipString();
   Status GetEnd();
 
   // Calls `read` with a second reader at the same position. This reader does not move.
   Status LookAhead(const std::function<Status(ModuleReader&)>& read) const;
-  RdbDecoder& decoder() { return in_; }
 
  private:
   Status Expect(ModuleField field);

@@ -24,7 +24,7 @@ from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incre
 from resp import ConnectionLost, encode
 from server_grammar import Generator
 from server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, ServerFailed, ServerProcess, aof_check,
-                            is_redis, logged)
+                            is_redis, logged, surviving_kills)
 
 FLAGS = logged("everysec", ["--auto-aof-rewrite-percentage", "0", "--aof-use-rdb-preamble", "no",
                             *PROMPT_TIMEOUTS])
@@ -84,7 +84,8 @@ class Cases:
         self.plant = plant
 
     def flags(self, binary):
-        return FLAGS + ([] if is_redis(binary) else list(self.more))
+        policy = ["--appendfsync", surviving_kills(binary, "everysec")]
+        return FLAGS + policy + ([] if is_redis(binary) else list(self.more))
 
     def written_by(self, binary, with_rewrite=False, extra=()):
         """(folder, data set) of a cleanly stopped mixed run."""

@@ -304,6 +304,14 @@ def dropping(binary):
     return [] if is_redis(binary) else ["--eviction-action", "drop"]
 
 
+def surviving_kills(binary, policy):
+    """The fsync policy to use if acknowledged writes must survive kill -9.
+
+    With everysec, Redis keeps acknowledged writes in its memory for up to two seconds while a
+    flush is in progress. With the other policies it writes before it replies, as Holdfast does."""
+    return "no" if is_redis(binary) and policy == "everysec" else policy
+
+
 __all__ = ["REDIS_SERVER", "REPOSITORY", "ServerFailed", "ServerProcess", "add_server_argument",
            "aof_check", "dropping", "encode", "free_port", "holdfast_server", "is_redis", "logged",
-           "memory_only", "reserve_port", "server_under_test"]
+           "memory_only", "reserve_port", "server_under_test", "surviving_kills"]

@@ -15,7 +15,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost, ReplyError  # noqa: E402
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
+from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis,  # noqa: E402
+                            logged, surviving_kills)
 
 LIBRARIES = 4
 CODE = "#!lua name=lib%d\nredis.register_function('version%d', function() return %d end)"
@@ -107,7 +108,8 @@ def run_all(binary, options, spare=0):
     stores = [[]] if is_redis(binary) else [[], ["--eviction-action", "drop"]]
     for policy in policies:
         for store in stores:
-            found = run_kills(binary, options, logged(policy, store), options.seed, spare)
+            flags = logged(surviving_kills(binary, policy), store)
+            found = run_kills(binary, options, flags, options.seed, spare)
             problems += ["%s %s: %s" % (policy, " ".join(store), problem) for problem in found]
     return problems
 

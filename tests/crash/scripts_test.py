@@ -16,7 +16,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from cases import option, run_campaign  # noqa: E402
 from resp import ConnectionLost  # noqa: E402
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
+from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis,  # noqa: E402
+                            logged, surviving_kills)
 
 ACCOUNTS = [b"account:%d" % i for i in range(40)]
 START = 1000
@@ -120,7 +121,8 @@ class Bank:
 
 
 def run_rounds(binary, options, moves=tuple(MOVES)):
-    server = ServerProcess(binary, logged("everysec", FLAGS[:2] if is_redis(binary) else FLAGS))
+    policy = surviving_kills(binary, "everysec")
+    server = ServerProcess(binary, logged(policy, FLAGS[:2] if is_redis(binary) else FLAGS))
     done = 0
     try:
         with server.connect() as client:

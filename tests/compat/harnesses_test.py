@@ -33,6 +33,14 @@ def find_harnesses(tests=TESTS):
     return names
 
 
+def shortened(output, kept=1000):
+    """Keeps the reason of a failure, which a long log of the server may follow."""
+    reason = max(output.upper().find("SELF-TEST FAILED"), 0)
+    if len(output) - reason <= 2 * kept:
+        return output[-2 * kept:]
+    return "%s\n[...]\n%s" % (output[reason:reason + kept], output[-kept:])
+
+
 def passes(name, tests=TESTS):
     started, cpu_s = time.monotonic(), sum(os.times()[2:4])
     run = subprocess.run([sys.executable, "-B", tests / (name + "_test.py"), "--self-test"],
@@ -44,7 +52,7 @@ def passes(name, tests=TESTS):
           % (name, "ok" if passed else "FAILED", time.monotonic() - started,
              sum(os.times()[2:4]) - cpu_s), flush=True)
     if not passed:
-        print("exit status %d; the end of its output:\n%s" % (run.returncode, run.stdout[-1500:]))
+        print("exit status %d; its output:\n%s" % (run.returncode, shortened(run.stdout)))
     return passed
 
 

@@ -167,6 +167,12 @@ class SelfTests(unittest.TestCase):
             passed = [name for name in suites if harnesses_test.passes(name, tests)]
         self.assertEqual(passed, ["crash/good"])
 
+    def test_the_reason_of_a_failure_is_printed_before_a_long_log(self):
+        text = "print('x' * 9000, 'SELF-TEST FAILED: the reason', 'y' * 9000, 'the end'); exit(1)"
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            harnesses_test.passes("crash/long", self.plant({"crash/long": text}))
+        self.assertRegex(output.getvalue(), r"(?s)FAILED: the reason.{,3000}the end")
+
 
 class SuiteRules(unittest.TestCase):
     def setUp(self):

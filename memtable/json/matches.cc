@@ -5,22 +5,23 @@
 
 namespace holdfast::memtable::json {
 
-Status Matches::AppendPlainPath(Reader& reader, const Node& node, std::string& path) const {
+Result<std::string> Matches::PlainPath(Reader& reader, const Node& node, bool has_changed) const {
   InlineVector<const Node*, 16> steps;
   for (const Node* step = &node; ParentOf(*step) != nullptr; step = ParentOf(*step))
     steps.push_back(step);
-  path += '$';
+  std::string path = "$";
   HF_DCHECK(steps.size() == node.depth);
   for (Record record; !steps.empty(); steps.pop_back()) {
     const Node& step = *steps.back();
     if (ParentOf(step)->kind == Kind::kArray) {
       AppendIndexStep(path, step.index);
     } else {
-      if (!reader.Read(step.position, record)) return DamagedDocument();
+      if (!has_changed) reader.Rewind(step.position);
+      if (!reader.Read(step.position.rank, record)) return DamagedDocument();
       AppendNameStep(path, record.name);
     }
   }
-  return {};
+  return path;
 }
 
 }  // namespace holdfast::memtable::json

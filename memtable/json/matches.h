@@ -38,8 +38,9 @@ class Matches {
   const Node* ParentOf(const Node& node) const {
     return node.parent == Node::kNoParent ? nullptr : &nodes_[node.parent];
   }
-  // Appends `$` and the names and indexes that lead to the node. The document must be unchanged.
-  Status AppendPlainPath(Reader& reader, const Node& node, std::string& path) const;
+  // Returns `$` and the names and indexes that lead to the node. If the document has changed, the
+  // node and its ancestors must have kept their ranks.
+  Result<std::string> PlainPath(Reader& reader, const Node& node, bool has_changed = false) const;
 
   // The evaluator uses the rest.
   void Clear() {

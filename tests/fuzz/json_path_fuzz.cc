@@ -28,10 +28,9 @@ void CheckText(const json::Value& document) {
 }
 
 void CheckPlainPath(json::Reader& reader, const json::Matches& matches, const json::Node& match) {
-  std::string text;
   json::Path plain;
   json::Matches found;
-  HF_CHECK(matches.AppendPlainPath(reader, match, text) && plain.Parse(text, SIZE_MAX));
+  HF_CHECK(plain.Parse(matches.PlainPath(reader, match).value(), SIZE_MAX));
   HF_CHECK(json::Evaluate(plain, reader, found) && found.size() == 1);
   HF_CHECK(found[0].position.rank == match.position.rank);
 }

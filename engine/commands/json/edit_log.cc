@@ -42,24 +42,11 @@ uint64_t SiblingsToPass(const Matches& matches) {
   return siblings;
 }
 
-Status AppendStepsTo(Editor& editor, const Matches& matches, const Node& node, std::string& path) {
-  const Node* parent = matches.ParentOf(node);
-  if (parent == nullptr) return {};
-  HF_TRY_STATUS(AppendStepsTo(editor, matches, *parent, path));
-  if (parent->kind == Kind::kArray) {
-    json::AppendIndexStep(path, node.index);
-  } else {
-    json::AppendNameStep(path, HF_TRY(editor.Read(node)).name);
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<std::string> PlainPath(Editor& editor, const Matches& matches, const Node& node) {
-  std::string path = "$";
-  HF_TRY_STATUS(AppendStepsTo(editor, matches, node, path));
-  return path;
+  if (node.depth == 0) return "$";  // The document may not exist yet, and then has no reader.
+  return matches.PlainPath(editor.reader(), node, editor.changed());
 }
 
 EditLog::EditLog(Change& change, Editor& editor, const Matches& matches)

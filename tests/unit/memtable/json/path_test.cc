@@ -140,10 +140,9 @@ TEST(JsonPathTest, ThePlainPathOfEachMatchLeadsBackToIt) {
     ASSERT_TRUE(Evaluate(all, reader, matches));
     ASSERT_EQ(matches.size(), value.records - 1);
     for (size_t i = 0; i < matches.size(); ++i) {
-      std::string text;
+      const std::string text = matches.PlainPath(reader, matches[i]).value();
       Path plain;
       Matches found;
-      ASSERT_TRUE(matches.AppendPlainPath(reader, matches[i], text));
       ASSERT_TRUE(plain.Parse(text) && Evaluate(plain, reader, found)) << text;
       ASSERT_EQ(found.size(), 1U) << text;
       ASSERT_EQ(found[0].position.rank, matches[i].position.rank) << text;

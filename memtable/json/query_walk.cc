@@ -140,6 +140,7 @@ bool QueryWalk::Select(Frame& frame) {
     const std::string_view name = evaluation_.syntax.TextOf(selector);
     while (NextChild(frame)) {
       if (record_.name == name) return true;
+      if (!evaluation_.Spend(frame.children.PassOtherMembers(evaluation_.reader, name))) break;
     }
     return false;
   }

@@ -48,6 +48,18 @@ bool Reader::Read(uint64_t rank, Record& record) {
   return last_bytes_ != 0;
 }
 
+uint64_t Reader::PassOtherMembers(std::string_view name, uint64_t most) {
+  HF_DCHECK(last_bytes_ != 0 && last_.rank - first_ < count_);
+  const size_t next = last_.offset + last_bytes_;
+  const uint64_t in_page = first_ + count_ - last_.rank - 1;
+  const PassedRecords passed =
+      json::PassOtherMembers(items_.substr(next), name, std::min(most, in_page));
+  if (passed.count == 0) return 0;
+  last_ = {.rank = last_.rank + passed.count, .offset = next + passed.last_offset};
+  last_bytes_ = RecordBytes(items_.substr(last_.offset));
+  return passed.count;
+}
+
 [[gnu::flatten]] bool Reader::MoveTo(uint64_t rank) {
   last_bytes_ = 0;
   if (rank - first_ >= count_ && !EnterPage(rank)) [[unlikely]]

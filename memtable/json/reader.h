@@ -11,6 +11,7 @@
 // A reader belongs to one thread. A change of the document invalidates it and its positions.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -55,6 +56,9 @@ class Reader {
     last_ = position;
     last_bytes_ = 0;
   }
+  // Applies PassOtherMembers to the rest of the page behind the record that has just been read. The
+  // last one that it passes then counts as read. Returns their number.
+  uint64_t PassOtherMembers(std::string_view name, uint64_t most);
 
  private:
   bool MoveTo(uint64_t rank);
@@ -101,6 +105,17 @@ class Children {
     if (end_ - next_ != count_ - taken_ || index < taken_ || index > count_) return;
     next_ += index - taken_;
     taken_ = index;
+  }
+  // Call this directly after Next. It quickly passes some of the following members, which are
+  // scalars with other names, and returns their number.
+  uint64_t PassOtherMembers(Reader& reader, std::string_view name) {
+    if (next_ != position_.rank + 1) return 0;
+    HF_DCHECK(reader.position().rank == position_.rank);
+    const uint64_t passed = reader.PassOtherMembers(name, std::min(count_ - taken_, end_ - next_));
+    position_ = reader.position();
+    next_ += passed;
+    taken_ += passed;
+    return passed;
   }
   // These describe the child that was read last.
   Position position() const { return position_; }

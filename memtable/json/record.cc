@@ -155,6 +155,29 @@ size_t RecordBytes(std::string_view items) {
   return bytes <= items.size() ? bytes : 0;
 }
 
+[[gnu::flatten]] PassedRecords PassOtherMembers(std::string_view items, std::string_view name,
+                                                uint64_t most) {
+  PassedRecords passed;
+  for (size_t offset = 0; passed.count < most; ++passed.count) {
+    const std::string_view rest(items.data() + offset, items.size() - offset);
+    const size_t size = RecordBytes(rest);
+    if (size == 0) break;
+    const auto first = static_cast<uint8_t>(rest.front());
+    const size_t head = first < kMediumString ? 1 : 2;
+    if (first >= kLongString || size < head + 2) break;
+    const auto tag = static_cast<uint8_t>(rest[head]);
+    const auto length = static_cast<uint8_t>(rest[head + 1]);
+    const bool is_scalar_member = tag >= kNamedFlag && tag < (kNamedFlag | kObjectTag);
+    if (!is_scalar_member || length >= 0x80 || size < head + 2 + length) break;
+    // Names of one length often differ only at their end, so the last byte is compared first.
+    const std::string_view own(rest.data() + head + 2, length);
+    if (length == name.size() && (length == 0 || (own.back() == name.back() && own == name))) break;
+    passed.last_offset = offset;
+    offset += size;
+  }
+  return passed;
+}
+
 [[gnu::flatten]] size_t DecodeRecord(std::string_view items, Record& record) {
   const size_t size = RecordBytes(items);
   if (size == 0) return 0;

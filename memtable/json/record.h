@@ -74,6 +74,14 @@ size_t DecodeRecord(std::string_view items, Record& record);
 // The same, but it checks only that the element ends within `items`.
 size_t RecordBytes(std::string_view items);
 
+struct PassedRecords {
+  uint64_t count = 0;
+  size_t last_offset = 0;  // The last of them begins here.
+};
+// Passes at most `most` records at the beginning of `items`, without decoding their values. All of
+// them are scalar members with other names than `name`. It may stop before any record.
+PassedRecords PassOtherMembers(std::string_view items, std::string_view name, uint64_t most);
+
 // The element of a record. It refers to the record's strings, which together must be shorter than
 // kMostRecordBytes.
 class RecordCode {

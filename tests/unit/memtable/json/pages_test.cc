@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "memtable/page_wants.h"
@@ -14,6 +15,14 @@
 namespace holdfast::memtable::json {
 namespace {
 
+void FillPages(Collection& document, const Value& value) {
+  const PageOrder order = PageOrder::Of(ValueType::kList, {1, 2});
+  PageFiller filler(document.pages, order);
+  for (std::string_view rest = value.items; !rest.empty(); rest.remove_prefix(RecordBytes(rest)))
+    filler.Add(rest.substr(0, RecordBytes(rest)));
+  filler.Finish();
+}
+
 class JsonPagesTest : public testing::Test {
  protected:
   JsonPagesTest() {
@@ -23,11 +32,7 @@ class JsonPagesTest : public testing::Test {
     const std::string words = Repeated('"' + std::string(500, 'w') + "\",", 400);
     value_ = Parsed(R"({"first":"needle","items":[)" + items + R"("needle"],"copy":[)" + items +
                     R"("needle"],"words":[)" + words + R"(5],"last":{"x":"needle"}})");
-    const PageOrder order = PageOrder::Of(ValueType::kList, {1, 2});
-    PageFiller filler(cold_.pages, order);
-    for (std::string_view rest = value_.items; !rest.empty(); rest.remove_prefix(RecordBytes(rest)))
-      filler.Add(rest.substr(0, RecordBytes(rest)));
-    filler.Finish();
+    FillPages(cold_, value_);
     BackTrees(cold_, ValueType::kList, std::make_shared<StoredValue>(1, pieces_));
     pieces_->Land(ImageOfTrees(cold_));
     ShedLandedParts(cold_);
@@ -86,6 +91,31 @@ TEST_F(JsonPagesTest, APlainPathSkipsThePagesOfOtherSubtrees) {
   Reader reader((CollectionView(cold_)));
   EXPECT_EQ(Selected(reader, "$.last.x"), R"(["needle"])");
   EXPECT_EQ(pieces_->faults, 0U);
+}
+
+// The names and values lie on both sides of each size at which a record gets a longer header.
+TEST(JsonWideObjectTest, EachMemberIsFoundInOneBufferAndInPages) {
+  SeededRandom random(8);
+  std::vector<std::pair<std::string, std::string>> members = {{"", "0"}};
+  for (size_t i = 0; i < 300; ++i) {
+    const std::string number = std::to_string(i);
+    members.emplace_back("m" + number, number);
+    members.emplace_back(number + "m", '"' + std::string(i, 's') + '"');
+    members.emplace_back(std::string(i + 1, 'n'), i % 8 == 0 ? R"({"m299":1,"absent":2})" : "null");
+  }
+  members.emplace_back("long", '"' + std::string(10'000, 's') + '"');
+  for (size_t i = members.size(); i > 1; --i) std::swap(members[i - 1], members[random.Below(i)]);
+  std::string text;
+  for (const auto& [name, value] : members)
+    text.append(",\"").append(name).append("\":").append(value);
+  const Value document = Parsed(R"({"wide":{)" + text.substr(1) + R"(},"absent":3})");
+  Collection paged;
+  FillPages(paged, document);
+  for (Reader reader : {Reader(document), Reader(CollectionView(paged))}) {
+    for (const auto& [name, value] : members)
+      ASSERT_EQ(Selected(reader, "$.wide['" + name + "']"), "[" + value + "]") << name;
+    EXPECT_EQ(Selected(reader, "$.wide.absent"), "[]");
+  }
 }
 
 }  // namespace

@@ -185,6 +185,44 @@ def case_limits_apply_to_the_whole_command(fixture):
     client.must("JSON.SET", "a", "$[*]", text)
 
 
+# Each command changes a container before it reaches a match in it. The results are those of Redis.
+CHANGED_CONTAINERS = [
+    ('{"a":{"0":1,"x":2}}', 'JSON.MERGE d $..* [[],[]]', '{"a":[[[],[]],[]]}'),
+    ('{"a":{"+1":1,"2":2}}', 'JSON.MERGE d $..* [[],[]]', '{"a":[[],[[],[]]]}'),
+    ('{"a":[1,2]}', 'JSON.MERGE d $..* {"1":true}', '{"a":{"1":{"1":true}}}'),
+    ('{"a":{"01":1}}', 'JSON.MSET d $.a [null,null] d $.a.* 5', '{"a":[null,5]}'),
+    ('{"a":[1,2]}', 'JSON.MSET d $.a {"1":0,"00":0} d $.a[*] 5', '{"a":{"1":5,"00":0}}'),
+    ('{"a":[{}]}', 'JSON.MSET d $.a {"0":{}} d $.a[0].b 5', '{"a":{"0":{"b":5}}}'),
+    ('{"a":{}}', 'JSON.MSET d $.a [null] d $.a["0"] 5', '{"a":[null]}'),
+    ('{"a":{}}', 'JSON.MSET d $.a.b 1 d $.a.b 2', '{"a":{"b":1}}'),
+    ('{"a":{"b":1}}', 'JSON.MSET d $.a 0 d $.a.b 2', '{"a":0}')]
+
+
+def case_matches_in_a_container_that_has_changed(fixture):
+    client = fixture.client
+    for before, command, after in CHANGED_CONTAINERS:
+        client.must("JSON.SET", "d", "$", before)
+        client.must(*command.split())
+        found = client.must("JSON.GET", "d").decode()
+        expect("%s on %s gives %s, not %s" % (command, before, after, found), found == after)
+        client.must("RENAME", "d", before + command)
+    fixture.expect_same_after_crash()
+
+
+def case_finding_matches_again_costs_steps(fixture):
+    """The 1,000 elements take more steps than a lock allows, and the 20,000 more than a command."""
+    client = fixture.client
+    for command in (["JSON.MERGE", "d", "$..*", "[0]"],
+                    ["JSON.MSET", "d", "$[0]", "[1]", "d", "$[*]", "[0]"]):
+        client.must("JSON.SET", "d", "$", json.dumps([[[]]] * 20_000))
+        expect_refusal(client, "too many steps", *command)
+        client.must("JSON.SET", "d", "$", json.dumps([[[]]] * 1000))
+        client.must(*command)
+        changed = [[0]] if command[0] == "JSON.MERGE" else [0]
+        expect("all matches change", json.loads(client.must("JSON.GET", "d")) == [changed] * 1000)
+    fixture.expect_same_after_crash()
+
+
 def case_logged_effects(fixture):
     document = '{"a":{"n":1,"q\\"":[true,"s",[5,6,7]]},"b":{"n":0.5},"c":3}'
     for command in ("JSON.SET d . " + document, "JSON.NUMINCRBY d $..n 1", "JSON.SET d .c 4 XX",

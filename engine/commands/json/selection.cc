@@ -46,6 +46,26 @@ bool IsOfKind(Kind kind, Kind wanted) {
   return wanted == Kind::kInteger ? Record{.kind = kind}.IsNumber() : kind == wanted;
 }
 
+// The result lacks its parent and its depth.
+Result<std::optional<Node>> FindChild(Editor& editor, const Node& parent,
+                                      const json::PlainStep& step, json::StepBudget& budget) {
+  json::Children children = HF_TRY(editor.ChildrenOf(parent.position.rank));
+  const bool by_name = parent.kind == Kind::kObject;
+  const std::string name = step.is_name ? std::string(step.name) : std::to_string(step.index);
+  const uint64_t index = NumberInName(name).value_or(UINT64_MAX);
+  if (!by_name && index >= children.size()) return std::nullopt;
+  for (Record child; !children.AtEnd();) {
+    if (!by_name) children.SkipScalarsTo(index);
+    if (!children.Next(editor.reader(), child)) return json::DamagedDocument();
+    if (!budget.SpendOn(child)) return json::TooManySteps();
+    if (by_name ? child.name == name : children.index() == index)
+      return Node{.position = children.position(), .index = children.index(), .kind = child.kind};
+    if (by_name && !budget.Spend(children.PassOtherMembers(editor.reader(), name)))
+      return json::TooManySteps();
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool RedisEditsBefore(std::string_view one, std::string_view other) {
@@ -68,6 +88,29 @@ Status Selection::FindKind(const PathArgument& path, Kind kind, std::string_view
   HF_TRY_STATUS(
       KeepIf([kind](const Node& node) -> Result<bool> { return IsOfKind(node.kind, kind); }));
   if (empty() && !complaint.empty()) return NoPathOr(complaint);
+  return {};
+}
+
+Status Selection::Follow(std::string_view plain_path, json::StepBudget& budget) {
+  json::Path path;
+  HF_TRY_STATUS(path.Parse(plain_path, SIZE_MAX));
+  HF_CHECK(path.IsStatic() && path.segments() <= json::kMostDepth);
+  matches_.Clear();
+  chosen_.clear();
+  Node node{.position = {}, .kind = HF_TRY(editor_.Read(0)).kind};
+  uint64_t& spare_steps = editor_.allowance().spare_steps;
+  for (size_t i = 0; i < path.segments(); ++i) {
+    Result<std::optional<Node>> found = FindChild(editor_, node, path.StepAt(i), budget);
+    spare_steps = std::min(spare_steps, budget.left());
+    const std::optional<Node> child = HF_TRY(std::move(found));
+    if (!child) return {};
+    const uint32_t parent = matches_.AddNode(node);
+    node = *child;
+    node.parent = parent;
+    node.depth = static_cast<uint8_t>(i + 1);
+  }
+  matches_.Select(matches_.AddNode(node));
+  chosen_.push_back(0);
   return {};
 }
 

@@ -25,6 +25,9 @@ class Selection {
   // Requires the document, and selects the matches of one kind. kInteger stands for all numbers. If
   // there are none and `complaint` is not empty, it completes the error of NoPathOr.
   Status FindKind(const PathArgument& path, Kind kind, std::string_view complaint);
+  // Selects the value to which a plain path leads now, if there is one. The path was made before a
+  // change. As in Redis, each step is taken as a name in an object and as an index in an array.
+  Status Follow(std::string_view plain_path, json::StepBudget& budget);
 
   const Matches& matches() const { return matches_; }
   size_t size() const { return chosen_.size(); }

@@ -52,6 +52,13 @@ Status FindPlaces(Editor& editor, const Limits& limits, const PathArgument& argu
   return {};
 }
 
+// Each match that is looked up again passes its earlier siblings, which may take quadratic time.
+// All matches of a path therefore share the steps of one evaluation.
+json::StepBudget StepsToFindAgain(Editor& editor, const Limits& limits) {
+  if (limits.replaying) return json::StepBudget::Unlimited();
+  return json::StepBudget::ForDocument(editor.reader().size(), editor.allowance().spare_steps);
+}
+
 // Stores one value in one document. The functions return whether they have stored it anywhere.
 class ValueStore {
  public:
@@ -153,9 +160,10 @@ class ValueStore {
       HF_TRY_STATUS(change_.limits.CheckChanges(bytes));
     }
     bool merged = false;
+    json::StepBudget budget = StepsToFindAgain(editor_, change_.limits);
     for (const std::string& path : paths) {
       Selection node(editor_);
-      HF_TRY_STATUS(node.FindAll(PathArgument(path, {.replaying = true})));
+      HF_TRY_STATUS(node.Follow(path, budget));
       merged |= HF_TRY(Merge(node));
     }
     return merged;
@@ -241,12 +249,12 @@ class Triplet {
   Result<bool> Apply() {
     if (is_root_) return store_.SetRoot();
     if (places_ != nullptr) return store_.Set(*places_);
+    json::StepBudget budget = StepsToFindAgain(editor_, change_.limits);
+    if (member_) return AddKeptMember(*member_, budget);
     bool stored = false;
     for (const std::string& text : paths_) {
-      const PathArgument path(text, {.replaying = true});
-      const Condition condition = member_ ? Condition::kIfAbsent : Condition::kIfPresent;
       Places places(editor_);
-      HF_TRY_STATUS(FindPlaces(editor_, {}, path, condition, places));
+      HF_TRY_STATUS(places.existing.Follow(text, budget));
       stored |= HF_TRY(store_.Set(places));
       added_bytes_ += change_.args[path_argument_ + 1].size();
       if (&text != &paths_.back()) HF_TRY_STATUS(change_.limits.CheckChanges(added_bytes_));
@@ -256,10 +264,7 @@ class Triplet {
 
  private:
   Status KeepPaths() {
-    if (member_) {
-      paths_.push_back(HF_TRY(PlainPath(editor_, places_->parent, places_->parent[0])));
-      json::AppendNameStep(paths_.back(), *member_);
-    }
+    if (member_) paths_.push_back(HF_TRY(PlainPath(editor_, places_->parent, places_->parent[0])));
     Selection& nodes = places_->existing;
     HF_TRY_STATUS(nodes.KeepOutermost());
     for (size_t i = 0; i < nodes.size(); ++i) {
@@ -271,6 +276,19 @@ class Triplet {
     return {};
   }
 
+  // As in Redis, the member keeps a value that an earlier triplet has given it.
+  Result<bool> AddKeptMember(std::string_view name, json::StepBudget& budget) {
+    std::string path = paths_.front();
+    Selection parent(editor_);
+    HF_TRY_STATUS(parent.Follow(path, budget));
+    if (parent.empty() || parent[0].kind != Kind::kObject) return false;
+    json::AppendNameStep(path, name);
+    Selection member(editor_);
+    HF_TRY_STATUS(member.Follow(path, budget));
+    if (!member.empty()) return false;
+    return store_.AddMember(parent.matches(), name);
+  }
+
   Change& change_;
   Editor& editor_;
   const size_t path_argument_;
@@ -278,7 +296,7 @@ class Triplet {
   bool is_root_ = false;
   std::unique_ptr<Places> places_;
   std::optional<std::string> member_;
-  std::vector<std::string> paths_;
+  std::vector<std::string> paths_;  // They lead to the matches, or to the parent of `member_`.
   uint64_t added_bytes_ = 0;
 };
 

@@ -1,33 +1,12 @@
 #include "memtable/bloom/filter.h"
 
 #include <algorithm>
-#include <array>
 #include <span>
 
 #include "holdfast/check.h"
-#include "memtable/zero_page.h"
 
 namespace holdfast::memtable::bloom {
 namespace {
-
-// Returns the address of a byte in a page or a pack, or null if the page is a zero page.
-const char* ByteInRun(std::string_view run, uint64_t skipped) {
-  if (IsZeroPage(run)) return nullptr;
-  HF_DCHECK(kRunHeaderBytes + skipped < run.size());
-  return run.data() + kRunHeaderBytes + skipped;
-}
-
-const char* FindFilterByte(const CollectionView& filter, uint64_t byte) {
-  if (filter.object() == nullptr) return ByteInRun(filter.pack(), byte);
-  const PageTree& pages = filter.object()->pages;
-  const PageTree::Place place = pages.AtRank(byte);
-  return ByteInRun(pages.page(place), byte);
-}
-
-bool IsBitSet(const CollectionView& filter, const Bit& bit) {
-  const char* byte = FindFilterByte(filter, bit.byte);
-  return byte != nullptr && bit.IsSetIn(*byte);
-}
 
 bool AreAllBitsSet(const CollectionView& filter, const Probes& probes) {
   if (!probes.InOnePage()) {
@@ -36,7 +15,7 @@ bool AreAllBitsSet(const CollectionView& filter, const Probes& probes) {
     }
     return true;
   }
-  const char* page = FindFilterByte(filter, probes.first());
+  const char* page = FindByte(filter, probes.first());
   if (page == nullptr) return false;
   for (uint32_t i = 0; i < probes.count(); ++i) {
     const Bit bit = probes.At(i);
@@ -57,71 +36,6 @@ bool FindInLayers(const Header& header, uint64_t filter_bytes, const ItemHash& h
     if (found(Probes(layer, first, header.Has(kPaged), hash))) return true;
   }
   return false;
-}
-
-// A bit in a tree.
-struct BitInPage {
-  Bit bit;
-  CountedBlock* page;  // It is null unless the nodes above the page may be changed in place.
-  uint64_t skipped;    // So many bytes of the page come before the bit.
-};
-
-// N2: a part may be changed in place if no other tree shares it and it has no piece number.
-template <typename Part>
-bool MayChangeInPlace(const Part& part) {
-  return !part.Shared() && PieceMark(part).number() == 0;
-}
-
-// It only prefetches the page, so that the cache misses of several bits overlap.
-BitInPage LocateBit(const PageTree& pages, const Bit& bit) {
-  HF_CHECK(bit.byte < pages.items());
-  uint64_t skipped = bit.byte;
-  bool in_place = true;
-  const TreeChild* child = &pages.root();
-  for (bool is_page = false; !is_page;) {
-    const auto& node = *static_cast<const TreeNode*>(child->below);
-    in_place &= MayChangeInPlace(node);
-    for (child = node.children(); skipped >= child->items; ++child) skipped -= child->items;
-    if (child->cold()) return {.bit = bit, .page = nullptr, .skipped = 0};
-    is_page = node.level == 0;
-  }
-  // The byte's address is computed as a number, because it lies outside a zero page.
-  const auto address = reinterpret_cast<uintptr_t>(child->below);
-  __builtin_prefetch(child->below);
-  __builtin_prefetch(
-      reinterpret_cast<const void*>(address + sizeof(CountedBlock) + kRunHeaderBytes + skipped));
-  return {.bit = bit,
-          .page = in_place ? static_cast<CountedBlock*>(child->below) : nullptr,
-          .skipped = skipped};
-}
-
-// Returns false if the tree has to copy, read or divide the page first.
-bool SetBitInPlace(const BitInPage& found) {
-  CountedBlock* page = found.page;
-  if (page == nullptr || !MayChangeInPlace(*page) || IsZeroPage(page->view())) return false;
-  HF_CHECK(kRunHeaderBytes + found.skipped < page->size);
-  found.bit.SetIn(page->data()[kRunHeaderBytes + found.skipped]);
-  return true;
-}
-
-// A page whose bit is set already is left alone, so that it need not be written to the tier again.
-void SetScatteredBits(CollectionEditor& editor, const Probes& probes) {
-  constexpr uint32_t kBitsAtOnce = 16;
-  const PageTree& pages = editor.object()->pages;
-  for (uint32_t first = 0; first < probes.count(); first += kBitsAtOnce) {
-    const uint32_t count = std::min(kBitsAtOnce, probes.count() - first);
-    std::array<BitInPage, kBitsAtOnce> bits;
-    for (uint32_t i = 0; i < count; ++i) bits[i] = LocateBit(pages, probes.At(first + i));
-    uint32_t left = 0;
-    for (uint32_t i = 0; i < count; ++i) {
-      if (!SetBitInPlace(bits[i])) bits[left++] = bits[i];
-    }
-    // These changes may free the pages that were found, so they come last.
-    for (const BitInPage& found : std::span(bits).first(left)) {
-      if (!IsBitSet(editor.view(), found.bit))
-        found.bit.SetIn(OpenBytes(editor, found.bit.byte).front());
-    }
-  }
 }
 
 // `bytes` are those of the filter from `first` on.
@@ -169,8 +83,23 @@ bool Filter::Contains(const ItemHash& hash) const {
                       [this](const Probes& probes) { return AreAllBitsSet(view_, probes); });
 }
 
-void Insert(CollectionEditor& editor, const ItemHash& hash) {
-  const Probes probes = Filter(editor.view()).ProbesOfLastLayer(hash);
+// A tree with cold parts is checked bit by bit, because that notes which pages are in use.
+bool Insertion::IsNeeded(const Filter& filter) {
+  const Probes last = filter.ProbesOfLastLayer(hash_);
+  const Collection* large = filter.view().object();
+  if (large == nullptr || large->pages.HasColdParts() || last.InOnePage())
+    return !filter.Contains(hash_);
+  bits_.Locate(large->pages, last, 0);
+  const auto has_item = [&](const Probes& probes) {
+    if (probes.first() != last.first()) return AreAllBitsSet(filter.view(), probes);
+    return bits_.AreAllSet() &&
+           (last.count() <= LocatedBits::kMostBits || AreAllBitsSet(filter.view(), last));
+  };
+  return !FindInLayers(filter.header(), filter.view().size(), hash_, has_item);
+}
+
+void Insertion::Apply(CollectionEditor& editor) {
+  const Probes probes = Filter(editor.view()).ProbesOfLastLayer(hash_);
   if (editor.object() == nullptr) {
     const std::span<char> pack = OpenBytes(editor, 0);
     SetBitsIn(pack, 0, probes);
@@ -179,7 +108,11 @@ void Insert(CollectionEditor& editor, const ItemHash& hash) {
   if (probes.InOnePage()) {
     SetBitsIn(OpenBytes(editor, probes.first()), probes.first(), probes);
   } else {
-    SetScatteredBits(editor, probes);
+    const PageTree& pages = editor.object()->pages;
+    for (uint32_t first = 0; first < probes.count(); first += LocatedBits::kMostBits) {
+      if (!bits_.AreIn(pages)) bits_.Locate(pages, probes, first);
+      bits_.SetAll(editor);
+    }
   }
   Header::CountItem(OpenBytes(editor, 0).data());
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "memtable/bloom/located_bits.h"
 #include "memtable/bloom/pages.h"
 #include "memtable/bloom/probes.h"
 #include "memtable/collection.h"
@@ -19,6 +20,7 @@ class Filter {
  public:
   explicit Filter(const CollectionView& view) : view_(view), header_(HeaderOf(view)) {}
 
+  const CollectionView& view() const { return view_; }
   const Header& header() const { return header_; }
   ItemHash Hash(std::string_view item) const { return HashItem(header_, item); }
   // It looks at the newest layer first, and leaves a layer at the first bit that is not set.
@@ -33,8 +35,21 @@ class Filter {
   Header header_;
 };
 
-// Sets the bits of an item that the filter does not contain in the last layer, and counts the item.
-void Insert(CollectionEditor& editor, const ItemHash& hash);
+// Adds one item. The check keeps the places of the item's bits, so between the two calls the filter
+// may only be copied or get a new layer.
+class Insertion {
+ public:
+  explicit Insertion(const ItemHash& hash) : hash_(hash) {}
+
+  // Returns false if the filter contains the item.
+  bool IsNeeded(const Filter& filter);
+  // Sets the item's bits in the last layer, and counts the item.
+  void Apply(CollectionEditor& editor);
+
+ private:
+  const ItemHash hash_;
+  LocatedBits bits_;
+};
 
 // ---- plans
 
@@ -42,7 +57,7 @@ void Insert(CollectionEditor& editor, const ItemHash& hash);
 bool WantHeader(PageWants& wants);
 // Wants what Contains touches.
 void WantToCheck(PageWants& wants, const CollectionView& filter, std::string_view item);
-// Wants what Contains and Insert touch, also if other items are inserted before.
+// Wants what an Insertion touches, also if other items are inserted before.
 void WantToInsert(PageWants& wants, const CollectionView& filter, std::string_view item);
 
 }  // namespace holdfast::memtable::bloom

@@ -119,6 +119,15 @@ PageTree PagesOfRun(std::string_view run) {
   return pages;
 }
 
+const char* FindByte(const CollectionView& filter, uint64_t byte) {
+  const Collection* large = filter.object();
+  const std::string_view run =
+      large != nullptr ? large->pages.page(large->pages.AtRank(byte)) : filter.pack();
+  if (IsZeroPage(run)) return nullptr;
+  HF_DCHECK(kRunHeaderBytes + byte < run.size());
+  return run.data() + kRunHeaderBytes + byte;
+}
+
 void Create(CollectionEditor& editor, const Header& header) {
   HF_CHECK(editor.view().size() == 0 && header.layers() > 0);
   const size_t size = header.size();

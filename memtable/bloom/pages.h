@@ -16,6 +16,7 @@
 
 #include "holdfast/result.h"
 #include "memtable/bloom/header.h"
+#include "memtable/bloom/probes.h"
 #include "memtable/collection.h"
 
 namespace holdfast::memtable::bloom {
@@ -36,6 +37,13 @@ inline Header HeaderOf(const CollectionView& filter) {
   const std::string_view run =
       large != nullptr ? large->pages.page(large->pages.First()) : filter.pack();
   return Header(run.substr(kRunHeaderBytes));
+}
+
+// Returns the address of a byte, or null if it lies in a zero page.
+const char* FindByte(const CollectionView& filter, uint64_t byte);
+inline bool IsBitSet(const CollectionView& filter, const Bit& bit) {
+  const char* byte = FindByte(filter, bit.byte);
+  return byte != nullptr && bit.IsSetIn(*byte);
 }
 
 // Makes an empty collection a filter with this valid header, in which no bit is set.

@@ -8,6 +8,7 @@ The expected values of the cases named "redis_..." were recorded from Redis 8.8 
 """
 
 import hashlib
+import random
 import struct
 import sys
 
@@ -142,6 +143,18 @@ def case_copies_are_independent(_, client):
     expect("the original is unchanged", chunks_of(client, "f") == before)
     add_items(client, "f", 200, 400)
     expect("both get the same bits", chunks_of(client, "f") == chunks_of(client, "g") != before)
+
+
+def case_more_hashes_than_are_located_at_once(_, client):
+    """Nearly all bits are set, so many items lack only one of their last bits."""
+    client.must("BF.RESERVE", "f", 1e-7, 5000)
+    size, generator = client.must("BF.INFO", "f", "SIZE")[0] - 96, random.Random(1)
+    client.must("BF.LOADCHUNK", "f", size + 1,
+                bytes(255 & ~(1 << generator.randrange(24)) for _ in range(size)))
+    replies = [client.pipeline([[name, "f", item] for name in ("BF.EXISTS", "BF.ADD", "BF.EXISTS")])
+               for item in items(0, 300)]
+    expect("exactly the absent items are added",
+           {b"".join(each) for each in replies} == {b":0\r\n:1\r\n:1\r\n", b":1\r\n:0\r\n:1\r\n"})
 
 
 def case_limits_of_headers(_, client):

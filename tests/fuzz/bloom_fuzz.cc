@@ -2,7 +2,7 @@
 // payload of RESTORE without its footer. A filter that loads must accept items, and must survive a
 // round trip through its payload and through its commands. Files under test:
 // memtable/bloom/header.cc memtable/bloom/rdb.cc memtable/bloom/pages.cc memtable/bloom/filter.cc
-// memtable/bloom/bloom_codec.cc memtable/codec/rdb_string_reader.cc
+// memtable/bloom/located_bits.cc memtable/bloom/bloom_codec.cc memtable/codec/rdb_string_reader.cc
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -25,14 +25,17 @@ void AddSomeItems(CollectionEditor& editor) {
   for (const std::string_view item : {"", "a", "another item"}) {
     const bloom::Filter filter(editor.view());
     const bloom::ItemHash hash = filter.Hash(item);
-    if (filter.Contains(hash) || filter.header().items() == bloom::kMostItems) continue;
+    bloom::Insertion insertion(hash);
+    const bool is_needed = insertion.IsNeeded(filter);
+    HF_CHECK(is_needed != filter.Contains(hash));
+    if (!is_needed || filter.header().items() == bloom::kMostItems) continue;
     if (item == "a" && !filter.header().Has(bloom::kNonScaling)) {
       const auto next = filter.header().NextLayer();
       if (next && editor.view().size() + bloom::Header::kLayerBytes + next->bytes <=
                       bloom::kMostFilterBytes)
         bloom::AppendLayer(editor, *next);
     }
-    bloom::Insert(editor, hash);
+    insertion.Apply(editor);
     HF_CHECK(bloom::Filter(editor.view()).Contains(hash));
   }
   HF_CHECK(bloom::ReadHeader(editor.view()).has_value());

@@ -41,8 +41,8 @@ bool NextLayerIsEmpty(const bloom::Header& header) {
 template <typename Change>
 ItemOutcome AddItem(Change& change, std::string_view item, uint64_t most_bytes) {
   const bloom::Filter filter(change.view());
-  const bloom::ItemHash hash = filter.Hash(item);
-  if (filter.Contains(hash)) return ItemOutcome::kPresent;
+  bloom::Insertion insertion(filter.Hash(item));
+  if (!insertion.IsNeeded(filter)) return ItemOutcome::kPresent;
   const bloom::Header& header = filter.header();
   if (header.items() == bloom::kMostItems) return ItemOutcome::kCannotGrow;
   if (const bloom::Layer last = header.last_layer(); last.items >= last.capacity) [[unlikely]] {
@@ -54,7 +54,7 @@ ItemOutcome AddItem(Change& change, std::string_view item, uint64_t most_bytes) 
       return ItemOutcome::kTooLarge;
     bloom::AppendLayer(change.Edit(), *next);
   }
-  bloom::Insert(change.Edit(), hash);
+  insertion.Apply(change.Edit());
   return ItemOutcome::kAdded;
 }
 

@@ -25,7 +25,7 @@ constexpr std::string_view kOnlyAtRoot = "ERR new objects must be created at the
 struct Places {
   explicit Places(Editor& editor) : existing(editor) {}
   Selection existing;
-  Matches parent;  // If this has a match, the value becomes its member.
+  Matches parent;  // If this has a match that is an object, the value becomes its member.
   std::string_view member;
 };
 
@@ -41,7 +41,6 @@ Status FindPlaces(Editor& editor, const Limits& limits, const PathArgument& argu
   const json::PlainStep last = path.StepAt(path.segments() - 1);
   if (last.is_name) HF_TRY_STATUS(argument.FindParents(editor.reader(), places.parent));
   places.member = last.name;
-  if (!places.parent.empty() && places.parent[0].kind != Kind::kObject) places.parent.Clear();
   const bool may_exist =
       condition == Condition::kIfAbsent &&
       (places.parent.empty() || !limits.KnowsNameIsNew(HF_TRY(editor.Read(places.parent[0]))));
@@ -94,7 +93,7 @@ class ValueStore {
   }
 
   Result<bool> AddMember(const Matches& parent, std::string_view name) {
-    if (!HF_TRY(Fits(parent[0].depth + size_t{1}))) return false;
+    if (parent[0].kind != Kind::kObject || !HF_TRY(Fits(parent[0].depth + size_t{1}))) return false;
     EditLog log(change_, editor_, parent);
     HF_TRY_STATUS(log.Begin("JSON.SET", parent[0], name));
     LogValue(log);
@@ -281,7 +280,7 @@ class Triplet {
     std::string path = paths_.front();
     Selection parent(editor_);
     HF_TRY_STATUS(parent.Follow(path, budget));
-    if (parent.empty() || parent[0].kind != Kind::kObject) return false;
+    if (parent.empty()) return false;
     json::AppendNameStep(path, name);
     Selection member(editor_);
     HF_TRY_STATUS(member.Follow(path, budget));

@@ -212,6 +212,7 @@ def change_one_field(binary: str, megabytes: float, grouped: bool) -> list[str]:
     orders = ([order(rng) for _ in range(100)] for _ in range(batches))
     path = "$.orders" + (f"[{batches - 1}][99]" if grouped else f"[{100 * batches - 1}]") + ".state"
     flags = logged("everysec", ["--maxmemory", "16mb", "--warmup", "no", "--cold-scrub-rate", 0,
+                                "--max-replay-time", 0, "--auto-aof-rewrite-percentage", 0,
                                 "--enable-debug-command", "yes"])
     with ServerProcess(binary, flags, ready_timeout_s=600) as server:
         send(server, [["JSON.SET", "doc", "$", '{"orders":[]}']])

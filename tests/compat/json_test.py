@@ -211,16 +211,21 @@ def case_matches_in_a_container_that_has_changed(fixture):
 
 
 def case_finding_matches_again_costs_steps(fixture):
-    """The 1,000 elements take more steps than a lock allows, and the 20,000 more than a command."""
+    """The 1,000 elements take more steps than a lock allows, and the 20,000 more than a command.
+    The manual advises the separate commands for those."""
     client = fixture.client
-    for command in (["JSON.MERGE", "d", "$..*", "[0]"],
-                    ["JSON.MSET", "d", "$[0]", "[1]", "d", "$[*]", "[0]"]):
-        client.must("JSON.SET", "d", "$", json.dumps([[[]]] * 20_000))
-        expect_refusal(client, "too many steps", *command)
+    for command, separate, changed in (
+            ("JSON.MERGE d $..* [0]", ["JSON.MERGE d $.* [0]", "JSON.MERGE d $.*.* [0]"], [[0]]),
+            ("JSON.MSET d $[0] [1] d $[*] [0]",
+             ["JSON.SET d $[0] [1]", "JSON.SET d $[*] [0]"], [0])):
         client.must("JSON.SET", "d", "$", json.dumps([[[]]] * 1000))
-        client.must(*command)
-        changed = [[0]] if command[0] == "JSON.MERGE" else [0]
+        client.must(*command.split())
         expect("all matches change", json.loads(client.must("JSON.GET", "d")) == [changed] * 1000)
+        client.must("JSON.SET", "d", "$", json.dumps([[[]]] * 20_000))
+        expect_refusal(client, "too many steps", *command.split())
+        client.pipeline([["MULTI"], *map(str.split, separate), ["EXEC"]])
+        expect("the separate commands change all matches",
+               json.loads(client.must("JSON.GET", "d")) == [changed] * 20_000)
     fixture.expect_same_after_crash()
 
 

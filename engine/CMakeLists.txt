@@ -11,7 +11,7 @@ set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/embed/c_api.cc PROPERTIE
 # xxHash is compiled into the two files that use it, so programs do not have to link it. With -Og, g++
 # cannot inline what its hints demand.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparison.cc
-                            ${PROJECT_SOURCE_DIR}/snapshot/rocks/table_checksum.cc PROPERTIES
+                            ${PROJECT_SOURCE_DIR}/snapshot/sstable/table_checksum.cc PROPERTIES
                             COMPILE_DEFINITIONS "XXH_INLINE_ALL;$<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>")
 # So is the JSON parser, which needs no streams here.
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc
@@ -43,7 +43,7 @@ if(NOT HOLDFAST_SANITIZE)
                         VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})
   # The C API and nothing else: not even the standard library's templates, whose namespace is visible.
   set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
-  # It stays when it is unloaded: an exit handler of its may be left (snapshot/rocks/timer_thread.h).
+  # It stays when it is unloaded: an exit handler of its may be left (snapshot/env/timer_thread.h).
   target_link_options(holdfast_shared PRIVATE -Wl,--no-undefined -Wl,-z,nodelete
                                               -Wl,--version-script=${exports})
   set_target_properties(holdfast_shared PROPERTIES LINK_DEPENDS ${exports})

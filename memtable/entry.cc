@@ -3,11 +3,11 @@
 #include <charconv>
 
 #include "holdfast/check.h"
-#include "memtable/collection.h"
 #include "memtable/entry_builder.h"
-#include "memtable/paged_string.h"
-#include "memtable/relocator.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/paged_string.h"
+#include "memtable/tree/relocator.h"
 #include "memtable/value_reference.h"
 
 namespace holdfast::memtable {

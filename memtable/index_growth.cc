@@ -8,7 +8,7 @@
 #include "holdfast/check.h"
 #include "holdfast/memory.h"
 #include "memtable/index.h"
-#include "memtable/relocator.h"
+#include "memtable/tree/relocator.h"
 
 namespace holdfast::memtable {
 namespace {

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "holdfast/check.h"
-#include "memtable/field_expiry.h"
 #include "memtable/index.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::memtable {
 

@@ -4,9 +4,9 @@
 
 #include "holdfast/check.h"
 #include "memtable/bloom/pages.h"
-#include "memtable/sorted_items.h"
-#include "memtable/stream_record.h"
-#include "memtable/zero_page.h"
+#include "memtable/stream/stream_record.h"
+#include "memtable/tree/zero_page.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::memtable {
 

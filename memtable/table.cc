@@ -7,10 +7,10 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/collection.h"
-#include "memtable/discards.h"
 #include "memtable/entry_builder.h"
-#include "memtable/field_expiry.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/discards.h"
+#include "memtable/types/field_expiry.h"
 #include "memtable/value_reference.h"
 
 namespace holdfast::memtable {

@@ -27,7 +27,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/commands/spec/version.h"
 #include "engine/config/conf_file.h"
-#include "engine/persistence/start_advice.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"

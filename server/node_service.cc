@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "engine/persistence/start_advice.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "server/cluster/bootstrap/group_node.h"

@@ -1,6 +1,6 @@
 // Whether writes are refused, and in which words: for the sake of the disk, as persistence found
-// out (engine/persistence/disk_guard.h), for want of replicas, or as the store is one itself. That
-// the log cannot be written is not among it: see LogHandle. Any thread.
+// out (engine/persistence/disk/disk_guard.h), for want of replicas, or as the store is one itself.
+// That the log cannot be written is not among it: see LogHandle. Any thread.
 #pragma once
 
 #include <atomic>

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/embed/resp2_shape.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/keyspace/cold_key_flag.h"
 #include "engine/store.h"
 #include "holdfast/check.h"

@@ -11,7 +11,7 @@
 
 #include "engine/embed/session_door.h"
 #include "engine/execution/executor.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/keyspace/load.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"

@@ -12,8 +12,8 @@
 #include "engine/embed/stream_input.h"
 #include "engine/embed/stream_output.h"
 #include "engine/execution/executor.h"
-#include "engine/execution/prepared_command.h"
 #include "engine/execution/request_pipeline.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 
 namespace holdfast {

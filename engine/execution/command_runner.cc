@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "engine/commands/prepared_work.h"
-#include "engine/execution/deferred_command.h"
-#include "engine/execution/invoke.h"
+#include "engine/execution/cluster/shard_check.h"
 #include "engine/execution/offload.h"
-#include "engine/execution/park.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/serve_overdue.h"
-#include "engine/execution/shard_check.h"
-#include "engine/execution/timed_retry.h"
+#include "engine/execution/stages/deferred_command.h"
+#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/park.h"
+#include "engine/execution/stages/serve_overdue.h"
+#include "engine/execution/stages/timed_retry.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "engine/commands/context.h"
-#include "engine/execution/committer.h"
-#include "engine/execution/memory_admission.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/memory/memory_admission.h"
+#include "engine/execution/stages/committer.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/execution/state/thread_state.h"
 #include "holdfast/memory.h"
 

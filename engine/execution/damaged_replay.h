@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 
 namespace holdfast {
 

@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "engine/commands/transaction/handlers.h"
-#include "engine/execution/command_traits.h"
-#include "engine/execution/deferred_command.h"
-#include "engine/execution/invoke.h"
+#include "engine/execution/cluster/shard_check.h"
 #include "engine/execution/offload.h"
-#include "engine/execution/park.h"
-#include "engine/execution/reject.h"
 #include "engine/execution/script_run.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/shard_check.h"
+#include "engine/execution/stages/deferred_command.h"
+#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/park.h"
+#include "engine/execution/stages/reject.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/execution/transaction_keys.h"
 #include "holdfast/check.h"
 

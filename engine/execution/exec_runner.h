@@ -10,10 +10,10 @@
 
 #include "engine/commands/scripts.h"
 #include "engine/execution/admission.h"
-#include "engine/execution/committer.h"
-#include "engine/execution/memory_admission.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/memory/memory_admission.h"
 #include "engine/execution/script_runner.h"
+#include "engine/execution/stages/committer.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/execution/state/thread_state.h"
 
 namespace holdfast {

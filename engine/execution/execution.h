@@ -7,11 +7,11 @@
 #include <memory>
 
 #include "engine/commands/context.h"
-#include "engine/execution/large_key_warnings.h"
-#include "engine/execution/local_expiries.h"
-#include "engine/execution/memory_stall.h"
-#include "engine/execution/overdue_waiters.h"
-#include "engine/execution/tier_memory_warning.h"
+#include "engine/execution/memory/large_key_warnings.h"
+#include "engine/execution/memory/memory_stall.h"
+#include "engine/execution/memory/tier_memory_warning.h"
+#include "engine/execution/stages/local_expiries.h"
+#include "engine/execution/stages/overdue_waiters.h"
 
 namespace holdfast {
 

@@ -9,15 +9,15 @@
 #include <utility>
 #include <vector>
 
-#include "engine/execution/command_traits.h"
-#include "engine/execution/deferred_command.h"
-#include "engine/execution/displaced_waiters.h"
-#include "engine/execution/long_arguments.h"
-#include "engine/execution/park.h"
-#include "engine/execution/reject.h"
-#include "engine/execution/reply_sinks.h"
-#include "engine/execution/sharded_refusals.h"
-#include "engine/execution/timed_retry.h"
+#include "engine/execution/cluster/displaced_waiters.h"
+#include "engine/execution/cluster/sharded_refusals.h"
+#include "engine/execution/stages/deferred_command.h"
+#include "engine/execution/stages/long_arguments.h"
+#include "engine/execution/stages/park.h"
+#include "engine/execution/stages/reject.h"
+#include "engine/execution/stages/reply_sinks.h"
+#include "engine/execution/stages/timed_retry.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/session/tracking.h"
 #include "holdfast/check.h"
 

@@ -13,7 +13,7 @@
 
 #include "engine/core/event_count.h"
 #include "engine/core/retry_schedule.h"
-#include "engine/execution/deferred_command.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "engine/support/mutex.h"
 
 namespace holdfast {

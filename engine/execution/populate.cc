@@ -12,7 +12,7 @@
 #include "engine/execution/execution.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/offload.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 
 namespace holdfast {
 namespace {

@@ -2,12 +2,12 @@
 
 #include <vector>
 
-#include "engine/execution/command_traits.h"
 #include "engine/execution/damaged_replay.h"
-#include "engine/execution/invoke.h"
-#include "engine/execution/lock_loaded.h"
-#include "engine/execution/reply_sinks.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/lock_loaded.h"
+#include "engine/execution/stages/reply_sinks.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"

@@ -5,8 +5,8 @@
 #include <span>
 
 #include "aof/read/log_batch.h"
-#include "engine/execution/background_writer.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/memory/background_writer.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "holdfast/clock.h"
 #include "holdfast/result.h"

@@ -14,10 +14,10 @@
 #include "engine/commands/scripts.h"
 #include "engine/core/core.h"
 #include "engine/execution/admission.h"
+#include "engine/execution/cluster/slot_gate.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_runner.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/slot_gate.h"
 #include "engine/execution/state/thread_state.h"
 #include "engine/script/host.h"
 

@@ -9,8 +9,8 @@
 #include "engine/commands/scripts.h"
 #include "engine/execution/admission.h"
 #include "engine/execution/command_runner.h"
-#include "engine/execution/committer.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/stages/committer.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/execution/state/thread_state.h"
 
 namespace holdfast {

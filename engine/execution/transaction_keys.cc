@@ -10,11 +10,11 @@
 
 #include "engine/commands/shared/windows.h"
 #include "engine/commands/spec/plan_context.h"
-#include "engine/execution/command_traits.h"
+#include "engine/execution/state/command_traits.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
-#include "memtable/stored_value.h"
+#include "memtable/tree/stored_value.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast {
 

@@ -19,10 +19,10 @@
 #include "holdfast/clock.h"
 #include "holdfast/memory.h"
 #include "holdfast/result.h"
-#include "memtable/collection.h"
 #include "memtable/entry.h"
 #include "memtable/key.h"
-#include "memtable/stored_value.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/stored_value.h"
 
 namespace holdfast::keyspace {
 

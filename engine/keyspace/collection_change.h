@@ -13,7 +13,7 @@
 #include <optional>
 
 #include "engine/keyspace/key_access.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::keyspace {
 

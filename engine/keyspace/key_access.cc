@@ -6,8 +6,8 @@
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::keyspace {
 

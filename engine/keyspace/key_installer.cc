@@ -10,7 +10,7 @@
 #include "holdfast/check.h"
 #include "memtable/damaged_value.h"
 #include "memtable/entry_builder.h"
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 #include "memtable/value_reference.h"
 
 namespace holdfast::keyspace {

@@ -25,9 +25,9 @@
 #include "eviction/access_rank.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"
-#include "memtable/discards.h"
 #include "memtable/reclaimer.h"
 #include "memtable/table.h"
+#include "memtable/tree/discards.h"
 
 namespace holdfast::keyspace {
 

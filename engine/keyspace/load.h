@@ -28,7 +28,7 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/residency.h"
 #include "holdfast/result.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::keyspace {
 

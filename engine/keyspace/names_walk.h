@@ -25,8 +25,8 @@
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/result.h"
 #include "memtable/entry.h"
-#include "memtable/field_expiry.h"
 #include "memtable/key.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::keyspace {
 

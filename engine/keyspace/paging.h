@@ -15,9 +15,9 @@
 #include <memory>
 
 #include "engine/support/mutex.h"
-#include "memtable/collection.h"
 #include "memtable/entry.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::keyspace {
 

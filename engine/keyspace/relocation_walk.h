@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "memtable/key.h"
-#include "memtable/relocator.h"
+#include "memtable/tree/relocator.h"
 
 namespace holdfast::keyspace {
 

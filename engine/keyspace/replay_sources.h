@@ -1,5 +1,6 @@
 // Records the keys that a logged command has only read, such as the sources of SUNIONSTORE. A
-// replay of the command has to read them from the cold tier (engine/persistence/replay_estimate.h).
+// replay of the command has to read them from the cold tier
+// (engine/persistence/replay/replay_estimate.h).
 //
 // The caller holds the locks of the keys. No errors.
 #pragma once

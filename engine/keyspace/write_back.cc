@@ -8,7 +8,7 @@
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::keyspace {
 

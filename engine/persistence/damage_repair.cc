@@ -11,13 +11,13 @@
 #include "engine/core/change_feed.h"
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
-#include "engine/persistence/data_directory.h"
-#include "engine/persistence/log_catalog.h"
-#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
-#include "snapshot/rocks/damaged_rows.h"
+#include "snapshot/repair/damaged_rows.h"
 
 namespace holdfast {
 namespace {

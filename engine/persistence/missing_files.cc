@@ -7,9 +7,9 @@
 #include "aof/format/manifest.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
-#include "engine/persistence/data_directory.h"
-#include "engine/persistence/log_catalog.h"
-#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/save/save_scheduler.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 

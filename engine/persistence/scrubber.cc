@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "engine/core/core.h"
-#include "engine/persistence/data_directory.h"
-#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/log_catalog.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
-#include "snapshot/rocks/table_scrub.h"
+#include "snapshot/repair/table_scrub.h"
 
 namespace holdfast {
 

@@ -6,9 +6,9 @@
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/persistence/data_directory.h"
-#include "engine/persistence/save_policy.h"
-#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/save/save_policy.h"
+#include "engine/persistence/save/save_scheduler.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

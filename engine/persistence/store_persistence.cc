@@ -4,7 +4,7 @@
 #include "aof/write/reserve_file.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
-#include "engine/persistence/disk_meter.h"
+#include "engine/persistence/disk/disk_meter.h"
 #include "engine/tier/cold_tier.h"
 
 namespace holdfast {

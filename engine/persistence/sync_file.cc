@@ -12,7 +12,7 @@
 #include "aof/write/log_front.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
-#include "engine/persistence/data_directory.h"
+#include "engine/persistence/directory/data_directory.h"
 #include "holdfast/check.h"
 
 namespace holdfast {

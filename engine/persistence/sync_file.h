@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "engine/core/primary_position.h"
-#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/save/save_scheduler.h"
 #include "engine/support/mutex.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"

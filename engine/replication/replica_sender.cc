@@ -9,7 +9,7 @@
 
 #include "engine/core/change_feed.h"
 #include "engine/core/core.h"
-#include "engine/persistence/rdb_image.h"
+#include "engine/persistence/save/rdb_image.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/stream_history.h"
 #include "holdfast/check.h"

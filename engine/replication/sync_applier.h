@@ -6,7 +6,7 @@
 
 #include "aof/read/log_batch.h"
 #include "engine/core/primary_position.h"
-#include "engine/persistence/bulk_load.h"
+#include "engine/persistence/replay/bulk_load.h"
 #include "engine/replication/primary_writer.h"
 #include "holdfast/result.h"
 

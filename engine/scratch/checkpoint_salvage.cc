@@ -12,7 +12,7 @@
 
 #include "aof/check/check_report.h"
 #include "aof/read/log_reader.h"
-#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/scratch_store.h"
@@ -24,7 +24,7 @@
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/checkpoint/hot_list.h"
 #include "snapshot/checkpoint/position_file.h"
-#include "snapshot/rocks/damaged_rows.h"
+#include "snapshot/repair/damaged_rows.h"
 
 namespace holdfast {
 namespace {

@@ -1,7 +1,7 @@
 // Tells aof-check whether a start would refuse a logged command. It runs the command as replay
 // does, on a scratch store in memory that is emptied whenever it grows. That store need not hold
 // the data, because a failure that depends on the data stops no start
-// (engine/persistence/replay_failures.h).
+// (engine/persistence/replay/replay_failures.h).
 //
 // Owned by one thread. The store is made on first use and touches no file.
 #pragma once

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "aof/format/manifest.h"
-#include "engine/persistence/checkpoint_map.h"
-#include "engine/persistence/rdb_image_writer.h"
+#include "engine/persistence/directory/checkpoint_map.h"
+#include "engine/persistence/save/rdb_image_writer.h"
 #include "engine/scratch/scratch_store.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"

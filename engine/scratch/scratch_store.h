@@ -13,7 +13,7 @@
 #include "aof/read/log_batch.h"
 #include "engine/config/config.h"
 #include "engine/persistence/key_rebuild.h"
-#include "engine/persistence/rdb_image.h"
+#include "engine/persistence/save/rdb_image.h"
 #include "engine/system_clock.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"

@@ -1,7 +1,7 @@
 // Client-side caching as clients ask for it (CLIENT TRACKING): what a client wants to hear, and who
 // wants to hear of all keys under some prefix (BCAST). Which client has read which key the shards
-// know (engine/keyspace/tracking_table.h); who is told of a change engine/execution/invalidations.h
-// sees to.
+// know (engine/keyspace/tracking_table.h); who is told of a change
+// engine/execution/state/invalidations.h sees to.
 #pragma once
 
 #include <atomic>

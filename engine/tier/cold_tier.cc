@@ -14,9 +14,9 @@
 #include "engine/stats/info_field.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/rocks/watched_disk.h"
+#include "snapshot/env/watched_disk.h"
 
 namespace holdfast {
 

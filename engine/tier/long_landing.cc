@@ -7,7 +7,7 @@
 
 #include "engine/tier/cold_writes.h"
 #include "holdfast/check.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast {
 namespace {

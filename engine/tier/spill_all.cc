@@ -14,10 +14,10 @@
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/tier/cold_tier.h"
-#include "memtable/tree_residency.h"
-#include "snapshot/rocks/chunk_tree.h"
+#include "memtable/tree/tree_residency.h"
+#include "snapshot/format/piece_format.h"
+#include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/rocks/damage_ledger.h"
-#include "snapshot/rocks/piece_format.h"
 
 namespace holdfast {
 

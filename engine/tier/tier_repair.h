@@ -16,7 +16,7 @@
 #include "engine/support/mutex.h"
 #include "eviction/access_rule.h"
 #include "holdfast/result.h"
-#include "snapshot/rocks/damage_containment.h"
+#include "snapshot/repair/damage_containment.h"
 
 namespace holdfast {
 

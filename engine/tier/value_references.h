@@ -18,7 +18,7 @@
 #include <unordered_map>
 
 #include "holdfast/memory.h"
-#include "snapshot/rocks/cold_row.h"
+#include "snapshot/format/cold_row.h"
 
 namespace holdfast {
 

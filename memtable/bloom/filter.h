@@ -10,8 +10,8 @@
 #include "memtable/bloom/located_bits.h"
 #include "memtable/bloom/pages.h"
 #include "memtable/bloom/probes.h"
-#include "memtable/collection.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::memtable::bloom {
 

@@ -5,7 +5,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/bloom/pages.h"
-#include "memtable/zero_page.h"
+#include "memtable/tree/zero_page.h"
 
 namespace holdfast::memtable::bloom {
 namespace {

@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "memtable/bloom/probes.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable::bloom {
 

@@ -5,10 +5,10 @@
 #include <optional>
 
 #include "holdfast/check.h"
-#include "memtable/page_walk.h"
-#include "memtable/paged_items.h"
-#include "memtable/tree_window.h"
-#include "memtable/zero_page.h"
+#include "memtable/tree/page_walk.h"
+#include "memtable/tree/paged_items.h"
+#include "memtable/tree/tree_window.h"
+#include "memtable/tree/zero_page.h"
 
 namespace holdfast::memtable::bloom {
 namespace {

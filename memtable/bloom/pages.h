@@ -17,7 +17,7 @@
 #include "holdfast/result.h"
 #include "memtable/bloom/header.h"
 #include "memtable/bloom/probes.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable::bloom {
 

@@ -13,8 +13,8 @@
 
 #include "holdfast/result.h"
 #include "memtable/bloom/header.h"
-#include "memtable/collection.h"
 #include "memtable/rdb/module_fields.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable::bloom {
 

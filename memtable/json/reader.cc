@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "holdfast/check.h"
-#include "memtable/collection.h"
 #include "memtable/json/inline_vector.h"
 #include "memtable/json/numbers.h"
 #include "memtable/json/utf8.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::memtable::json {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "memtable/collection.h"
 #include "memtable/pack_limits.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable::json {
 

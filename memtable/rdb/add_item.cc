@@ -1,9 +1,9 @@
 #include "memtable/rdb/add_item.h"
 
 #include "holdfast/check.h"
-#include "memtable/hashed_items.h"
-#include "memtable/list_items.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/hashed_items.h"
+#include "memtable/types/list_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::memtable {
 

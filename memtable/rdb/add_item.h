@@ -1,8 +1,8 @@
 // An item that comes from outside in Redis's serial form, into a collection of any type.
 #pragma once
 
-#include "memtable/collection.h"
 #include "memtable/rdb/rdb_collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable {
 

@@ -5,7 +5,7 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::memtable {
 namespace {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "memtable/collection.h"
 #include "memtable/rdb/stream_commands.h"
 #include "memtable/rdb/type_codec.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable {
 

@@ -5,12 +5,12 @@
 #include "holdfast/check.h"
 #include "memtable/codec/lzf_pieces.h"
 #include "memtable/codec/rdb_encoding.h"
-#include "memtable/collection.h"
-#include "memtable/field_expiry.h"
 #include "memtable/rdb/field_time_limit.h"
 #include "memtable/rdb/module_data.h"
 #include "memtable/rdb/stream_rdb.h"
 #include "memtable/rdb/type_codec.h"
+#include "memtable/tree/collection.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::memtable {
 namespace {

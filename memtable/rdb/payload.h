@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "holdfast/result.h"
-#include "memtable/collection.h"
 #include "memtable/entry.h"
 #include "memtable/rdb/module_fields.h"
 #include "memtable/rdb/rdb_collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable {
 

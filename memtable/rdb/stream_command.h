@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "holdfast/number.h"
-#include "memtable/stream_block.h"
+#include "memtable/stream/stream_block.h"
 
 namespace holdfast::memtable {
 

@@ -11,9 +11,9 @@
 #include "holdfast/check.h"
 #include "memtable/rdb/filling_command.h"
 #include "memtable/rdb/stream_command.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_items.h"
-#include "memtable/tree_residency.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::memtable {
 namespace {

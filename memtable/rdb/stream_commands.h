@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "holdfast/result.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable {
 

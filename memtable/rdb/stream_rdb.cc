@@ -8,9 +8,9 @@
 
 #include "holdfast/check.h"
 #include "memtable/codec/listpack.h"
-#include "memtable/listpack_size.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/types/listpack_size.h"
 
 namespace holdfast::memtable {
 namespace {

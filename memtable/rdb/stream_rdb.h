@@ -13,8 +13,8 @@
 
 #include "holdfast/result.h"
 #include "memtable/codec/rdb_encoding.h"
-#include "memtable/collection.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::memtable {
 

@@ -4,7 +4,7 @@
 
 #include "holdfast/text.h"
 #include "memtable/rdb/payload.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::memtable {
 namespace {

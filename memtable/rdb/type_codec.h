@@ -14,9 +14,9 @@
 #include <string_view>
 
 #include "holdfast/result.h"
-#include "memtable/collection.h"
 #include "memtable/rdb/module_fields.h"
 #include "memtable/table.h"
+#include "memtable/tree/collection.h"
 #include "memtable/value_type.h"
 
 namespace holdfast::memtable {

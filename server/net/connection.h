@@ -20,8 +20,8 @@
 #include "server/net/connection_input.h"
 #include "server/net/connection_output.h"
 #include "server/net/forward/forwarding_state.h"
-#include "server/net/forward/tunnel_socket.h"
 #include "server/net/held_command.h"
+#include "server/net/peer/tunnel_socket.h"
 #include "server/net/poll_state.h"
 #include "server/tls/channel.h"
 

@@ -8,7 +8,7 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/execution/deferred_command.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "holdfast/check.h"
 #include "server/net/forward/twin_server.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/execution/deferred_command.h"
 #include "engine/execution/request_pipeline.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "engine/mail/mailbox.h"
 #include "holdfast/check.h"
 

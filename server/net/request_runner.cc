@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/execution/deferred_command.h"
 #include "engine/execution/request_pipeline.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "holdfast/check.h"
 #include "server/net/forward/resumed_request.h"
 #include "server/net/forward/twin_server.h"

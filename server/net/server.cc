@@ -18,7 +18,7 @@
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "server/net/forward/leader_probe.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 #include "server/net/protected_mode.h"
 
 namespace holdfast::server {

@@ -16,7 +16,7 @@
 #include <system_error>
 
 #include "engine/config/config.h"
-#include "engine/persistence/data_directory.h"
+#include "engine/persistence/directory/data_directory.h"
 
 namespace holdfast::server {
 namespace {

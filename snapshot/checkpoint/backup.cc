@@ -17,8 +17,8 @@
 #include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/spare_file.h"
-#include "snapshot/rocks/copy_file.h"
-#include "snapshot/rocks/dictionary_file.h"
+#include "snapshot/env/copy_file.h"
+#include "snapshot/format/dictionary_file.h"
 
 namespace holdfast::snapshot {
 namespace {

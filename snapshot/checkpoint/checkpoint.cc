@@ -12,7 +12,7 @@
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
 #include "snapshot/checkpoint/spare_file.h"
-#include "snapshot/rocks/dictionary_file.h"
+#include "snapshot/format/dictionary_file.h"
 #include "snapshot/rocks/live_tier.h"
 
 namespace holdfast::snapshot {

@@ -17,7 +17,7 @@
 #include "snapshot/checkpoint/settings_file.h"
 #include "snapshot/checkpoint/text_file.h"
 #include "snapshot/checkpoint/type_files.h"
-#include "snapshot/rocks/byte_coding.h"
+#include "snapshot/format/byte_coding.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -10,19 +10,19 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/collection.h"
-#include "memtable/paged_string.h"
 #include "memtable/rdb/filling_command.h"
 #include "memtable/rdb/stream_commands.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/paged_string.h"
+#include "memtable/tree/tree_residency.h"
 #include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/library_file.h"
 #include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/checkpoint/table_twins.h"
-#include "snapshot/rocks/placed_pieces.h"
+#include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/row_cursor.h"
+#include "snapshot/rows/row_cursor.h"
 
 namespace holdfast::snapshot {
 namespace {

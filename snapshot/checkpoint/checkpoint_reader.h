@@ -15,7 +15,7 @@
 
 #include "aof/check/checkpoint_source.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/rocks/cold_row.h"
+#include "snapshot/format/cold_row.h"
 
 namespace holdfast::snapshot {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/dictionary_file.h"
+#include "snapshot/format/dictionary_file.h"
 
 namespace holdfast::snapshot {
 namespace {

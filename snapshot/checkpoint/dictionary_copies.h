@@ -1,4 +1,4 @@
-// The two copies of a checkpoint's dictionaries (snapshot/rocks/dictionary_file.h). The checkpoint
+// The two copies of a checkpoint's dictionaries (snapshot/format/dictionary_file.h). The checkpoint
 // is usable as long as one of them is sound.
 //
 // These are plain functions for any thread, and they block on the disk. The errors are those of

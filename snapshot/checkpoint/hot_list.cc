@@ -9,8 +9,8 @@
 
 #include "aof/format/crc32c.h"
 #include "holdfast/check.h"
-#include "snapshot/rocks/byte_coding.h"
-#include "snapshot/rocks/copy_file.h"
+#include "snapshot/env/copy_file.h"
+#include "snapshot/format/byte_coding.h"
 
 namespace holdfast::snapshot {
 namespace {

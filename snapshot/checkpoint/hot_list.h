@@ -22,7 +22,7 @@
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
 #include "memtable/key.h"
-#include "snapshot/rocks/cold_key.h"
+#include "snapshot/format/cold_key.h"
 
 namespace holdfast::snapshot {
 

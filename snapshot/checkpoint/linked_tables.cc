@@ -5,7 +5,7 @@
 #include "holdfast/check.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/row_cursor.h"
+#include "snapshot/rows/row_cursor.h"
 
 namespace holdfast::snapshot {
 

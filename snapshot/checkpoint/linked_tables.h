@@ -10,7 +10,7 @@
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/rocks/damage_record.h"
+#include "snapshot/format/damage_record.h"
 
 namespace holdfast::snapshot {
 

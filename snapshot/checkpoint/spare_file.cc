@@ -11,8 +11,8 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/hot_list.h"
-#include "snapshot/rocks/byte_coding.h"
-#include "snapshot/rocks/dictionary_file.h"
+#include "snapshot/format/byte_coding.h"
+#include "snapshot/format/dictionary_file.h"
 
 namespace holdfast::snapshot {
 namespace {

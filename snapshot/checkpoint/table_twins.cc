@@ -8,8 +8,8 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/spare_file.h"
-#include "snapshot/rocks/copy_file.h"
-#include "snapshot/rocks/table_layout.h"
+#include "snapshot/env/copy_file.h"
+#include "snapshot/sstable/table_layout.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -6,7 +6,7 @@
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/text_file.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/row_cursor.h"
+#include "snapshot/rows/row_cursor.h"
 
 namespace holdfast::snapshot {
 namespace {

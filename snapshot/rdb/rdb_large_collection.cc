@@ -4,9 +4,9 @@
 #include <cmath>
 
 #include "holdfast/check.h"
-#include "memtable/field_expiry.h"
 #include "memtable/rdb/field_time_limit.h"
 #include "memtable/rdb/quicklist_writer.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "holdfast/check.h"
 #include "memtable/rdb/stream_rdb.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_items.h"
 
 namespace holdfast::snapshot {
 namespace {

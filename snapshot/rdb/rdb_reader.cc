@@ -12,7 +12,7 @@
 #include "memtable/rdb/module_data.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/stream_rdb.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -8,9 +8,9 @@
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/stream_rdb.h"
 #include "memtable/rdb/type_codec.h"
+#include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rdb/rdb_large_collection.h"
 #include "snapshot/rdb/rdb_large_stream.h"
-#include "snapshot/rocks/placed_pieces.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -15,8 +15,8 @@
 #include "holdfast/clock.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
-#include "memtable/collection.h"
 #include "memtable/entry.h"
+#include "memtable/tree/collection.h"
 #include "snapshot/rdb/rdb_output.h"
 
 namespace holdfast::snapshot {

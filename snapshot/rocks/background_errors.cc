@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/table_layout.h"
+#include "snapshot/sstable/table_layout.h"
 
 namespace holdfast::snapshot {
 

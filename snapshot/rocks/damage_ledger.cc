@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/cold_row.h"
-#include "snapshot/rocks/key_batch.h"
+#include "snapshot/format/cold_row.h"
+#include "snapshot/format/key_batch.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "engine/support/mutex.h"
-#include "snapshot/rocks/damage_record.h"
+#include "snapshot/format/damage_record.h"
 
 namespace holdfast::snapshot {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/value_reader.h"

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/rocks/expiry_index.h"
-#include "snapshot/rocks/piece_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/spill_log.h"
+#include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "engine/support/mutex.h"
+#include "snapshot/format/key_batch.h"
 #include "snapshot/rocks/expiry_cursor.h"
-#include "snapshot/rocks/key_batch.h"
 
 namespace holdfast::snapshot {
 

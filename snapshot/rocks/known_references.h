@@ -11,7 +11,7 @@
 #include <string>
 
 #include "engine/support/mutex.h"
-#include "snapshot/rocks/key_batch.h"
+#include "snapshot/format/key_batch.h"
 
 namespace holdfast::snapshot {
 

@@ -7,8 +7,8 @@
 
 #include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
-#include "snapshot/rocks/piece_family.h"
-#include "snapshot/rocks/spill_log.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
 

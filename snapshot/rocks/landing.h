@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "holdfast/result.h"
-#include "snapshot/rocks/key_batch.h"
-#include "snapshot/rocks/piece_landing.h"
-#include "snapshot/rocks/piece_writer.h"
+#include "snapshot/format/key_batch.h"
+#include "snapshot/pieces/piece_landing.h"
+#include "snapshot/pieces/piece_writer.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/spill_probes.h"
+#include "snapshot/rows/spill_probes.h"
 
 namespace holdfast::snapshot {
 

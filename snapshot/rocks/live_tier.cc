@@ -10,22 +10,22 @@
 #include <mutex>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/cached_reads.h"
-#include "snapshot/rocks/compaction_backlog.h"
+#include "snapshot/compaction/compaction_backlog.h"
+#include "snapshot/compaction/table_cuts.h"
+#include "snapshot/env/cached_reads.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/repair/table_repairs.h"
+#include "snapshot/repair/table_scrub.h"
 #include "snapshot/rocks/expiry_index.h"
 #include "snapshot/rocks/landing.h"
-#include "snapshot/rocks/piece_cleaner.h"
-#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/row_landing.h"
-#include "snapshot/rocks/row_scan.h"
-#include "snapshot/rocks/row_store.h"
-#include "snapshot/rocks/spill_log.h"
-#include "snapshot/rocks/table_cuts.h"
-#include "snapshot/rocks/table_repairs.h"
-#include "snapshot/rocks/table_scrub.h"
 #include "snapshot/rocks/value_reader.h"
 #include "snapshot/rocks/value_sweep.h"
+#include "snapshot/rows/row_scan.h"
+#include "snapshot/rows/row_store.h"
+#include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -31,10 +31,10 @@
 
 #include "holdfast/memory.h"
 #include "holdfast/result.h"
-#include "memtable/collection.h"
-#include "memtable/stored_value.h"
-#include "snapshot/rocks/cold_key.h"
-#include "snapshot/rocks/cold_row.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/stored_value.h"
+#include "snapshot/format/cold_key.h"
+#include "snapshot/format/cold_row.h"
 
 namespace rocksdb {
 class FileSystem;
@@ -133,7 +133,7 @@ struct LiveTierFigures {
   uint64_t pieces_read = 0;
   uint64_t piece_bytes_read = 0;
   uint64_t piece_bytes_landed = 0;
-  uint64_t faults = 0;  // See memtable/page_tree.h.
+  uint64_t faults = 0;  // See memtable/tree/page_tree.h.
 };
 
 // The sizes of the tables that the tier uses, and of its spill log.

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/pieces/chunk_tree.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/pieces/rocks_pieces.h"
 #include "snapshot/rocks/landing.h"
-#include "snapshot/rocks/piece_cleaner.h"
-#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/rocks_pieces.h"
 #include "snapshot/rocks/value_sweep.h"
 
 namespace holdfast::snapshot {

@@ -16,9 +16,9 @@
 
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
+#include "snapshot/pieces/piece_pace.h"
+#include "snapshot/pieces/piece_sweep.h"
 #include "snapshot/rocks/live_tier.h"
-#include "snapshot/rocks/piece_pace.h"
-#include "snapshot/rocks/piece_sweep.h"
 
 namespace holdfast::snapshot {
 

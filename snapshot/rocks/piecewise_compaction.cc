@@ -16,10 +16,10 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/compaction/table_cuts.h"
+#include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/rocks/landing.h"
-#include "snapshot/rocks/piece_cleaner.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/table_cuts.h"
 
 namespace holdfast::snapshot {
 namespace {

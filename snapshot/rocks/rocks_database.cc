@@ -16,17 +16,17 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/cached_reads.h"
-#include "snapshot/rocks/chunk_tree.h"
-#include "snapshot/rocks/compaction_backlog.h"
-#include "snapshot/rocks/landing_files.h"
-#include "snapshot/rocks/piece_cleaner.h"
-#include "snapshot/rocks/piece_family.h"
-#include "snapshot/rocks/row_table.h"
-#include "snapshot/rocks/spill_log.h"
-#include "snapshot/rocks/table_counters.h"
-#include "snapshot/rocks/table_repairs.h"
-#include "snapshot/rocks/tier_files.h"
+#include "snapshot/compaction/compaction_backlog.h"
+#include "snapshot/compression/row_table.h"
+#include "snapshot/env/cached_reads.h"
+#include "snapshot/env/landing_files.h"
+#include "snapshot/env/tier_files.h"
+#include "snapshot/pieces/chunk_tree.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/repair/table_counters.h"
+#include "snapshot/repair/table_repairs.h"
+#include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/row_store.h"
+#include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
 namespace {

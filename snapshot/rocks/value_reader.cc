@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/placed_pieces.h"
+#include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {

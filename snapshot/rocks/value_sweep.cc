@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/pieces/piece_family.h"
 #include "snapshot/rocks/landing.h"
-#include "snapshot/rocks/piece_family.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {

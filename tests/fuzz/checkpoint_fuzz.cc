@@ -11,7 +11,7 @@
 #include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/rocks/byte_coding.h"
+#include "snapshot/format/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace {

@@ -3,9 +3,9 @@
 // dumped and written again. The input is also tried as the roots of a paged row and, behind a byte
 // that chooses the kind of tree, as a node and as a page. Finally it is tried as a packed row, a
 // compressed record and, with a checksum added, a file of dictionaries.
-// Files under test: snapshot/rocks/cold_row.cc snapshot/rocks/piece_format.cc memtable/run.cc
-// snapshot/rocks/row_form.cc snapshot/rocks/row_codec.cc snapshot/rocks/block_compressor.cc
-// snapshot/rocks/record_compressor.cc snapshot/rocks/dictionary_file.cc
+// Files under test: snapshot/format/cold_row.cc snapshot/format/piece_format.cc memtable/run.cc
+// snapshot/format/row_form.cc snapshot/compression/row_codec.cc snapshot/format/block_compressor.cc
+// snapshot/compression/record_compressor.cc snapshot/format/dictionary_file.cc
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -16,14 +16,14 @@
 #include "aof/format/crc32c.h"
 #include "engine/tier/cold_reads.h"
 #include "holdfast/check.h"
-#include "memtable/collection.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/run.h"
-#include "memtable/stream_record.h"
-#include "snapshot/rocks/byte_coding.h"
-#include "snapshot/rocks/cold_row.h"
-#include "snapshot/rocks/piece_format.h"
-#include "snapshot/rocks/row_codec.h"
+#include "memtable/stream/stream_record.h"
+#include "memtable/tree/collection.h"
+#include "snapshot/compression/row_codec.h"
+#include "snapshot/format/byte_coding.h"
+#include "snapshot/format/cold_row.h"
+#include "snapshot/format/piece_format.h"
 
 namespace {
 

@@ -19,7 +19,7 @@
 
 #include "aof/format/request_parser.h"
 #include "engine/commands/arguments.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "holdfast/db.h"

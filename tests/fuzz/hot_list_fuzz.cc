@@ -12,7 +12,7 @@
 #include "aof/format/crc32c.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/hot_list.h"
-#include "snapshot/rocks/byte_coding.h"
+#include "snapshot/format/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace {

@@ -16,7 +16,7 @@
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/rdb_collection.h"
 #include "memtable/rdb/stream_rdb.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
 
 namespace {
 

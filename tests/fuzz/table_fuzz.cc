@@ -2,9 +2,9 @@
 // and as one of pieces. Its repaired copy must be intact, and have the entries that the survey has
 // found. The input is also tried as the contents of each kind of block, which in a file would have
 // to match a checksum first.
-// Files under test: snapshot/rocks/table_block.cc snapshot/rocks/table_block_search.cc
-// snapshot/rocks/table_layout.cc snapshot/rocks/table_survey.cc snapshot/rocks/table_copy.cc
-// snapshot/rocks/table_pieces.cc snapshot/rocks/key_filter.cc
+// Files under test: snapshot/sstable/table_block.cc snapshot/sstable/table_block_search.cc
+// snapshot/sstable/table_layout.cc snapshot/sstable/table_survey.cc snapshot/sstable/table_copy.cc
+// snapshot/sstable/table_pieces.cc snapshot/format/key_filter.cc
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -13,11 +13,11 @@
 #include <string_view>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/key_filter.h"
-#include "snapshot/rocks/piece_entry.h"
+#include "snapshot/format/key_filter.h"
+#include "snapshot/pieces/piece_entry.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/table_block_search.h"
-#include "snapshot/rocks/table_copy.h"
+#include "snapshot/sstable/table_block_search.h"
+#include "snapshot/sstable/table_copy.h"
 
 namespace {
 

@@ -1,13 +1,13 @@
 // Fuzzes the parser of a tunnel's frames. The first byte of the input chooses the size of the
 // pieces. The pieces must not change the outcome, and the frames must encode to the same bytes.
-// Files under test: server/net/forward/tunnel_frames.cc
+// Files under test: server/net/peer/tunnel_frames.cc
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "holdfast/check.h"
-#include "server/net/forward/tunnel_frames.h"
+#include "server/net/peer/tunnel_frames.h"
 
 namespace {
 

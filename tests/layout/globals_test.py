@@ -24,7 +24,7 @@ ALLOWED: dict[str, str] = {
     # Only constants may be called so (.clang-tidy); one that needs code to initialize, or that is
     # per thread, lies in a writable section all the same.
     r"(.*::)?k[A-Z]\w*": "constants",
-    # aof/posix_file_system.cc, snapshot/rocks/timer_thread.cc
+    # aof/posix_file_system.cc, snapshot/env/timer_thread.cc
     r"holdfast::aof::.*OpenLocks::OfProcess\(\)::locks": "fork() is the process's",
     r"holdfast::snapshot::.*ThisProcess\(\)::process": "exit() and fork() are the process's",
     # engine/embed/exit_registration.cc, engine/embed/library_cleanup.cc

@@ -9,7 +9,7 @@
 
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/check.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 #include "tests/model/collection_model.h"
 
 namespace holdfast::model {

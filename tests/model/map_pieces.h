@@ -13,8 +13,8 @@
 #include <string>
 #include <utility>
 
-#include "snapshot/rocks/piece_store.h"
-#include "snapshot/rocks/piece_sweep.h"
+#include "snapshot/pieces/piece_store.h"
+#include "snapshot/pieces/piece_sweep.h"
 
 namespace holdfast::model {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/piece_format.h"
+#include "snapshot/format/piece_format.h"
 
 namespace holdfast::model {
 

@@ -16,9 +16,9 @@
 
 #include "engine/tier/cold_rows.h"
 #include "holdfast/random.h"
+#include "snapshot/pieces/piece_writer.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/piece_collector.h"
-#include "snapshot/rocks/piece_writer.h"
 #include "tests/model/collection_fault.h"
 #include "tests/model/map_pieces.h"
 #include "tests/model/piece_tables.h"

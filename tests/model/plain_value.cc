@@ -8,10 +8,10 @@
 #include <optional>
 #include <utility>
 
-#include "memtable/hashed_items.h"
-#include "memtable/list_items.h"
-#include "memtable/sorted_items.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
+#include "memtable/types/hashed_items.h"
+#include "memtable/types/list_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::model {
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/collection.h"
 #include "memtable/entry.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::model {
 

@@ -13,7 +13,7 @@
 #include "engine/commands/shared/long_change.h"
 #include "holdfast/check.h"
 #include "memtable/bloom/filter.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 namespace {

@@ -12,7 +12,7 @@
 #include "engine/commands/shared/windows.h"
 #include "holdfast/text.h"
 #include "memtable/bloom/filter.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 namespace {

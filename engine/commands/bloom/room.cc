@@ -6,7 +6,7 @@
 #include "engine/commands/shared/windows.h"
 #include "engine/config/config.h"
 #include "memtable/bloom/filter.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 namespace {

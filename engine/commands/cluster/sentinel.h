@@ -1,6 +1,6 @@
 // SENTINEL, with which a node answers the clients of Redis Sentinel. The leader is the master, and
 // every member is both a replica and a Sentinel. A store has the command only if it is a node's and
-// `cluster-sentinel-name` is set (engine/execution/sentinel_registration.h).
+// `cluster-sentinel-name` is set (engine/execution/cluster/sentinel_registration.h).
 //
 // Any thread may call the handlers, and errors are replies.
 #pragma once

@@ -16,10 +16,10 @@
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
-#include "memtable/paged_string.h"
 #include "memtable/rdb/payload.h"
 #include "memtable/rdb/rdb_collection.h"
+#include "memtable/tree/paged_string.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::commands {
 namespace {

@@ -4,7 +4,7 @@
 #include "engine/commands/geo/place_arguments.h"
 #include "engine/commands/geo/shape.h"
 #include "engine/commands/shared/collections.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

@@ -5,7 +5,7 @@
 
 #include "engine/commands/geo/cover.h"
 #include "engine/commands/geo/first_in_order.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands::geo {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "engine/commands/geo/search_request.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands::geo {
 

@@ -5,7 +5,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::commands {
 

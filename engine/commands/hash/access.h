@@ -12,7 +12,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

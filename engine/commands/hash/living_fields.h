@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

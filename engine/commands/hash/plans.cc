@@ -10,8 +10,8 @@
 #include "engine/commands/shared/expire_time.h"
 #include "engine/commands/shared/sampling.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
-#include "memtable/field_plans.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/field_plans.h"
 
 namespace holdfast::commands {
 

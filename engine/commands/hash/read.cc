@@ -2,8 +2,8 @@
 #include "engine/commands/hash/handlers.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/range_reply.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

@@ -7,8 +7,8 @@
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/sources.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

@@ -9,7 +9,7 @@
 #include "engine/commands/shared/collections.h"
 #include "holdfast/bytes.h"
 #include "holdfast/number.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

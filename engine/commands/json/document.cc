@@ -8,9 +8,9 @@
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
-#include "memtable/item_ranges.h"
 #include "memtable/json/stored_document.h"
 #include "memtable/pack_limits.h"
+#include "memtable/types/item_ranges.h"
 
 namespace holdfast::commands::documents {
 namespace {

@@ -3,7 +3,7 @@
 //
 // A KeyDocument lives under the lock of the key's shard. A Draft is made and committed under that
 // lock, and any one thread may change it in between. A change cannot fail, except that a read in a
-// draft's window throws (memtable/tree_window.h).
+// draft's window throws (memtable/tree/tree_window.h).
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@
 #include "engine/commands/context.h"
 #include "engine/commands/shared/shared_items.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/collection.h"
 #include "memtable/json/record.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands::documents {
 

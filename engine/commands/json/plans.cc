@@ -8,8 +8,8 @@
 
 #include "engine/commands/json/handlers.h"
 #include "engine/commands/json/request.h"
-#include "memtable/item_ranges.h"
-#include "memtable/page_walk.h"
+#include "memtable/tree/page_walk.h"
+#include "memtable/types/item_ranges.h"
 
 namespace holdfast::commands::documents {
 namespace {

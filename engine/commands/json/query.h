@@ -12,7 +12,7 @@
 #include "engine/commands/context.h"
 #include "engine/commands/json/request.h"
 #include "holdfast/result.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands::documents {
 

@@ -13,7 +13,7 @@
 #include "engine/commands/shared/range_reply.h"
 #include "engine/commands/shared/windows.h"
 #include "holdfast/number.h"
-#include "memtable/list_items.h"
+#include "memtable/types/list_items.h"
 
 namespace holdfast::commands {
 

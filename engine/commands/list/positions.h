@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "engine/commands/arguments.h"
-#include "memtable/list_items.h"
+#include "memtable/types/list_items.h"
 
 namespace holdfast::commands {
 

@@ -9,7 +9,7 @@
 #include "engine/commands/server/handlers.h"
 #include "engine/commands/shared/info_view.h"
 #include "engine/config/config.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::commands {
 namespace {

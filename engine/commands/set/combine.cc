@@ -10,8 +10,8 @@
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/shared/sources.h"
-#include "memtable/member_list.h"
-#include "memtable/set_algebra.h"
+#include "memtable/types/member_list.h"
+#include "memtable/types/set_algebra.h"
 
 namespace holdfast::commands {
 

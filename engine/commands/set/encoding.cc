@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "holdfast/number.h"
-#include "memtable/set_algebra.h"
+#include "memtable/types/set_algebra.h"
 
 namespace holdfast::commands {
 

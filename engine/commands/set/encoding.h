@@ -11,7 +11,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/shared/collections.h"
-#include "memtable/member_list.h"
+#include "memtable/types/member_list.h"
 
 namespace holdfast::commands {
 

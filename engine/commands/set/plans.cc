@@ -6,7 +6,7 @@
 #include "engine/commands/set/encoding.h"
 #include "engine/commands/shared/sampling.h"
 #include "holdfast/number.h"
-#include "memtable/field_plans.h"
+#include "memtable/types/field_plans.h"
 
 namespace holdfast::commands {
 namespace {

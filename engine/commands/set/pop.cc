@@ -10,7 +10,7 @@
 #include "engine/commands/shared/sampling.h"
 #include "engine/config/config.h"
 #include "holdfast/check.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

@@ -6,7 +6,7 @@
 #include "engine/commands/shared/sampling.h"
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/sources.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

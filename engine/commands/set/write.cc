@@ -4,7 +4,7 @@
 #include "engine/commands/set/encoding.h"
 #include "engine/commands/set/handlers.h"
 #include "engine/commands/shared/collections.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

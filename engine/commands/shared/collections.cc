@@ -4,9 +4,9 @@
 
 #include "engine/commands/shared/list_encoding.h"
 #include "engine/config/config.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
 #include "memtable/rdb/filling_command.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

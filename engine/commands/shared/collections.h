@@ -12,7 +12,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands {
 

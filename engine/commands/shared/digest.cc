@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "engine/keyspace/names_walk.h"
-#include "memtable/field_expiry.h"
-#include "memtable/paged_string.h"
 #include "memtable/rdb/type_codec.h"
-#include "memtable/stream_items.h"
-#include "memtable/tree_residency.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/tree/paged_string.h"
+#include "memtable/tree/tree_residency.h"
+#include "memtable/types/field_expiry.h"
 
 namespace holdfast::commands {
 namespace {

@@ -11,8 +11,8 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/collection.h"
-#include "memtable/listpack_size.h"
+#include "memtable/tree/collection.h"
+#include "memtable/types/listpack_size.h"
 
 namespace holdfast::commands {
 

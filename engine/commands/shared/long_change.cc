@@ -5,7 +5,7 @@
 #include "engine/commands/shared/window_size.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/shard_residency.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 namespace {

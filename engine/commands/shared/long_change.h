@@ -11,7 +11,7 @@
 #include "engine/commands/prepared_work.h"
 #include "engine/commands/shared/windows.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands {
 

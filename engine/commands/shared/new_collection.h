@@ -9,9 +9,9 @@
 #include "engine/commands/context.h"
 #include "holdfast/result.h"
 #include "memtable/codec/rdb_encoding.h"
-#include "memtable/collection.h"
 #include "memtable/rdb/add_item.h"
 #include "memtable/table.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands {
 

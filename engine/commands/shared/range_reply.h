@@ -14,7 +14,7 @@
 #include "engine/commands/context.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/page_walk.h"
+#include "memtable/tree/page_walk.h"
 
 namespace holdfast::commands {
 

@@ -9,9 +9,9 @@
 #include "engine/commands/shared/scan_arguments.h"
 #include "engine/commands/shared/windows.h"
 #include "holdfast/number.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "holdfast/memory.h"
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 namespace holdfast::commands {
 

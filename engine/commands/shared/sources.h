@@ -16,9 +16,9 @@
 
 #include "engine/commands/prepared_work.h"
 #include "engine/commands/shared/shared_items.h"
-#include "memtable/collection.h"
 #include "memtable/table.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 

@@ -1,6 +1,6 @@
 #include "engine/commands/shared/value_names.h"
 
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 #include "memtable/value_reference.h"
 
 namespace holdfast::commands {

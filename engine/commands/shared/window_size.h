@@ -1,4 +1,4 @@
-// The size of the window in which a command changes a collection (memtable/tree_window.h).
+// The size of the window in which a command changes a collection (memtable/tree/tree_window.h).
 //
 // The command's thread calls this, with or without its locks. It cannot fail.
 #pragma once

@@ -5,8 +5,8 @@
 #include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/shared/tier_error.h"
-#include "memtable/stored_value.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/stored_value.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::commands {
 

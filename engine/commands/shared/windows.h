@@ -2,8 +2,8 @@
 //
 // The plan of such a command asks for its pages if they fit, and otherwise sets `in_window`. The
 // handler then does the same work as always, but on a private copy of the collection that has a
-// window (memtable/tree_window.h). It does so without its locks and on a thread that may block,
-// except in a replay. If a read fails, the copy is discarded and the reply is only an error.
+// window (memtable/tree/tree_window.h). It does so without its locks and on a thread that may
+// block, except in a replay. If a read fails, the copy is discarded and the reply is only an error.
 //
 // A handler uses AnswerInWindow to read one collection, Sources (sources.h) to read several or to
 // store a result, and ChangeItems or ChangeInWindow (long_change.h) to change one.
@@ -18,9 +18,9 @@
 #include "engine/commands/context.h"
 #include "engine/commands/prepared_work.h"
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/collection.h"
-#include "memtable/page_walk.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/page_walk.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::commands {
 

@@ -2,11 +2,11 @@
 
 #include "engine/commands/shared/tier_error.h"
 #include "engine/keyspace/load.h"
-#include "memtable/field_expiry.h"
-#include "memtable/field_plans.h"
-#include "memtable/hashed_items.h"
-#include "memtable/paged_string.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/paged_string.h"
+#include "memtable/tree/tree_residency.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/field_plans.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

@@ -9,8 +9,8 @@
 #include "engine/commands/sharded_view.h"
 #include "engine/commands/shared/windows.h"
 #include "engine/commands/sort/handlers.h"
-#include "memtable/field_plans.h"
-#include "memtable/stored_value.h"
+#include "memtable/tree/stored_value.h"
+#include "memtable/types/field_plans.h"
 
 namespace holdfast::commands {
 namespace {

@@ -16,7 +16,7 @@
 #include "engine/commands/sort/handlers.h"
 #include "engine/commands/sort/named_values.h"
 #include "engine/commands/sort/request.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 

@@ -12,8 +12,8 @@
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
-#include "memtable/hashed_items.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::commands {
 

@@ -10,7 +10,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/shared/sources.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

@@ -10,7 +10,7 @@
 #include "engine/commands/shared/windows.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/number.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "engine/commands/shared/argument_reader.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands::sorted_set {
 

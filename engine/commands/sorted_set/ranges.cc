@@ -8,7 +8,7 @@
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/commands/sorted_set/members.h"
 #include "engine/commands/sorted_set/range_request.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 

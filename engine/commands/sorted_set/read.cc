@@ -2,7 +2,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/sorted_set/handlers.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

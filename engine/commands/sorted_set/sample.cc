@@ -12,9 +12,9 @@
 #include "engine/commands/sorted_set/handlers.h"
 #include "holdfast/double_text.h"
 #include "holdfast/number.h"
-#include "memtable/hashed_items.h"
-#include "memtable/sorted_items.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
+#include "memtable/types/hashed_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

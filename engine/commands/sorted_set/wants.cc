@@ -4,8 +4,8 @@
 #include <cmath>
 #include <vector>
 
-#include "memtable/cut_wants.h"
 #include "memtable/run.h"
+#include "memtable/types/cut_wants.h"
 
 namespace holdfast::commands::sorted_set {
 

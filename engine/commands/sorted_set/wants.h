@@ -1,5 +1,6 @@
-// The pages that the operations of memtable/sorted_items.h touch. The plans of sorted sets and of
-// geo commands are built from these functions, under the rules of memtable/page_wants.h.
+// The pages that the operations of memtable/types/sorted_items.h touch. The plans of sorted sets
+// and of geo commands are built from these functions, under the rules of
+// memtable/tree/page_wants.h.
 //
 // Unless it says otherwise, a function returns true if all that it asked for is in memory.
 #pragma once
@@ -12,7 +13,7 @@
 
 #include "engine/commands/sorted_set/add_request.h"
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands::sorted_set {
 

@@ -6,7 +6,7 @@
 #include "engine/commands/sorted_set/add_request.h"
 #include "engine/commands/sorted_set/handlers.h"
 #include "engine/config/config.h"
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 namespace holdfast::commands {
 

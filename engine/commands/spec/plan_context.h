@@ -4,8 +4,8 @@
 // command's type. It asks `wants` for the pages that the handler is going to touch. It sends no
 // reply, and wants nothing if the arguments are invalid. The number of arguments fits the arity.
 //
-// A plan that forgets a page causes a fault (memtable/page_tree.h), not a wrong result. The context
-// lives on the stack of one thread, which holds the lock of the key's shard.
+// A plan that forgets a page causes a fault (memtable/tree/page_tree.h), not a wrong result. The
+// context lives on the stack of one thread, which holds the lock of the key's shard.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,8 @@
 
 #include "holdfast/clock.h"
 #include "holdfast/random.h"
-#include "memtable/collection.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::config {
 class Config;

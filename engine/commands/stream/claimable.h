@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "holdfast/clock.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 
 namespace holdfast::commands {
 

@@ -6,7 +6,7 @@
 
 #include "holdfast/check.h"
 #include "holdfast/number.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 

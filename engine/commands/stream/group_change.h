@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "engine/commands/context.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 
 namespace holdfast::commands {
 

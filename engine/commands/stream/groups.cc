@@ -7,7 +7,7 @@
 #include "engine/commands/stream/handlers.h"
 #include "engine/commands/stream/ids.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 
 namespace holdfast::commands {
 

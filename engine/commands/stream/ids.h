@@ -12,7 +12,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/shared/argument_reader.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
 
 namespace holdfast::commands {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "engine/commands/shared/argument_reader.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_parts.h"
-#include "memtable/stream_removal.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_parts.h"
+#include "memtable/stream/stream_removal.h"
 
 namespace holdfast::commands {
 

@@ -10,8 +10,8 @@
 #include "engine/commands/stream/ids.h"
 #include "engine/commands/stream/options.h"
 #include "engine/keyspace/collection_change.h"
-#include "memtable/stream_groups.h"
-#include "memtable/tree_window.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/tree/tree_window.h"
 
 namespace holdfast::commands {
 

@@ -11,7 +11,7 @@
 #include "engine/commands/stream/read_arguments.h"
 #include "engine/commands/stream/stream_wants.h"
 #include "engine/commands/stream/trim_arguments.h"
-#include "memtable/stream_parts.h"
+#include "memtable/stream/stream_parts.h"
 
 namespace holdfast::commands {
 

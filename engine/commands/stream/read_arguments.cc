@@ -7,7 +7,7 @@
 #include "engine/commands/arguments.h"
 #include "engine/commands/stream/claimable.h"
 #include "engine/commands/stream/ids.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 
 namespace holdfast::commands {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/shared/argument_reader.h"
-#include "memtable/stream_id.h"
+#include "memtable/stream/stream_id.h"
 
 namespace holdfast::commands {
 

@@ -6,7 +6,7 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/stream/trim_arguments.h"
-#include "memtable/stream_removal.h"
+#include "memtable/stream/stream_removal.h"
 
 namespace holdfast::commands {
 

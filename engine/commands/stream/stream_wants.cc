@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "engine/commands/shared/windows.h"
-#include "memtable/page_walk.h"
-#include "memtable/stream_block.h"
+#include "memtable/stream/stream_block.h"
+#include "memtable/tree/page_walk.h"
 
 namespace holdfast::commands {
 

@@ -1,8 +1,8 @@
 // What the plans of the stream commands ask for, in terms of records instead of pages.
 //
-// As in memtable/page_wants.h, a function returns true if all that it was asked for is in memory.
-// One that returns a record returns nullopt both if there is none and if its page is still missing.
-// Names in such a record are void after the next call.
+// As in memtable/tree/page_wants.h, a function returns true if all that it was asked for is in
+// memory. One that returns a record returns nullopt both if there is none and if its page is still
+// missing. Names in such a record are void after the next call.
 //
 // The object lives on the stack of one plan.
 #pragma once
@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "engine/commands/spec/plan_context.h"
-#include "memtable/page_wants.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_parts.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_parts.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast::commands {
 

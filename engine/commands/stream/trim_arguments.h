@@ -8,8 +8,8 @@
 
 #include "engine/commands/context.h"
 #include "engine/commands/stream/ids.h"
-#include "memtable/stream_items.h"
-#include "memtable/stream_removal.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/stream/stream_removal.h"
 
 namespace holdfast::commands {
 

@@ -7,8 +7,8 @@
 #include "engine/config/config.h"
 #include "holdfast/bytes.h"
 #include "holdfast/number.h"
-#include "memtable/collection.h"
-#include "memtable/paged_string.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/paged_string.h"
 
 namespace holdfast::commands {
 

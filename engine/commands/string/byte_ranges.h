@@ -1,5 +1,5 @@
 // Reads and changes parts of a string, whether it is in one block or in pages
-// (memtable/paged_string.h), and lets plans ask for those parts.
+// (memtable/tree/paged_string.h), and lets plans ask for those parts.
 //
 // The lock of the key's shard is held. An entry is a string whose value is in memory.
 #pragma once
@@ -10,7 +10,7 @@
 #include "engine/commands/context.h"
 #include "engine/commands/spec/plan_context.h"
 #include "memtable/entry.h"
-#include "memtable/paged_string.h"
+#include "memtable/tree/paged_string.h"
 
 namespace holdfast::commands {
 

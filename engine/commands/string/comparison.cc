@@ -4,8 +4,8 @@
 #include <xxhash.h>
 
 #include "engine/commands/arguments.h"
-#include "memtable/collection.h"
-#include "memtable/paged_string.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/paged_string.h"
 
 namespace holdfast::commands {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "holdfast/check.h"
-#include "memtable/collection.h"
-#include "memtable/prefetch.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/prefetch.h"
 
 namespace holdfast {
 

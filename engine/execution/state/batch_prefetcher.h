@@ -12,7 +12,7 @@
 #include <cstddef>
 #include <span>
 
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/keyspace/keyspace.h"
 #include "memtable/reclaimer.h"
 

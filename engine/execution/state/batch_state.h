@@ -7,7 +7,7 @@
 
 #include "engine/core/core.h"
 #include "engine/core/eviction_rules.h"
-#include "engine/execution/cycle_clock.h"
+#include "engine/execution/state/cycle_clock.h"
 #include "engine/execution/state/writer_count.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "engine/core/core.h"
-#include "engine/execution/prepared_command.h"
 #include "engine/execution/state/batch_state.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/execution/state/script_lock.h"
 #include "engine/session/session.h"
 #include "engine/stats/statistics.h"

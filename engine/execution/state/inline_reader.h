@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "engine/execution/cycle_clock.h"
+#include "engine/execution/state/cycle_clock.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/load.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/page_wants.h"
 
 namespace holdfast {
 

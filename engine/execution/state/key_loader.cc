@@ -9,14 +9,14 @@
 #include "engine/commands/shared/tier_error.h"
 #include "engine/commands/spec/plan_context.h"
 #include "engine/core/core.h"
-#include "engine/execution/eviction_cycle.h"
 #include "engine/execution/execution.h"
+#include "engine/execution/memory/eviction_cycle.h"
 #include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
 #include "memtable/damaged_value.h"
-#include "memtable/field_expiry.h"
-#include "memtable/field_plans.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/field_plans.h"
 
 namespace holdfast {
 

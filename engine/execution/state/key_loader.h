@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "engine/commands/context.h"
-#include "engine/execution/prepared_command.h"
 #include "engine/execution/state/batch_state.h"
 #include "engine/execution/state/inline_reader.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/execution/state/script_lock.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/load.h"

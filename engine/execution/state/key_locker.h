@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/execution/prepared_command.h"
 #include "engine/execution/state/batch_prefetcher.h"
 #include "engine/execution/state/key_loader.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/session/session.h"

@@ -9,7 +9,7 @@
 #include "aof/write/log_ring.h"
 #include "engine/commands/context.h"
 #include "engine/core/log_handle.h"
-#include "engine/execution/group_buffer.h"
+#include "engine/execution/state/group_buffer.h"
 #include "engine/keyspace/change_log.h"
 #include "engine/keyspace/locked_shards.h"
 #include "holdfast/check.h"

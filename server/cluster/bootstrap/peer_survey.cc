@@ -15,7 +15,7 @@
 
 #include "aof/format/request_parser.h"
 #include "server/cluster/peers/hello_check.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 namespace {

@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "engine/config/config.h"
-#include "engine/persistence/start_advice.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "server/cluster/bootstrap/bootstrap_directory.h"
 #include "server/cluster/bootstrap/group_node.h"
 #include "server/cluster/bootstrap/peer_survey.h"

@@ -11,7 +11,7 @@
 #include "aof/format/request_parser.h"
 #include "holdfast/check.h"
 #include "server/cluster/groups/group_texts.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 

@@ -12,7 +12,7 @@
 #include "server/cluster/cli/terminal_text.h"
 #include "server/cluster/embed/reply_reader.h"
 #include "server/cluster/peers/hello_check.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 namespace {

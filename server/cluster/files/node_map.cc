@@ -7,7 +7,7 @@
 #include "aof/check/node_history.h"
 #include "aof/format/manifest.h"
 #include "aof/read/map_commands.h"
-#include "engine/persistence/checkpoint_map.h"
+#include "engine/persistence/directory/checkpoint_map.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/cluster/files/node_files.h"
 #include "server/cluster/log/raft_log.h"

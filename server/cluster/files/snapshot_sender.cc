@@ -11,7 +11,7 @@
 #include "server/cluster/files/node_files.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
-#include "snapshot/rocks/dictionary_file.h"
+#include "snapshot/format/dictionary_file.h"
 
 namespace holdfast::cluster {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/core/map_keeper.h"
-#include "engine/execution/sentinel_subscriptions.h"
+#include "engine/execution/cluster/sentinel_subscriptions.h"
 #include "engine/pubsub/message_text.h"
 #include "engine/store.h"
 #include "holdfast/check.h"

@@ -14,7 +14,7 @@
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
 #include "server/cluster/groups/group_texts.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 

@@ -11,7 +11,7 @@
 
 #include "aof/check/log_target.h"
 #include "aof/format/manifest.h"
-#include "engine/persistence/checkpoint_map.h"
+#include "engine/persistence/directory/checkpoint_map.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast::cluster {

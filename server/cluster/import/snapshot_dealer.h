@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "engine/persistence/element_commands.h"
+#include "engine/persistence/replay/element_commands.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
 #include "server/cluster/import/file_sources.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "aof/format/manifest.h"
-#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/store_persistence.h"
 #include "holdfast/check.h"
 

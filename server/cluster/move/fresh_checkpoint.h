@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/persistence/save_scheduler.h"
+#include "engine/persistence/save/save_scheduler.h"
 #include "holdfast/result.h"
 
 namespace holdfast {

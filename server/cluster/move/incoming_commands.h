@@ -13,9 +13,9 @@
 
 #include "aof/write/place_claim.h"
 #include "engine/commands/slot_map.h"
-#include "engine/execution/background_writer.h"
-#include "engine/execution/memory_admission.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/memory/background_writer.h"
+#include "engine/execution/memory/memory_admission.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "holdfast/result.h"
 #include "server/cluster/move/move_stream.h"

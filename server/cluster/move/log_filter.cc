@@ -7,7 +7,7 @@
 #include "aof/read/group_parser.h"
 #include "aof/read/map_commands.h"
 #include "aof/read/settings_commands.h"
-#include "engine/persistence/replay_failures.h"
+#include "engine/persistence/replay/replay_failures.h"
 #include "holdfast/check.h"
 #include "memtable/key.h"
 

@@ -7,9 +7,9 @@
 #include "engine/core/map_keeper.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
-#include "engine/persistence/disk_budget.h"
+#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/store_persistence.h"
-#include "engine/persistence/volume_budget.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "engine/execution/hot_key_loader.h"
-#include "engine/execution/hot_key_ranker.h"
-#include "engine/execution/hot_key_scan.h"
+#include "engine/execution/memory/hot_key_loader.h"
+#include "engine/execution/memory/hot_key_ranker.h"
+#include "engine/execution/memory/hot_key_scan.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"

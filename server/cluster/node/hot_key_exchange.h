@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "aof/write/wakeup.h"
-#include "engine/execution/hot_key_ranks.h"
+#include "engine/execution/memory/hot_key_ranks.h"
 #include "engine/support/mutex.h"
 
 namespace holdfast {

@@ -8,7 +8,7 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/commands/sharding_node.h"
 #include "engine/core/map_keeper.h"
-#include "engine/execution/sentinel_subscriptions.h"
+#include "engine/execution/cluster/sentinel_subscriptions.h"
 #include "engine/store.h"
 
 namespace holdfast::cluster {

@@ -11,7 +11,7 @@
 #include "server/cluster/peers/alarm.h"
 #include "server/cluster/peers/mesh.h"
 #include "server/cluster/peers/wire.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 

@@ -16,7 +16,7 @@
 #include "server/cluster/peers/incoming_link.h"
 #include "server/cluster/peers/outgoing_link.h"
 #include "server/cluster/peers/peer_acceptor.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::cluster {
 namespace {

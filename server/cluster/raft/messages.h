@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "engine/execution/hot_key_ranks.h"
+#include "engine/execution/memory/hot_key_ranks.h"
 #include "server/cluster/log/members.h"
 #include "server/cluster/log/raft_log.h"
 

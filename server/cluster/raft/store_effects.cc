@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "engine/execution/sentinel_subscriptions.h"
+#include "engine/execution/cluster/sentinel_subscriptions.h"
 #include "engine/pubsub/subscriber.h"
 
 namespace holdfast::cluster {

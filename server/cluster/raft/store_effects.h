@@ -7,7 +7,7 @@
 #include <span>
 #include <vector>
 
-#include "engine/persistence/follower.h"
+#include "engine/persistence/replay/follower.h"
 #include "engine/store.h"
 #include "server/cluster/raft/store_role.h"
 

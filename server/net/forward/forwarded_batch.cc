@@ -10,9 +10,9 @@
 #include "engine/acl/sessions.h"
 #include "engine/commands/arguments.h"
 #include "engine/commands/sharded_view.h"
-#include "engine/execution/command_reach.h"
-#include "engine/execution/command_route.h"
-#include "engine/execution/command_traits.h"
+#include "engine/execution/cluster/command_reach.h"
+#include "engine/execution/cluster/command_route.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/mail/mailbox.h"
 #include "holdfast/check.h"
 #include "server/net/connection.h"
@@ -20,9 +20,9 @@
 #include "server/net/forward/forwarded_user_file.h"
 #include "server/net/forward/leader_refusals.h"
 #include "server/net/forward/routed_commands.h"
-#include "server/net/forward/tunnel_client.h"
 #include "server/net/forward/twin_protocol.h"
 #include "server/net/forward/unshared_scripts.h"
+#include "server/net/peer/tunnel_client.h"
 
 namespace holdfast::server {
 namespace {

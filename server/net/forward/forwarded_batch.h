@@ -12,7 +12,7 @@
 
 #include "aof/format/request_parser.h"
 #include "engine/commands/cluster_node.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/store.h"
 #include "server/net/forward/group_directory.h"
 

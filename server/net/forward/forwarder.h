@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "engine/commands/cluster_node.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "server/net/connection.h"
 #include "server/net/forward/client_links.h"
 #include "server/net/forward/group_router.h"

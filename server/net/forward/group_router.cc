@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "engine/commands/sharded_view.h"
-#include "engine/execution/command_reach.h"
-#include "engine/execution/command_route.h"
-#include "engine/execution/command_traits.h"
+#include "engine/execution/cluster/command_reach.h"
+#include "engine/execution/cluster/command_route.h"
+#include "engine/execution/cluster/sentinel_subscriptions.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/sentinel_subscriptions.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/session/tracking.h"
 #include "holdfast/number.h"
 #include "holdfast/random.h"

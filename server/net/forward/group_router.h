@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "server/net/forward/fan_out.h"
 #include "server/net/forward/leader_link.h"

@@ -30,11 +30,11 @@
 #include "server/net/forward/forwarded_batch.h"
 #include "server/net/forward/group_directory.h"
 #include "server/net/forward/leader_search.h"
-#include "server/net/forward/peer_tls_source.h"
-#include "server/net/forward/tunnel_client.h"
 #include "server/net/forward/twin.h"
 #include "server/net/forward/twin_outcomes.h"
 #include "server/net/forward/unshared_scripts.h"
+#include "server/net/peer/peer_tls_source.h"
+#include "server/net/peer/tunnel_client.h"
 #include "server/net/reminder.h"
 
 namespace holdfast::server {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "server/net/forward/tunnel_client.h"
+#include "server/net/peer/tunnel_client.h"
 
 namespace holdfast::server {
 namespace {

@@ -21,9 +21,9 @@
 
 #include "engine/commands/cluster_node.h"
 #include "engine/store.h"
-#include "server/net/forward/peer_tls_source.h"
 #include "server/net/forward/twin.h"
 #include "server/net/forward/twin_outcomes.h"
+#include "server/net/peer/peer_tls_source.h"
 
 namespace holdfast::server {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "engine/commands/sharded_view.h"
-#include "engine/execution/command_route.h"
-#include "engine/execution/command_traits.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/cluster/command_route.h"
+#include "engine/execution/stages/reply_sinks.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/keyspace/keyspace.h"
 #include "server/net/connection.h"
 

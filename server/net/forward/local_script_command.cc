@@ -1,7 +1,7 @@
 #include "server/net/forward/local_script_command.h"
 
-#include "engine/execution/deferred_command.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "engine/session/client_state.h"
 
 namespace holdfast::server {

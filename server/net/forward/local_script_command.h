@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/keyspace/load.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"

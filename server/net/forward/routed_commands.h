@@ -6,7 +6,7 @@
 
 #include "engine/commands/spec/command_table.h"
 #include "engine/config/config.h"
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 
 namespace holdfast::server {
 

@@ -5,7 +5,7 @@
 
 #include "engine/commands/network.h"
 #include "holdfast/check.h"
-#include "server/net/forward/tunnel_client.h"
+#include "server/net/peer/tunnel_client.h"
 
 namespace holdfast::server {
 

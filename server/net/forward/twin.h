@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "engine/commands/cluster_node.h"
-#include "server/net/forward/peer_stream.h"
 #include "server/net/forward/reply_scanner.h"
 #include "server/net/forward/twin_protocol.h"
+#include "server/net/peer/peer_stream.h"
 
 namespace holdfast::server {
 

@@ -8,7 +8,7 @@
 
 #include "aof/format/request_parser.h"
 #include "engine/acl/sessions.h"
-#include "engine/execution/command_route.h"
+#include "engine/execution/cluster/command_route.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/session/client_state.h"
 #include "server/net/forward/reply_scanner.h"

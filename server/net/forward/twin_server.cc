@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "engine/commands/cluster_node.h"
-#include "engine/execution/command_traits.h"
-#include "engine/execution/park.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/park.h"
+#include "engine/execution/stages/reply_sinks.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/session/tracking.h"
 #include "server/net/connection.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/execution/prepared_command.h"
+#include "engine/execution/state/prepared_command.h"
 #include "engine/store.h"
 
 namespace holdfast::server {

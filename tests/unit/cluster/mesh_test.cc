@@ -18,7 +18,7 @@
 #include "server/cluster/node/node_settings.h"
 #include "server/cluster/peers/hello_check.h"
 #include "server/cluster/peers/wire.h"
-#include "server/net/forward/peer_stream.h"
+#include "server/net/peer/peer_stream.h"
 #include "server/tls/certificate_maker.h"
 #include "tests/sim/eventually.h"
 

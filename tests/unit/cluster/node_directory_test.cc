@@ -24,7 +24,7 @@
 #include "aof/write/log_front.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/primary_position.h"
-#include "engine/persistence/follower.h"
+#include "engine/persistence/replay/follower.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"

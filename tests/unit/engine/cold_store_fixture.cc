@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/keyspace/eviction_action.h"
 #include "engine/keyspace/key_access.h"
 #include "engine/keyspace/locked_shards.h"

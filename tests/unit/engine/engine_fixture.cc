@@ -5,7 +5,7 @@
 #include <chrono>
 #include <thread>
 
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "holdfast/check.h"
 
 namespace holdfast::engine_test {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "engine/execution/executor.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/keyspace/load.h"
 #include "engine/session/session.h"
 #include "tests/unit/engine/engine_fixture.h"

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "memtable/collection.h"
-#include "memtable/tree_residency.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/tree_residency.h"
 
 namespace holdfast::memtable {
 

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/field_expiry.h"
-#include "memtable/hashed_items.h"
-#include "memtable/list_items.h"
-#include "memtable/sorted_items.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
+#include "memtable/types/field_expiry.h"
+#include "memtable/types/hashed_items.h"
+#include "memtable/types/list_items.h"
+#include "memtable/types/sorted_items.h"
 #include "tests/unit/memtable/backed_trees.h"
 
 namespace holdfast::memtable::subjects {

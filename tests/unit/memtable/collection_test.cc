@@ -1,5 +1,5 @@
 // Elements, runs, and hashes and sets in both forms, against std::map.
-#include "memtable/collection.h"
+#include "memtable/tree/collection.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::memtable {
 namespace {

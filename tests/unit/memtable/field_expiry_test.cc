@@ -1,6 +1,6 @@
 // Hashes whose fields expire, in both forms, against std::map; and when the table says that one is
 // to be looked at.
-#include "memtable/field_expiry.h"
+#include "memtable/types/field_expiry.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/hashed_items.h"
+#include "memtable/types/hashed_items.h"
 
 namespace holdfast::memtable {
 namespace {

@@ -1,4 +1,4 @@
-#include "memtable/item_ranges.h"
+#include "memtable/types/item_ranges.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Lists in both forms, against std::deque, and their length as Redis's listpack.
-#include "memtable/list_items.h"
+#include "memtable/types/list_items.h"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 
 #include "holdfast/random.h"
 #include "memtable/codec/listpack.h"
-#include "memtable/listpack_size.h"
+#include "memtable/types/listpack_size.h"
 
 namespace holdfast::memtable {
 namespace {

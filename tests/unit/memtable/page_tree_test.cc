@@ -1,4 +1,4 @@
-#include "memtable/page_tree.h"
+#include "memtable/tree/page_tree.h"
 
 #include <gtest/gtest.h>
 

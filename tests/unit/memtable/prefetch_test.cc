@@ -1,14 +1,14 @@
 // The searches of a node, a tree and a page, against plain definitions of their results.
-#include "memtable/prefetch.h"
+#include "memtable/tree/prefetch.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "memtable/child_search.h"
-#include "memtable/page_tree.h"
 #include "memtable/run.h"
+#include "memtable/tree/child_search.h"
+#include "memtable/tree/page_tree.h"
 
 namespace holdfast::memtable {
 namespace {

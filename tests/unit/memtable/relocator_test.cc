@@ -1,4 +1,4 @@
-#include "memtable/relocator.h"
+#include "memtable/tree/relocator.h"
 
 #include <gtest/gtest.h>
 

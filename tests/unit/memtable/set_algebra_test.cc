@@ -1,6 +1,6 @@
 // Intersections, unions and differences of sets in both forms and of all proportions, against
 // std::set; and the sets that are made of what they find.
-#include "memtable/set_algebra.h"
+#include "memtable/types/set_algebra.h"
 
 #include <gtest/gtest.h>
 
@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/hashed_items.h"
-#include "memtable/member_list.h"
 #include "memtable/table.h"
+#include "memtable/types/hashed_items.h"
+#include "memtable/types/member_list.h"
 
 namespace holdfast::memtable {
 namespace {

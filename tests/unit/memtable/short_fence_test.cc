@@ -1,5 +1,5 @@
 // Sorted sets with cold pages and short fences, against a plain model and a twin in memory.
-#include "memtable/short_fence.h"
+#include "memtable/tree/short_fence.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/cut_wants.h"
-#include "memtable/page_wants.h"
-#include "memtable/sorted_items.h"
-#include "snapshot/rocks/piece_format.h"
+#include "memtable/tree/page_wants.h"
+#include "memtable/types/cut_wants.h"
+#include "memtable/types/sorted_items.h"
+#include "snapshot/format/piece_format.h"
 #include "tests/sim/test_size.h"
 #include "tests/unit/memtable/backed_trees.h"
 

@@ -1,5 +1,5 @@
 // Sorted sets as packs and as trees, against an ordered std::set.
-#include "memtable/sorted_items.h"
+#include "memtable/types/sorted_items.h"
 
 #include <gtest/gtest.h>
 

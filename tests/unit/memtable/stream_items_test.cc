@@ -1,5 +1,5 @@
 // Streams in both forms, entries and groups, against maps.
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@
 
 #include "holdfast/random.h"
 #include "memtable/codec/listpack.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 
 namespace holdfast::memtable {
 namespace {

@@ -1,5 +1,5 @@
 // Trimming a partly cold stream and destroying a group in it, compared with the same in memory.
-#include "memtable/stream_parts.h"
+#include "memtable/stream/stream_parts.h"
 
 #include <gtest/gtest.h>
 
@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "memtable/page_wants.h"
-#include "memtable/stored_value.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/tree/page_wants.h"
+#include "memtable/tree/stored_value.h"
 
 namespace holdfast::memtable {
 namespace {

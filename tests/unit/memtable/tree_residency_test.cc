@@ -1,5 +1,5 @@
 // Trees whose parts move between memory and a fake tier, against models of their items.
-#include "memtable/tree_residency.h"
+#include "memtable/tree/tree_residency.h"
 
 #include <gtest/gtest.h>
 
@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "holdfast/random.h"
-#include "memtable/page_wants.h"
+#include "memtable/tree/page_wants.h"
 #include "tests/unit/memtable/backed_trees.h"
 #include "tests/unit/memtable/collection_subjects.h"
 #include "tests/unit/snapshot/fake_pieces.h"

@@ -1,5 +1,5 @@
 // Searches and changes of cold collections in a window, against a twin in memory.
-#include "memtable/tree_window.h"
+#include "memtable/tree/tree_window.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "memtable/list_items.h"
-#include "memtable/sorted_items.h"
-#include "memtable/stored_value.h"
+#include "memtable/tree/stored_value.h"
+#include "memtable/types/list_items.h"
+#include "memtable/types/sorted_items.h"
 #include "tests/unit/memtable/backed_trees.h"
 #include "tests/unit/memtable/watched_pieces.h"
 

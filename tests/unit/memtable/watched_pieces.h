@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "memtable/collection.h"
-#include "memtable/stored_value.h"
-#include "snapshot/rocks/piece_format.h"
+#include "memtable/tree/collection.h"
+#include "memtable/tree/stored_value.h"
+#include "snapshot/format/piece_format.h"
 
 namespace holdfast::memtable {
 

@@ -18,10 +18,10 @@
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "memtable/run.h"
-#include "memtable/tree_residency.h"
-#include "snapshot/rocks/piece_store.h"
-#include "snapshot/rocks/piece_sweep.h"
-#include "snapshot/rocks/piece_writer.h"
+#include "memtable/tree/tree_residency.h"
+#include "snapshot/pieces/piece_store.h"
+#include "snapshot/pieces/piece_sweep.h"
+#include "snapshot/pieces/piece_writer.h"
 
 namespace holdfast::snapshot {
 

@@ -7,7 +7,7 @@
 #include <cctype>
 
 #include "engine/embed/embedded_session.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "holdfast/double_text.h"

@@ -6,7 +6,7 @@
 
 #include "aof/posix_file_system.h"
 #include "engine/execution/executor.h"
-#include "engine/execution/reply_sinks.h"
+#include "engine/execution/stages/reply_sinks.h"
 #include "engine/session/session.h"
 #include "engine/store.h"
 #include "engine/system_clock.h"

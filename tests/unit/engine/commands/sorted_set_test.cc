@@ -2,8 +2,8 @@
 // redis-server 7.2 gives them.
 #include <fmt/format.h>
 
-#include "memtable/hashed_items.h"
 #include "memtable/rdb/payload.h"
+#include "memtable/types/hashed_items.h"
 #include "tests/unit/engine/commands/command_fixture.h"
 #include "tests/unit/engine/commands/error_texts.h"
 

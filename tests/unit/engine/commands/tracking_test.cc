@@ -2,7 +2,7 @@
 // hear of changes in time is shown by tests/compat/tracking_test.py.
 #include <fmt/core.h>
 
-#include "engine/execution/invalidations.h"
+#include "engine/execution/state/invalidations.h"
 #include "engine/store.h"
 #include "tests/unit/engine/commands/command_fixture.h"
 

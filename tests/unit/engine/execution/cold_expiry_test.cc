@@ -1,12 +1,12 @@
 // Active expiry of keys that are not in memory.
-#include "engine/execution/cold_expiry.h"
+#include "engine/execution/memory/cold_expiry.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "engine/execution/background_writer.h"
+#include "engine/execution/memory/background_writer.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
 #include "tests/unit/engine/cold_store_fixture.h"

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "engine/persistence/replay_failures.h"
+#include "engine/persistence/replay/replay_failures.h"
 #include "tests/unit/aof/log_text.h"
 #include "tests/unit/engine/persistence/log_switch.h"
 #include "tests/unit/engine/persistence/repair_fixture.h"

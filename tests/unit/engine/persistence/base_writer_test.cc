@@ -1,5 +1,5 @@
 // What a rewrite holds in memory while images come faster than the disk takes them.
-#include "engine/persistence/base_writer.h"
+#include "engine/persistence/save/base_writer.h"
 
 #include <gtest/gtest.h>
 

@@ -12,8 +12,8 @@
 
 #include "engine/persistence/store_persistence.h"
 #include "engine/tier/cold_tier.h"
-#include "memtable/tree_residency.h"
-#include "snapshot/rocks/damage_containment.h"
+#include "memtable/tree/tree_residency.h"
+#include "snapshot/repair/damage_containment.h"
 #include "tests/unit/engine/persistence/hooked_disk.h"
 
 namespace holdfast::engine_test {

@@ -1,12 +1,12 @@
 // The arithmetic of max-disk, with a limit of 1000 MB, and that of the volume.
-#include "engine/persistence/disk_budget.h"
+#include "engine/persistence/disk/disk_budget.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
 
 #include "engine/core/write_verdict.h"
-#include "engine/persistence/volume_budget.h"
+#include "engine/persistence/disk/volume_budget.h"
 
 namespace holdfast {
 namespace {

@@ -1,5 +1,5 @@
 // An external sort is stable, writes each record once, and survives a full disk.
-#include "engine/persistence/external_sort.h"
+#include "engine/persistence/replay/external_sort.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/persistence/replay.h"
+#include "engine/persistence/replay/replay.h"
 #include "tests/unit/engine/persistence/log_switch.h"
 #include "tests/unit/engine/persistence/repair_fixture.h"
 #include "tests/unit/engine/recording_logger.h"

@@ -1,6 +1,6 @@
 // The manifest's keeper: what a switch to a checkpoint gives back, and that one which fails gives
 // nothing back.
-#include "engine/persistence/log_catalog.h"
+#include "engine/persistence/directory/log_catalog.h"
 
 #include <gtest/gtest.h>
 

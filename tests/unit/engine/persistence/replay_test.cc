@@ -1,5 +1,5 @@
 // Replaying a log with several workers gives the state that wrote it.
-#include "engine/persistence/replay.h"
+#include "engine/persistence/replay/replay.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "aof/posix_file_system.h"
-#include "engine/persistence/replay_estimate.h"
+#include "engine/persistence/replay/replay_estimate.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "tests/unit/engine/tier_fixture.h"

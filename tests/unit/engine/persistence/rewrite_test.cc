@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "aof/format/frame.h"
-#include "engine/persistence/base_writer.h"
+#include "engine/persistence/save/base_writer.h"
 #include "engine/persistence/store_persistence.h"
 #include "tests/unit/engine/engine_fixture.h"
 

@@ -1,5 +1,5 @@
 // The share of the CPU that automatic snapshots may take.
-#include "engine/persistence/snapshot_pacer.h"
+#include "engine/persistence/save/snapshot_pacer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Whoever reads why a start failed reads what to do next, too.
-#include "engine/persistence/start_advice.h"
+#include "engine/persistence/directory/start_advice.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

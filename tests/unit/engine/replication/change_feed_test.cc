@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "aof/read/log_batch.h"
-#include "engine/execution/group_buffer.h"
+#include "engine/execution/state/group_buffer.h"
 #include "engine/system_clock.h"
 
 namespace holdfast {

@@ -12,7 +12,7 @@
 #include "aof/posix_file_system.h"
 #include "engine/tier/cold_tier.h"
 #include "snapshot/checkpoint/checkpoint.h"
-#include "snapshot/rocks/placed_pieces.h"
+#include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/engine/tier_fixture.h"
 

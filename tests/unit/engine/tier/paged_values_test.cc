@@ -7,7 +7,7 @@
 
 #include "aof/posix_file_system.h"
 #include "engine/tier/cold_tier.h"
-#include "snapshot/rocks/cold_row.h"
+#include "snapshot/format/cold_row.h"
 #include "tests/unit/engine/tier_fixture.h"
 
 namespace holdfast::engine_test {

@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "aof/posix_file_system.h"
-#include "engine/persistence/disk_guard.h"
+#include "engine/persistence/disk/disk_guard.h"
 #include "tests/sim/test_seed.h"
 #include "tests/unit/engine/persistence/log_switch.h"
 #include "tests/unit/engine/tier_fixture.h"

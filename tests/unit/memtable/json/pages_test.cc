@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "memtable/page_wants.h"
-#include "memtable/tree_window.h"
+#include "memtable/tree/page_wants.h"
+#include "memtable/tree/tree_window.h"
 #include "tests/unit/memtable/backed_trees.h"
 #include "tests/unit/memtable/json/documents.h"
 #include "tests/unit/memtable/watched_pieces.h"

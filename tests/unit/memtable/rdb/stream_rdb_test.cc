@@ -9,8 +9,8 @@
 
 #include "holdfast/random.h"
 #include "memtable/rdb/stream_commands.h"
-#include "memtable/stream_groups.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_groups.h"
+#include "memtable/stream/stream_items.h"
 
 namespace holdfast::memtable {
 namespace {

@@ -1,5 +1,5 @@
 // Tunnels over streams in memory. tests/cluster/tunnel_test.py covers them between real nodes.
-#include "server/net/forward/tunnel.h"
+#include "server/net/peer/tunnel.h"
 
 #include <gtest/gtest.h>
 
@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/net/forward/tunnel_client.h"
-#include "server/net/forward/tunnel_frames.h"
-#include "server/net/forward/tunnel_socket.h"
+#include "server/net/peer/tunnel_client.h"
+#include "server/net/peer/tunnel_frames.h"
+#include "server/net/peer/tunnel_socket.h"
 
 namespace holdfast::server {
 namespace {

@@ -15,7 +15,7 @@
 #include "aof/read/log_recovery.h"
 #include "holdfast/random.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
-#include "snapshot/rocks/byte_coding.h"
+#include "snapshot/format/byte_coding.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/sim/test_size.h"

@@ -8,7 +8,7 @@
 
 #include "aof/format/crc32c.h"
 #include "holdfast/random.h"
-#include "snapshot/rocks/byte_coding.h"
+#include "snapshot/format/byte_coding.h"
 #include "tests/sim/simulated_file_system.h"
 
 namespace holdfast::snapshot {

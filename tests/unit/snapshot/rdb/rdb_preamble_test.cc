@@ -11,7 +11,7 @@
 #include "aof/check/checker.h"
 #include "aof/read/log_recovery.h"
 #include "memtable/rdb/stream_rdb.h"
-#include "memtable/stream_groups.h"
+#include "memtable/stream/stream_groups.h"
 #include "snapshot/rdb/rdb_reader.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/unit/aof/log_text.h"

@@ -1,5 +1,5 @@
 // The tree of implied pieces over the chunks of a long string.
-#include "snapshot/rocks/chunk_tree.h"
+#include "snapshot/pieces/chunk_tree.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <random>
 #include <string>
 
-#include "memtable/paged_string.h"
-#include "snapshot/rocks/cold_row.h"
+#include "memtable/tree/paged_string.h"
+#include "snapshot/format/cold_row.h"
 #include "tests/unit/snapshot/fake_pieces.h"
 
 namespace holdfast::snapshot {

@@ -9,8 +9,8 @@
 
 #include "holdfast/random.h"
 #include "memtable/run.h"
-#include "snapshot/rocks/cold_key.h"
-#include "snapshot/rocks/cold_row.h"
+#include "snapshot/format/cold_key.h"
+#include "snapshot/format/cold_row.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -1,4 +1,4 @@
-#include "snapshot/rocks/compaction_backlog.h"
+#include "snapshot/compaction/compaction_backlog.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // How fast compactions may write: the arithmetic by a clock of the test's, and that nobody who
 // waits is forgotten.
-#include "snapshot/rocks/compaction_limiter.h"
+#include "snapshot/compaction/compaction_limiter.h"
 
 #include <gtest/gtest.h>
 

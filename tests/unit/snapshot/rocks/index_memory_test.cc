@@ -1,5 +1,5 @@
 // The tier's indexes and filters stay within their share of the limit, and paged tables read right.
-#include "snapshot/rocks/index_memory.h"
+#include "snapshot/compaction/index_memory.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "snapshot/rocks/low_priority.h"
+#include "snapshot/env/low_priority.h"
 
 #include <gtest/gtest.h>
 #include <linux/filter.h>

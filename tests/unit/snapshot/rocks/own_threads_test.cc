@@ -1,5 +1,5 @@
 // RocksDB's jobs on threads of the tier's own.
-#include "snapshot/rocks/own_threads.h"
+#include "snapshot/env/own_threads.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/file_system.h>

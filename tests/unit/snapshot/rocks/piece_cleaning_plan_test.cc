@@ -1,12 +1,12 @@
 // Which piece tables the cleaner chooses, and how often its rounds run.
-#include "snapshot/rocks/piece_cleaning_plan.h"
+#include "snapshot/pieces/piece_cleaning_plan.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "snapshot/rocks/piece_pace.h"
+#include "snapshot/pieces/piece_pace.h"
 
 namespace holdfast::snapshot {
 namespace {

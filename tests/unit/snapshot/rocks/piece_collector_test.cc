@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "memtable/list_items.h"
+#include "memtable/types/list_items.h"
 #include "snapshot/rocks/piecewise_compaction.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/unit/memtable/backed_trees.h"

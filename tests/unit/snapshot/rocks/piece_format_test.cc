@@ -1,5 +1,5 @@
 // The bytes of roots, nodes and pages. They are stored on disk, so the golden bytes never change.
-#include "snapshot/rocks/piece_format.h"
+#include "snapshot/format/piece_format.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "memtable/run.h"
-#include "memtable/stream_items.h"
+#include "memtable/stream/stream_items.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -1,6 +1,6 @@
 // The piece tables on a real RocksDB, beside a map of the pieces that must be readable. The tests
 // decide themselves which pieces die; piece_collector_test.cc covers the sweep.
-#include "snapshot/rocks/piece_tables.h"
+#include "snapshot/pieces/piece_tables.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "snapshot/rocks/piece_cleaner.h"
-#include "snapshot/rocks/piece_family.h"
-#include "snapshot/rocks/piece_landing.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/pieces/piece_landing.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/sim/test_seed.h"
 #include "tests/sim/test_size.h"

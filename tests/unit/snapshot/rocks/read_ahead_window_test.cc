@@ -1,4 +1,4 @@
-#include "snapshot/rocks/read_ahead_window.h"
+#include "snapshot/env/read_ahead_window.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // When an idle store takes a snapshot only to release the tables that compactions have replaced.
-#include "snapshot/rocks/replaced_tables.h"
+#include "snapshot/compaction/replaced_tables.h"
 
 #include <gtest/gtest.h>
 

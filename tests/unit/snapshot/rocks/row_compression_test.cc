@@ -1,6 +1,6 @@
 // Packed rows in a real tier: what tables and compactions make of them, and how checkpoints and
 // backups carry their dictionaries.
-#include "snapshot/rocks/row_compression.h"
+#include "snapshot/compression/row_compression.h"
 
 #include <fmt/core.h>
 #include <gmock/gmock.h>
@@ -17,9 +17,9 @@
 #include "aof/posix_file_system.h"
 #include "snapshot/checkpoint/backup.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/compression/row_table.h"
+#include "snapshot/format/row_form.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/row_form.h"
-#include "snapshot/rocks/row_table.h"
 #include "tests/sim/eventually.h"
 #include "tests/unit/snapshot/rocks/sample_values.h"
 

@@ -1,5 +1,5 @@
 // The compression of single rows and pieces, and the dictionaries that it trains.
-#include "snapshot/rocks/row_packer.h"
+#include "snapshot/compression/row_packer.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "memtable/run.h"
-#include "snapshot/rocks/row_form.h"
+#include "snapshot/format/row_form.h"
 #include "tests/unit/snapshot/rocks/sample_values.h"
 
 namespace holdfast::snapshot {

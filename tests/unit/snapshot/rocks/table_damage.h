@@ -19,11 +19,11 @@
 #include <vector>
 
 #include "holdfast/random.h"
-#include "snapshot/rocks/piece_family.h"
-#include "snapshot/rocks/piece_landing.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/pieces/piece_landing.h"
+#include "snapshot/repair/table_repairs.h"
 #include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/table_layout.h"
-#include "snapshot/rocks/table_repairs.h"
+#include "snapshot/sstable/table_layout.h"
 #include "tests/unit/snapshot/faulty_disk.h"
 
 namespace holdfast::snapshot {

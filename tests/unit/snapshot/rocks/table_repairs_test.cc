@@ -1,6 +1,6 @@
 // Damaged tables on a real RocksDB: what a repair keeps, what it reports, and that reads,
 // compactions and restarts work afterwards.
-#include "snapshot/rocks/table_repairs.h"
+#include "snapshot/repair/table_repairs.h"
 
 #include <fmt/core.h>
 
@@ -10,9 +10,9 @@
 #include <mutex>
 #include <set>
 
-#include "snapshot/rocks/hint_restoration.h"
-#include "snapshot/rocks/key_filter.h"
-#include "snapshot/rocks/piece_cleaner.h"
+#include "snapshot/format/key_filter.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/repair/hint_restoration.h"
 #include "tests/sim/eventually.h"
 #include "tests/sim/test_size.h"
 #include "tests/unit/snapshot/rocks/table_damage.h"

@@ -1,5 +1,5 @@
 // The scrub on a real RocksDB, with a clock that the tests advance.
-#include "snapshot/rocks/table_scrub.h"
+#include "snapshot/repair/table_scrub.h"
 
 #include "tests/unit/snapshot/rocks/table_damage.h"
 

@@ -1,5 +1,5 @@
 // RocksDB's timer, which a forked child has the locks of but not the thread.
-#include "snapshot/rocks/timer_thread.h"
+#include "snapshot/env/timer_thread.h"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -1,0 +1,115 @@
+#include "engine/execution/stages/deferred_command.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "engine/commands/shared/recording_sink.h"
+#include "engine/commands/transaction/handlers.h"
+#include "engine/execution/stages/timed_retry.h"
+#include "engine/session/client_state.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+DeferredCommand::DeferredCommand(const commands::Session& session,
+                                 const commands::CommandEntry& entry,
+                                 std::span<const std::string_view> args, const ReplySink& reply)
+    : entry_(entry),
+      args_(args.begin(), args.end()),
+      reply_(commands::RecordingFor(reply)),
+      listener_(session.load_listener) {
+  commands::ActFor(session, session_);
+  session_.is_stand_in = true;
+  session_.login = session.login;
+  session_.permit = session.permit;
+  session_.destination = session.destination;
+  session_.always_forwards = session.always_forwards;
+}
+
+void DeferredCommand::TakeTransaction(commands::Session& session, keyspace::Keyspace& keyspace,
+                                      keyspace::LockedShards& locks) {
+  commands::MoveTransaction(session, session_, keyspace, locks);
+}
+
+// It never runs: nothing may be told that keys change which it watched.
+void DeferredCommand::LeaveUndone(keyspace::Keyspace& keyspace) {
+  keyspace::LockedShards none(keyspace);
+  commands::ForgetWatches(session_, keyspace, none);
+}
+
+void DeferredCommand::Abandon() {
+  const std::lock_guard lock(mutex_);
+  listener_ = nullptr;
+}
+
+bool DeferredCommand::abandoned() {
+  const std::lock_guard lock(mutex_);
+  return listener_ == nullptr;
+}
+
+void DeferredCommand::Tell() {
+  if (listener_ != nullptr) {
+    listener_->OnLoaded();
+  } else {
+    told_.notify_all();
+  }
+}
+
+void DeferredCommand::Finish() {
+  HF_CHECK(!Done());
+  const std::lock_guard lock(mutex_);
+  done_.store(true, std::memory_order_release);
+  Tell();
+}
+
+// Before it has begun.
+void DeferredCommand::Refuse(std::string_view error) {
+  refused_ = true;
+  reply_->sink().Error(error);
+}
+
+void DeferredCommand::WaitFor(const commands::WaitRequest& request,
+                              keyspace::WaitTable::Place place, int64_t now_ns) {
+  HF_CHECK(!waits() && !request.keys.empty());
+  for (const keyspace::KeyHandle& key : request.keys)
+    awaited_.push_back({key.database, std::string(key.name())});
+  place_ = place;
+  until_ns_ = commands::Blocking::EndOf(request.timeout_ms, now_ns);
+}
+
+void DeferredCommand::Wake() {
+  const std::lock_guard lock(mutex_);
+  Tell();
+}
+
+void DeferredCommand::TryAgain() {
+  if (MarkToTry()) Wake();
+}
+
+void DeferredCommand::Await(Clock& clock) {
+  constexpr std::chrono::hours kLongest{1};  // then its caller looks around, and waits on
+  std::unique_lock lock(mutex_);
+  const int64_t wake_ns = waits() ? WakeTimeNs(*this) : until_ns_;
+  const std::chrono::nanoseconds left(wake_ns - clock.MonotonicNs());
+  const bool told = told_.wait_for(lock, std::min<std::chrono::nanoseconds>(left, kLongest),
+                                   [this] { return Done() || MustTry(); });
+  if (told || left > kLongest) return;
+  // The time has passed, even if the store's clock stands still.
+  if (wake_ns == until_ns_) {
+    until_ns_ = 0;
+    return;
+  }
+  RetryTimeNs(*this) = 0;
+  if (until_ns_ != commands::Blocking::kForever)
+    until_ns_ -= std::max<int64_t>(wake_ns - clock.MonotonicNs(), 0);
+}
+
+bool DeferredCommand::Unblock(std::string_view error) {
+  if (!Claim()) return false;
+  ReplySink& reply = reply_->sink();
+  error.empty() ? reply.NullArray() : reply.Error(error);
+  Finish();
+  return true;
+}
+
+}  // namespace holdfast

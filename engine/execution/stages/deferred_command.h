@@ -1,0 +1,113 @@
+// A command whose reply comes later, by another thread than its session's: it takes long and runs
+// on a thread of its own (offload.h), or it waits for keys, and whoever changes one of them runs it
+// (blocked_clients.h). The session's connection is parked meanwhile; its next try takes the
+// recorded reply.
+//
+// Shared by its session and the threads that may run it: each may leave first.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/commands/context.h"
+#include "engine/execution/stages/reply_sinks.h"
+#include "engine/keyspace/load.h"
+#include "engine/keyspace/wait_table.h"
+#include "engine/session/session.h"
+
+namespace holdfast {
+
+class DeferredCommand final : public commands::BlockedCommand {
+ public:
+  // Copies what the command needs; `reply` is who gets the reply in the end. The session's listener
+  // is told when there is one; without a listener its caller waits in Await.
+  DeferredCommand(const commands::Session& session, const commands::CommandEntry& entry,
+                  std::span<const std::string_view> args, const ReplySink& reply);
+
+  const commands::CommandEntry& entry() const { return entry_; }
+  // The session in whose name it runs. Only the thread that runs the command may use it.
+  commands::Session& session() { return session_; }
+  std::vector<std::string_view> Args() const { return {args_.begin(), args_.end()}; }
+  // Whether it is an EXEC that runs command by command under the script lock.
+  bool stepwise() const { return stepwise_; }
+  void MarkStepwise() { stepwise_ = true; }
+
+  // ---- for the thread that runs it
+  ReplySink& sink() { return reply_->sink(); }
+  void AddTicks(uint64_t ticks) { ticks_ += ticks; }
+  void MarkRefused() { refused_ = true; }
+  // The reply is complete. This wakes the session's thread, so the caller holds no shard's lock.
+  void Finish();
+
+  // ---- by the session's thread
+  bool Done() const { return done_.load(std::memory_order_acquire); }
+  // Once it is done.
+  void ReplyTo(ReplySink& reply) const { reply_->ReplayTo(reply); }
+  uint64_t log_position() const { return session_.log_position; }
+  uint64_t written_position() const { return session_.written_position; }
+  int database() const { return session_.database; }  // SELECT may be in a transaction
+  uint64_t ticks() const { return ticks_; }           // of the processor's counter, that it took
+  bool refused() const { return refused_; }           // it did not run, the reply says why
+  // The listener is not told any more: the reply is taken, or nobody wants it. Waits for who is
+  // just telling it.
+  void Abandon();
+  // Before it is submitted: what EXEC is to run. Locks what `locks` does not hold.
+  void TakeTransaction(commands::Session& session, keyspace::Keyspace& keyspace,
+                       keyspace::LockedShards& locks);
+
+  // ---- of one that waits for keys: it does from now on, and stands in no table yet
+  void WaitFor(const commands::WaitRequest& request, keyspace::WaitTable::Place place,
+               int64_t now_ns);
+  bool waits() const { return !awaited_.empty(); }
+  std::span<const keyspace::KeyName> awaited() const { return awaited_; }
+  keyspace::WaitTable::Place place() const { return place_; }
+  memtable::ValueType awaited_type() const { return static_cast<memtable::ValueType>(place_.kind); }
+  int64_t until_ns() const { return until_ns_; }  // of the monotonic clock
+  // Whoever changed a key could not serve it: its own thread is to run it the ordinary way. Under
+  // the lock of a key that it waits for. True: the caller wakes it when it holds no lock any more.
+  [[nodiscard]] bool MarkToTry() { return !must_try_.exchange(true, std::memory_order_acq_rel); }
+  void Wake();
+  // Both, for who holds no lock of a shard: the store closes.
+  void TryAgain() override;
+  bool MustTry() const { return must_try_.load(std::memory_order_acquire); }
+  // Under the locks of all its keys: there was nothing for it.
+  void HasTried() { must_try_.store(false, std::memory_order_relaxed); }
+  // For callers without a listener: returns when it is done, is to be tried again, or its time is
+  // over.
+  void Await(Clock& clock);
+  // CLIENT UNBLOCK. Any thread.
+  bool Unblock(std::string_view error) override;
+
+ private:
+  friend class Offload;
+  void Refuse(std::string_view error);
+  void Tell();
+  void LeaveUndone(keyspace::Keyspace& keyspace);
+  bool abandoned();
+
+  const commands::CommandEntry& entry_;
+  std::vector<std::string> args_;
+  commands::Session session_;  // of its own: database and protocol
+  const std::unique_ptr<ReplyRecording> reply_;
+  uint64_t ticks_ = 0;
+  bool refused_ = false;
+  bool stepwise_ = false;
+  std::atomic<bool> done_{false};
+  std::mutex mutex_;
+  std::condition_variable told_;      // of a caller without a listener
+  keyspace::LoadListener* listener_;  // under mutex_; null: abandoned, or there is none
+
+  std::vector<keyspace::KeyName> awaited_;
+  keyspace::WaitTable::Place place_{};  // among those who wait for the same key
+  int64_t until_ns_ = 0;
+  std::atomic<bool> must_try_{false};
+};
+
+}  // namespace holdfast

@@ -1,0 +1,463 @@
+#include "engine/persistence/directory/data_directory.h"
+
+#include <fmt/core.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <climits>
+#include <cstring>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
+#include "aof/read/single_file.h"
+#include "aof/write/borrowing_files.h"
+#include "aof/write/log_writer.h"
+#include "aof/write/reserve_file.h"
+#include "engine/config/config.h"
+#include "engine/core/core.h"
+#include "engine/keyspace/shard_residency.h"
+#include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/directory/start_findings.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/damage_file.h"
+#include "snapshot/checkpoint/table_twins.h"
+#include "snapshot/env/borrowing_disk.h"
+#include "snapshot/rocks/damage_ledger.h"
+
+namespace holdfast {
+namespace {
+
+constexpr auto kLockRetryInterval = std::chrono::milliseconds(10);
+
+std::string ParentOf(std::string_view path) {
+  while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
+  return aof::DirectoryOf(path);
+}
+
+std::optional<std::pair<uint64_t, uint64_t>> IdentityOfFile(const std::string& path) {
+  struct stat facts = {};
+  if (::stat(path.c_str(), &facts) != 0) return std::nullopt;
+  return std::pair<uint64_t, uint64_t>(facts.st_dev, facts.st_ino);
+}
+
+aof::HashKey MakeHashKey(uint64_t first, uint64_t second) {
+  aof::HashKey key;
+  const uint64_t words[] = {first, second};
+  std::memcpy(key.data(), words, sizeof(words));
+  return key;
+}
+
+aof::HashKey RandomHashKey(RandomSource& random) {
+  const uint64_t first = random.NextRandom();
+  return MakeHashKey(first, random.NextRandom());
+}
+
+aof::SyncPolicy SyncPolicyOf(const config::Config& config) {
+  switch (config.Enum<config::AppendFsync>("appendfsync")) {
+    case config::AppendFsync::kAlways:
+      return aof::SyncPolicy::kAlways;
+    case config::AppendFsync::kNo:
+      return aof::SyncPolicy::kNo;
+    case config::AppendFsync::kEverysec:
+      return aof::SyncPolicy::kEverysec;
+  }
+  return aof::SyncPolicy::kEverysec;
+}
+
+Result<aof::LogLocation> LocateConfiguredLog(FileSystem& files, const config::Config& config) {
+  return aof::LocateLog(files, config.Text("dir"), config.Text("appenddirname"),
+                        config.Text("appendfilename"));
+}
+
+// The tier may use half of the file descriptors that are not reserved for clients, because the log
+// and the program need some too. It always gets a few, because a program without clients may give
+// its store a server's configuration.
+int MaxOpenTables(const config::Config& config) {
+  constexpr rlim_t kMinimum = 20;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return -1;
+  const bool serves = config.Integer("port") != 0 || config.Integer("tls-port") != 0 ||
+                      !config.Text("unixsocket").empty();
+  const rlim_t clients = serves ? static_cast<rlim_t>(config.Integer("maxclients")) : 0;
+  const rlim_t left = limit.rlim_cur - std::min(limit.rlim_cur, clients);
+  return static_cast<int>(std::clamp<rlim_t>(left / 2, kMinimum, INT_MAX));
+}
+
+}  // namespace
+
+DataDirectory::DataDirectory(Core& core)
+    : core_(core),
+      reserve_(std::make_shared<aof::ReserveFile>()),
+      borrowing_files_(std::make_unique<aof::BorrowingFiles>(core.file_system(), *reserve_)) {}
+DataDirectory::~DataDirectory() = default;
+
+Status DataDirectory::CheckWritable(FileSystem& files, const config::Config& config) {
+  const auto locked = files.Lock(aof::JoinPath(config.Text("dir"), kLockName));
+  if (locked || locked.error().code == ErrorCode::kBusy ||
+      locked.error().code == ErrorCode::kNotFound)
+    return {};
+  const auto found = LocateConfiguredLog(files, config);
+  if (!found || found->checkpoint || !found->sources.empty()) return {};
+  return std::unexpected(locked.error());
+}
+
+Status DataDirectory::Open() {
+  HF_CHECK(location_ == nullptr);
+  if (!core_.in_memory()) HF_TRY_STATUS(RefuseCheckpointAsDirectory());
+  if (!core_.config().Bool("appendonly") && !core_.config().KeepsTier()) return {};
+  HF_TRY_STATUS(Lock(core_.parts().lock_patience));
+  return ReadLocation();
+}
+
+// Without this check, an empty store would be created next to the data that the user meant to open.
+Status DataDirectory::RefuseCheckpointAsDirectory() const {
+  const std::string directory = core_.config().Text("dir");
+  if (!HF_TRY(core_.file_system().Exists(aof::JoinPath(directory, aof::kCheckpointFile))))
+    return {};
+  return MakeError(
+      ErrorCode::kInvalidArgument,
+      fmt::format("dir {} is a checkpoint, not a data directory: start with --import {} "
+                  "and an empty dir",
+                  directory, directory));
+}
+
+Status DataDirectory::Lock(std::chrono::milliseconds timeout) {
+  HF_CHECK(lock_ == nullptr);
+  const std::string directory = core_.config().Text("dir");
+  FileSystem& files = core_.file_system();
+  const bool created = !HF_TRY(files.Exists(directory));
+  HF_TRY_STATUS(files.CreateDirectory(directory));
+  // Until its parent is synced, a power failure can lose the directory with everything in it. An
+  // existing directory may come from a process that was killed before this sync, so it is synced
+  // too. A failure is ignored in that case, because its parent may not be readable.
+  Status synced = files.SyncDirectory(ParentOf(directory));
+  if (created) HF_TRY_STATUS(std::move(synced));
+  const std::string path = aof::JoinPath(directory, kLockName);
+  Result<std::unique_ptr<FileLock>> lock = files.Lock(path);
+  const auto taken = [&] { return !lock && lock.error().code == ErrorCode::kBusy; };
+  if (taken() && timeout > kLockRetryInterval)
+    core_.Report(LogLevel::kNotice, lock.error().message + ": waiting for it to end");
+  for (auto left = timeout; taken() && left > kLockRetryInterval; left -= kLockRetryInterval) {
+    std::this_thread::sleep_for(kLockRetryInterval);
+    lock = files.Lock(path);
+  }
+  lock_ = HF_TRY(std::move(lock));
+  lock_identity_ = IdentityOfFile(path);
+  return {};
+}
+
+bool DataDirectory::IsInPlace() const {
+  const std::string path = aof::JoinPath(core_.config().Text("dir"), kLockName);
+  if (lock_identity_) return IdentityOfFile(path) == lock_identity_;
+  return core_.file_system().Exists(path).value_or(false);
+}
+
+void DataDirectory::Unlock() {
+  reserve_->Close();
+  lock_.reset();
+}
+
+// The reserve has to be on the volume of the log, and the log directory may be a mount point. The
+// machine has no lock file if the store runs on a file system that the program implements.
+void DataDirectory::OpenReserve() {
+  const std::string directory = core_.config().Text("dir");
+  const auto volume = aof::VolumeOf(aof::JoinPath(directory, kLockName));
+  const auto of_log = aof::VolumeOf(LogDirectory());
+  if (!volume || !of_log) return;
+  const std::string place = volume->device == of_log->device ? directory : LogDirectory();
+  reserve_->Open(aof::JoinPath(place, kReserveName));
+}
+
+Result<aof::LogLocation> DataDirectory::Locate() const {
+  return LocateConfiguredLog(core_.file_system(), core_.config());
+}
+
+Status DataDirectory::ReadLocation() {
+  HF_CHECK(lock_ != nullptr);
+  FileSystem& files = core_.file_system();
+  location_ = std::make_unique<aof::LogLocation>(HF_TRY(Locate()));
+  if (location_->manifest.cluster.has_value() != (core_.role() != nullptr)) {
+    return MakeError(ErrorCode::kUnsupported,
+                     fmt::format("{} belongs to a node of a cluster, and cannot be opened as a "
+                                 "standalone store: open a backup of the node instead",
+                                 location_->manifest_path));
+  }
+  HF_TRY_STATUS(RestoreCheckpointFiles(core_, *location_));
+  CheckForRemovedDataSet(core_, *location_, TierDirectory());
+  auto point = snapshot::FindRecoveryPoint(files, *location_);
+  if (!point) return std::unexpected(WithCheckpointAdvice(std::move(point).error(), *location_));
+  recovery_point_ = *std::move(point);
+  HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));
+  HF_TRY_STATUS(files.SyncDirectory(core_.config().Text("dir")));
+  OpenReserve();
+  if (!location_->has_manifest && !location_->sources.empty()) AdoptSingleFile();
+  const bool ours = location_->manifest.hash_key.has_value();
+  has_redis_log_ = !ours && !location_->sources.empty();
+  if (!ours) location_->manifest.hash_key = RandomHashKey(core_.random());
+  MakeCatalog(location_->manifest, ours);
+  return {};
+}
+
+// Redis before version 7 kept its log in a single file, which becomes the base. Nothing changes on
+// disk here. FinishRecovery moves the file after it has been read and the manifest lists it.
+void DataDirectory::AdoptSingleFile() {
+  HF_CHECK(location_->sources.size() == 1);
+  location_->manifest.base = aof::LogFileEntry{.name = core_.config().Text("appendfilename"),
+                                               .sequence = 1,
+                                               .type = aof::LogFileType::kBase,
+                                               .id = {}};
+  location_->sources.front().base = true;
+}
+
+void DataDirectory::MakeCatalog(aof::Manifest manifest, bool written) {
+  HF_CHECK(writer_ == nullptr);  // A writer would keep a pointer to the old catalog.
+  HF_CHECK(manifest.hash_key.has_value());
+  const std::string name = core_.config().Text("appendfilename");
+  catalog_ = std::make_unique<LogCatalog>(
+      *borrowing_files_, aof::JoinPath(LogDirectory(), aof::ManifestFileName(name)), name,
+      std::move(manifest), written);
+}
+
+// The order of the keys in a checkpoint depends on its hash key, so the store adopts that key.
+void DataDirectory::UseImportedCheckpoint(snapshot::RecoveryPoint checkpoint) {
+  HF_CHECK(location_ != nullptr && !has_tier());
+  recovery_point_ = std::move(checkpoint);
+  location_->manifest.hash_key = recovery_point_->metadata.hash_key;
+  MakeCatalog(location_->manifest, false);
+}
+
+Status DataDirectory::BorrowCheckpoint(const std::string& path) {
+  snapshot::CheckpointMetadata metadata =
+      HF_TRY(snapshot::ReadCheckpoint(core_.file_system(), path, snapshot::TableChecks::kNone));
+  UseImportedCheckpoint({.checkpoint = path, .metadata = std::move(metadata)});
+  borrows_checkpoint_ = true;
+  return {};
+}
+
+Status DataDirectory::UseOwnCheckpoint() {
+  HF_CHECK(recovery_point_.has_value());
+  const aof::LogLocation own = HF_TRY(Locate());
+  recovery_point_ = HF_TRY(snapshot::FindRecoveryPoint(core_.file_system(), own));
+  HF_CHECK(recovery_point_ && FirstFrame() == 1);
+  return {};
+}
+
+memtable::HashSeed DataDirectory::ChooseSeed() {
+  seed_ = location_ != nullptr
+              ? snapshot::SeedOf(*location_->manifest.hash_key)
+              : memtable::HashSeed{core_.random().NextRandom(), core_.random().NextRandom()};
+  return seed_;
+}
+
+// Files that an earlier process left in the tier's directory are discarded. Only the checkpoint and
+// the log define the data set (R14 in residency.md).
+Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
+  HF_CHECK(!has_tier());
+  const bool wanted = !core_.in_memory() && (core_.config().KeepsTier() || core_.role() != nullptr);
+  if (!wanted && !recovery_point_) return nullptr;
+  HF_CHECK(lock_ != nullptr);
+  const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
+  const int64_t memory_limit = core_.config().Integer("maxmemory");  // A percentage is negative.
+  std::unique_ptr<ColdTier> tier = HF_TRY(ColdTier::Open(
+      core_, {.directory = TierDirectory(),
+              .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
+              .open_tables = MaxOpenTables(core_.config()),
+              .zstd = codec == config::ColdCompression::kZstd,
+              .disk = snapshot::DiskThatBorrowsFrom(reserve_),
+              .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
+              .repairs_tables = borrows_checkpoint_}));
+  core_.keyspace().AttachColdStore(*tier);
+  if (recovery_point_) {
+    HF_TRY_STATUS(RestoreKeyCounts());
+    tier->live_tier().ledger().Restore(HF_TRY(snapshot::ReadDamage(
+        core_.file_system(), recovery_point_->checkpoint, recovery_point_->metadata)));
+    tier->ForgetDeadSpaces();
+  }
+  tier->SetCompactionRate(core_.config().Integer("compaction-rate-limit"));
+  tier->Start();
+  if (borrows_checkpoint_) HF_TRY_STATUS(tier->repair().Contain());
+  tier_ = tier.get();
+  return tier;
+}
+
+// Every key of the checkpoint starts out cold.
+Status DataDirectory::RestoreKeyCounts() {
+  const snapshot::CheckpointMetadata& metadata = recovery_point_->metadata;
+  keyspace::Keyspace& keyspace = core_.keyspace();
+  if (metadata.shards != keyspace.shards().size())
+    return MakeError(
+        ErrorCode::kUnsupported,
+        fmt::format("{} was written with {} shards, but this store has {}",
+                    recovery_point_->checkpoint, metadata.shards, keyspace.shards().size()));
+  for (const snapshot::CheckpointDatabase& database : metadata.databases) {
+    const bool in_use = std::ranges::any_of(
+        database.shards, [](const snapshot::CheckpointCounts& count) { return count.keys > 0; });
+    if (database.database >= static_cast<uint32_t>(keyspace.databases())) {
+      if (!in_use) continue;
+      return MakeError(
+          ErrorCode::kUnsupported,
+          fmt::format("{} holds keys of database {}, but the store has only {} databases: raise "
+                      "'databases'",
+                      recovery_point_->checkpoint, database.database, keyspace.databases()));
+    }
+    std::vector<keyspace::ColdCount> counts;
+    for (const snapshot::CheckpointCounts& count : database.shards)
+      counts.push_back({.keys = count.keys, .expiring = count.expiring});
+    keyspace.RestoreCold(static_cast<int>(database.database), database.space, counts);
+  }
+  // Databases that the checkpoint does not know get IDs that it has never used.
+  keyspace::SpaceId next_space = metadata.next_space;
+  const std::vector<keyspace::ColdCount> none(metadata.shards);
+  for (int database = 0; database < keyspace.databases(); ++database) {
+    const auto known = std::ranges::find(metadata.databases, static_cast<uint32_t>(database),
+                                         &snapshot::CheckpointDatabase::database);
+    if (known == metadata.databases.end()) keyspace.RestoreCold(database, next_space++, none);
+  }
+  keyspace.set_next_space(next_space);
+  return {};
+}
+
+Status DataDirectory::FinishRecovery() {
+  HF_CHECK(catalog_ != nullptr && writer_ == nullptr);
+  FileSystem& files = core_.file_system();
+  const std::string name = core_.config().Text("appendfilename");
+  HF_TRY_STATUS(aof::RemoveTemporaryFiles(files, LogDirectory(), name));
+  // The first manifest that Holdfast writes records the hash key and adopts the files of Redis.
+  HF_TRY_STATUS(catalog_->Write());
+  HF_TRY_STATUS(aof::MoveSingleFile(files, name, *location_));
+  for (const std::string& kept :
+       HF_TRY(aof::RemoveSupersededFiles(files, LogDirectory(), name, catalog_->manifest()))) {
+    core_.Report(LogLevel::kWarning,
+                 fmt::format("{} belongs to a new log that was incomplete when the process ended; "
+                             "the file is kept, but is not part of the data set",
+                             aof::JoinPath(LogDirectory(), kept)));
+  }
+  return {};
+}
+
+Status DataDirectory::OpenLog(const aof::LogEnd& end) {
+  HF_CHECK(catalog_ != nullptr);
+  HF_TRY_STATUS(catalog_->BeginLog());
+  HF_TRY_STATUS(OpenWriter(end));
+  core_.log().set_active(writer_.get());
+  return {};
+}
+
+void DataDirectory::UseLog(aof::LogFront& log) {
+  HF_CHECK(writer_ == nullptr);
+  core_.SetLogWriter(&log);
+  core_.log().set_active(&log);
+}
+
+Status DataDirectory::OpenWriter(const aof::LogEnd& end) {
+  HF_CHECK(lock_ != nullptr && writer_ == nullptr);
+  writer_ =
+      HF_TRY(aof::LogWriter::Open({.environment = {.file_system = &core_.file_system(),
+                                                   .clock = &core_.clock(),
+                                                   .random = &core_.random(),
+                                                   .catalog = catalog_.get(),
+                                                   .directory = LogDirectory(),
+                                                   .reserve_file = reserve_.get()},
+                                   .policy = SyncPolicyOf(core_.config()),
+                                   .ring_bytes = core_.log().RingBytes(core_.keyspace().budget()),
+                                   .base_bytes = end.log_bytes},
+                                  aof::StartAt(end, location_->sources)));
+  core_.SetLogWriter(writer_.get());
+  return {};
+}
+
+Status DataDirectory::OpenLogAtRunTime() {
+  HF_CHECK(!core_.in_memory());
+  if (lock_ == nullptr) HF_TRY_STATUS(Lock({}));
+  Status created = CreateLog();
+  if (!created && !has_tier()) Unlock();
+  return created;
+}
+
+Status DataDirectory::ReplaceCatalog() {
+  HF_CHECK(!has_tier());
+  HF_TRY_STATUS(ReadLocation());
+  // A later start would refuse log files that have no manifest.
+  if (!location_->has_manifest) HF_TRY_STATUS(catalog_->Write());
+  aof::Manifest manifest = location_->manifest;
+  manifest.hash_key = MakeHashKey(seed_.k0, seed_.k1);
+  MakeCatalog(std::move(manifest), false);
+  return {};
+}
+
+// A log that is already in the directory belongs to another data set. It stays in place until the
+// new log is complete.
+Status DataDirectory::CreateLog() {
+  if (!has_tier()) HF_TRY_STATUS(ReplaceCatalog());
+  HF_TRY_STATUS(WithholdLog());
+  return OpenWriter({});
+}
+
+Status DataDirectory::WithholdLog() {
+  HF_CHECK(catalog_ != nullptr);
+  catalog_->Withhold(HF_TRY(aof::NewestSequence(core_.file_system(), LogDirectory(),
+                                                core_.config().Text("appendfilename"))));
+  return {};
+}
+
+// The older checkpoints are gone with the directory, so no log leads from them any more.
+Status DataDirectory::RecreateLogDirectory() const {
+  FileSystem& files = core_.file_system();
+  if (catalog_ == nullptr || core_.role() != nullptr ||
+      files.Exists(LogDirectory()).value_or(true) || !IsInPlace())
+    return {};
+  catalog_->NoteUnloggedChange();
+  HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));
+  return files.SyncDirectory(core_.config().Text("dir"));
+}
+
+// This may run while another thread opens the log, so it uses the pointer that the Core publishes.
+void DataDirectory::ApplySyncPolicy() {
+  if (auto* writer = dynamic_cast<aof::LogWriter*>(core_.log().writer()))
+    writer->SetPolicy(SyncPolicyOf(core_.config()));
+}
+
+Status DataDirectory::CloseLog() {
+  Status closed = writer_ != nullptr ? writer_->Close() : Status{};
+  core_.log().set_active(nullptr);
+  core_.SetLogWriter(nullptr);
+  writer_.reset();
+  return closed;
+}
+
+std::string DataDirectory::LogDirectory() const {
+  return aof::JoinPath(core_.config().Text("dir"), core_.config().Text("appenddirname"));
+}
+
+std::string DataDirectory::TierDirectory() const {
+  return aof::JoinPath(core_.config().Text("dir"), snapshot::kLiveTierName);
+}
+
+// A path that cannot be resolved counts as outside. The caller gets the error when it opens it.
+bool DataDirectory::Contains(const std::string& path) const {
+  namespace fs = std::filesystem;
+  std::error_code failed;
+  const fs::path resolved = fs::weakly_canonical(path, failed);
+  if (failed) return false;
+  const std::string ours[] = {core_.config().Text("dir"), LogDirectory()};
+  return std::ranges::any_of(ours, [&](const std::string& directory) {
+    const fs::path inside = resolved.lexically_relative(fs::weakly_canonical(directory, failed));
+    return !failed && !inside.empty() && *inside.begin() != "..";
+  });
+}
+
+std::string DataDirectory::HotListPath() const {
+  if (!recovery_point_ || !snapshot::HasHotList(recovery_point_->metadata)) return "";
+  return snapshot::HotListPath(recovery_point_->checkpoint);
+}
+
+}  // namespace holdfast

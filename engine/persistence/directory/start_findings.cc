@@ -1,0 +1,158 @@
+#include "engine/persistence/directory/start_findings.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "aof/check/header_repair.h"
+#include "aof/format/manifest.h"
+#include "aof/read/single_file.h"
+#include "engine/config/config.h"
+#include "engine/core/core.h"
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/spare_file.h"
+#include "snapshot/checkpoint/table_twins.h"
+
+namespace holdfast {
+namespace {
+
+// A warning is not worth a failed start, so what cannot be looked at counts as absent.
+bool HoldsBytes(FileSystem& files, const std::string& path) {
+  if (files.IsDirectory(path).value_or(true)) return false;
+  const auto file = files.Open(path, {});
+  return file && (*file)->Size().value_or(0) > 0;
+}
+
+std::vector<std::string> NamesIn(FileSystem& files, const std::string& directory) {
+  return files.List(directory).value_or(std::vector<std::string>());
+}
+
+// Data that a start with another appendfilename, appenddirname or dbfilename would read.
+std::vector<std::string> DataFilesIn(FileSystem& files, const config::Config& config) {
+  const std::string directory = config.Text("dir");
+  const std::string dump = config.Text("dbfilename");
+  std::vector<std::string> found;
+  for (const std::string& name : NamesIn(files, directory)) {
+    const std::string path = aof::JoinPath(directory, name);
+    if (name == config.Text("appenddirname")) {
+      for (const std::string& inner : NamesIn(files, path)) {
+        if (inner.ends_with(".manifest") && !inner.starts_with("temp-"))
+          found.push_back(aof::JoinPath(path, inner));
+      }
+    } else if (name.ends_with(".aof") || (!dump.empty() && (name == dump || name == "dump.rdb"))) {
+      found.push_back(path);
+    } else {
+      found.push_back(aof::JoinPath(path, aof::ManifestFileName(config.Text("appendfilename"))));
+    }
+  }
+  std::erase_if(found, [&files](const std::string& path) { return !HoldsBytes(files, path); });
+  return found;
+}
+
+Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empty) {
+  const std::optional<std::string> path =
+      aof::FindAbandonedSingleFile(core.file_system(), location,
+                                   core.config().Text("appendfilename"))
+          .value_or(std::nullopt);
+  if (!path) return {};
+  std::string finding = aof::DescribeAbandonedSingleFile(*path);
+  if (empty) return MakeError(ErrorCode::kInvalidArgument, std::move(finding));
+  core.Report(LogLevel::kWarning, finding);
+  return {};
+}
+
+}  // namespace
+
+Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty) {
+  if (core.in_memory()) return {};
+  if (location != nullptr) HF_TRY_STATUS(CheckForMovedFile(core, *location, empty));
+  if (!empty) return {};
+  for (const std::string& path : DataFilesIn(core.file_system(), core.config())) {
+    if (location != nullptr && (path == location->manifest_path ||
+                                std::ranges::find(location->sources, path, &aof::LogSource::path) !=
+                                    location->sources.end()))
+      continue;
+    core.Report(LogLevel::kWarning,
+                fmt::format("The store is empty, and {} is not read with this configuration (see "
+                            "appendonly, appenddirname, appendfilename, dbfilename and import)",
+                            path));
+  }
+  return {};
+}
+
+Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_checkpoint) {
+  const aof::LogVerdict& verdict = reader.verdict();
+  HF_CHECK(verdict.kind == aof::LogVerdict::Kind::kDamage);
+  Error refusal{ErrorCode::kCorruption, verdict.Text()};
+  if (const Status cuttable = aof::CheckCuttable(reader); !cuttable) {
+    refusal.message += "; " + cuttable.error().message;
+  } else if (!has_checkpoint && verdict.source == 0 && reader.states().front().end == 0 &&
+             !aof::HasRestorableHeader(files, reader.sources().front()).value_or(true)) {
+    refusal.message +=
+        "; the damage is at the start of the log, so no repair can keep any of it: restore a copy, "
+        "or move the log away to start without its data";
+  }
+  return refusal;
+}
+
+Status RestoreCheckpointFiles(Core& core, const aof::LogLocation& location) {
+  if (!location.checkpoint) return {};
+  const std::string path = aof::JoinPath(location.directory, location.checkpoint->name);
+  const snapshot::Restoration plan = snapshot::PlanRestoration(core.file_system(), path);
+  for (const snapshot::RestorableFile& file : plan.files) {
+    const Status restored = snapshot::RestoreFiles(core.file_system(), path, {&file, 1});
+    if (!file.damaged) continue;
+    core.Report(LogLevel::kWarning,
+                restored
+                    ? fmt::format("The file {} of {} was damaged, and has been restored from "
+                                  "its second copy. No data is lost",
+                                  file.name, path)
+                    : fmt::format("The file {} of {} is damaged, and could not be restored: {}",
+                                  file.name, path, restored.error().message));
+  }
+  for (const auto& table : snapshot::FindRestorableTables(core.file_system(), path)) {
+    if (const Status restored = snapshot::RestoreTable(core.file_system(), path, table);
+        !restored) {
+      return MakeError(restored.error().code,
+                       fmt::format("the table {} of {} is damaged, and its sound copy {} could not "
+                                   "take its place: {}; remove that cause, and start again",
+                                   table.name, path, table.twin, restored.error().message));
+    }
+    core.Report(LogLevel::kWarning,
+                fmt::format("The table {} of {} was missing or damaged, and has been restored from "
+                            "{}. No data is lost",
+                            table.name, path, table.twin));
+  }
+  return {};
+}
+
+void CheckForRemovedDataSet(Core& core, const aof::LogLocation& location,
+                            const std::string& tier_directory) {
+  const auto is_table = [](const std::string& name) { return name.ends_with(".sst"); };
+  if (location.has_manifest ||
+      std::ranges::none_of(NamesIn(core.file_system(), tier_directory), is_table))
+    return;
+  core.Report(
+      LogLevel::kWarning,
+      fmt::format("An earlier process has left tables in {}, but its data set is not in {}. "
+                  "These tables alone are not a data set, so they are not used",
+                  tier_directory, location.directory));
+}
+
+Error WithCheckpointAdvice(Error error, const aof::LogLocation& location) {
+  if (error.code != ErrorCode::kCorruption || !location.checkpoint) return error;
+  // aof-check salvages damaged tables, which are also what makes a replay fail.
+  if (!error.message.starts_with("checkpoint ") || error.message.contains(".sst")) return error;
+  const std::vector<aof::CheckpointEntry>& kept = location.manifest.checkpoints;
+  if (kept.size() > 1 && kept[kept.size() - 2].log_sequence) return error;
+  error.message +=
+      "; no older checkpoint with a log is kept (snapshot-keep), so the checkpoint cannot be "
+      "repaired: restore a copy";
+  return error;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,150 @@
+#include "engine/persistence/disk/disk_budget.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "holdfast/check.h"
+
+namespace holdfast {
+namespace {
+
+// All of these are percentages of the limit.
+constexpr uint64_t kIdlePercent = 40;  // below this, even a full compaction fits
+constexpr uint64_t kDropAbovePercent = 75;
+constexpr uint64_t kDropDownToPercent = 60;
+// A compaction rewrites all live data, so a smaller share would multiply the bytes written.
+constexpr uint64_t kUnmergedPercent = 15;
+constexpr uint64_t kLeastUnmergedPercent = 2;
+constexpr uint64_t kMostUnmergedPercent = 22;
+constexpr uint64_t kSnapshotPercent = 12;
+constexpr uint64_t kUrgentSnapshotPercent = 6;
+constexpr uint64_t kDroppingSlowedPercent = 112;
+// Writers wait if the work that they have caused would take the files beyond the first of these.
+// Compactions stay below the second, which leaves a margin of 5% for the flush of the spill log.
+constexpr uint64_t kCeilingPercent = 115;
+constexpr uint64_t kCompactionCeilingPercent = 120;
+constexpr uint64_t kCeilingSnapshotPercent = 6;
+constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
+
+constexpr uint64_t kTablesPerLimit = 64;
+constexpr uint64_t kLeastScaleBytes = uint64_t{2} << 20;
+constexpr uint64_t kLargestTableBytes = uint64_t{32} << 20;
+
+// Limits go up to 2^63, so the product must not be formed first.
+constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
+  return bytes / 100 * percent + bytes % 100 * percent / 100;
+}
+
+bool CompactionLags(const DiskBudget& budget) {
+  const DiskUsage& usage = budget.usage;
+  return budget.CompactionDue() &&
+         usage.unmerged + usage.pending > PercentOf(budget.limit, kMostUnmergedPercent);
+}
+
+}  // namespace
+
+uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
+
+uint64_t DiskBudget::Used() const {
+  return spare == 0 ? usage.total : usage.tier + usage.outside + usage.pending;
+}
+
+// The files will take this much when the running compactions and the next snapshot have written.
+uint64_t DiskBudget::Committed() const {
+  return std::max(usage.total, usage.tier + usage.outside + usage.compacting) + usage.pending;
+}
+
+uint64_t DiskBudget::Ceiling() const {
+  return spare == 0 ? PercentOf(limit, kCeilingPercent) : limit + spare;
+}
+
+// A write takes space in the log, and again in the tier.
+uint64_t DiskBudget::Allowance() const {
+  constexpr uint64_t kLeastBytes = uint64_t{64} << 10;
+  if (limit == 0) return UINT64_MAX;
+  const uint64_t room = Ceiling() - std::min(Ceiling(), Committed());
+  if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
+  if (!can_reclaim) return UINT64_MAX;
+  // What lands beyond the room of one compaction costs another pass over the whole tier.
+  const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);
+  return std::max(FarBelowLimit() ? room / 4 : std::min(room / 2, step), kLeastBytes);
+}
+
+// After the limit was lowered, the files may exceed it by any amount.
+uint64_t DiskBudget::RoomForCompaction() const {
+  constexpr uint64_t kPartOfLargeTier = 8;
+  const uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
+  if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
+  return most - std::min(most, Committed());
+}
+
+bool DiskBudget::FarBelowLimit() const { return Used() < PercentOf(limit, kIdlePercent); }
+
+// After the limit was lowered, steps that are sized by the limit alone would be far too many.
+uint64_t DiskBudget::Scale() const { return std::max({limit, usage.tier, kLeastScaleBytes}); }
+
+uint64_t DiskBudget::TableBytes() const {
+  return std::min(Scale() / kTablesPerLimit, kLargestTableBytes);
+}
+
+// Near the limit a compaction starts when half of the room that the last one left is used.
+bool DiskBudget::CompactionDue() const {
+  HF_CHECK(limit > 0);
+  if (FarBelowLimit() || usage.unmerged < PercentOf(Scale(), kLeastUnmergedPercent)) return false;
+  const uint64_t left = Room() - std::min(Room(), usage.tier);
+  return usage.unmerged >= std::min(left, PercentOf(limit, kUnmergedPercent));
+}
+
+bool DiskBudget::SnapshotDue(bool compacting) const {
+  // The small files of two checkpoints differ in size, which is no reason for a third.
+  constexpr uint64_t kLeastPart = 256;
+  const uint64_t step =
+      compacting ? PercentOf(Scale(), kCeilingSnapshotPercent) : Scale() / kLeastPart;
+  if (Committed() > Ceiling() && usage.outside + usage.pending > kept + step) return true;
+  if (FarBelowLimit()) return false;
+  if (usage.outside >= outside_after_snapshot + PercentOf(Scale(), kSnapshotPercent)) return true;
+  if (Used() <= limit || !RoomIsComing()) return false;
+  // A compaction waits for each snapshot, so it gets extra ones only if writers wait as well.
+  if (compacting && drops && usage.total <= PercentOf(limit, kDroppingSlowedPercent)) return false;
+  const bool worth_waiting = compacting || Overfull();
+  const uint64_t released = usage.outside + (spare == 0 ? 0 : usage.pending);
+  return released > kept + (worth_waiting ? PercentOf(Scale(), kUrgentSnapshotPercent) : 0);
+}
+
+uint64_t DiskBudget::KeysToDrop(uint64_t keys, uint64_t live_bytes) const {
+  if (!drops || live_bytes <= PercentOf(Room(), kDropAbovePercent)) return 0;
+  const uint64_t excess = live_bytes - PercentOf(Room(), kDropDownToPercent);
+  HF_CHECK(excess <= live_bytes);
+  return static_cast<uint64_t>(std::ceil(static_cast<double>(keys) * static_cast<double>(excess) /
+                                         static_cast<double>(live_bytes)));
+}
+
+// Until they are compacted, it is not known how many older rows the unmerged tables replace.
+bool DiskBudget::RoomIsComing() const {
+  HF_CHECK(usage.unmerged <= usage.tier);
+  if (!can_reclaim) return false;
+  if (!Overfull() || (drops && can_drop && kept <= limit / 2)) return true;
+  return CompactionDue() && usage.tier - usage.unmerged + kept <= limit;
+}
+
+DiskAdmission DiskBudget::Admission() const {
+  HF_CHECK(limit > 0);
+  const bool over = Used() > (drops ? PercentOf(limit, kDroppingSlowedPercent) : limit);
+  if (!RoomIsComing()) return over ? DiskAdmission::kRefused : DiskAdmission::kOpen;
+  if (Committed() > Ceiling() || (over && !drops)) return DiskAdmission::kHeld;
+  return over || CompactionLags(*this) ? DiskAdmission::kSlowed : DiskAdmission::kOpen;
+}
+
+DiskBudget DiskBudgets::Smaller() const {
+  if (configured.limit != 0 && (volume.limit == 0 || configured.limit <= volume.limit))
+    return configured;
+  DiskBudget budget = volume;
+  if (budget.limit == 0) budget.limit = DiskUsage::kUnlimited;
+  return budget;
+}
+
+uint64_t DiskBudgets::Allowance() const {
+  return std::min(configured.Allowance(), volume.Allowance());
+}
+
+}  // namespace holdfast

@@ -1,0 +1,284 @@
+#include "engine/persistence/disk/disk_limit.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "aof/write/log_front.h"
+#include "engine/config/config.h"
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/disk_meter.h"
+#include "engine/persistence/disk/disk_reclaim.h"
+#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/save/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int64_t kLimitedLookNs = 1'000'000'000;
+constexpr int64_t kUnlimitedLookNs = 10 * kLimitedLookNs;
+constexpr std::chrono::milliseconds kWaitingWatchPause{40};
+constexpr std::chrono::milliseconds kIdleWatchPause{100};
+// Slowed writers are admitted for a moment this often. Held writers are refused in the end.
+constexpr std::chrono::seconds kLongestSlowedWait{1};
+constexpr std::chrono::seconds kLongestHeldWait{10};
+// Writers cannot use this much between two measurements, so their bytes need not be counted.
+constexpr uint64_t kUncountedAllowanceBytes = uint64_t{512} << 20;
+
+// In this time even a fast writer adds only a small part of the limit.
+std::chrono::milliseconds WatchPause(const DiskBudgets& budgets) {
+  constexpr uint64_t kLimitBytesPerMs = uint64_t{4} << 20;
+  constexpr uint64_t kShortestMs = 10;
+  constexpr uint64_t kLongestMs = 500;
+  if (!budgets.Any()) return std::chrono::milliseconds(kLongestMs);
+  const uint64_t most_ms =
+      budgets.Allowance() < kUncountedAllowanceBytes ? 2 * kShortestMs : kLongestMs;
+  return std::chrono::milliseconds(
+      std::clamp(budgets.Smaller().limit / kLimitBytesPerMs, kShortestMs, most_ms));
+}
+
+}  // namespace
+
+DiskLimit::DiskLimit(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
+    : core_(core),
+      directory_(directory),
+      scheduler_(scheduler),
+      meter_(std::make_unique<DiskMeter>(core, directory, scheduler)),
+      reclaim_(std::make_unique<DiskReclaim>(core, scheduler, *this)) {}
+
+DiskLimit::~DiskLimit() { Stop(); }
+
+void DiskLimit::Join(Execution& execution) {
+  tier_ = execution.cold_tier();
+  reclaim_->Join(execution);
+}
+
+void DiskLimit::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(stop_, true)) return;
+  }
+  stopped_.notify_all();
+  if (watcher_.joinable()) watcher_.join();
+  reclaim_->Stop();
+}
+
+uint64_t DiskLimit::Limit() const {
+  return core_.in_memory() ? 0 : static_cast<uint64_t>(core_.config().Integer("max-disk"));
+}
+
+void DiskLimit::FillFigures(commands::LogFigures& figures) const {
+  const DiskUsage usage = meter_->usage();
+  figures.disk_bytes = usage.total;
+  figures.disk_full =
+      full() || volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
+  figures.disk_reserve_bytes = usage.reserve;
+  reclaim_->FillFigures(figures);
+}
+
+DiskBudgets DiskLimit::Budgets() const {
+  const std::lock_guard lock(mutex_);
+  return BudgetsLocked();
+}
+
+DiskBudgets DiskLimit::BudgetsLocked() const {
+  const auto policy = core_.config().Enum<config::MaxDiskPolicy>("max-disk-policy");
+  const VolumeBudget volume{meter_->usage()};
+  DiskBudget budget{
+      .usage = volume.usage,
+      .outside_after_snapshot = outside_after_snapshots_.front(),
+      .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
+      .can_reclaim = tier_ != nullptr && reclaim_->works() && !stop_ &&
+                     !scheduler_.SnapshotsFail() && !tier_->Failing(),
+      .can_drop = reclaim_->can_drop()};
+  DiskBudgets budgets{.configured = budget, .volume = budget};
+  budgets.configured.limit = Limit();
+  budgets.configured.drops = tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest;
+  if (tier_ == nullptr) budgets.configured.usage.pending = 0;
+  if (!volume.Tight() || core_.loading()) return budgets;
+  budgets.volume.limit = volume.Limit();
+  budgets.volume.spare = volume.Spare();
+  if (tier_ == nullptr)
+    budgets.volume.can_reclaim = reclaim_->works() && !stop_ && volume.RewriteDue();
+  return budgets;
+}
+
+void DiskLimit::CountSuspension(int change) {
+  suspensions_ += change;
+  Follow();
+}
+
+void DiskLimit::Follow() {
+  const std::lock_guard lock(mutex_);
+  const DiskBudgets budgets = BudgetsLocked();
+  const auto admission_by = [this](const DiskBudget& budget) {
+    return budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
+  };
+  const DiskAdmission by_volume = admission_by(budgets.volume);
+  const DiskAdmission by_max_disk = admission_by(budgets.configured);
+  DiskAdmission admission = std::max(by_volume, by_max_disk);
+  const Steady::time_point now = Steady::now();
+  const Steady::duration waited = now - waiting_since_.value_or(now);
+  if (admission == DiskAdmission::kSlowed && waited >= kLongestSlowedWait)
+    admission = DiskAdmission::kOpen;
+  bool waits = admission == DiskAdmission::kSlowed || admission == DiskAdmission::kHeld;
+  waiting_since_ = waits ? std::optional(now - waited) : std::nullopt;
+  if (waits && waited >= kLongestHeldWait) {
+    admission = DiskAdmission::kRefused;
+    waits = false;
+  }
+  const bool refuses = admission == DiskAdmission::kRefused;
+  const bool volume_refuses = refuses && by_volume >= by_max_disk;
+  const DiskUsage& usage = budgets.volume.usage;
+  full_.store(budgets.configured.limit != 0 && usage.total > budgets.configured.limit,
+              std::memory_order_relaxed);
+  refuses_.store(refuses && by_max_disk >= by_volume, std::memory_order_relaxed);
+  volume_refuses_.store(volume_refuses, std::memory_order_relaxed);
+  WriteVerdict& verdict = core_.write_verdict();
+  verdict.Set(WriteVerdict::kNoRoom, refuses && by_max_disk >= by_volume);
+  verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
+  verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && VolumeBudget{usage}.Exhausted());
+  SetAllowances(budgets, waits, refuses);
+  if (tier_ != nullptr) tier_->HoldWriters(waits);
+}
+
+// The deletions have their bound while the store loads, so that the first clients cannot outrun it.
+void DiskLimit::SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses) {
+  const VolumeBudget volume{budgets.volume.usage};
+  const bool applies = !stop_ && suspensions_ == 0;
+  const uint64_t allowance = waits || refuses || core_.loading() ? 0 : budgets.Allowance();
+  const bool counts =
+      applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
+  const uint64_t for_deletions = volume.DeletionAllowance();
+  const bool counts_deletions =
+      applies && volume.Tight() && std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
+  const uint64_t bound = waits ? 0 : volume.usage.admitted + allowance;
+  core_.write_verdict().AdmitUpTo(counts ? bound : WriteVerdict::kAnyBytes,
+                                  counts_deletions
+                                      ? volume.usage.admitted + allowance + for_deletions
+                                      : WriteVerdict::kAnyBytes,
+                                  volume.DeletionBurst());
+}
+
+void DiskLimit::NoteSnapshot() {
+  if (!Budgets().Any()) return;
+  // The next snapshot releases what was logged during this one, except for a new file's header.
+  constexpr uint64_t kEmptyLogBytes = 4096;
+  meter_->Measure();
+  const uint64_t outside = meter_->usage().outside;
+  const aof::LogFront* log = core_.log().active();
+  const uint64_t logged = log != nullptr ? log->Stats().current_bytes : 0;
+  const uint64_t released = logged - std::min(logged, kEmptyLogBytes);
+  reclaim_->NoteSnapshot();
+  if (tier_ == nullptr) return;
+  const std::lock_guard lock(mutex_);
+  std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
+  outside_after_snapshots_.front() = outside - std::min(outside, released);
+}
+
+void DiskLimit::Look() {
+  const bool limited = Budgets().Any();
+  const int64_t now_ns = core_.clock().MonotonicNs();
+  if (!looked_ns_ || now_ns - *looked_ns_ >= (limited ? kLimitedLookNs : kUnlimitedLookNs) ||
+      (Limit() != 0 && tier_ == nullptr) || meter_->FreeSpaceHasChanged() ||
+      meter_->usage().admitted != core_.write_verdict().admitted_bytes()) {
+    looked_ns_ = now_ns;
+    meter_->Measure();
+  }
+  const DiskBudgets budgets = Budgets();
+  if (!core_.loading() && (budgets.volume.limit != 0 || (budgets.Any() && tier_ != nullptr)))
+    StartThreads();
+  Follow();
+  Announce();
+}
+
+void DiskLimit::Announce() {
+  const DiskUsage usage = meter_->usage();
+  const auto report = [this](bool refuses, const std::string& state) {
+    core_.Report(
+        refuses ? LogLevel::kWarning : LogLevel::kNotice,
+        fmt::format("{}: {}", state,
+                    refuses ? "writes that add data are refused" : "writes are accepted again"));
+  };
+  if (const bool refuses = refuses_.load(); std::exchange(announced_refusal_, refuses) != refuses) {
+    report(refuses,
+           fmt::format("The data takes {} bytes on disk, max-disk is {}", usage.total, Limit()));
+  }
+  if (const bool refuses = volume_refuses_.load();
+      std::exchange(announced_full_volume_, refuses) != refuses) {
+    report(refuses, fmt::format("The disk has {} bytes free, beside a reserve of {} bytes",
+                                usage.free, usage.reserve));
+  }
+  if (!std::exchange(announced_lack_of_inodes_, usage.lacks_inodes) && usage.lacks_inodes) {
+    core_.Report(LogLevel::kWarning,
+                 "The disk has no inodes left, so snapshots and evictions fail. Remove some other "
+                 "files from it, and writes resume by themselves");
+  }
+}
+
+// Without the threads no room is made, and writes are refused at the limit. The next Look retries.
+bool DiskLimit::StartThreads() {
+  const std::lock_guard lock(mutex_);
+  if (stop_) return false;
+  if (!watcher_.joinable()) static_cast<void>(StartThread(watcher_, [this] { Watch(); }));
+  return reclaim_->Start(/*is_watched=*/watcher_.joinable());
+}
+
+Status DiskLimit::Compact() {
+  if (core_.loading()) return MakeError(ErrorCode::kUnavailable, commands::kLoadingText);
+  if (!directory_.has_tier()) return scheduler_.SaveAfterOthers();
+  if (!StartThreads())
+    return MakeError(ErrorCode::kUnavailable, "ERR the compaction could not be started");
+  return reclaim_->Compact();
+}
+
+// Returns false when the store is closing.
+bool DiskLimit::Sleep(Steady::duration time) {
+  std::unique_lock lock(mutex_);
+  return !stopped_.wait_for(lock, time, [this] { return stop_; });
+}
+
+void DiskLimit::Watch() {
+  NameThisThread("disk-watch");
+  std::optional<uint64_t> seen_changes;
+  for (std::chrono::milliseconds pause{0}; Sleep(pause);) {
+    // An idle store is measured by Look, once a second.
+    const uint64_t changes = core_.statistics().Sum().changes;
+    const bool written = std::exchange(seen_changes, changes) != changes ||
+                         meter_->usage().admitted != core_.write_verdict().admitted_bytes();
+    const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
+    if (active && Budgets().Any()) meter_->Measure();
+    Follow();
+    const DiskBudgets budgets = Budgets();
+    pause = WatchPause(budgets);
+    if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
+    if (tier_ != nullptr) {
+      HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
+                    VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
+    }
+    reclaim_->Follow(budgets);
+  }
+  HoldDeletions(false);
+  Follow();  // writers must not wait any longer
+}
+
+// A deletion takes space before it frees any, so deletions must not use up the room of the snapshot
+// or the compaction that applies the earlier ones. One allowance of them is admitted each second,
+// because the next one may be FLUSHALL.
+void DiskLimit::HoldDeletions(bool hold) {
+  const Steady::time_point now = Steady::now();
+  if (hold && now - deletions_held_since_.value_or(now) >= kLongestSlowedWait) hold = false;
+  if (hold == deletions_held_since_.has_value()) return;
+  deletions_held_since_ = hold ? std::optional(now) : std::nullopt;
+  core_.log().congested().store(hold, std::memory_order_relaxed);
+}
+
+}  // namespace holdfast

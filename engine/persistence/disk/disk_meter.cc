@@ -1,0 +1,275 @@
+#include "engine/persistence/disk/disk_meter.h"
+
+#include <algorithm>
+#include <string>
+#include <thread>
+
+#include "aof/write/log_front.h"
+#include "aof/write/reserve_file.h"
+#include "engine/config/config.h"
+#include "engine/core/core.h"
+#include "engine/keyspace/shard_residency.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/disk/disk_guard.h"
+#include "engine/persistence/save/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+#include "snapshot/rocks/piecewise_compaction.h"
+
+namespace holdfast {
+namespace {
+
+// Without a tier, that is all data.
+uint64_t BytesOnlyInMemory(keyspace::Keyspace& keyspace) {
+  uint64_t bytes = 0;
+  for (keyspace::Shard& shard : keyspace.shards()) {
+    shard.lock.Lock();
+    for (int database = 0; database < keyspace.databases(); ++database) {
+      const memtable::Table* table = shard.table(database);
+      if (table == nullptr) continue;
+      const uint64_t all = table->allocated_bytes();
+      const uint64_t clean = shard.residency ? shard.residency->cold(database).clean_bytes : 0;
+      bytes += all - std::min(all, clean);
+    }
+    shard.lock.Unlock();
+  }
+  return bytes;
+}
+
+bool SharesVolumeWithTier(const DiskUsage& usage) {
+  return usage.free_for_tier == DiskUsage::kUnlimited;
+}
+
+}  // namespace
+
+// A large collection is dirty as a whole although only its changed pages are written, so the log
+// is a second bound.
+uint64_t DiskMeter::PendingBytes() const {
+  constexpr uint64_t kBytesPerChange = 4096;
+  const aof::LogFront* log = core_.log().active();
+  if (core_.loading()) return 0;
+  if (!directory_.has_tier()) return log != nullptr ? BytesOnlyInMemory(core_.keyspace()) : 0;
+  if (!scheduler_.HasUnsavedChanges()) return 0;
+  const uint64_t dirty = BytesOnlyInMemory(core_.keyspace());
+  if (log == nullptr) return dirty;
+  commands::LogFigures figures;
+  scheduler_.FillFigures(figures);
+  return std::min(dirty,
+                  2 * log->Stats().current_bytes + kBytesPerChange * figures.changes_since_save);
+}
+
+bool DiskMeter::SnapshotsHelp(const DiskUsage& usage) const {
+  constexpr uint64_t kManifestAloneBytes = 4096;
+  return core_.log().active() != nullptr || usage.outside > kManifestAloneBytes ||
+         !core_.config().SavePoints().empty();
+}
+
+// The live tier comes first, so that a table which a checkpoint shares with it counts there.
+//
+// Of a node's Raft log, only the part after the newest snapshot counts, as with an AOF. The rest is
+// kept for other members, so neither a snapshot nor the deletion of keys would free it.
+std::optional<DiskUsage> DiskMeter::MeasureFiles() const {
+  const std::string logs = directory_.LogDirectory();
+  const std::string directories[] = {directory_.TierDirectory(), logs + "/raft", logs};
+  const auto found = BytesInEach(directories);
+  if (!found) return std::nullopt;
+  HF_CHECK(found->size() == std::size(directories));
+  const aof::LogFront* log = core_.log().writer();
+  const aof::LogStats stats = log != nullptr ? log->Stats() : aof::LogStats();
+  DiskUsage usage{.outside = found->back() - std::min(found->back(), stats.filled_bytes),
+                  .preallocated = stats.filled_bytes};
+  if (core_.role() != nullptr) {
+    usage.outside += stats.current_bytes;
+    usage.retained = (*found)[1] - std::min((*found)[1], stats.current_bytes);
+  }
+  usage.total = found->front() + usage.outside;
+  if (!directory_.has_tier()) {
+    // The file of a running rewrite is counted as pending already.
+    usage.outside = std::min(usage.outside, stats.current_bytes);
+    return usage;
+  }
+  snapshot::LiveTier& tier = directory_.tier()->live_tier();
+  const snapshot::LiveTierLayout layout = tier.Layout();
+  const snapshot::PiecewiseCompaction::Tables tables =
+      snapshot::PiecewiseCompaction::TablesOf(tier);
+  usage.tier = layout.bytes;
+  usage.unmerged = layout.unmerged_bytes;
+  usage.compacting = tables.compacting_bytes;
+  usage.largest_table = tables.largest_bytes;
+  return usage;
+}
+
+// Writers wait until a measurement includes what was admitted, so there must always be one.
+DiskUsage DiskMeter::EstimateFiles(uint64_t admitted) const {
+  DiskUsage estimate = usage();
+  HF_CHECK(admitted >= estimate.admitted);
+  estimate.outside += admitted - estimate.admitted;
+  estimate.total += admitted - estimate.admitted;
+  return estimate;
+}
+
+void DiskMeter::MeasureVolume(DiskUsage& usage) const {
+  if (!directory_.reserve().is_open()) return;
+  if (!directory_.has_tier() && core_.log().active() == nullptr) return;
+  const std::optional<aof::VolumeFacts> volume = aof::VolumeOf(directory_.LogDirectory());
+  if (!volume) return;
+  usage.free = std::min(volume->free_bytes, DiskUsage::kUnlimited);
+  usage.reserve = directory_.reserve().bytes();
+  usage.lacks_inodes = volume->lacks_inodes;
+  const std::optional<aof::VolumeFacts> tier = aof::VolumeOf(directory_.TierDirectory());
+  if (!tier || tier->device == volume->device) return;
+  usage.free_for_tier = std::min(tier->free_bytes, DiskUsage::kUnlimited);
+  usage.copied = usage.tier + usage.pending;
+}
+
+ReserveLoan DiskMeter::CurrentLoan(const DiskUsage& usage) const {
+  if (!lends()) return ReserveLoan::kNone;
+  if (most_urgent_.load() == Borrower::kRepair) return ReserveLoan::kRepair;
+  return directory_.has_tier() && SharesVolumeWithTier(usage) ? ReserveLoan::kOnDemand
+                                                              : ReserveLoan::kSnapshot;
+}
+
+// What is read first may be counted again in what is read later, but it is never missed.
+void DiskMeter::Measure() {
+  const MutexLock measuring(measuring_mutex_);
+  const uint64_t admitted = core_.write_verdict().admitted_bytes();
+  const aof::LogFront* log = core_.log().writer();
+  const uint64_t frames = log != nullptr ? log->Stats().frames : 0;
+  const uint64_t pending = PendingBytes();
+  const std::optional<DiskUsage> files = MeasureFiles();
+  DiskUsage usage = files ? *files : EstimateFiles(admitted);
+  usage.admitted = admitted;
+  usage.frames = frames;
+  usage.pending = SnapshotsHelp(usage) ? pending : 0;
+  usage.saving = most_urgent_.load() != Borrower::kCompaction;
+  usage.occupied_before_loan = occupied_before_loan_.load();
+  usage.free_before_loan = free_before_loan_.load();
+  usage.kept_from_step = kept_from_step_.load();
+  MeasureVolume(usage);
+  if (!core_.loading() && directory_.reserve().is_open()) {
+    const VolumeBudget volume{usage};
+    const ReserveLoan loan = CurrentLoan(usage);
+    const bool tier_borrows = loan != ReserveLoan::kNone && SharesVolumeWithTier(usage);
+    directory_.reserve().LendDownTo(tier_borrows ? volume.NeverLent() : aof::ReserveFile::kNoLoan);
+    const uint64_t target = volume.ReserveTarget(loan);
+    if (target != directory_.reserve().bytes()) {
+      directory_.reserve().Resize(target);
+      MeasureVolume(usage);
+    }
+  }
+  const MutexLock lock(mutex_);
+  usage_ = usage;
+}
+
+DiskUsage DiskMeter::usage() const {
+  const MutexLock lock(mutex_);
+  return usage_;
+}
+
+bool DiskMeter::FreeSpaceHasChanged() const {
+  constexpr uint64_t kNoticedPart = 16;
+  const DiskUsage before = usage();
+  DiskUsage now = before;
+  MeasureVolume(now);
+  if (now.lacks_inodes != before.lacks_inodes) return true;
+  const auto [less, more] = std::minmax(before.free, now.free);
+  return (VolumeBudget{now}.Tight() || VolumeBudget{before}.Tight()) &&
+         more - less > more / kNoticedPart;
+}
+
+bool DiskMeter::HasBorrower() const {
+  return lends() || probes_.load() || std::chrono::steady_clock::now() < next_probe_.load();
+}
+
+// A program that is still filling the disk would take the whole reserve. A small part of it is
+// therefore released first, to see whether that space stays free.
+bool DiskMeter::AnotherProgramTakesFreedSpace() {
+  constexpr uint64_t kProbeBytes = uint64_t{64} << 10;
+  constexpr std::chrono::milliseconds kProbeTime{250};
+  constexpr std::chrono::seconds kProbePause{5};
+  const DiskUsage before = usage();
+  const bool is_full = before.free < kProbeBytes / 2;
+  if (!is_full && !loan_was_taken_) return false;
+  if (std::chrono::steady_clock::now() < next_probe_.load()) return true;
+  // Repeated probes must not use up the part that no loan would get.
+  if (VolumeBudget{before}.NeverLent() >= before.reserve) return is_full;
+  if (is_full) directory_.reserve().Release(kProbeBytes);
+  std::this_thread::sleep_for(kProbeTime);
+  Measure();
+  const DiskUsage after = usage();
+  loan_was_taken_ = after.free < kProbeBytes / 2 &&
+                    after.total + after.preallocated <
+                        before.total + before.preallocated + (before.free + kProbeBytes) / 4;
+  if (loan_was_taken_) next_probe_.store(std::chrono::steady_clock::now() + kProbePause);
+  return loan_was_taken_;
+}
+
+void DiskMeter::BeginLoan(Borrower borrower) {
+  const MutexLock lock(loan_mutex_);
+  ++loans_;
+  if (borrower != Borrower::kCompaction) most_urgent_.store(borrower);
+  if (directory_.reserve().bytes() == 0) return lends_.store(true);
+  if (!lends()) {
+    probes_.store(true);
+    Measure();
+    const bool is_safe = !AnotherProgramTakesFreedSpace();
+    if (const DiskUsage before = usage(); is_safe) {
+      occupied_before_loan_.store(VolumeBudget{before}.Occupied());
+      free_before_loan_.store(before.free);
+    }
+    lends_.store(is_safe);
+    probes_.store(false);
+    if (!lends()) return;
+  }
+  Measure();
+}
+
+// A measurement misses the files that a snapshot writes or removes while it runs. So a loss counts
+// only if it lasts, and if almost nothing is free.
+bool DiskMeter::LendForStep(uint64_t bytes) {
+  constexpr uint64_t kAlmostNothingBytes = uint64_t{64} << 10;
+  constexpr std::chrono::milliseconds kLastingTime{250};
+  const auto seems_taken = [this] {
+    const VolumeBudget volume{usage()};
+    return volume.usage.free < kAlmostNothingBytes && volume.LoanWasTaken();
+  };
+  const MutexLock lock(loan_mutex_);
+  if (!lends() || !VolumeBudget{usage()}.Tight()) return true;
+  if (seems_taken()) {
+    std::this_thread::sleep_for(kLastingTime);
+    Measure();
+  }
+  const VolumeBudget volume{usage()};
+  const bool taken = seems_taken();
+  loan_was_taken_ = loan_was_taken_ || taken;
+  const uint64_t kept = taken ? volume.usage.reserve : volume.KeptFromStep(bytes);
+  if (kept_from_step_.exchange(kept) != kept) Measure();
+  return !taken;
+}
+
+void DiskMeter::EndLoan(Borrower borrower) {
+  const MutexLock lock(loan_mutex_);
+  HF_CHECK(loans_ > 0);
+  if (borrower == Borrower::kCompaction) {
+    kept_from_step_.store(0);
+  } else {
+    most_urgent_.store(Borrower::kCompaction);
+  }
+  if (--loans_ > 0) {
+    if (VolumeBudget{usage()}.Tight()) Measure();
+    return;
+  }
+  lends_.store(false);
+  const uint64_t occupied_before = occupied_before_loan_.exchange(0);
+  if (!VolumeBudget{usage()}.Tight()) {
+    const MutexLock measuring(measuring_mutex_);
+    return directory_.reserve().LendDownTo(aof::ReserveFile::kNoLoan);
+  }
+  Measure();
+  // The next loan could go the same way.
+  VolumeBudget after{usage()};
+  after.usage.occupied_before_loan = occupied_before;
+  if (after.LoanWasTaken()) loan_was_taken_ = true;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,334 @@
+#include "engine/persistence/disk/disk_reclaim.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/config/config.h"
+#include "engine/core/cluster_role.h"
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/persistence/disk/disk_limit.h"
+#include "engine/persistence/disk/disk_meter.h"
+#include "engine/persistence/disk/tier_reclaimer.h"
+#include "engine/persistence/disk/volume_budget.h"
+#include "engine/persistence/save/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+#include "holdfast/start_thread.h"
+#include "holdfast/thread_name.h"
+
+namespace holdfast {
+namespace {
+
+constexpr std::chrono::milliseconds kReclaimPoll{10};
+constexpr std::chrono::seconds kFailedSnapshotPause{5};
+constexpr std::chrono::seconds kShortestRoundPause{1};
+constexpr std::chrono::seconds kLongestRoundPause{60};
+constexpr std::chrono::seconds kFullVolumePause{2};
+constexpr int kRepeatedRequestedRounds = 3;
+constexpr std::chrono::milliseconds kRepeatedRoundPause{200};
+
+uint64_t RoomForStep(const DiskBudgets& budgets) {
+  const uint64_t on_volume = VolumeBudget{budgets.volume.usage}.RoomForCompaction();
+  if (budgets.configured.limit == 0) return on_volume;
+  return std::min(on_volume, budgets.configured.RoomForCompaction());
+}
+
+// The live data does not fit, or the snapshots that would show whether it does are failing.
+bool IsStuck(const DiskBudget& budget) {
+  return budget.limit != 0 && (budget.Overfull() || !budget.can_reclaim);
+}
+
+}  // namespace
+
+void DiskReclaim::Join(Execution& execution) {
+  execution_ = &execution;
+  tier_ = execution.cold_tier();
+}
+
+bool DiskReclaim::Start(bool is_watched) {
+  HF_CHECK(execution_ != nullptr && !stop_.load());
+  if (thread_.joinable()) return true;
+  works_.store(is_watched);
+  if (is_watched && !StartThread(thread_, [this] { Loop(); })) works_.store(false);
+  return thread_.joinable();
+}
+
+void DiskReclaim::Stop() {
+  {
+    const MutexLock lock(mutex_);
+    stop_.store(true);
+  }
+  changed_.NotifyAll();
+  if (thread_.joinable()) thread_.join();
+}
+
+void DiskReclaim::Follow(const DiskBudgets& budgets) {
+  bool compacting = false;
+  {
+    const MutexLock lock(mutex_);
+    compacting = running_.has_value();
+    may_be_due_ = budgets.Any();
+    // A round sets the size itself, and needs one even if there is no limit.
+    if (tier_ != nullptr && !compacting)
+      tier_->live_tier().SetTableBytes(budgets.Any() ? budgets.Smaller().TableBytes() : 0);
+  }
+  if (!budgets.Any()) return;
+  changed_.NotifyAll();
+  if (tier_ == nullptr || !limit_.meter().SnapshotsHelp(budgets.volume.usage)) return;
+  const auto due = [&](const DiskBudget& budget) {
+    if (budget.limit == 0) return false;
+    // Rounds wait for snapshots to work, so a failed one has to be tried again.
+    const bool retries =
+        scheduler_.SnapshotsFail() && (budget.Used() > budget.limit || budget.CompactionDue());
+    return retries || budget.SnapshotDue(compacting);
+  };
+  if (due(budgets.configured) || due(budgets.volume)) RequestSnapshot();
+}
+
+// Returns false if snapshots fail. One that is already in progress is good enough.
+bool DiskReclaim::RequestSnapshot() {
+  const bool failing = scheduler_.SnapshotsFail();
+  {
+    const MutexLock lock(mutex_);
+    const Steady::time_point now = Steady::now();
+    if (failing && now - snapshot_requested_ < kFailedSnapshotPause) return false;
+    snapshot_requested_ = now;
+  }
+  static_cast<void>(scheduler_.StartSave(false));
+  return !failing;
+}
+
+Status DiskReclaim::Compact() {
+  const MutexLock lock(mutex_);
+  const uint64_t request = ++requests_;
+  changed_.NotifyAll();
+  while (requests_served_ < request) {
+    if (stop_.load() || scheduler_.closing().load())
+      return MakeError(ErrorCode::kUnavailable, "ERR the store is closing");
+    changed_.WaitUntil(mutex_, Steady::now() + 10 * kReclaimPoll);
+  }
+  if (outcome_of_request_) return {};
+  const Error& error = outcome_of_request_.error();
+  return MakeError(error.code, "ERR the compaction failed: " + error.message);
+}
+
+// The output of a round is at most about as large as the tier, so the percentage may jump to its
+// end.
+void DiskReclaim::FillFigures(commands::LogFigures& figures) const {
+  constexpr double kMostPercent = 99;
+  std::optional<Beginning> running;
+  {
+    const MutexLock lock(mutex_);
+    running = running_;
+    figures.compactions = rounds_;
+  }
+  figures.compaction_in_progress = running.has_value();
+  if (!running) return;
+  const uint64_t written = tier_->live_tier().Figures().compacted_bytes - running->compacted_bytes;
+  figures.compaction_percent =
+      std::min(100 * static_cast<double>(written) / static_cast<double>(running->tier_bytes + 1),
+               kMostPercent);
+}
+
+void DiskReclaim::Loop() {
+  NameThisThread("disk-reclaim");
+  std::optional<TierReclaimer> reclaimer;
+  if (tier_ != nullptr) reclaimer.emplace(*execution_);
+  while (true) {
+    uint64_t requests = 0;
+    {
+      const MutexLock lock(mutex_);
+      while (!stop_.load() && !may_be_due_ && requests_ == requests_served_) changed_.Wait(mutex_);
+      if (stop_.load()) return;
+      may_be_due_ = false;
+      requests = requests_;
+      requested_ = requests_ > requests_served_;
+    }
+    const Round round = requested_ ? Round::kThorough
+                                   : DueRound(limit_.Budgets(), reclaimer ? &*reclaimer : nullptr);
+    if (round == Round::kNone) continue;
+    const Steady::time_point started = Steady::now();
+    Status outcome = reclaimer ? RunRound(round, *reclaimer) : Snapshot();
+    // Another compaction may have taken the room of a step. The next round begins with what this
+    // one has freed, and the client should not have to ask for it.
+    for (int left = kRepeatedRequestedRounds; reclaimer && requested_ && lacked_room_ && left > 0;
+         --left) {
+      std::this_thread::sleep_for(kRepeatedRoundPause);
+      static_cast<void>(Snapshot());
+      outcome = RunRound(round, *reclaimer);
+    }
+    NoteOutcome(outcome, started);
+    if (!requested_) continue;
+    const MutexLock lock(mutex_);
+    requests_served_ = requests;
+    outcome_of_request_ = outcome;
+    changed_.NotifyAll();
+  }
+}
+
+// A lack of space is the only error that a round can cure.
+bool DiskReclaim::DiskHasOtherErrors() const {
+  return (scheduler_.SnapshotsFail() && !scheduler_.DiskWasFull()) ||
+         (tier_ != nullptr && tier_->Failing() && tier_->WriteError().code != ErrorCode::kNoSpace);
+}
+
+// While the data does not fit, or after a failure, rounds may achieve nothing. Then there is a
+// pause between them, and an unchanged store is not compacted again.
+DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
+                                         const TierReclaimer* reclaimer) {
+  if (!budgets.Any() || DiskHasOtherErrors()) return Round::kNone;
+  const DiskBudget& configured = budgets.configured;
+  const VolumeBudget volume{budgets.volume.usage};
+  const bool tight = budgets.volume.limit != 0;
+  const Steady::time_point now = Steady::now();
+  if (reclaimer == nullptr) {
+    const bool due = tight && volume.RewriteDue() && scheduler_.HasUnsavedChanges();
+    const bool writers_wait = works() && budgets.volume.Used() > budgets.volume.limit;
+    return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
+  }
+  const Round round = IsStuck(budgets.volume) ? Round::kThorough : Round::kRoutine;
+  const bool promising =
+      (tight && budgets.volume.CompactionDue()) ||
+      (configured.limit != 0 &&
+       (configured.CompactionDue() || (can_drop() && reclaimer->LeftTooMuch(configured))));
+  if (promising && configured.can_reclaim) return round;
+  if (!IsStuck(configured) && !IsStuck(budgets.volume)) return Round::kNone;
+  const bool urgent = tight && works() && volume.DeletionsMustWait() && attempted_ &&
+                      attempted_->changes != core_.statistics().Sum().changes;
+  if (now < next_attempt_ && !urgent) return Round::kNone;
+  next_attempt_ = now + kShortestRoundPause;
+  const State state{.changes = core_.statistics().Sum().changes,
+                    .keys = reclaimer->Keys(),
+                    .values_freed = tier_->live_tier().ValuesFreed(),
+                    .limit = configured.limit,
+                    .drops = configured.drops};
+  // A pause, or keys that were still in memory, may have kept the last round from dropping. A
+  // follower never drops keys.
+  const bool may_drop_now = configured.drops && !can_drop() && reclaimer->HasColdKeys() &&
+                            (core_.role() == nullptr || core_.role()->TryPermit() != nullptr);
+  const bool unchanged = std::exchange(attempted_, state) == state;
+  return unchanged && configured.can_reclaim && !may_drop_now ? Round::kNone : round;
+}
+
+// A collection gives up its removed pages only when it is written, so a thorough round begins with
+// a snapshot. If that finds no room, the compaction may still make some.
+Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
+  const DiskBudgets budgets = limit_.Budgets();
+  const DiskBudget sizes = budgets.Smaller();
+  const snapshot::LiveTierFigures figures = tier_->live_tier().Figures();
+  {
+    const MutexLock lock(mutex_);
+    running_ = {.tier_bytes = figures.disk_bytes, .compacted_bytes = figures.compacted_bytes};
+    tier_->live_tier().SetTableBytes(sizes.TableBytes());
+  }
+  limit_.meter().BeginLoan(DiskMeter::Borrower::kCompaction);
+  const bool thorough = round == Round::kThorough;
+  if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
+  const Result<bool> dropped_enough =
+      reclaimer.Round(budgets.configured.limit != 0 ? budgets.configured : sizes,
+                      {.piece_bytes = sizes.PieceBytes(),
+                       .sweeps_hints = thorough,
+                       .go_on = [this] { return GoOn(); },
+                       .between = [this] { return AwaitSnapshots(); },
+                       .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
+  can_drop_.store(dropped_enough.value_or(can_drop()));
+  Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
+  if (outcome && thorough) outcome = Snapshot();
+  if (outcome && thorough) outcome = ReleaseCheckpoints(0);
+  limit_.meter().EndLoan(DiskMeter::Borrower::kCompaction);
+  lacked_room_ = !outcome && outcome.error().code == ErrorCode::kNoSpace;
+  const MutexLock lock(mutex_);
+  running_.reset();
+  if (outcome) ++rounds_;
+  return outcome;
+}
+
+void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started) {
+  limit_.meter().Measure();
+  const Steady::time_point ended = Steady::now();
+  // On a full volume, what was deleted during the round must not wait long for the next one.
+  const Steady::duration longest =
+      lacked_room_ || IsStuck(limit_.Budgets().volume) ? kFullVolumePause : kLongestRoundPause;
+  next_attempt_ =
+      ended + std::clamp<Steady::duration>(4 * (ended - started), kShortestRoundPause, longest);
+  if (!GoOn()) return;
+  const bool worked_before = works_.exchange(outcome.has_value());
+  limit_.Follow();
+  if (outcome && tier_ != nullptr && limit_.full()) static_cast<void>(scheduler_.StartSave(true));
+  if (outcome || !worked_before) return;
+  core_.Report(LogLevel::kWarning,
+               fmt::format("Could not free disk space{}: {}",
+                           tier_ != nullptr ? " in the cold tier" : "", outcome.error().message));
+}
+
+Status DiskReclaim::GoOn() const {
+  if (!stop_.load() && (requested_ || limit_.Budgets().Any())) return {};
+  return MakeError(ErrorCode::kUnavailable, "the store is closing, or max-disk was turned off");
+}
+
+Status DiskReclaim::Snapshot() {
+  HF_TRY_STATUS(GoOn());
+  limit_.meter().Measure();
+  if (!limit_.meter().SnapshotsHelp(limit_.meter().usage())) return {};
+  if (scheduler_.SaveAfterOthers()) return {};
+  if (scheduler_.DiskWasFull()) return MakeError(ErrorCode::kNoSpace, "No space left on device");
+  return MakeError(ErrorCode::kIoError, "a snapshot failed: see the server's log");
+}
+
+// Older checkpoints keep deleted data and replaced tables. On a full volume, snapshots are repeated
+// until `snapshot-keep` has let enough of them go.
+Status DiskReclaim::ReleaseCheckpoints(uint64_t wanted_bytes) {
+  for (int64_t older = core_.config().Integer("snapshot-keep") - 1; older > 0; --older) {
+    limit_.meter().Measure();
+    const DiskBudget volume = limit_.Budgets().volume;
+    const bool lacks_room = wanted_bytes == 0
+                                ? volume.Used() + volume.spare > volume.limit
+                                : VolumeBudget{volume.usage}.RoomForCompaction() < wanted_bytes;
+    if (volume.limit == 0 || !lacks_room) break;
+    HF_TRY_STATUS(Snapshot());
+  }
+  return {};
+}
+
+// A step is tried even if it may not fit, because its output can be far smaller than its input.
+Result<uint64_t> DiskReclaim::MakeRoom(uint64_t wanted_bytes) {
+  HF_TRY_STATUS(GoOn());
+  limit_.meter().Measure();
+  const DiskBudgets budgets = limit_.Budgets();
+  if (RoomForStep(budgets) >= wanted_bytes) return RoomForStep(budgets);
+  const DiskBudget sizes = budgets.Smaller();
+  Status released;
+  if (sizes.usage.outside > sizes.kept + sizes.TableBytes()) released = Snapshot();
+  if (released) released = ReleaseCheckpoints(wanted_bytes);
+  if (!released && released.error().code != ErrorCode::kNoSpace)
+    return std::unexpected(std::move(released).error());
+  limit_.meter().Measure();
+  return RoomForStep(limit_.Budgets());
+}
+
+// A step that does not fit into its room is too rare to plan for. The round then fails, and the
+// next one may borrow all that a compaction can get.
+Result<uint64_t> DiskReclaim::PrepareStep(uint64_t wanted_bytes) {
+  const uint64_t room = HF_TRY(MakeRoom(wanted_bytes));
+  if (limit_.meter().LendForStep(lacked_room_ ? DiskUsage::kUnlimited : room)) return room;
+  return MakeError(ErrorCode::kNoSpace, "another program is filling the disk");
+}
+
+// The last checkpoint links the tables that a compaction replaces, until a snapshot replaces it.
+// Fast writers can make one due again and again. Of two that end, the second began after this call.
+Status DiskReclaim::AwaitSnapshots() {
+  limit_.meter().Measure();
+  for (const uint64_t before = snapshots_.load(); snapshots_.load() < before + 2;
+       std::this_thread::sleep_for(kReclaimPoll)) {
+    HF_TRY_STATUS(GoOn());
+    const DiskBudget budget = limit_.Budgets().configured;
+    if (budget.limit == 0 || !budget.SnapshotDue(true) || scheduler_.DiskWasFull()) break;
+    if (!RequestSnapshot()) return MakeError(ErrorCode::kIoError, "snapshots are failing");
+  }
+  return {};
+}
+
+}  // namespace holdfast

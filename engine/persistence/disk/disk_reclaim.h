@@ -1,0 +1,119 @@
+// Frees disk space when a DiskBudget or COMPACT asks for it. Its thread runs one round at a time. A
+// round borrows the reserve, runs the TierReclaimer, and takes the snapshots that release the log
+// and the replaced tables. Without a cold tier, a round is a rewrite of the log.
+//
+// The DiskLimit owns it, and calls Join before the store serves. Any thread may call the other
+// methods. A failed round is logged and repeated later.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <thread>
+
+#include "engine/persistence/disk/disk_budget.h"
+#include "engine/support/mutex.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+namespace commands {
+struct LogFigures;
+}
+
+class ColdTier;
+class Core;
+class DiskLimit;
+class Execution;
+class SaveScheduler;
+class TierReclaimer;
+
+class DiskReclaim {
+ public:
+  // The constructor only stores its arguments.
+  DiskReclaim(Core& core, SaveScheduler& scheduler, DiskLimit& limit)
+      : core_(core), scheduler_(scheduler), limit_(limit) {}
+
+  void Join(Execution& execution);
+  // Starts the thread unless it is running, and returns whether it is. No room can be made unless
+  // another thread `is_watched` and calls Follow. Calls of Start and Stop must not overlap.
+  bool Start(bool is_watched);
+  void Stop() HF_EXCLUDES(mutex_);
+
+  // Requests a snapshot if one is due, and has the thread check whether a round is.
+  void Follow(const DiskBudgets& budgets) HF_EXCLUDES(mutex_);
+  void NoteSnapshot() { snapshots_.fetch_add(1); }
+  // Waits for a round that begins after this call. The caller holds no lock.
+  Status Compact() HF_EXCLUDES(mutex_);
+
+  // Whether the last round succeeded, and whether it found enough cold keys to drop.
+  bool works() const { return works_.load(); }
+  bool can_drop() const { return can_drop_.load(); }
+  void FillFigures(commands::LogFigures& figures) const HF_EXCLUDES(mutex_);
+
+ private:
+  using Steady = std::chrono::steady_clock;
+  enum class Round : uint8_t {
+    kNone,
+    kRoutine,
+    kThorough,  // It also takes snapshots before and after the compaction.
+  };
+  // A round is not repeated while all of this stays the same.
+  struct State {
+    uint64_t changes = 0;
+    uint64_t keys = 0;
+    uint64_t values_freed = 0;
+    uint64_t limit = 0;
+    bool drops = false;
+
+    friend bool operator==(const State&, const State&) = default;
+  };
+  // The size of the tier, and the number of bytes that had been compacted, when a round began.
+  struct Beginning {
+    uint64_t tier_bytes = 0;
+    uint64_t compacted_bytes = 0;
+  };
+
+  void Loop() HF_EXCLUDES(mutex_);
+  bool DiskHasOtherErrors() const;
+  Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
+  Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
+  void NoteOutcome(const Status& outcome, Steady::time_point started);
+  Status Snapshot();
+  Status ReleaseCheckpoints(uint64_t wanted_bytes);
+  Result<uint64_t> MakeRoom(uint64_t wanted_bytes);
+  Result<uint64_t> PrepareStep(uint64_t wanted_bytes);
+  Status AwaitSnapshots();
+  bool RequestSnapshot() HF_EXCLUDES(mutex_);
+  Status GoOn() const;
+
+  Core& core_;
+  SaveScheduler& scheduler_;
+  DiskLimit& limit_;
+  Execution* execution_ = nullptr;
+  ColdTier* tier_ = nullptr;  // It is null if the store has none.
+  std::thread thread_;
+  std::atomic<bool> stop_{false};  // It is written under the mutex.
+  std::atomic<bool> works_{true};
+  std::atomic<bool> can_drop_{true};
+  std::atomic<uint64_t> snapshots_{0};
+
+  // These belong to the thread.
+  Steady::time_point next_attempt_;
+  std::optional<State> attempted_;
+  bool lacked_room_ = false;  // The last round failed for that reason.
+  bool requested_ = false;    // COMPACT is waiting for the running round.
+
+  mutable Mutex mutex_;
+  CondVar changed_;
+  bool may_be_due_ HF_GUARDED_BY(mutex_) = false;
+  std::optional<Beginning> running_ HF_GUARDED_BY(mutex_);
+  uint64_t rounds_ HF_GUARDED_BY(mutex_) = 0;  // So many have succeeded.
+  uint64_t requests_ HF_GUARDED_BY(mutex_) = 0;
+  uint64_t requests_served_ HF_GUARDED_BY(mutex_) = 0;
+  Status outcome_of_request_ HF_GUARDED_BY(mutex_);
+  Steady::time_point snapshot_requested_ HF_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast

@@ -1,0 +1,164 @@
+#include "engine/persistence/disk/tier_reclaimer.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/execution/memory/cold_dropper.h"
+#include "engine/keyspace/locked_shards.h"
+#include "engine/keyspace/shard_residency.h"
+#include "engine/keyspace/shard_size.h"
+#include "engine/tier/cold_tier.h"
+#include "holdfast/check.h"
+#include "snapshot/rocks/piecewise_compaction.h"
+
+namespace holdfast {
+namespace {
+
+// A deleted key takes memory until its deletion has landed.
+constexpr uint64_t kDropsPerLanding = 4096;
+constexpr size_t kValuesPerStep = 512;
+constexpr size_t kHintsPerStep = 8192;
+// Checking the expiry hints costs a read for each, so they may take this part of the limit.
+constexpr uint64_t kHintsPartOfLimit = 32;
+constexpr auto kSnapshotHoldPause = std::chrono::milliseconds(2);
+
+// Repeats a sweep for as long as a snapshot keeps it from deleting (N8).
+template <typename Sweep>
+auto AfterSnapshot(const Sweep& sweep, const std::function<Status()>& step) -> decltype(sweep()) {
+  while (true) {
+    auto swept = sweep();
+    if (swept || swept.error().code != ErrorCode::kBusy) return swept;
+    std::this_thread::sleep_for(kSnapshotHoldPause);
+    HF_TRY_STATUS(step());
+  }
+}
+
+}  // namespace
+
+TierReclaimer::TierReclaimer(Execution& execution)
+    : execution_(execution), core_(execution.core()), tier_(*execution.cold_tier()) {}
+
+uint64_t TierReclaimer::Keys() const { return keyspace::CountStoredKeys(core_.keyspace()); }
+
+bool TierReclaimer::HasColdKeys() const {
+  keyspace::LockedShards none(core_.keyspace());
+  for (int database = 0; database < core_.keyspace().databases(); ++database) {
+    const keyspace::DatabaseSize size = core_.keyspace().SizeOf(none, database);
+    if (size.cold + size.partial + size.references > 0) return true;
+  }
+  return false;
+}
+
+// Without this estimate, writers would fill a restarted cache until its compactions had no room.
+// Long values and pages may have reached the bottom before their rows, so only the rows are assumed
+// to grow with the keys, and only by half.
+TierReclaimer::Compacted TierReclaimer::EstimateFromBottom(uint64_t keys) const {
+  const auto rows = snapshot::PiecewiseCompaction::BottomRowsOf(tier_.live_tier());
+  if (rows.count == 0) return {};
+  const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
+  const uint64_t newer_keys = std::min(keys - std::min(keys, rows.count), rows.count / 2);
+  return {.keys = std::max(keys, rows.count),
+          .bytes = layout.bytes - layout.unmerged_bytes + rows.bytes / rows.count * newer_keys};
+}
+
+uint64_t TierReclaimer::LiveBytes(uint64_t keys, const DiskBudget& budget) const {
+  if (!compacted_ || compacted_->keys == 0) return 0;
+  const double estimate = static_cast<double>(compacted_->bytes) * static_cast<double>(keys) /
+                          static_cast<double>(compacted_->keys);
+  return static_cast<uint64_t>(std::min(estimate, static_cast<double>(budget.usage.tier)));
+}
+
+bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
+  return budget.drops && compacted_ && compacted_->keys > 0 &&
+         std::min(compacted_->bytes, budget.usage.tier) > budget.Room() - budget.Room() / 8;
+}
+
+Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) {
+  snapshot::PiecewiseCompaction compaction(tier_.live_tier(), hooks.room);
+  const auto step = [&]() -> Status {
+    HF_TRY_STATUS(hooks.go_on());
+    return compaction.KeepUp();
+  };
+  const uint64_t before = Keys();
+  if (!compacted_ && budget.drops) compacted_ = EstimateFromBottom(before);
+  const bool enough = HF_TRY(Drop(budget.KeysToDrop(before, LiveBytes(before, budget)), step));
+  // On a disk that is too full for these steps, the compaction may still free something.
+  Status swept = LandDeletions(step);
+  if (swept || swept.error().code == ErrorCode::kNoSpace)
+    swept = Sweep(hooks.sweeps_hints ? 0 : budget.limit / kHintsPartOfLimit, step);
+  if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
+  const uint64_t keys = Keys();
+  HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, hooks.between));
+  HF_TRY_STATUS(std::move(swept));
+  const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
+  HF_CHECK(layout.unmerged_bytes <= layout.bytes);
+  compacted_ = {.keys = keys, .bytes = layout.bytes - layout.unmerged_bytes};
+  return enough;
+}
+
+Result<bool> TierReclaimer::Drop(uint64_t keys, const std::function<Status()>& step) {
+  if (keys == 0) return true;
+  ColdDropper dropper(execution_);
+  uint64_t dropped = 0;
+  while (dropped < keys) {
+    const uint64_t more = HF_TRY(dropper.Drop(std::min(keys - dropped, kDropsPerLanding)));
+    if (more == 0) break;
+    dropped += more;
+    HF_TRY_STATUS(LandDeletions(step));
+  }
+  core_.Report(LogLevel::kNotice,
+               fmt::format("max-disk: {} cold keys were deleted", dropper.deleted()));
+  return dropped >= keys;
+}
+
+// Clients may delete keys all the time. So a shard is finished once it was seen without deletions
+// to queue, or after a bounded number of attempts.
+Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
+  constexpr int kMostAttempts = 64;
+  keyspace::Keyspace& keyspace = core_.keyspace();
+  std::vector<keyspace::Shard*> left;
+  for (keyspace::Shard& shard : keyspace.shards()) left.push_back(&shard);
+  for (int attempt = 0; attempt < kMostAttempts && !left.empty(); ++attempt) {
+    HF_TRY_STATUS(step());
+    while (keyspace.write_back().HoldsNewWrites()) {
+      std::this_thread::sleep_for(kSnapshotHoldPause);
+      HF_TRY_STATUS(step());
+    }
+    std::erase_if(left, [&keyspace](keyspace::Shard* shard) {
+      keyspace::LockedShards locks(keyspace);
+      locks.LockOne(*shard);
+      keyspace.write_back().QueuePostponed(*shard);
+      return shard->residency->postponed().empty();
+    });
+    HF_TRY_STATUS(tier_.WaitUntilLanded());
+  }
+  return {};
+}
+
+Status TierReclaimer::Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step) {
+  uint64_t value_id = 0;
+  do {
+    value_id = HF_TRY(AfterSnapshot([&] { return tier_.Sweep(value_id, kValuesPerStep); }, step));
+    HF_TRY_STATUS(step());
+  } while (value_id != 0);
+  HF_TRY_STATUS(AfterSnapshot([&] { return tier_.SweepPieces(); }, step));
+  if (tier_.live_tier().Layout().hint_bytes <= least_hint_bytes) return {};
+  std::string hint;
+  do {
+    hint = HF_TRY(
+        AfterSnapshot([&] { return tier_.live_tier().SweepHints(hint, kHintsPerStep); }, step));
+    HF_TRY_STATUS(step());
+  } while (!hint.empty());
+  return {};
+}
+
+}  // namespace holdfast

@@ -1,0 +1,63 @@
+// Makes room in the cold tier, one round at a time. A round deletes cold keys if the policy asks
+// for it, frees the long values and expiry hints that no key needs, and compacts the tier piece by
+// piece (snapshot/rocks/piecewise_compaction.h).
+//
+// Only a compaction shows how much of the tier is live. So the number of keys to delete follows
+// from the bytes per key that the previous round found. The first round after a start takes them
+// from the tier's bottom level, which earlier compactions have written.
+//
+// Owned by the DiskReclaim. One thread, which holds no lock. After an error the round can be
+// repeated.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "engine/persistence/disk/disk_budget.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class ColdTier;
+class Core;
+class Execution;
+
+class TierReclaimer {
+ public:
+  struct Hooks {
+    uint64_t piece_bytes = 0;         // One step of the compaction rewrites about so much.
+    bool sweeps_hints = false;        // Expiry hints are checked even if they take little space.
+    std::function<Status()> go_on;    // called often; an error ends the round
+    std::function<Status()> between;  // called after each piece, and may wait for a snapshot
+    std::function<Result<uint64_t>(uint64_t)> room;  // See PiecewiseCompaction::MakeRoom.
+  };
+
+  explicit TierReclaimer(Execution& execution);
+
+  // Returns false if it found fewer cold keys than it had to delete.
+  Result<bool> Round(const DiskBudget& budget, const Hooks& hooks);
+  // The keys of all databases, in memory or not.
+  uint64_t Keys() const;
+  bool HasColdKeys() const;
+  // The previous round found more live data than the budget's policy keeps.
+  bool LeftTooMuch(const DiskBudget& budget) const;
+
+ private:
+  struct Compacted {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+  };
+  Compacted EstimateFromBottom(uint64_t keys) const;
+  uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
+  Result<bool> Drop(uint64_t keys, const std::function<Status()>& step);
+  Status LandDeletions(const std::function<Status()>& step);
+  Status Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step);
+
+  Execution& execution_;
+  Core& core_;
+  ColdTier& tier_;
+  std::optional<Compacted> compacted_;  // by the previous round
+};
+
+}  // namespace holdfast

@@ -1,0 +1,147 @@
+#include "engine/persistence/save/backup.h"
+
+#include <fmt/core.h>
+
+#include "aof/format/manifest.h"
+#include "aof/read/log_recovery.h"
+#include "engine/commands/persistence.h"
+#include "engine/core/core.h"
+#include "engine/core/primary_position.h"
+#include "engine/persistence/directory/data_directory.h"
+#include "engine/persistence/directory/log_catalog.h"
+#include "engine/persistence/save/save_scheduler.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
+#include "holdfast/check.h"
+#include "snapshot/checkpoint/backup.h"
+#include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/checkpoint/position_file.h"
+
+namespace holdfast {
+namespace {
+
+// Ends the backup that has been admitted, even if an allocation throws.
+class AdmittedBackup {
+ public:
+  explicit AdmittedBackup(std::atomic<bool>& running) : running_(running) {}
+  ~AdmittedBackup() { running_ = false; }
+  AdmittedBackup(const AdmittedBackup&) = delete;
+  AdmittedBackup& operator=(const AdmittedBackup&) = delete;
+
+ private:
+  std::atomic<bool>& running_;
+};
+
+}  // namespace
+
+Backup::Backup(Core& core, const DataDirectory& directory, SaveScheduler& scheduler)
+    : core_(core),
+      directory_(directory),
+      scheduler_(scheduler),
+      progress_(core.clock(), core.logger()) {}
+
+Status Backup::Run(std::string_view target, bool partial) {
+  if (!directory_.has_tier()) {
+    return MakeError(ErrorCode::kUnsupported,
+                     "ERR there are no backups without a cold tier (eviction-action spill)");
+  }
+  if (core_.loading()) return MakeError(ErrorCode::kUnavailable, commands::kLoadingText);
+  while (target.size() > 1 && target.ends_with('/')) target.remove_suffix(1);
+  const std::string path(target);
+  HF_TRY_STATUS(CheckTarget(path));
+  if (running_.exchange(true)) return MakeError(ErrorCode::kBusy, "ERR a backup is in progress");
+  const AdmittedBackup admitted(running_);
+  core_.Report(LogLevel::kNotice, fmt::format("Backup to {} started", path));
+  const ProgressMeter::Task task(progress_, "Backup to " + path, ProgressUnit::kShare);
+  Status copied = SaveAndCopy(path, partial);
+  // The copy is verified, so it may be the first to meet damage. The next snapshot repairs that.
+  if (!copied && copied.error().code == ErrorCode::kCorruption) {
+    directory_.tier()->repair().NoteFailure(copied.error());
+    if (core_.role() == nullptr) copied = SaveAndCopy(path, partial);
+  }
+  RecordOutcome(copied.has_value());
+  core_.Report(copied ? LogLevel::kNotice : LogLevel::kWarning,
+               copied ? fmt::format("Backup to {} finished successfully", path)
+                      : fmt::format("Backup to {} failed: {}", path, copied.error().message));
+  if (copied || copied.error().message.starts_with("ERR ")) return copied;
+  return MakeError(copied.error().code, "ERR " + copied.error().message);
+}
+
+void Backup::RecordOutcome(bool succeeded) {
+  const int64_t seconds = progress_.Read().elapsed_ms / 1000;
+  const UnixMs now_ms = core_.clock().NowMs();
+  const MutexLock lock(mutex_);
+  history_.last_ok = succeeded;
+  history_.last_seconds = seconds;
+  ++(succeeded ? history_.successes : history_.failures);
+  if (succeeded) history_.last_success_ms = now_ms;
+}
+
+// The meter is read first, so that a backup that is shown as finished has its outcome recorded.
+commands::BackupFigures Backup::Figures() const {
+  const ProgressMeter::Reading current = progress_.Read();
+  const MutexLock lock(mutex_);
+  commands::BackupFigures figures = history_;
+  figures.in_progress = current.running;
+  if (current.running) figures.current_seconds = current.elapsed_ms / 1000;
+  if (current.total > 0) {
+    figures.current_percent =
+        100 * static_cast<double>(current.done) / static_cast<double>(current.total);
+  }
+  return figures;
+}
+
+Status Backup::CheckTarget(const std::string& target) const {
+  const auto invalid = [](const char* reply) {
+    return MakeError(ErrorCode::kInvalidArgument, reply);
+  };
+  if (!target.starts_with('/')) return invalid("ERR BACKUP TO needs an absolute path");
+  if (target.contains('\0')) return invalid("ERR the backup path must not contain a NUL byte");
+  if (target.contains("/../") || target.ends_with("/.."))
+    return invalid("ERR BACKUP TO needs a path without '..'");
+  // A start removes files that it does not know from the data directory.
+  if (directory_.Contains(target))
+    return invalid("ERR BACKUP TO: the target is in the data directory itself");
+  return {};
+}
+
+// A full synchronization may begin between the admission of the command and the snapshot point.
+Status Backup::CheckWhole(const std::string& checkpoint) const {
+  FileSystem& files = core_.file_system();
+  const snapshot::CheckpointMetadata metadata = HF_TRY(snapshot::ReadCheckpoint(files, checkpoint));
+  const std::string note = HF_TRY(snapshot::ReadPosition(files, checkpoint, metadata));
+  if (!ParseNote(note).value_or(PrimaryPosition()).incomplete) return {};
+  return MakeError(ErrorCode::kUnavailable,
+                   "the data is incomplete, because a full synchronization is replacing it: "
+                   "repeat the backup when that has finished");
+}
+
+// The target is opened first, so that an unusable one costs no snapshot. The checkpoint is pinned,
+// so that a newer snapshot does not remove it during the copy.
+Status Backup::SaveAndCopy(const std::string& target, bool partial) {
+  LogCatalog* catalog = directory_.catalog();
+  HF_CHECK(catalog != nullptr);
+  const auto on_progress = [this](uint64_t done, uint64_t total) {
+    progress_.SetTotal(total);
+    progress_.Update(done);
+  };
+  const auto backup =
+      HF_TRY(snapshot::BeginBackup(core_.file_system(),
+                                   {.hash_key = catalog->manifest().hash_key.value(),
+                                    .append_dirname = core_.config().Text("appenddirname"),
+                                    .append_filename = core_.config().Text("appendfilename"),
+                                    .lock_name = std::string(DataDirectory::kLockName),
+                                    .partial = partial},
+                                   target, on_progress));
+  HF_TRY_STATUS(scheduler_.SaveAfterOthers());
+  HF_CHECK(catalog == directory_.catalog());
+  const auto checkpoint = catalog->PinNewestCheckpoint();
+  HF_CHECK(checkpoint.has_value());
+  const std::string path = aof::JoinPath(directory_.LogDirectory(), checkpoint->name);
+  Status copied = CheckWhole(path);
+  if (copied) copied = backup->Take(path, checkpoint->id, scheduler_.closing());
+  catalog->Unpin(checkpoint->name);
+  return copied;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,79 @@
+#include "memtable/types/sorted_cut.h"
+
+#include <bit>
+#include <cstddef>
+#include <cstring>
+
+#include "memtable/run.h"
+#include "memtable/tree/fence_search.h"
+#include "memtable/types/cut_order.h"
+
+namespace holdfast::memtable {
+namespace {
+
+constexpr ItemKind kSortedSetKind = KindOf(ValueType::kSortedSet);
+
+PageTree::Place PageOfCut(const PageTree& pages, const CutOrder& order) {
+  if (pages.HasColdParts()) return FenceSearch(pages, order).Find();
+  const std::optional<uint64_t> key = order.key();
+  const auto belongs = [&](const PageTree::Child& child, uint8_t level) {
+    if (key && child.key != *key) return child.key < *key;
+    return order.Before(PageTree::FirstPage(child, level).data() + kRunHeaderBytes);
+  };
+  return key ? pages.Find(*key, belongs) : pages.Find(belongs);
+}
+
+// Returns the length of the score's code if the score is below `bound`, and 0 otherwise. At least
+// kLongestScoreBytes can be read, so one load serves for integers of every length.
+constexpr ptrdiff_t kLongestScoreBytes = 9;
+size_t BytesOfScoreBelow(const char* code, double bound) {
+  const auto first = static_cast<uint8_t>(*code);
+  if (first < kShortString) return first < bound ? 1 : 0;
+  uint64_t word = 0;
+  std::memcpy(&word, code + 1, sizeof(word));
+  if (first == kDouble) return std::bit_cast<double>(word) < bound ? kLongestScoreBytes : 0;
+  const size_t bytes = size_t{first} - kLongString;
+  const size_t unused_bits = 64 - 8 * bytes;
+  const int64_t score = static_cast<int64_t>(word << unused_bits) >> unused_bits;
+  return static_cast<double>(score) < bound ? 1 + bytes : 0;
+}
+
+void FindIn(SortedSpot& spot, const CutOrder& order) {
+  if (spot.run.empty()) return;
+  const char* const end = spot.run.data() + spot.run.size();
+  const char* next = spot.run.data() + kRunHeaderBytes;
+  const char* last = nullptr;
+  size_t before = 0;
+  // Most items are passed because of their score alone.
+  for (const double bound = order.least_score(); end - next >= kLongestScoreBytes; ++before) {
+    const size_t score_bytes = BytesOfScoreBelow(next, bound);
+    if (score_bytes == 0) break;
+    last = next;
+    next += score_bytes + ElementBytes(next + score_bytes);
+  }
+  for (; next != end && order.Before(next); ++before) {
+    last = next;
+    next = NextItem(next, kSortedSetKind);
+  }
+  spot.next = next;
+  spot.last = last;
+  spot.before = before;
+}
+
+}  // namespace
+
+SortedSpot FindCut(std::string_view pack, const SortedCut& cut) {
+  SortedSpot spot{.place = {}, .run = pack};
+  FindIn(spot, CutOrder(cut));
+  return spot;
+}
+
+SortedSpot FindCut(const PageTree& pages, const SortedCut& cut) {
+  const CutOrder order(cut);
+  SortedSpot spot{.place = PageOfCut(pages, order), .run = {}};
+  if (spot.place) spot.run = pages.page(spot.place);
+  FindIn(spot, order);
+  return spot;
+}
+
+}  // namespace holdfast::memtable

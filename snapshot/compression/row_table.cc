@@ -1,0 +1,61 @@
+#include "snapshot/compression/row_table.h"
+
+#include <rocksdb/table.h>
+
+#include <chrono>
+#include <utility>
+
+#include "holdfast/check.h"
+#include "snapshot/compression/row_compression.h"
+#include "snapshot/rocks/rocks_database.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+rocksdb::Options OptionsForNextRowTable(TierDatabase& database) {
+  database.row_compression->Review();
+  return database.row_compression->Configured(OptionsForRows(database.landing));
+}
+
+}  // namespace
+
+rocksdb::Options OptionsForRows(rocksdb::Options options) {
+  const auto* shared = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  HF_CHECK(shared != nullptr);
+  rocksdb::BlockBasedTableOptions table = *shared;
+  table.block_size = kRowBlockBytes;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
+}
+
+RowTableWriter::RowTableWriter(TierDatabase& database, std::string path)
+    : path_(std::move(path)),
+      compression_(*database.row_compression),
+      file_(rocksdb::EnvOptions(database.options), OptionsForNextRowTable(database),
+            database.family(kRows), false),
+      packer_(*database.codec) {}
+
+Status RowTableWriter::Checked(const rocksdb::Status& status) const {
+  return status.ok() ? Status() : FromRocks(status, "writing " + path_);
+}
+
+Status RowTableWriter::Open() {
+  compression_.NoteWriting(std::chrono::steady_clock::now(), was_hurried_);
+  return Checked(file_.Open(path_));
+}
+
+Status RowTableWriter::Put(std::string_view place, std::string_view row) {
+  return Checked(
+      file_.Put(ToSlice(place), ToSlice(packer_.Pack(place, row, hurried_).value_or(row))));
+}
+
+Status RowTableWriter::Erase(std::string_view place) {
+  return Checked(file_.Delete(ToSlice(place)));
+}
+
+Status RowTableWriter::Finish() {
+  compression_.NoteWriting(std::chrono::steady_clock::now(), was_hurried_);
+  return Checked(file_.Finish());
+}
+
+}  // namespace holdfast::snapshot

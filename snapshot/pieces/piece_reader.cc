@@ -1,0 +1,84 @@
+#include "snapshot/pieces/piece_reader.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "holdfast/check.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+// Copying so many unwanted bytes costs less than another system call.
+constexpr uint64_t kMostBytesBetweenPieces = uint64_t{4} << 10;
+constexpr uint64_t kMostBytesOfOneRead = uint64_t{128} << 10;
+
+}  // namespace
+
+Result<std::optional<std::string_view>> PieceReader::Read(
+    std::span<const memtable::PieceRef> pieces) {
+  HF_CHECK(!pieces.empty());
+  const PieceEntryKey key(pieces.front().number, value_id_);
+  if (!UseTableOf(key.number())) return std::nullopt;
+  std::optional<std::string_view> record = ReadDirectly(key, pieces.subspan(1));
+  if (!record) {
+    if (reading_.only_cached) return std::nullopt;
+    std::optional<std::string> stored = HF_TRY(family_.Get(key));
+    if (!stored) return std::nullopt;
+    buffered_ = {};
+    buffer_ = *std::move(stored);
+    record = CheckedRecord(key, buffer_);
+  }
+  const Result<std::string_view> plain =
+      record ? family_.compressor().Decompress(*record, plain_)
+             : MakeError(ErrorCode::kCorruption, "its checksum does not match");
+  if (plain) return *plain;
+  return MakeError(ErrorCode::kCorruption,
+                   fmt::format("the piece {} of the cold collection {} in {} is damaged: {}",
+                               key.number(), value_id_, table_->path(), plain.error().message));
+}
+
+bool PieceReader::UseTableOf(uint64_t number) {
+  if (table_ != nullptr && number >= table_->first() && number <= table_->last()) return true;
+  table_ = family_.tables().Find(number);
+  if (table_ == nullptr) return false;
+  reading_.file = family_.tables().Open(*table_, reading_.only_cached);
+  reading_.segment = nullptr;
+  buffered_ = {};
+  return true;
+}
+
+std::optional<std::string_view> PieceReader::ReadDirectly(
+    const PieceEntryKey& key, std::span<const memtable::PieceRef> following) {
+  if (reading_.file == nullptr) return std::nullopt;
+  const std::optional<EntryPlace> place = table_->Find(key.number(), reading_);
+  if (!place) return std::nullopt;
+  if (place->at < buffered_.at || place->at + place->bytes > buffered_.at + buffered_.bytes) {
+    const EntryPlace wanted = WithNeighbours(*place, following);
+    buffered_ = {};
+    if (buffer_.size() < wanted.bytes) buffer_.resize(wanted.bytes);
+    if (!reading_.Read(wanted, buffer_.data())) return std::nullopt;
+    buffered_ = wanted;
+  }
+  HF_CHECK(place->at - buffered_.at + place->bytes <= buffer_.size());
+  const std::optional<std::string_view> stored =
+      ValueOfEntry(key, std::string_view(buffer_).substr(place->at - buffered_.at, place->bytes));
+  return stored ? CheckedRecord(key, *stored) : std::nullopt;
+}
+
+EntryPlace PieceReader::WithNeighbours(EntryPlace place,
+                                       std::span<const memtable::PieceRef> following) {
+  for (const memtable::PieceRef& piece : following) {
+    const std::optional<EntryPlace> next = table_->Find(piece.number, reading_);
+    if (!next) break;
+    const uint64_t at = std::min(place.at, next->at);
+    const uint64_t bytes = std::max(place.at + place.bytes, next->at + next->bytes) - at;
+    if (bytes > std::min(kMostBytesOfOneRead, place.bytes + next->bytes + kMostBytesBetweenPieces))
+      break;
+    place = {at, bytes};
+  }
+  return place;
+}
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,92 @@
+// All tables of the column family `pieces`, in the order of their numbers. No two of them overlap.
+// This class routes reads and marks to them, and limits their open files and their offsets.
+//
+// The tier's database owns it. Any thread may call it. Only Open and Add use the disk. It is
+// private to snapshot/.
+#pragma once
+
+#include <rocksdb/file_system.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/support/mutex.h"
+#include "holdfast/result.h"
+#include "snapshot/pieces/piece_sweep.h"
+#include "snapshot/pieces/piece_table.h"
+
+namespace holdfast::snapshot {
+
+class PieceTables {
+ public:
+  using Table = std::shared_ptr<PieceTable>;
+  using List = std::vector<Table>;
+  struct Totals {
+    uint64_t tables = 0;
+    uint64_t bytes = 0;
+    uint64_t live_bytes = 0;
+    uint64_t unsettled_bytes = 0;
+  };
+
+  PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);
+
+  // Makes a table that is not listed yet. See PieceTable::Parse.
+  Result<Table> Make(std::string path, std::shared_ptr<const std::string> summary);
+  // Lists the tables of a checkpoint. The error is kCorruption if they overlap.
+  Status Restore(List tables);
+  // The table's numbers are above last_number().
+  void Add(const Table& table);
+  // The tables are neighbours. The replacement has the pieces that were live in them at some time,
+  // and gets the marks that were added since. It is null if they are dead.
+  void Replace(std::span<const Table> tables, const Table& replacement);
+
+  std::shared_ptr<const List> All() const;
+  // Returns the table whose range includes the number, or null.
+  Table Find(uint64_t number) const;
+  // Returns null if the file cannot be opened, or if it is closed and `only_cached` is set.
+  PieceTable::File Open(PieceTable& table, bool only_cached);
+  // No table has had a higher number since the start.
+  uint64_t last_number() const { return last_number_.load(); }
+  uint64_t HighestValueId() const;
+
+  // Returns the lowest id from `from` on that has a piece without a mark, or 0.
+  uint64_t NextValue(uint64_t from) const;
+  // The cursor gives the value's pieces that have no mark, with estimates of their plain sizes.
+  std::unique_ptr<PieceSweep::Cursor> CursorOf(uint64_t value_id) const;
+  // Marks pieces as dead. The numbers ascend.
+  void Mark(uint64_t value_id, std::span<const uint64_t> numbers);
+  void MarkValues(uint64_t first_id, uint64_t end_id);
+
+  // The store's memory limit in bytes, or 0. The offsets may take a part of it.
+  void SetMemoryLimit(uint64_t bytes);
+  // If the offsets are short of room, this evicts those that were not used since the last time.
+  void EvictOffsets();
+  // A checkpoint is about to link all tables.
+  void NoteCheckpoint();
+  // The size of the tables that only the newest checkpoint still has.
+  uint64_t released_bytes() const { return released_bytes_.load(); }
+  size_t most_open_files() const { return most_open_files_; }
+  Totals Sum() const;
+  uint64_t MemoryBytes() const;
+
+ private:
+  void Publish(List tables) HF_REQUIRES(changing_);
+  void CloseSurplusFiles();
+
+  const std::shared_ptr<rocksdb::FileSystem> disk_;
+  const size_t most_open_files_;
+  OffsetBudget budget_;
+  std::atomic<uint64_t> last_number_{0};
+  std::atomic<uint64_t> released_bytes_{0};
+  std::atomic<uint64_t> files_opened_{0};  // It serves as the clock for the use of files.
+  Mutex changing_;  // It is held while the list or the marks change, and is taken before `mutex_`.
+  mutable Mutex mutex_;
+  std::shared_ptr<const List> tables_ HF_GUARDED_BY(mutex_);
+  std::vector<uint64_t> last_numbers_ HF_GUARDED_BY(mutex_);  // One for each table.
+};
+
+}  // namespace holdfast::snapshot

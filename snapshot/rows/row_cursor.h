@@ -1,0 +1,58 @@
+// Visits the rows of the live tier or of a checkpoint in the order of their keys. It merges the
+// spill log with RocksDB. The rows of spaces that were dropped may still appear.
+//
+// One thread uses a cursor, and the RowStore outlives it. A cursor stops being valid at an error,
+// which Finish returns. It is private to snapshot/.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "holdfast/result.h"
+#include "snapshot/format/cold_key.h"
+#include "snapshot/format/cold_row.h"
+#include "snapshot/rows/row_store.h"
+#include "snapshot/rows/spill_merge.h"
+
+namespace holdfast::snapshot {
+
+class RowCursor {
+ public:
+  // The cursor ends before the order `end` of `last_space`. It is not valid before Seek.
+  RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end);
+  RowCursor(const RowCursor&) = delete;
+  RowCursor& operator=(const RowCursor&) = delete;
+
+  void Seek(SpaceId space, memtable::KeyOrder order);
+  void Next();
+  bool Valid() const { return at_ != At::kEnd; }
+  // `doing` begins the message of an error.
+  Status Finish(std::string_view doing) const;
+
+  // These results refer to the cursor until it moves.
+  std::string_view place() const;
+  Result<ColdKey> Key() const;
+  Result<ColdRow> Row();
+  Result<ColdRow> Header();  // The payload of this result must not be used.
+
+ private:
+  void Settle();
+  std::string_view Stored() const;
+
+  const RowStore& rows_;
+  const std::string end_;
+  const rocksdb::Slice bound_;
+  // The view is taken before the iterator, so a generation that is flushed in between is in both.
+  const std::shared_ptr<const SpillView> view_;
+  const std::unique_ptr<rocksdb::Iterator> stored_;
+  SpillMerge spilled_;
+  enum class At : uint8_t { kEnd, kStored, kSpilled };
+  At at_ = At::kEnd;
+  std::string scratch_;
+};
+
+}  // namespace holdfast::snapshot

@@ -1,0 +1,26 @@
+// Reads many rows by their order, for callers that do not know their names. LiveTier describes each
+// function.
+//
+// Any thread may call them. Errors are those of LiveTier. They are private to snapshot/.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+
+#include "holdfast/result.h"
+#include "snapshot/rocks/live_tier.h"
+#include "snapshot/rows/row_store.h"
+
+namespace holdfast::snapshot {
+
+Result<memtable::KeyOrder> ListRows(const RowStore& rows, SpaceId space, memtable::KeyOrder from,
+                                    memtable::KeyOrder end, size_t enough,
+                                    const LiveTier::TakeRow& take);
+Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId from);
+Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const memtable::KeyOrder> orders,
+                  memtable::KeyOrder near, const LiveTier::TakeOrdered& take);
+Status ReadRowsBetween(const RowStore& rows, SpaceId space, memtable::KeyOrder from,
+                       memtable::KeyOrder end, const LiveTier::TakeOrdered& take);
+
+}  // namespace holdfast::snapshot

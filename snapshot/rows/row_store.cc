@@ -1,0 +1,174 @@
+#include "snapshot/rows/row_store.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "holdfast/check.h"
+#include "snapshot/env/cached_reads.h"
+#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rows/spill_log.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+std::unexpected<Error> NotCached() { return MakeError(ErrorCode::kUnavailable, "not cached"); }
+
+}  // namespace
+
+Result<ColdKey> KeyAtPlace(std::string_view place) {
+  if (const auto key = DecodeColdKey(place)) return *key;
+  return MakeError(ErrorCode::kCorruption, "a cold row has an invalid key");
+}
+
+Error WithKey(Error error, const ColdKey& key) {
+  error.message = fmt::format("{} (key of {} bytes, slot {}, database ID {})", error.message,
+                              key.name.size(), key.order >> memtable::kStoredHashBits, key.space);
+  return error;
+}
+
+std::shared_ptr<const SpillView> RowStore::Spilled() const {
+  return database_.spill != nullptr ? database_.spill->View() : nullptr;
+}
+
+Result<std::string> RowStore::PlaceOf(const ColdKey& key) const {
+  if (const auto spilled = IsCut(key.name) ? Spilled() : nullptr) [[unlikely]] {
+    std::string whole = EncodeWholeKey(key);
+    std::string buffer;
+    if (const auto found = HF_TRY(spilled->Find(whole, /*only_cached=*/false, buffer)))
+      return found->erased ? EncodeColdKey(key) : std::move(whole);
+  }
+  return database_.PlaceOf(kRows, key);
+}
+
+Result<std::vector<std::optional<ColdValue>>> RowStore::Read(std::span<const ColdKey> keys,
+                                                             bool with_payloads) const {
+  std::vector<std::string> places;
+  places.reserve(keys.size());
+  for (const ColdKey& key : keys) places.push_back(HF_TRY(PlaceOf(key)));
+  std::vector<std::optional<ColdValue>> values;
+  values.reserve(keys.size());
+  for (auto& found : ReadEach(keys, places, with_payloads, /*only_cached=*/false))
+    values.push_back(HF_TRY(std::move(found)));
+  return values;
+}
+
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadCached(
+    std::span<const ColdKey> keys) const {
+  std::vector<std::string> places;
+  places.reserve(keys.size());
+  for (const ColdKey& key : keys) places.push_back(EncodeColdKey(key));
+  auto found = ReadEach(keys, places, /*with_payloads=*/true, /*only_cached=*/true);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    // A long name may have another place, and a value with an id takes further reads.
+    if (IsCut(keys[i].name) || (found[i] && *found[i] && (*found[i])->header.value_id != 0))
+      found[i] = NotCached();
+  }
+  return found;
+}
+
+// D2: the ledger is asked before the tables, and must not have begun to hide more meanwhile.
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadEach(
+    std::span<const ColdKey> keys, std::span<const std::string> places, bool with_payloads,
+    bool only_cached) const {
+  const DamageLedger& ledger = database_.damage;
+  while (true) {
+    const uint64_t version = ledger.version();
+    std::vector<size_t> hidden;
+    for (size_t i = 0; version != 0 && i < places.size(); ++i) {
+      if (ledger.Hides(places[i])) hidden.push_back(i);
+    }
+    auto found = ReadStored(keys, places, with_payloads, only_cached);
+    for (const size_t i : hidden) found[i] = memtable::DamagedKey();
+    if (ledger.version() == version) [[likely]]
+      return found;
+  }
+}
+
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadStored(
+    std::span<const ColdKey> keys, std::span<const std::string> places, bool with_payloads,
+    bool only_cached) const {
+  HF_CHECK(keys.size() == places.size());
+  std::vector<Result<std::optional<ColdValue>>> found(keys.size());
+  std::vector<rocksdb::Slice> asked;  // These places are not in the spill log.
+  std::vector<size_t> askers;
+  asked.reserve(keys.size());
+  askers.reserve(keys.size());
+  std::string buffer;
+  std::string scratch;
+  const std::shared_ptr<const SpillView> spilled = Spilled();
+  if (spilled != nullptr && places.size() > 1) {
+    for (const std::string& place : places) spilled->Prefetch(place);
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const Result<std::optional<SpilledRow>> logged =
+        spilled != nullptr ? spilled->Find(places[i], only_cached, buffer) : std::nullopt;
+    if (!logged) {
+      found[i] = std::unexpected(logged.error());
+    } else if (!logged->has_value()) {
+      asked.emplace_back(places[i]);
+      askers.push_back(i);
+    } else if (!(*logged)->erased) {
+      found[i] = ValueOf(keys[i], (*logged)->row, with_payloads, scratch);
+    }
+  }
+  std::vector<rocksdb::PinnableSlice> rows(asked.size());
+  std::vector<rocksdb::Status> statuses(asked.size());
+  const rocksdb::ReadOptions options = only_cached ? OnlyCached() : rocksdb::ReadOptions();
+  // A Get costs half as much as a list of one key. In a paged index, MultiGet reads ahead whatever
+  // the options say, which may wait for the disk.
+  if (asked.size() == 1 || (only_cached && database_.index_memory->HasPagedTables())) {
+    for (size_t at = 0; at < asked.size(); ++at)
+      statuses[at] = database_.db->Get(options, database_.family(kRows), asked[at], &rows[at]);
+  } else if (!asked.empty()) {
+    database_.db->MultiGet(options, database_.family(kRows), asked.size(), asked.data(),
+                           rows.data(), statuses.data());
+  }
+  for (size_t at = 0; at < asked.size(); ++at) {
+    const size_t i = askers[at];
+    HF_CHECK(!statuses[at].IsIncomplete());
+    if (statuses[at].ok()) {
+      found[i] = ValueOf(keys[i], ToView(rows[at]), with_payloads, scratch);
+    } else if (only_cached && statuses[at].IsTimedOut()) {
+      found[i] = NotCached();
+    } else if (!statuses[at].IsNotFound()) {
+      found[i] = std::unexpected(FromRocks(statuses[at], "reading a cold key").error());
+    }
+  }
+  return found;
+}
+
+Result<std::optional<ColdValue>> RowStore::ValueOf(const ColdKey& key, std::string_view stored,
+                                                   bool with_payload, std::string& scratch) const {
+  const RowCodec& codec = *database_.codec;
+  const auto row =
+      with_payload ? codec.Decode(stored, scratch) : codec.DecodeHeader(stored, scratch);
+  if (!row) return std::unexpected(WithKey(row.error(), key));
+  if (IsMarker(row->header)) [[unlikely]]
+    return memtable::DamagedKey();
+  return ColdValue{.header = row->header,
+                   .payload = std::string(with_payload ? row->payload : std::string_view())};
+}
+
+Result<std::optional<RowStore::Found>> RowStore::ReadAt(std::string_view place) const {
+  const std::optional<std::string> stored = HF_TRY(BytesAt(place));
+  if (!stored) return std::nullopt;
+  std::string scratch;
+  const ColdRow row = HF_TRY(database_.codec->DecodeHeader(*stored, scratch));
+  return Found{.header = row.header, .name = std::string(row.name)};
+}
+
+Result<std::optional<std::string>> RowStore::BytesAt(std::string_view place) const {
+  std::string bytes;
+  if (const auto spilled = Spilled()) {
+    if (const auto logged = HF_TRY(spilled->Find(place, /*only_cached=*/false, bytes)))
+      return logged->erased ? std::nullopt : std::optional(std::string(logged->row));
+  }
+  const rocksdb::Status status =
+      database_.db->Get(database_.read, database_.family(kRows), ToSlice(place), &bytes);
+  if (status.IsNotFound()) return std::nullopt;
+  HF_TRY_STATUS(FromRocks(status, "reading a cold key"));
+  return bytes;
+}
+
+}  // namespace holdfast::snapshot

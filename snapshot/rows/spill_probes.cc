@@ -1,0 +1,129 @@
+#include "snapshot/rows/spill_probes.h"
+
+#include <array>
+
+#include "holdfast/check.h"
+#include "snapshot/env/cached_reads.h"
+#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rows/row_store.h"
+#include "snapshot/rows/spill_merge.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+// RocksDB works on this many keys of a MultiGet at a time.
+constexpr size_t kProbesAtOnce = 32;
+
+}  // namespace
+
+// D5: a marker may not have been counted.
+void ProbeTally::Add(SpaceId space, uint32_t tag, const std::optional<ColdHeader>& found) {
+  const bool existed = found && !IsMarker(*found);
+  ++counts_[{space, tag, existed, existed && found->expiry_ms != memtable::kNoExpiry}];
+}
+
+std::vector<ProbeAnswers> ProbeTally::List() const {
+  std::vector<ProbeAnswers> all;
+  all.reserve(counts_.size());
+  for (const auto& [answer, count] : counts_) {
+    const auto& [space, tag, existed, expires] = answer;
+    all.push_back(
+        {.space = space, .tag = tag, .existed = existed, .expires = expires, .count = count});
+  }
+  return all;
+}
+
+Result<std::vector<bool>> SpillProbes::AnswerFromLog(const SpillView* view, const KeyBatch& batch,
+                                                     ProbeTally& tally) const {
+  constexpr size_t kAhead = 8;
+  const std::vector<KeyBatch::Change>& changes = batch.changes();
+  std::vector<bool> open(changes.size());
+  std::string buffer;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    const std::optional<uint32_t> tag = changes[i].probe_tag;
+    if (!tag) continue;
+    const std::string_view place = batch.Key(changes[i]);
+    std::optional<SpilledRow> earlier;
+    if (view != nullptr) {
+      if (i + kAhead < changes.size()) view->Prefetch(batch.Key(changes[i + kAhead]));
+      earlier = HF_TRY(view->Find(place, /*only_cached=*/false, buffer));
+    }
+    open[i] = !earlier;
+    if (!earlier) continue;
+    std::optional<ColdHeader> header;
+    if (!earlier->erased && !database_.damage.MayShowOlderRow(place))
+      header = HF_TRY(DecodeColdRow(earlier->row)).header;
+    tally.Add(HF_TRY(KeyAtPlace(place)).space, *tag, header);
+  }
+  return open;
+}
+
+Status SpillProbes::AnswerOpen(const SpillView::Entry& entry) {
+  const MutexLock lock(mutex_);
+  if (entry.number < generation_) return {};
+  const size_t end = entry.generation->segments();
+  SpillMerge merge(SpillMerge::Records::kProbes);
+  merge.Add(entry, entry.number == generation_ ? segment_ : 0, end);
+  ProbeTally tally;
+  std::array<std::string, kProbesAtOnce> places;
+  std::array<uint32_t, kProbesAtOnce> tags{};
+  for (merge.Seek(0, 0); merge.Valid();) {
+    size_t count = 0;
+    for (; count < kProbesAtOnce && merge.Valid(); ++count, merge.Next()) {
+      places[count] = merge.row().place;
+      tags[count] = merge.row().probe_tag;
+    }
+    HF_TRY_STATUS(Ask({places.data(), count}, {tags.data(), count}, tally));
+  }
+  HF_TRY_STATUS(merge.status());
+  for (const auto& [space, order] : merge.given_up())
+    tally.Add(space, lost_probe_tag_ ? lost_probe_tag_(order) : 0, std::nullopt);
+  generation_ = entry.number;
+  segment_ = end;
+  failing_since_.reset();
+  // The mutex is still held, so that a second caller does not return before the report.
+  Report(tally);
+  return {};
+}
+
+Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uint32_t> tags,
+                        ProbeTally& tally) {
+  HF_CHECK(places.size() == tags.size() && places.size() <= kProbesAtOnce);
+  std::array<rocksdb::Slice, kProbesAtOnce> keys;
+  std::array<rocksdb::PinnableSlice, kProbesAtOnce> rows;
+  std::array<rocksdb::Status, kProbesAtOnce> statuses;
+  std::ranges::copy(places, keys.begin());
+  database_.db->MultiGet(Ascending(), database_.family(kRows), places.size(), keys.data(),
+                         rows.data(), statuses.data(), /*sorted_input=*/true);
+  std::string scratch;
+  const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
+    if (statuses[i].IsNotFound() || database_.damage.MayShowOlderRow(places[i]))
+      return std::nullopt;
+    HF_TRY_STATUS(FromRocks(statuses[i], "reading a cold key"));
+    return HF_TRY(database_.codec->DecodeHeader(ToView(rows[i]), scratch)).header;
+  };
+  for (size_t i = 0; i < places.size(); ++i) {
+    const auto header = header_of(i);
+    if (!header && !GivesUp(header.error())) return std::unexpected(header.error());
+    if (!header) database_.damage.Recount({.first = places[i], .last = places[i]});
+    tally.Add(HF_TRY(KeyAtPlace(places[i])).space, tags[i], header.value_or(std::nullopt));
+  }
+  return {};
+}
+
+// A row that is damaged or stays unreadable is taken to be absent. A key that is counted twice does
+// no harm, but one that is not counted would look absent itself.
+bool SpillProbes::GivesUp(const Error& error) {
+  const auto now = std::chrono::steady_clock::now();
+  if (!failing_since_) failing_since_ = now;
+  if (error.code != ErrorCode::kCorruption && now - *failing_since_ < patience_) return false;
+  database_.errors->Note({ErrorCode::kCorruption, error.message});
+  return true;
+}
+
+void SpillProbes::Report(const ProbeTally& tally) const {
+  const std::vector<ProbeAnswers> answers = tally.List();
+  if (!answers.empty() && report_) report_(answers);
+}
+
+}  // namespace holdfast::snapshot

@@ -53,7 +53,7 @@ struct LogPart {
 class LogRing {
  public:
   // More than a store has threads that append: up to 128 that serve connections, those that run
-  // commands for embedded sessions (ExecutorPool::kSeats), and a few of its own.
+  // commands for embedded sessions (ExecutorPool::kEntries), and a few of its own.
   static constexpr size_t kMaxSlots = 256;
   // Of the smallest ring each slot may copy records of 256 bytes: ordinary commands lie in no
   // blocks of their own.

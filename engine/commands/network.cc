@@ -15,21 +15,21 @@ bool IsHostName(std::string_view text) {
   });
 }
 
-Result<std::string> LineReader::Next(const Patience& patience) {
+Result<std::string> LineReader::Next(const IoTimeout& io_timeout) {
   constexpr size_t kMostLineBytes = 4096;
-  const auto deadline = std::chrono::steady_clock::now() + patience.timeout;
+  const auto deadline = std::chrono::steady_clock::now() + io_timeout.timeout;
   size_t end = buffer_.find('\n');
   while (end == std::string::npos) {
     if (buffer_.size() > kMostLineBytes) {
       return MakeError(ErrorCode::kCorruption,
                        fmt::format("a reply does not end: '{}'", Printable(buffer_)));
     }
-    if (!patience.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
+    if (!io_timeout.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
     if (std::chrono::steady_clock::now() >= deadline)
       return MakeError(ErrorCode::kUnavailable, "timed out while waiting for a reply");
     std::array<char, kMostLineBytes> room{};
     const size_t read =
-        HF_TRY(link_.Read(room, std::min(patience.timeout, Patience::kCheckInterval)));
+        HF_TRY(link_.Read(room, std::min(io_timeout.timeout, IoTimeout::kCheckInterval)));
     buffer_.append(room.data(), read);
     end = buffer_.find('\n');
   }

@@ -27,7 +27,7 @@ struct Endpoint {
 bool IsHostName(std::string_view text);
 
 // Limits a wait for the other side. A wait that ends early fails with kUnavailable.
-struct Patience {
+struct IoTimeout {
   static constexpr std::chrono::milliseconds kCheckInterval{50};
 
   std::chrono::milliseconds timeout;  // It starts again whenever there is progress.
@@ -42,7 +42,7 @@ class Link {
   // connection is an error.
   virtual Result<size_t> Read(std::span<char> room, std::chrono::milliseconds wait) = 0;
   // Sends all the bytes.
-  virtual Status Write(std::string_view bytes, const Patience& patience) = 0;
+  virtual Status Write(std::string_view bytes, const IoTimeout& io_timeout) = 0;
   virtual int FileDescriptor() const = 0;
 };
 
@@ -51,7 +51,7 @@ class Dialer {
  public:
   virtual ~Dialer() = default;
   virtual Result<std::unique_ptr<Link>> Dial(const Endpoint& endpoint, bool tls,
-                                             const Patience& patience) = 0;
+                                             const IoTimeout& io_timeout) = 0;
 };
 
 // Reads the replies of another server line by line.
@@ -60,7 +60,7 @@ class LineReader {
   explicit LineReader(Link& link) : link_(link) {}
 
   // Returns the next line without its ending. A line of more than 4 KiB is an error.
-  Result<std::string> Next(const Patience& patience);
+  Result<std::string> Next(const IoTimeout& io_timeout);
   // Returns the bytes that have been read beyond the last line, and forgets them.
   std::string TakeRest();
 

@@ -135,7 +135,7 @@ class Replication {
   virtual bool HasReplicas() const = 0;
   // Waits until all replicas have the whole stream, or the timeout has passed, and names the others
   // in the server's log. The caller holds the clients' writes, and no lock.
-  virtual void AwaitReplicas(const Patience& patience) = 0;
+  virtual void AwaitReplicas(const IoTimeout& io_timeout) = 0;
   // FAILOVER on a standalone store. The message of an error is the reply.
   virtual Status BeginFailover(const FailoverRequest& request) = 0;
   // Returns false if there is none.
@@ -143,7 +143,7 @@ class Replication {
 
   // Returns a connection that KeepLink has kept, or a new one.
   virtual Result<std::unique_ptr<Link>> Connect(const Endpoint& endpoint,
-                                                const Patience& patience) = 0;
+                                                const IoTimeout& io_timeout) = 0;
   // Keeps an idle connection for some seconds.
   virtual void KeepLink(const Endpoint& endpoint, std::unique_ptr<Link> link) = 0;
 };

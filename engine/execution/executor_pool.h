@@ -16,14 +16,14 @@ namespace holdfast {
 
 class ExecutorPool {
  private:
-  struct alignas(64) Seat {
+  struct alignas(64) PoolEntry {
     std::atomic<bool> taken{false};
     std::unique_ptr<Executor> executor;  // made when it is first needed; the taker's
   };
 
  public:
   // More calls at once wait for each other: processors are fewer, and so are the log's slots.
-  static constexpr size_t kSeats = 64;
+  static constexpr size_t kEntries = 64;
 
   // `execution` outlives what is lent.
   explicit ExecutorPool(Execution& execution) : execution_(execution) {}
@@ -33,18 +33,18 @@ class ExecutorPool {
   // An Executor, until this ends; nothing, if the pool was closed.
   class Loan {
    public:
-    Loan(ExecutorPool& pool, Seat* seat) : pool_(pool), seat_(seat) {}
+    Loan(ExecutorPool& pool, PoolEntry* entry) : pool_(pool), entry_(entry) {}
     ~Loan() {
-      if (seat_ != nullptr) pool_.GiveBack(*seat_);
+      if (entry_ != nullptr) pool_.GiveBack(*entry_);
     }
     Loan(const Loan&) = delete;
     Loan& operator=(const Loan&) = delete;
-    explicit operator bool() const { return seat_ != nullptr; }
-    Executor* operator->() const { return seat_->executor.get(); }
+    explicit operator bool() const { return entry_ != nullptr; }
+    Executor* operator->() const { return entry_->executor.get(); }
 
    private:
     ExecutorPool& pool_;
-    Seat* const seat_;
+    PoolEntry* const entry_;
   };
   // Waits while all are out. To be kept for no longer than a command runs: who waits for something
   // that another caller does gives it back first. `last` is the borrower's own, 0 at first: it
@@ -55,11 +55,11 @@ class ExecutorPool {
   void Close();
 
  private:
-  Seat* TakeAny(size_t& last);
-  void GiveBack(Seat& seat);
+  PoolEntry* TakeAny(size_t& last);
+  void GiveBack(PoolEntry& entry);
 
   Execution& execution_;
-  std::array<Seat, kSeats> seats_;
+  std::array<PoolEntry, kEntries> entries_;
   std::atomic<size_t> waiting_{0};
   std::mutex mutex_;
   std::condition_variable given_back_;

@@ -217,7 +217,7 @@ std::shared_ptr<Paging::Listing> Paging::TakeFromRing() {
   return listing;
 }
 
-PagesShed Paging::ShedNext(bool expiring_only) {
+PagesEvicted Paging::EvictNext(bool expiring_only) {
   const std::shared_ptr<Listing> listing = TakeFromRing();
   if (listing == nullptr) return {.stuck = true};
   KeyHandle key = keyspace_.Handle(0, listing->name);
@@ -234,14 +234,14 @@ PagesShed Paging::ShedNext(bool expiring_only) {
   }
   AddToRing(listing);
   if (expiring_only && !entry->Has(memtable::kHasExpiry)) return {.stuck = true};
-  return Shed(key, *entry);
+  return EvictPages(key, *entry);
 }
 
 // ---- the hand
 
 // To evict a partly cold collection whole would also evict its nodes, which are used far more often
 // than its pages. So that waits until little more than its roots is left.
-bool Paging::ShedsPages(const Entry& entry) const {
+bool Paging::EvictsPages(const Entry& entry) const {
   constexpr uint64_t kMostRootBytes = uint64_t{4} << 10;
   const Collection* object = entry.object();
   return object != nullptr && object->listing != nullptr && object->TreeBytes() > kMostRootBytes &&
@@ -249,7 +249,7 @@ bool Paging::ShedsPages(const Entry& entry) const {
 }
 
 // A turn is longer in a larger collection. Returns true if the hand has completed a lap.
-bool Paging::MoveHand(Collection& object, memtable::ShedResult& result) {
+bool Paging::MoveHand(Collection& object, memtable::EvictedPages& result) {
   constexpr int kMostSteps = 32;
   constexpr uint64_t kPartOfCollection = 32;
   constexpr uint64_t kMostBytes = uint64_t{128} << 10;
@@ -261,7 +261,7 @@ bool Paging::MoveHand(Collection& object, memtable::ShedResult& result) {
     TreeResidency residency(tree);
     residency.ForgetFaults();
     if (listing.hand < tree.items()) {
-      residency.Shed(listing.hand, result);
+      residency.EvictPages(listing.hand, result);
       continue;
     }
     listing.hand = 0;
@@ -271,7 +271,7 @@ bool Paging::MoveHand(Collection& object, memtable::ShedResult& result) {
   return false;
 }
 
-PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
+PagesEvicted Paging::EvictPages(const KeyHandle& key, Entry& entry) {
   Collection& object = *entry.object();
   Listing& listing = ListingOf(object);
   if (!listing.keepers.expired()) return {.stuck = true};
@@ -280,7 +280,7 @@ PagesShed Paging::Shed(const KeyHandle& key, Entry& entry) {
   constexpr uint64_t kTurnsPerLook = 32;
   const bool waits = listing.IsStuck() && (listing.writing || listing.refused);
   if (waits && ++listing.idle_turns % kTurnsPerLook != 0) return {.stuck = true};
-  memtable::ShedResult result;
+  memtable::EvictedPages result;
   bool lap_ended = false;
   {
     const Move move(keyspace_, key, entry);

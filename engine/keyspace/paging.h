@@ -25,7 +25,7 @@ class Keyspace;
 struct KeyHandle;
 
 // What one turn of a collection has achieved.
-struct PagesShed {
+struct PagesEvicted {
   uint64_t freed_bytes = 0;   // These have left memory, or will leave once a write has landed.
   uint64_t spared_bytes = 0;  // These were used recently, and stay for another round.
   bool stuck = false;         // Further turns are of no use for now.
@@ -72,10 +72,10 @@ class Paging {
   static std::shared_ptr<const void> KeepPages(memtable::Collection& object);
 
   // Whether eviction takes pages of this entry rather than all of it.
-  bool ShedsPages(const memtable::Entry& entry) const;
-  PagesShed Shed(const KeyHandle& key, memtable::Entry& entry);
+  bool EvictsPages(const memtable::Entry& entry) const;
+  PagesEvicted EvictPages(const KeyHandle& key, memtable::Entry& entry);
   // Gives the next collection of the ring its turn. No lock is held.
-  PagesShed ShedNext(bool expiring_only);
+  PagesEvicted EvictNext(bool expiring_only);
 
   // The memory of the collections in the ring, roughly. These two need no lock.
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
@@ -89,7 +89,7 @@ class Paging {
   void Recount(const memtable::Collection& object);
   void AddToRing(std::weak_ptr<Listing> listing);
   std::shared_ptr<Listing> TakeFromRing();
-  static bool MoveHand(memtable::Collection& object, memtable::ShedResult& result);
+  static bool MoveHand(memtable::Collection& object, memtable::EvictedPages& result);
   uint64_t WriteChangedPages(const KeyHandle& key, memtable::Entry& entry, bool stuck);
 
   Keyspace& keyspace_;

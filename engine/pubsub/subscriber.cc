@@ -21,7 +21,7 @@ uint64_t Outlet::Deliver(std::span<const mail::Letter> messages) {
   if (topic == topics_.end()) return 0;  // the last who heard it has gone
   const std::vector<Hearer>& hearers = topic->second;
   const auto is_new = [&messages](const Hearer& hearer) {
-    return hearer.seat->heard < messages.front().number;
+    return hearer.entry->heard < messages.front().number;
   };
   uint64_t bytes = 0;
   if (!std::ranges::all_of(hearers, is_new)) {
@@ -46,7 +46,7 @@ uint64_t Outlet::DeliverOne(const std::vector<Hearer>& hearers, const mail::Lett
   JoinedText text({&message, 1});
   uint64_t bytes = 0;
   for (const Hearer& hearer : hearers) {
-    if (hearer.seat->heard >= message.number) continue;
+    if (hearer.entry->heard >= message.number) continue;
     hearer.subscriber->Hear(text, message.log_position);
     bytes += message.text->size;
   }
@@ -55,59 +55,59 @@ uint64_t Outlet::DeliverOne(const std::vector<Hearer>& hearers, const mail::Lett
 
 Subscriber::~Subscriber() { HF_CHECK(total() == 0); }
 
-void Subscriber::CountSeats(Kind kind, int64_t more_bytes) {
+void Subscriber::CountEntries(Kind kind, int64_t more_bytes) {
   bytes_.store(bytes() + static_cast<uint64_t>(more_bytes), std::memory_order_relaxed);
   const auto index = static_cast<size_t>(kind);
-  counts_[index].store(static_cast<uint32_t>((*seats_)[index].size()), std::memory_order_relaxed);
+  counts_[index].store(static_cast<uint32_t>((*entries_)[index].size()), std::memory_order_relaxed);
 }
 
-Outlet::Seat* Subscriber::AddSeat(Kind kind, std::string_view name) {
-  if (seats_ == nullptr) seats_ = std::make_unique<std::array<Seats, kKinds>>();
-  const auto [found, added] = (*seats_)[static_cast<size_t>(kind)].try_emplace(std::string(name));
+Outlet::SubscriberEntry* Subscriber::AddEntry(Kind kind, std::string_view name) {
+  if (entries_ == nullptr) entries_ = std::make_unique<std::array<Entries, kKinds>>();
+  const auto [found, added] = (*entries_)[static_cast<size_t>(kind)].try_emplace(std::string(name));
   return added ? &found->second : nullptr;
 }
 
-void Subscriber::UncountSeat(Kind kind, std::string_view name, Outlet::Seat& seat) {
-  if (std::exchange(seat.counted, false)) outlet_.registry_.Leave(kind, name, *outlet_.mailbox_);
+void Subscriber::UncountEntry(Kind kind, std::string_view name, Outlet::SubscriberEntry& entry) {
+  if (std::exchange(entry.counted, false)) outlet_.registry_.Leave(kind, name, *outlet_.mailbox_);
 }
 
 void Subscriber::Subscribe(Kind kind, std::string_view name) {
   const std::lock_guard lock(mutex_);
-  Outlet::Seat* seat = AddSeat(kind, name);
-  if (seat == nullptr) return;
+  Outlet::SubscriberEntry* entry = AddEntry(kind, name);
+  if (entry == nullptr) return;
   const Registry::Place place = outlet_.registry_.Enter(kind, name, outlet_.mailbox_);
   std::vector<Outlet::Hearer>& hearers = outlet_.topics_[place.topic];
-  *seat = {.topic = place.topic, .index = hearers.size(), .heard = place.heard, .counted = true};
-  hearers.push_back({this, seat});
-  CountSeats(kind, BytesOf(name));
+  *entry = {.topic = place.topic, .index = hearers.size(), .heard = place.heard, .counted = true};
+  hearers.push_back({this, entry});
+  CountEntries(kind, BytesOf(name));
 }
 
 // In this order: whoever was told that this client gets a message is right, and none comes after
 // the answer to UNSUBSCRIBE.
 void Subscriber::Unsubscribe(Kind kind, std::string_view name) {
-  if (seats_ == nullptr) return;
-  Seats& seats = (*seats_)[static_cast<size_t>(kind)];
-  const auto found = seats.find(name);
-  if (found == seats.end()) return;
+  if (entries_ == nullptr) return;
+  Entries& entries = (*entries_)[static_cast<size_t>(kind)];
+  const auto found = entries.find(name);
+  if (found == entries.end()) return;
   const std::string_view names[] = {name};
   PrepareToLeave(kind, names);
   GiveUp(found->second);
   const std::lock_guard lock(mutex_);
-  seats.erase(found);
-  CountSeats(kind, -BytesOf(name));
+  entries.erase(found);
+  CountEntries(kind, -BytesOf(name));
 }
 
 void Subscriber::PrepareToLeave(Kind kind, std::span<const std::string_view> names) {
-  if (seats_ == nullptr) return;
+  if (entries_ == nullptr) return;
   bool counted = false;
   {
     const std::lock_guard lock(mutex_);
     for (const std::string_view name : names) {
-      Seats& seats = (*seats_)[static_cast<size_t>(kind)];
-      const auto found = seats.find(name);
-      if (found == seats.end()) continue;
+      Entries& entries = (*entries_)[static_cast<size_t>(kind)];
+      const auto found = entries.find(name);
+      if (found == entries.end()) continue;
       counted |= found->second.counted;
-      UncountSeat(kind, name, found->second);
+      UncountEntry(kind, name, found->second);
     }
   }
   if (counted) CatchUp();
@@ -115,12 +115,12 @@ void Subscriber::PrepareToLeave(Kind kind, std::span<const std::string_view> nam
 
 // Takes its messages out of turn: all of them, so that their order stays.
 void Subscriber::CatchUp() {
-  std::unordered_map<uint64_t, Outlet::Seat*> mine;
+  std::unordered_map<uint64_t, Outlet::SubscriberEntry*> mine;
   outlet_.ForEachWaiting([&](const mail::Letter& letter) {
     if (letter.kind != mail::Letter::Kind::kMessage) return;
     if (mine.empty()) {
-      for (Seats& seats : *seats_) {
-        for (auto& [name, seat] : seats) mine.emplace(seat.topic, &seat);
+      for (Entries& entries : *entries_) {
+        for (auto& [name, entry] : entries) mine.emplace(entry.topic, &entry);
       }
     }
     const auto found = mine.find(letter.topic);
@@ -132,42 +132,43 @@ void Subscriber::CatchUp() {
 }
 
 // The last of the topic's list takes its place.
-void Subscriber::GiveUp(const Outlet::Seat& seat) {
-  const auto topic = outlet_.topics_.find(seat.topic);
+void Subscriber::GiveUp(const Outlet::SubscriberEntry& entry) {
+  const auto topic = outlet_.topics_.find(entry.topic);
   HF_CHECK(topic != outlet_.topics_.end());
   std::vector<Outlet::Hearer>& hearers = topic->second;
-  HF_CHECK(seat.index < hearers.size() && hearers[seat.index].subscriber == this);
-  hearers.back().seat->index = seat.index;
-  hearers[seat.index] = hearers.back();
+  HF_CHECK(entry.index < hearers.size() && hearers[entry.index].subscriber == this);
+  hearers.back().entry->index = entry.index;
+  hearers[entry.index] = hearers.back();
   hearers.pop_back();
   if (hearers.empty()) outlet_.topics_.erase(topic);
 }
 
 void Subscriber::Leave() {
-  if (seats_ == nullptr) return;
+  if (entries_ == nullptr) return;
   Uncount();
   for (size_t i = 0; i < kKinds; ++i) {
-    for (const auto& [name, seat] : (*seats_)[i]) GiveUp(seat);
+    for (const auto& [name, entry] : (*entries_)[i]) GiveUp(entry);
     counts_[i].store(0, std::memory_order_relaxed);
   }
   const std::lock_guard lock(mutex_);
-  seats_.reset();
+  entries_.reset();
   bytes_.store(0, std::memory_order_relaxed);
 }
 
 void Subscriber::Uncount() {
   const std::lock_guard lock(mutex_);
-  if (seats_ == nullptr) return;
+  if (entries_ == nullptr) return;
   for (const Kind kind : kEveryKind) {
-    for (auto& [name, seat] : (*seats_)[static_cast<size_t>(kind)]) UncountSeat(kind, name, seat);
+    for (auto& [name, entry] : (*entries_)[static_cast<size_t>(kind)])
+      UncountEntry(kind, name, entry);
   }
 }
 
 std::vector<std::string> Subscriber::Names(Kind kind) const {
   std::vector<std::string> names;
   const std::lock_guard lock(mutex_);
-  if (seats_ == nullptr) return names;
-  for (const auto& [name, seat] : (*seats_)[static_cast<size_t>(kind)]) names.push_back(name);
+  if (entries_ == nullptr) return names;
+  for (const auto& [name, entry] : (*entries_)[static_cast<size_t>(kind)]) names.push_back(name);
   return names;
 }
 

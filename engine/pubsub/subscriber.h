@@ -45,7 +45,7 @@ class Outlet {
  private:
   friend class Subscriber;
   // A subscriber's place in a topic, as it knows it by itself.
-  struct Seat {
+  struct SubscriberEntry {
     uint64_t topic = 0;
     size_t index = 0;      // in the topic's list
     uint64_t heard = 0;    // newer messages are for it
@@ -53,7 +53,7 @@ class Outlet {
   };
   struct Hearer {
     Subscriber* subscriber;
-    Seat* seat;
+    SubscriberEntry* entry;
   };
 
   uint64_t DeliverOne(const std::vector<Hearer>& hearers, const mail::Letter& message);
@@ -98,19 +98,21 @@ class Subscriber {
 
  private:
   friend class Outlet;
-  using Seats = std::unordered_map<std::string, Outlet::Seat, TextHash, std::equal_to<>>;
+  using Entries =
+      std::unordered_map<std::string, Outlet::SubscriberEntry, TextHash, std::equal_to<>>;
   // Under the mutex, as the next. Null: it had one.
-  Outlet::Seat* AddSeat(Kind kind, std::string_view name);
-  void UncountSeat(Kind kind, std::string_view name, Outlet::Seat& seat);
+  Outlet::SubscriberEntry* AddEntry(Kind kind, std::string_view name);
+  void UncountEntry(Kind kind, std::string_view name, Outlet::SubscriberEntry& entry);
   void CatchUp();
-  void GiveUp(const Outlet::Seat& seat);
-  void CountSeats(Kind kind, int64_t more_bytes);
+  void GiveUp(const Outlet::SubscriberEntry& entry);
+  void CountEntries(Kind kind, int64_t more_bytes);
 
   Outlet& outlet_;
-  // Held by its thread to add and remove seats, by others to see them; before that of the registry.
+  // Held by its thread to add and remove entries, by others to see them; before that of the
+  // registry.
   mutable std::mutex mutex_;
   // Null until it subscribes for the first time: most clients never do.
-  std::unique_ptr<std::array<Seats, kKinds>> seats_;
+  std::unique_ptr<std::array<Entries, kKinds>> entries_;
   std::array<std::atomic<uint32_t>, kKinds> counts_{};
   std::atomic<uint64_t> bytes_{0};
 };

@@ -101,7 +101,7 @@ Result<uint64_t> FullSync::Receive(SpoolFile& file) {
     if (!parts_.writer.StillLeads()) return SyncCancelled();
     const uint64_t most = mark.empty() ? offer_.rdb_bytes - file.size() : kPieceBytes;
     const size_t read = HF_TRY(parts_.connection.Read(
-        std::span(buffer).first(std::min(kPieceBytes, most)), commands::Patience::kCheckInterval));
+        std::span(buffer).first(std::min(kPieceBytes, most)), commands::IoTimeout::kCheckInterval));
     const std::string_view piece(buffer.data(), read);
     head += piece.substr(0, aof::kPreambleStartBytes - head.size());
     if (head.size() == aof::kPreambleStartBytes && !aof::BeginsPreamble(head))

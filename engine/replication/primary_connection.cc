@@ -73,7 +73,7 @@ bool PrimaryConnection::Wanted() const {
   return control_.IsCurrent(job_) && !session_.shared.Leaves();
 }
 
-commands::Patience PrimaryConnection::MakePatience() const {
+commands::IoTimeout PrimaryConnection::MakeIoTimeout() const {
   return {.timeout = std::chrono::seconds(core_.config().Integer("repl-timeout")),
           .keep_going = [this] { return Wanted(); }};
 }
@@ -82,7 +82,7 @@ Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position, bool 
   HF_CHECK(link_ == nullptr);
   commands::Dialer* dialer = core_.parts().dialer;
   if (dialer == nullptr) return MakeError(ErrorCode::kUnavailable, "the store has no network");
-  auto dialled = dialer->Dial(primary_, core_.config().Bool("tls-replication"), MakePatience());
+  auto dialled = dialer->Dial(primary_, core_.config().Bool("tls-replication"), MakeIoTimeout());
   if (!dialled)
     return MakeError(ErrorCode::kUnavailable, "cannot connect: " + dialled.error().message);
   link_ = *std::move(dialled);
@@ -107,7 +107,7 @@ Result<SyncOffer> PrimaryConnection::Open(const PrimaryPosition& position, bool 
 // A primary sends empty lines while it prepares its RDB file.
 Result<std::string> PrimaryConnection::NextReply(commands::LineReader& replies) {
   while (Wanted()) {
-    std::string line = HF_TRY(replies.Next(MakePatience()));
+    std::string line = HF_TRY(replies.Next(MakeIoTimeout()));
     if (!line.empty()) return line;
   }
   return MakeError(ErrorCode::kUnavailable, "cancelled");
@@ -213,7 +213,7 @@ void PrimaryConnection::Send(std::initializer_list<std::string_view> command) {
   if (failure_ || sends_nothing_) return;
   std::string bytes;
   commands::AppendCommand(bytes, {command.begin(), command.size()});
-  const Status sent = link_->Write(bytes, MakePatience());
+  const Status sent = link_->Write(bytes, MakeIoTimeout());
   if (sent) return;
   Drain();  // The primary may have sent more before it went away.
   Fail(sent.error());

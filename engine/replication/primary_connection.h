@@ -69,7 +69,7 @@ class PrimaryConnection final : private commands::ClientConnection {
   size_t Receive(std::span<char> room, std::chrono::milliseconds wait);
   void Fail(Error error);
   bool Wanted() const;
-  commands::Patience MakePatience() const;
+  commands::IoTimeout MakeIoTimeout() const;
 
   std::string PeerAddress() const override { return primary_.Text(); }
   std::string LocalAddress() const override { return {}; }

@@ -72,7 +72,7 @@ void ReplicaOutput::AwaitRoom() {
   constexpr std::chrono::microseconds kLongestPause{20'000};
   if (socket_ >= 0) {
     pollfd room{.fd = socket_, .events = POLLOUT, .revents = 0};
-    ::poll(&room, 1, static_cast<int>(commands::Patience::kCheckInterval.count()));
+    ::poll(&room, 1, static_cast<int>(commands::IoTimeout::kCheckInterval.count()));
     return;
   }
   pause_ = std::clamp(2 * pause_, kShortestPause, kLongestPause);

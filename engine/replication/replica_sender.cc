@@ -215,7 +215,7 @@ Status ReplicaSender::SendStream() {
       idle_ = obstacle == Obstacle::kNone;
     }
     if (obstacle == Obstacle::kNone) {
-      core_.feed().Await(plan_.session_id, commands::Patience::kCheckInterval);
+      core_.feed().Await(plan_.session_id, commands::IoTimeout::kCheckInterval);
     } else if (obstacle == Obstacle::kNoRoom) {
       output_.AwaitRoom();
     } else if (obstacle == Obstacle::kLog && !core_.log().WaitFor(log_position)) {

@@ -133,20 +133,20 @@ std::vector<commands::ReplicaFigures> ReplicaSet::ListLagging() const {
 
 // Writes that were admitted before the hold get a second to finish, because one of them may be an
 // endless script.
-void ReplicaSet::AwaitReplicas(const commands::Patience& patience) {
+void ReplicaSet::AwaitReplicas(const commands::IoTimeout& io_timeout) {
   using Steady = std::chrono::steady_clock;
   const Steady::time_point start = Steady::now();
-  const int64_t deadline_ms = core_.clock().MonotonicMs() + patience.timeout.count();
+  const int64_t deadline_ms = core_.clock().MonotonicMs() + io_timeout.timeout.count();
   {
     const MutexLock lock(mutex_);
     stop_deadlines_ms_.insert(deadline_ms);
   }
   if (!ListLagging().empty())
     core_.Report(LogLevel::kNotice, "Waiting for replicas before shutting down.");
-  while (patience.keep_going()) {
+  while (io_timeout.keep_going()) {
     const Steady::duration waited = Steady::now() - start;
     const bool quiet = core_.log().running_writers() == 0 || waited > std::chrono::seconds(1);
-    if (waited >= patience.timeout || (quiet && ListLagging().empty())) {
+    if (waited >= io_timeout.timeout || (quiet && ListLagging().empty())) {
       ReportLagging();
       break;
     }

@@ -32,7 +32,7 @@ class ReplicaSet {
   int64_t Count(uint64_t offset, bool synced) const HF_EXCLUDES(mutex_);
   // The same goes for these two. Tools that acknowledge nothing are not waited for.
   bool HasReplicas() const HF_EXCLUDES(mutex_);
-  void AwaitReplicas(const commands::Patience& patience) HF_EXCLUDES(mutex_);
+  void AwaitReplicas(const commands::IoTimeout& io_timeout) HF_EXCLUDES(mutex_);
   // During a pause the request is put off, because it moves the offset.
   void RequestAcknowledgements(bool synced) HF_EXCLUDES(mutex_);
   // Sends new changes as far as that needs no waiting, and leaves the rest to the senders' threads.

@@ -186,11 +186,11 @@ void StoreReplication::RequestAcknowledgements(bool synced) {
 }
 
 Result<std::unique_ptr<commands::Link>> StoreReplication::Connect(
-    const commands::Endpoint& endpoint, const commands::Patience& patience) {
+    const commands::Endpoint& endpoint, const commands::IoTimeout& io_timeout) {
   if (std::unique_ptr<commands::Link> kept = migrations_.Take(endpoint)) return kept;
   commands::Dialer* dialer = core_.parts().dialer;
   if (dialer == nullptr) return MakeError(ErrorCode::kUnavailable, "the store has no network");
-  return dialer->Dial(endpoint, core_.config().Bool("tls-cluster"), patience);
+  return dialer->Dial(endpoint, core_.config().Bool("tls-cluster"), io_timeout);
 }
 
 void StoreReplication::KeepLink(const commands::Endpoint& endpoint,

@@ -63,15 +63,15 @@ class StoreReplication final : public commands::Replication {
   }
   void RequestAcknowledgements(bool synced) override;
   bool HasReplicas() const override { return replicas_.HasReplicas(); }
-  void AwaitReplicas(const commands::Patience& patience) override {
-    replicas_.AwaitReplicas(patience);
+  void AwaitReplicas(const commands::IoTimeout& io_timeout) override {
+    replicas_.AwaitReplicas(io_timeout);
   }
   Status BeginFailover(const commands::FailoverRequest& request) override {
     return failover_.Begin(request);
   }
   bool AbortFailover() override { return failover_.Abort("Failover manually aborted"); }
   Result<std::unique_ptr<commands::Link>> Connect(const commands::Endpoint& endpoint,
-                                                  const commands::Patience& patience) override;
+                                                  const commands::IoTimeout& io_timeout) override;
   void KeepLink(const commands::Endpoint& endpoint, std::unique_ptr<commands::Link> link) override;
 
  private:

@@ -35,7 +35,7 @@ Status StreamFollower::Step() {
   const bool awaits_sync =
       synced_offset_ < sync_offset_ && parts_.core.clock().MonotonicMs() < awaits_sync_until_ms_;
   milliseconds wait =
-      requested_offset_ != 0 || awaits_sync ? milliseconds(1) : commands::Patience::kCheckInterval;
+      requested_offset_ != 0 || awaits_sync ? milliseconds(1) : commands::IoTimeout::kCheckInterval;
   if (behind) wait = {};
   const Result<size_t> read = parts_.connection.Read(stream_.Room(), wait);
   const size_t added = read.value_or(0);

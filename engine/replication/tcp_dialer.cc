@@ -26,12 +26,12 @@ std::unexpected<Error> SocketError(int error) {
   return MakeError(ErrorCode::kUnavailable, std::generic_category().message(error));
 }
 
-// Calls `ready` with a time to wait until it returns true or the patience has run out.
+// Calls `ready` with a time to wait until it returns true or the timeout has run out.
 template <typename Ready>
-Status WaitPatiently(const commands::Patience& patience, const Ready& ready) {
-  const auto deadline = std::chrono::steady_clock::now() + patience.timeout;
-  while (!ready(std::min(patience.timeout, commands::Patience::kCheckInterval))) {
-    if (!patience.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
+Status WaitWithin(const commands::IoTimeout& io_timeout, const Ready& ready) {
+  const auto deadline = std::chrono::steady_clock::now() + io_timeout.timeout;
+  while (!ready(std::min(io_timeout.timeout, commands::IoTimeout::kCheckInterval))) {
+    if (!io_timeout.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
     if (std::chrono::steady_clock::now() >= deadline) return SocketError(ETIMEDOUT);
   }
   return {};
@@ -56,13 +56,13 @@ Result<AddressList> ParseAddress(const std::string& host, uint16_t port) {
 // The old address of a deleted name is not used. Another server may have it by now, and would then
 // replace the data of a replica or receive the keys of MIGRATE.
 Result<HostLookup::Addresses> ResolveHost(const std::string& host,
-                                          const commands::Patience& patience) {
+                                          const commands::IoTimeout& io_timeout) {
   constexpr std::chrono::milliseconds kLongestWaitForKnownHost{2000};
   if (IsNumericHost(host)) return HostLookup::Addresses{host};
   const HostLookup lookup(
-      host, {.fallback_after = std::min(patience.timeout / 2, kLongestWaitForKnownHost)});
+      host, {.fallback_after = std::min(io_timeout.timeout / 2, kLongestWaitForKnownHost)});
   std::optional<Result<HostLookup::Addresses>> result;
-  HF_TRY_STATUS(WaitPatiently(patience, [&](std::chrono::milliseconds wait) {
+  HF_TRY_STATUS(WaitWithin(io_timeout, [&](std::chrono::milliseconds wait) {
     result = lookup.Await(wait);
     return result.has_value();
   }));
@@ -70,14 +70,14 @@ Result<HostLookup::Addresses> ResolveHost(const std::string& host,
 }
 
 Status ConnectSocket(const Socket& socket, const addrinfo& address,
-                     const commands::Patience& patience) {
+                     const commands::IoTimeout& io_timeout) {
   if (socket.fd() < 0) return SocketError(errno);
   const int on = 1;
   ::setsockopt(socket.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   ::setsockopt(socket.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
   if (::connect(socket.fd(), address.ai_addr, address.ai_addrlen) == 0) return {};
   if (errno != EINPROGRESS) return SocketError(errno);
-  HF_TRY_STATUS(socket.Await(Socket::Event::kWritable, patience));
+  HF_TRY_STATUS(socket.Await(Socket::Event::kWritable, io_timeout));
   int error = 0;
   socklen_t size = sizeof(error);
   if (::getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
@@ -98,13 +98,13 @@ class TcpLink final : public commands::Link {
     return SocketError(errno);
   }
 
-  Status Write(std::string_view bytes, const commands::Patience& patience) override {
+  Status Write(std::string_view bytes, const commands::IoTimeout& io_timeout) override {
     while (!bytes.empty()) {
       const ssize_t sent = ::send(socket_.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
       if (sent >= 0) {
         bytes.remove_prefix(static_cast<size_t>(sent));
       } else if (errno == EAGAIN || errno == EINTR) {
-        HF_TRY_STATUS(socket_.Await(Socket::Event::kWritable, patience));
+        HF_TRY_STATUS(socket_.Await(Socket::Event::kWritable, io_timeout));
       } else {
         return SocketError(errno);
       }
@@ -121,15 +121,15 @@ class TcpLink final : public commands::Link {
 }  // namespace
 
 Result<Socket> Socket::Connect(const commands::Endpoint& endpoint,
-                               const commands::Patience& patience) {
-  const HostLookup::Addresses hosts = HF_TRY(ResolveHost(endpoint.host, patience));
+                               const commands::IoTimeout& io_timeout) {
+  const HostLookup::Addresses hosts = HF_TRY(ResolveHost(endpoint.host, io_timeout));
   Error last{ErrorCode::kUnavailable, "the host has no address"};
   for (const std::string& host : hosts) {
     const AddressList address = HF_TRY(ParseAddress(host, endpoint.port));
     Socket socket(OpenUninheritedSocket([&address] {
       return ::socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     }));
-    const Status connected = ConnectSocket(socket, *address, patience);
+    const Status connected = ConnectSocket(socket, *address, io_timeout);
     if (connected) return socket;
     last = connected.error();
   }
@@ -150,18 +150,18 @@ bool Socket::Poll(Event event, std::chrono::milliseconds wait) const {
   return ::poll(&entry, 1, static_cast<int>(wait.count())) > 0;
 }
 
-Status Socket::Await(Event event, const commands::Patience& patience) const {
-  return WaitPatiently(patience, [&](std::chrono::milliseconds wait) { return Poll(event, wait); });
+Status Socket::Await(Event event, const commands::IoTimeout& io_timeout) const {
+  return WaitWithin(io_timeout, [&](std::chrono::milliseconds wait) { return Poll(event, wait); });
 }
 
 Result<std::unique_ptr<commands::Link>> TcpDialer::Dial(const commands::Endpoint& endpoint,
                                                         bool tls,
-                                                        const commands::Patience& patience) {
+                                                        const commands::IoTimeout& io_timeout) {
   if (tls) {
     return MakeError(ErrorCode::kUnsupported,
                      "an embedded store cannot open TLS connections: use holdfast-server");
   }
-  return std::make_unique<TcpLink>(HF_TRY(Socket::Connect(endpoint, patience)));
+  return std::make_unique<TcpLink>(HF_TRY(Socket::Connect(endpoint, io_timeout)));
 }
 
 }  // namespace holdfast

@@ -17,7 +17,7 @@ class Socket {
 
   // Tries each address of the host in turn.
   static Result<Socket> Connect(const commands::Endpoint& endpoint,
-                                const commands::Patience& patience);
+                                const commands::IoTimeout& io_timeout);
   Socket(Socket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   Socket& operator=(Socket&&) = delete;
   Socket(const Socket&) = delete;
@@ -27,7 +27,7 @@ class Socket {
   int fd() const { return fd_; }
   // Returns false if the event has not happened within `wait`.
   bool Poll(Event event, std::chrono::milliseconds wait) const;
-  Status Await(Event event, const commands::Patience& patience) const;
+  Status Await(Event event, const commands::IoTimeout& io_timeout) const;
 
  private:
   explicit Socket(int fd) : fd_(fd) {}
@@ -39,7 +39,7 @@ class Socket {
 class TcpDialer final : public commands::Dialer {
  public:
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
-                                               const commands::Patience& patience) override;
+                                               const commands::IoTimeout& io_timeout) override;
 };
 
 }  // namespace holdfast

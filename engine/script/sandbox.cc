@@ -83,10 +83,10 @@ void OpenLibraries(lua_State* lua) {
 
 // How memory is collected is not a script's to say: the next one would inherit it.
 int CollectGarbage(lua_State* lua) {
-  constexpr const char* kWishes[] = {"collect", "count",    "step",       "stop",
-                                     "restart", "setpause", "setstepmul", nullptr};
+  constexpr const char* kRequests[] = {"collect", "count",    "step",       "stop",
+                                       "restart", "setpause", "setstepmul", nullptr};
   constexpr int kUsualPercent = 200;
-  switch (luaL_checkoption(lua, 1, "collect", kWishes)) {
+  switch (luaL_checkoption(lua, 1, "collect", kRequests)) {
     case 0:
       lua_gc(lua, LUA_GCCOLLECT, 0);
       break;

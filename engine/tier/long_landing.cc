@@ -23,8 +23,8 @@ bool IsLong(const ColdBatch::Record& record) {
 // where nothing counts them. Only the landing thread uses the image, and its items do not change.
 void FreeLandedParts(const memtable::CollectionImage& image) {
   auto& own = const_cast<memtable::CollectionImage&>(image);
-  memtable::TreeResidency(own.pages).ShedUnshared();
-  memtable::TreeResidency(own.second).ShedUnshared();
+  memtable::TreeResidency(own.pages).EvictUnshared();
+  memtable::TreeResidency(own.second).EvictUnshared();
 }
 
 }  // namespace

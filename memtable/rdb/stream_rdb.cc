@@ -74,7 +74,7 @@ void FillNode(ListpackWriter& node, std::string_view block) {
 
 std::vector<std::string_view> BlocksWithEntries(const CollectionView& stream) {
   std::vector<std::string_view> blocks;
-  RecordWalk walk(stream, CutAt(stream, RecordKey::Entries({}), false));
+  RecordWalk walk(stream, BoundAt(stream, RecordKey::Entries({}), false));
   for (std::string_view block = walk.Next(); !block.empty(); block = walk.Next()) {
     if (BlockHeader::Of(block).entries > 0) blocks.push_back(block);
   }

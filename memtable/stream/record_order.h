@@ -1,5 +1,5 @@
-// Tells on which side of a cut a record or a fence of a stream stands. It is the Order with which a
-// FenceSearch (fence_search.h) looks for a group or a consumer with a long name.
+// Tells on which side of a bound a record or a fence of a stream stands. It is the Order with which
+// a FenceSearch (fence_search.h) looks for a group or a consumer with a long name.
 //
 // It refers to its key and lives on the stack of one search. Nothing here can fail.
 #pragma once
@@ -21,7 +21,7 @@ class RecordOrder {
  public:
   RecordOrder(const RecordKey& key, bool behind) : key_(key), behind_(behind) {}
 
-  // If this is false for a key, BeginsBeforeCut finds its page.
+  // If this is false for a key, BeginsBeforeBound finds its page.
   static bool MayExceedFences(const RecordKey& key) {
     return key.name().size() >= kMostFenceNameBytes;
   }
@@ -33,10 +33,10 @@ class RecordOrder {
   }
   Begins OfFence(std::string_view fence) const {
     const char* item = fence.data() + kRunHeaderBytes;
-    if (!Before(item)) return Begins::kBehindCut;
+    if (!Before(item)) return Begins::kBehindBound;
     const std::string_view name = RecordKey::Of(RecordOf(item)).name();
     const bool may_go_on = name.size() >= kMostFenceNameBytes && key_.name().starts_with(name);
-    return may_go_on ? Begins::kUnknown : Begins::kBeforeCut;
+    return may_go_on ? Begins::kUnknown : Begins::kBeforeBound;
   }
   bool EndsIn(std::string_view page) const {
     const char* last = ItemAt(page, KindOf(ValueType::kStream), ItemsOfRun(page) - 1);

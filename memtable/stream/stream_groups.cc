@@ -119,15 +119,16 @@ std::optional<PendingEntry> PutItem(CollectionEditor& stream, const PendingItem&
 // Returns their number, which is 0 unless they are all new and belong in the same gap.
 size_t InsertTogether(CollectionEditor& stream, std::span<const PendingItem> items) {
   const RecordKey first = RecordKey::Of(items.front().record());
-  const RecordCut cut = CutAt(stream.view(), first, true);
-  if (cut.last != nullptr && first.Compare(RecordOf(cut.last)) == 0) return 0;
+  const RecordBound bound = BoundAt(stream.view(), first, true);
+  if (bound.last != nullptr && first.Compare(RecordOf(bound.last)) == 0) return 0;
   const size_t most = stream.object() ? kMostPageBytes : MostPackBytes(ValueType::kStream);
-  const size_t room = most - std::min(most, cut.run.size());
+  const size_t room = most - std::min(most, bound.run.size());
   items = items.first(std::min(items.size(), room / sizeof(PendingItem) + 1));
   // The record behind the gap cannot decide this. If the gap ends its page, the search key of the
   // next page may be lower than that page's first record.
-  if (CutAt(stream.view(), RecordKey::Of(items.back().record()), true).next != cut.next) return 0;
-  RecordPlace place = cut.NextPlace();
+  if (BoundAt(stream.view(), RecordKey::Of(items.back().record()), true).next != bound.next)
+    return 0;
+  RecordPlace place = bound.NextPlace();
   char* out =
       stream.Splice(place.place, place.at, 0, items.size_bytes(), static_cast<int>(items.size()));
   std::memcpy(out, items.data(), items.size_bytes());
@@ -239,7 +240,7 @@ std::optional<StreamGroup> FindGroup(const CollectionView& stream, std::string_v
 std::vector<StreamGroup> GroupsOf(const CollectionView& stream) {
   std::vector<StreamGroup> groups;
   if (stream.size() == 0) return groups;
-  RecordWalk walk(stream, CutAt(stream, RecordKey::Group({}), false));
+  RecordWalk walk(stream, BoundAt(stream, RecordKey::Group({}), false));
   for (std::string_view record = walk.Next(); !record.empty() && TagOf(record) == RecordTag::kGroup;
        record = walk.Next())
     groups.push_back(StreamGroup::Of(record));
@@ -276,7 +277,7 @@ std::array<RecordRange, 4> RecordsOfGroup(uint32_t group) {
            {RecordKey::Indexed(group, 0, {}), RecordKey::Indexed(group + 1, 0, {})}}};
 }
 
-// All cuts are found first, because a search after an erasure may end in another, cold page.
+// All bounds are found first, because a search after an erasure may end in another, cold page.
 void EraseGroup(CollectionEditor& stream, const StreamGroup& group) {
   std::vector<std::pair<uint64_t, uint64_t>> ranks;
   for (const auto& [from, to] : RecordsOfGroup(group.number))
@@ -316,7 +317,7 @@ uint32_t ReleasedOwner(const CollectionView& stream, uint32_t group) {
 
 std::vector<StreamConsumer> ConsumersOf(const CollectionView& stream, uint32_t group) {
   std::vector<StreamConsumer> consumers;
-  RecordWalk walk(stream, CutAt(stream, RecordKey::Consumer(group, 0), false));
+  RecordWalk walk(stream, BoundAt(stream, RecordKey::Consumer(group, 0), false));
   for (std::string_view record = walk.Next();
        !record.empty() && TagOf(record) == RecordTag::kConsumer; record = walk.Next()) {
     const StreamConsumer consumer = StreamConsumer::Of(record);
@@ -328,8 +329,8 @@ std::vector<StreamConsumer> ConsumersOf(const CollectionView& stream, uint32_t g
 }
 
 uint32_t NextConsumerNumber(const CollectionView& stream, uint32_t group) {
-  const RecordCut cut = CutAt(stream, RecordKey::Consumer(group + 1, 0), false);
-  const std::string_view last = RecordWalk(stream, cut).Previous();
+  const RecordBound bound = BoundAt(stream, RecordKey::Consumer(group + 1, 0), false);
+  const std::string_view last = RecordWalk(stream, bound).Previous();
   if (last.empty() || TagOf(last) != RecordTag::kConsumer || NumberAt(last, kGroupAt) != group)
     return 0;
   const uint32_t highest = NumberAt(last, kInGroupAt);
@@ -443,8 +444,8 @@ std::optional<PendingEntry> ErasePending(CollectionEditor& stream, uint32_t grou
 }
 
 std::optional<PendingEntry> LastPending(const CollectionView& stream, uint32_t group) {
-  const RecordCut cut = CutAt(stream, RecordKey::Pending(group, kLastStreamId), true);
-  const std::string_view last = RecordWalk(stream, cut).Previous();
+  const RecordBound bound = BoundAt(stream, RecordKey::Pending(group, kLastStreamId), true);
+  const std::string_view last = RecordWalk(stream, bound).Previous();
   if (last.empty() || TagOf(last) != RecordTag::kPending || NumberAt(last, kGroupAt) != group)
     return std::nullopt;
   return PendingEntry::Of(last);
@@ -484,7 +485,7 @@ ConsumerPendingWalk::ConsumerPendingWalk(const CollectionView& stream,
     from = RecordKey::Indexed(consumer.group, consumer_, first);
     last_ = RecordKey::Indexed(consumer.group, consumer_, last);
   }
-  records_.emplace(stream, CutAt(stream, from, false));
+  records_.emplace(stream, BoundAt(stream, from, false));
 }
 
 bool ConsumerPendingWalk::Next(PendingEntry& entry) {

@@ -128,7 +128,7 @@ std::optional<PendingEntry> LastPending(const CollectionView& stream, uint32_t g
 class PendingWalk {
  public:
   PendingWalk(const CollectionView& stream, uint32_t group, const StreamId& from)
-      : group_(group), records_(stream, CutAt(stream, RecordKey::Pending(group, from), false)) {}
+      : group_(group), records_(stream, BoundAt(stream, RecordKey::Pending(group, from), false)) {}
   bool Next(PendingEntry& entry);
 
  private:

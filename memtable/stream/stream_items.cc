@@ -82,9 +82,10 @@ void ReplaceEmptyBlocks(CollectionEditor& stream, const StreamId& id,
 // The block that would have that entry.
 std::optional<RecordPlace> BlockFor(const CollectionView& stream, const StreamId& id) {
   if (stream.size() == 0) return std::nullopt;
-  const RecordCut cut = CutAt(stream, RecordKey::Entries(id), true);
-  if (cut.last == nullptr || TagOf(RecordOf(cut.last)) != RecordTag::kEntries) return std::nullopt;
-  return cut.LastPlace();
+  const RecordBound bound = BoundAt(stream, RecordKey::Entries(id), true);
+  if (bound.last == nullptr || TagOf(RecordOf(bound.last)) != RecordTag::kEntries)
+    return std::nullopt;
+  return bound.LastPlace();
 }
 
 std::optional<StreamEntry> EntryIn(std::string_view block, const StreamId& id) {
@@ -97,13 +98,14 @@ std::optional<StreamEntry> EntryIn(std::string_view block, const StreamId& id) {
 }
 
 RecordWalk BlocksFrom(const CollectionView& stream, const StreamId& first) {
-  RecordCut cut = CutAt(stream, RecordKey::Entries(first), true);
-  if (cut.last != nullptr && TagOf(RecordOf(cut.last)) == RecordTag::kEntries) cut.next = cut.last;
-  return RecordWalk(stream, cut);
+  RecordBound bound = BoundAt(stream, RecordKey::Entries(first), true);
+  if (bound.last != nullptr && TagOf(RecordOf(bound.last)) == RecordTag::kEntries)
+    bound.next = bound.last;
+  return RecordWalk(stream, bound);
 }
 
 RecordWalk BlocksUpTo(const CollectionView& stream, const StreamId& last) {
-  return RecordWalk(stream, CutAt(stream, RecordKey::Entries(last), true));
+  return RecordWalk(stream, BoundAt(stream, RecordKey::Entries(last), true));
 }
 
 }  // namespace
@@ -214,7 +216,7 @@ bool AllBeforeAreBelow(const CollectionView& stream, uint64_t rank, const Stream
     const StreamPart part = PartAtRank(large->pages, rank);
     if (part.first == rank) return key.Compare(RecordOf(part.run().data() + kRunHeaderBytes)) <= 0;
   }
-  return key.Compare(RecordOf(CutAtRank(stream, rank).next)) <= 0;
+  return key.Compare(RecordOf(BoundAtRank(stream, rank).next)) <= 0;
 }
 
 bool HasSomeToTrim(std::string_view block, uint64_t length, const StreamTrim& trim) {
@@ -259,16 +261,16 @@ class TrimCounter {
       : stream_(stream), head_(head), trim_(trim) {}
 
   TrimPlan Count() {
-    RecordCut cut = CutAt(stream_, RecordKey::Entries({}), false);
-    plan_.first = RankOf(stream_, cut);
+    RecordBound bound = BoundAt(stream_, RecordKey::Entries({}), false);
+    plan_.first = RankOf(stream_, bound);
     while (plan_.end() < stream_.size() && !IsShortEnough(0)) {
-      if (cut.next == cut.run.data() + cut.run.size()) {
+      if (bound.next == bound.run.data() + bound.run.size()) {
         if (TakeColdPart()) continue;
         SlideWindow(stream_);
-        cut = CutAtRank(stream_, plan_.end());
+        bound = BoundAtRank(stream_, plan_.end());
       }
-      if (!TakeBlock(RecordOf(cut.next))) break;
-      cut.next += ElementBytes(cut.next);
+      if (!TakeBlock(RecordOf(bound.next))) break;
+      bound.next += ElementBytes(bound.next);
     }
     return plan_;
   }
@@ -334,7 +336,7 @@ uint64_t TrimEntries(CollectionEditor& stream, StreamHead& head, const StreamTri
   head.length -= plan.entries;
   if (plan.blocks > 0) EraseRecords(stream, plan.first, plan.end());
   if (!plan.within) return plan.entries;
-  const RecordPlace place = CutAtRank(stream.view(), plan.first).NextPlace();
+  const RecordPlace place = BoundAtRank(stream.view(), plan.first).NextPlace();
   return plan.entries + TrimWithin(stream, head, trim, place);
 }
 
@@ -347,7 +349,7 @@ bool HasEntry(const CollectionView& stream, const StreamId& id) {
 
 std::optional<StreamId> FirstEntryId(const CollectionView& stream) {
   if (stream.size() == 0) return std::nullopt;
-  RecordWalk blocks(stream, CutAt(stream, RecordKey::Entries({}), false));
+  RecordWalk blocks(stream, BoundAt(stream, RecordKey::Entries({}), false));
   for (std::string_view block = blocks.Next(); !block.empty(); block = blocks.Next()) {
     if (StreamEntry entry; BlockReader(block).Next(entry)) return entry.id;
   }
@@ -356,9 +358,9 @@ std::optional<StreamId> FirstEntryId(const CollectionView& stream) {
 
 std::optional<StreamId> LastEntryId(const CollectionView& stream) {
   if (stream.size() == 0) return std::nullopt;
-  const RecordCut cut = CutAtRank(stream, stream.size() - 1);
-  RecordWalk blocks(stream, cut);
-  for (std::string_view block = RecordOf(cut.next); TagOf(block) == RecordTag::kEntries;
+  const RecordBound bound = BoundAtRank(stream, stream.size() - 1);
+  RecordWalk blocks(stream, bound);
+  for (std::string_view block = RecordOf(bound.next); TagOf(block) == RecordTag::kEntries;
        block = blocks.Previous()) {
     const BlockHeader header = BlockHeader::Of(block);
     if (header.entries == 0) continue;

@@ -73,7 +73,7 @@ StreamPart PartAtKey(const PageTree& pages, const RecordKey& key, bool behind) {
     const RankedPart next = FenceSearch(pages, RecordOrder(key, behind)).Next();
     return {.child = next.child, .height = next.height, .first = next.first};
   }
-  const BeginsBeforeCut begins_before(key, behind);
+  const BeginsBeforeBound begins_before(key, behind);
   return Descend(pages, [&](const TreeNode& node, uint64_t) {
     const auto others = node.all().subspan(1);
     const auto later = std::ranges::partition_point(

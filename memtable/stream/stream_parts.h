@@ -28,7 +28,8 @@ struct StreamPart {
 };
 
 StreamPart PartAtRank(const PageTree& pages, uint64_t rank);
-// Returns the part in which CutAt ends with the same arguments, or a cold part that it reads first.
+// Returns the part in which BoundAt ends with the same arguments, or a cold part that it reads
+// first.
 StreamPart PartAtKey(const PageTree& pages, const RecordKey& key, bool behind);
 
 // The entries that an EntryWalk is asked for.

@@ -85,47 +85,47 @@ bool HasOnlyPending(std::string_view run) {
          ItemsOfRun(run) > 0 && IsPendingEntry(RecordOf(run.data() + kRunHeaderBytes));
 }
 
-// Returns how many pending entries and copies follow each other from the cut on. Only blocks can
+// Returns how many pending entries and copies follow each other from the bound on. Only blocks can
 // come after them, and the first byte of a block's item differs because a block is longer.
-size_t PendingBehind(const RecordCut& cut) {
-  const size_t items = ItemsOfRun(cut.run) - cut.before;
-  if (cut.next + items * kPendingItemBytes == cut.run.data() + cut.run.size()) return items;
+size_t PendingBehind(const RecordBound& bound) {
+  const size_t items = ItemsOfRun(bound.run) - bound.before;
+  if (bound.next + items * kPendingItemBytes == bound.run.data() + bound.run.size()) return items;
   size_t count = 1;
-  while (count < items && cut.next[count * kPendingItemBytes] == *cut.next) ++count;
+  while (count < items && bound.next[count * kPendingItemBytes] == *bound.next) ++count;
   return count;
 }
 
-// Moves the cut, which is at a pending entry, by a binary search. Returns whether it passed them
+// Moves the bound, which is at a pending entry, by a binary search. Returns whether it passed them
 // all.
-bool PassPending(RecordCut& cut, const RecordKey& key, bool behind) {
-  const size_t count = PendingBehind(cut);
+bool PassPending(RecordBound& bound, const RecordKey& key, bool behind) {
+  const size_t count = PendingBehind(bound);
   size_t low = 0;
   for (size_t high = count; low < high;) {
     const size_t middle = (low + high) / 2;
-    if (StandsBeforeRecord(cut.next + middle * kPendingItemBytes, key, behind)) {
+    if (StandsBeforeRecord(bound.next + middle * kPendingItemBytes, key, behind)) {
       low = middle + 1;
     } else {
       high = middle;
     }
   }
-  cut.before += low;
-  cut.next += low * kPendingItemBytes;
-  if (low > 0) cut.last = cut.next - kPendingItemBytes;
+  bound.before += low;
+  bound.next += low * kPendingItemBytes;
+  if (low > 0) bound.last = bound.next - kPendingItemBytes;
   return low == count;
 }
 
-void FindRecordCut(RecordCut& cut, const RecordKey& key, bool behind) {
-  if (cut.run.empty()) return;
-  cut.next = cut.run.data() + kRunHeaderBytes;
-  const char* end = cut.run.data() + cut.run.size();
-  while (cut.next != end && StandsBeforeRecord(cut.next, key, behind)) {
-    const std::string_view record = RecordOf(cut.next);
+void FindRecordBound(RecordBound& bound, const RecordKey& key, bool behind) {
+  if (bound.run.empty()) return;
+  bound.next = bound.run.data() + kRunHeaderBytes;
+  const char* end = bound.run.data() + bound.run.size();
+  while (bound.next != end && StandsBeforeRecord(bound.next, key, behind)) {
+    const std::string_view record = RecordOf(bound.next);
     if (IsPendingEntry(record)) {
-      if (!PassPending(cut, key, behind)) return;
+      if (!PassPending(bound, key, behind)) return;
     } else {
-      cut.last = cut.next;
-      cut.next = record.data() + record.size();
-      ++cut.before;
+      bound.last = bound.next;
+      bound.next = record.data() + record.size();
+      ++bound.before;
     }
   }
 }
@@ -238,43 +238,44 @@ uint64_t RecordKey::number() const {
 
 // ---- finding
 
-bool BeginsBeforeCut::BreakTie(const PageTree::Child& child, uint8_t level) const {
+bool BeginsBeforeBound::BreakTie(const PageTree::Child& child, uint8_t level) const {
   return StandsBeforeRecord(PageTree::FirstPage(child, level).data() + kRunHeaderBytes, key_,
                             behind_);
 }
 
-RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind) {
-  RecordCut cut{.place = {}, .run = stream.pack()};
+RecordBound BoundAt(const CollectionView& stream, const RecordKey& key, bool behind) {
+  RecordBound bound{.place = {}, .run = stream.pack()};
   if (const Collection* large = stream.object()) {
     if (RecordOrder::MayExceedFences(key) && large->pages.HasColdParts()) [[unlikely]] {
-      cut.place = FenceSearch(large->pages, RecordOrder(key, behind)).Find();
+      bound.place = FenceSearch(large->pages, RecordOrder(key, behind)).Find();
     } else {
-      cut.place = large->pages.Find(BeginsBeforeCut(key, behind));
+      bound.place = large->pages.Find(BeginsBeforeBound(key, behind));
     }
-    if (cut.place) cut.run = large->pages.page(cut.place);
+    if (bound.place) bound.run = large->pages.page(bound.place);
   }
-  FindRecordCut(cut, key, behind);
-  return cut;
+  FindRecordBound(bound, key, behind);
+  return bound;
 }
 
-RecordCut CutAtRank(const CollectionView& stream, uint64_t rank) {
+RecordBound BoundAtRank(const CollectionView& stream, uint64_t rank) {
   HF_CHECK(rank < stream.size());
-  RecordCut cut{.place = {}, .run = stream.pack(), .before = rank};
+  RecordBound bound{.place = {}, .run = stream.pack(), .before = rank};
   if (const Collection* large = stream.object()) {
-    cut.place = large->pages.AtRank(cut.before);
-    cut.run = large->pages.page(cut.place);
+    bound.place = large->pages.AtRank(bound.before);
+    bound.run = large->pages.page(bound.place);
   }
-  cut.next = cut.run.data() + kRunHeaderBytes;
-  for (uint64_t i = 0; i < cut.before; ++i) {
-    cut.last = cut.next;
-    cut.next += ElementBytes(cut.next);
+  bound.next = bound.run.data() + kRunHeaderBytes;
+  for (uint64_t i = 0; i < bound.before; ++i) {
+    bound.last = bound.next;
+    bound.next += ElementBytes(bound.next);
   }
-  return cut;
+  return bound;
 }
 
-uint64_t RankOf(const CollectionView& stream, const RecordCut& cut) {
+uint64_t RankOf(const CollectionView& stream, const RecordBound& bound) {
   const Collection* large = stream.object();
-  return (large != nullptr && cut.place ? large->pages.ItemsBefore(cut.place) : 0) + cut.before;
+  return (large != nullptr && bound.place ? large->pages.ItemsBefore(bound.place) : 0) +
+         bound.before;
 }
 
 std::string_view RecordAt(const CollectionView& stream, const RecordPlace& place) {
@@ -285,23 +286,23 @@ std::string_view RecordAt(const CollectionView& stream, const RecordPlace& place
 }
 
 std::optional<RecordPlace> FindRecord(const CollectionView& stream, const RecordKey& key) {
-  const RecordCut cut = CutAt(stream, key, true);
-  if (cut.last == nullptr || key.Compare(RecordOf(cut.last)) != 0) return std::nullopt;
-  return cut.LastPlace();
+  const RecordBound bound = BoundAt(stream, key, true);
+  if (bound.last == nullptr || key.Compare(RecordOf(bound.last)) != 0) return std::nullopt;
+  return bound.LastPlace();
 }
 
 uint64_t RecordsBefore(const CollectionView& stream, const RecordKey& key) {
-  return RankOf(stream, CutAt(stream, key, false));
+  return RankOf(stream, BoundAt(stream, key, false));
 }
 
 // ---- changes
 
 RecordPlace FindOrInsert(CollectionEditor& stream, std::string_view record) {
   const RecordKey key = RecordKey::Of(record);
-  const RecordCut cut = CutAt(stream.view(), key, true);
-  if (cut.last != nullptr && key.Compare(RecordOf(cut.last)) == 0) return cut.LastPlace();
+  const RecordBound bound = BoundAt(stream.view(), key, true);
+  if (bound.last != nullptr && key.Compare(RecordOf(bound.last)) == 0) return bound.LastPlace();
   const ElementCode code(record);
-  RecordPlace place = cut.NextPlace();
+  RecordPlace place = bound.NextPlace();
   code.CopyTo(stream.Splice(place.place, place.at, 0, code.size(), 1));
   SettleRecord(stream, place);
   return {};

@@ -111,29 +111,29 @@ struct RecordPlace {
   size_t at = 0;          // the item's offset in the run
 };
 
-// A cut between two records.
-struct RecordCut {
+// A bound between two records.
+struct RecordBound {
   PageTree::Place place;
   std::string_view run;
-  const char* last = nullptr;  // of this run's items before the cut; null: there are none
-  const char* next = nullptr;  // what stands behind the cut, be it the run's end
+  const char* last = nullptr;  // of this run's items before the bound; null: there are none
+  const char* next = nullptr;  // what stands behind the bound, be it the run's end
   uint64_t before = 0;         // so many of this run's items do not
 
   RecordPlace LastPlace() const { return {place, static_cast<size_t>(last - run.data())}; }
   RecordPlace NextPlace() const { return {place, static_cast<size_t>(next - run.data())}; }
 };
-// `behind`: a record that has this very place stands before the cut.
-RecordCut CutAt(const CollectionView& stream, const RecordKey& key, bool behind);
-// Returns the cut before the record with this rank, in that record's page.
-RecordCut CutAtRank(const CollectionView& stream, uint64_t rank);
-// Returns how many records stand before the cut.
-uint64_t RankOf(const CollectionView& stream, const RecordCut& cut);
+// `behind`: a record that has this very place stands before the bound.
+RecordBound BoundAt(const CollectionView& stream, const RecordKey& key, bool behind);
+// Returns the bound before the record with this rank, in that record's page.
+RecordBound BoundAtRank(const CollectionView& stream, uint64_t rank);
+// Returns how many records stand before the bound.
+uint64_t RankOf(const CollectionView& stream, const RecordBound& bound);
 
-// The test with which CutAt chooses among the children of a node. It reads no cold page, and is not
-// exact for cold children if the key has a long name (record_order.h).
-class BeginsBeforeCut {
+// The test with which BoundAt chooses among the children of a node. It reads no cold page, and is
+// not exact for cold children if the key has a long name (record_order.h).
+class BeginsBeforeBound {
  public:
-  BeginsBeforeCut(const RecordKey& key, bool behind)
+  BeginsBeforeBound(const RecordKey& key, bool behind)
       : key_(key), number_(key.number()), behind_(behind) {}
   bool operator()(const PageTree::Child& child, uint8_t level) const {
     return child.key != number_ ? child.key < number_ : BreakTie(child, level);
@@ -170,11 +170,11 @@ void EraseRecord(CollectionEditor& stream, const RecordPlace& place);
 // some of their records.
 void EraseRecords(CollectionEditor& stream, uint64_t first, uint64_t end);
 
-// Records one after the other, from a cut on. Nothing changes the stream meanwhile.
+// Records one after the other, from a bound on. Nothing changes the stream meanwhile.
 class RecordWalk {
  public:
-  RecordWalk(const CollectionView& stream, const RecordCut& cut)
-      : large_(stream.object()), place_(cut.place), run_(cut.run), next_(cut.next) {}
+  RecordWalk(const CollectionView& stream, const RecordBound& bound)
+      : large_(stream.object()), place_(bound.place), run_(bound.run), next_(bound.next) {}
   std::string_view Next();      // empty: there are no more
   std::string_view Previous();  // the one before where the walk stands
   // The same as Next, but it may slide the stream's window (tree_window.h).

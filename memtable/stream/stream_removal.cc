@@ -24,7 +24,7 @@ class TrimFinder {
     HF_CHECK(whole.entries <= head_.length && !whole.within);
     found_.trimmed = whole.entries;
     if (whole.end() < stream_.size()) {
-      RecordWalk blocks(stream_, CutAtRank(stream_, whole.end()));
+      RecordWalk blocks(stream_, BoundAtRank(stream_, whole.end()));
       for (auto block = blocks.Next(); !block.empty() && Examine(block);)
         block = blocks.NextSliding();
     }
@@ -41,7 +41,7 @@ class TrimFinder {
     if (plan.blocks == 0 || references_.groups().empty()) return plan;
     const StreamId lowest = references_.LowestFrom(found_.first);
     if (plan.end() < stream_.size() &&
-        BlockHeader::Of(RecordOf(CutAtRank(stream_, plan.end()).next)).first <= lowest) {
+        BlockHeader::Of(RecordOf(BoundAtRank(stream_, plan.end()).next)).first <= lowest) {
       return plan;
     }
     const TrimPlan unreferenced =

@@ -1,7 +1,7 @@
-// Finds the page of a cut in an ordered tree that has cold children.
+// Finds the page of a bound in an ordered tree that has cold children.
 //
 // A fence is only a prefix of the first item below its child, or is absent (short_fence.h). If it
-// cannot tell on which side of the cut its child begins, that child has to be read. The page that
+// cannot tell on which side of the bound its child begins, that child has to be read. The page that
 // is found is therefore always the one that the same search finds in memory, whatever the fences
 // are. They decide only how much is read.
 //
@@ -22,7 +22,7 @@
 namespace holdfast::memtable {
 
 // Says where the first item below a child stands.
-enum class Begins : uint8_t { kBeforeCut, kBehindCut, kUnknown };
+enum class Begins : uint8_t { kBeforeBound, kBehindBound, kUnknown };
 
 // A page in memory, or a cold child of any height.
 struct RankedPart {
@@ -33,31 +33,31 @@ struct RankedPart {
   uint64_t end() const { return first + child->items; }
 };
 
-// An Order describes one cut, and has these members:
-//   key()           returns the cut's search key, or nullopt if only items are compared.
-//   Before(item)    returns whether the item stands before the cut.
+// An Order describes one bound, and has these members:
+//   key()           returns the bound's search key, or nullopt if only items are compared.
+//   Before(item)    returns whether the item stands before the bound.
 //   OfFence(fence)  returns what the fence of a cold child tells. The fence may be empty.
-//   EndsIn(page)    returns true only if no item behind that page stands before the cut.
+//   EndsIn(page)    returns true only if no item behind that page stands before the bound.
 template <typename Order>
 class FenceSearch {
  public:
   // The tree must not be empty.
   FenceSearch(const PageTree& pages, const Order& order) : pages_(pages), order_(order) {
     HF_DCHECK(!pages.empty());
-    Visit({.child = &pages.root(), .height = pages.height()}, Begins::kBeforeCut);
+    Visit({.child = &pages.root(), .height = pages.height()}, Begins::kBeforeBound);
   }
 
-  // Returns the cold part that has to be read next, or else the page of the cut. A plan that reads
-  // until it gets a page also settles the following child, so the handler finds the cut without a
-  // fault even if it has removed items of that page before.
+  // Returns the cold part that has to be read next, or else the page of the bound. A plan that
+  // reads until it gets a page also settles the following child, so the handler finds the bound
+  // without a fault even if it has removed items of that page before.
   const RankedPart& Next() const {
-    // A fence that separates its page from the previous one is the last that the cut matches. Many
-    // matches show that the fences are too short, and then each read halves their number.
+    // A fence that separates its page from the previous one is the last that the bound matches.
+    // Many matches show that the fences are too short, and then each read halves their number.
     if (unknown_.empty()) return last_before_;
     return unknown_.size() <= kFew ? unknown_.back() : unknown_[unknown_.size() / 2];
   }
 
-  // Returns the page of the cut. Reaching a cold part is a fault.
+  // Returns the page of the bound. Reaching a cold part is a fault.
   PageTree::Place Find() const {
     const TreeChild& before = *last_before_.child;
     if (!before.cold() && (unknown_.empty() || order_.EndsIn(FirstRunBelow(before, 0))))
@@ -66,7 +66,7 @@ class FenceSearch {
     // This guess is never too far to the left, and is seldom more than one page too far to the
     // right.
     PageTree::Place place = pages_.Find([this](const TreeChild& child, uint8_t level) {
-      return OfChild(child, level) != Begins::kBehindCut;
+      return OfChild(child, level) != Begins::kBehindBound;
     });
     for (size_t step = 0; step < kFew; ++step, pages_.Previous(place)) {
       if (BeginsBefore(place)) return place;
@@ -97,17 +97,19 @@ class FenceSearch {
 
   PageTree::Place PageAt(uint64_t rank) const { return pages_.AtRank(rank); }
 
-  static Begins BeforeIf(bool before) { return before ? Begins::kBeforeCut : Begins::kBehindCut; }
+  static Begins BeforeIf(bool before) {
+    return before ? Begins::kBeforeBound : Begins::kBehindBound;
+  }
   bool Ties(uint64_t key) const { return order_.key().value_or(key) == key; }
 
   Begins OfPage(uint64_t key, std::string_view page) const {
     return BeforeIf(Ties(key) ? order_.Before(page.data() + kRunHeaderBytes) : key < order_.key());
   }
 
-  // The first page of all takes every cut that no other page takes.
+  // The first page of all takes every bound that no other page takes.
   bool BeginsBefore(const PageTree::Place& place) const {
     return PageTree::IsFirst(place) ||
-           OfPage(pages_.key(place), pages_.page(place)) == Begins::kBeforeCut;
+           OfPage(pages_.key(place), pages_.page(place)) == Begins::kBeforeBound;
   }
 
   Begins OfChild(const TreeChild& child, uint8_t height) const {
@@ -119,11 +121,11 @@ class FenceSearch {
     return first->cold() ? order_.OfFence(run) : OfPage(child.key, run);
   }
 
-  // Both return false once they have met a child that begins behind the cut.
+  // Both return false once they have met a child that begins behind the bound.
   bool Visit(const RankedPart& part, Begins begins) {
     if (part.height > 0 && !part.child->cold())
       return VisitNode(*static_cast<const TreeNode*>(part.child->below), part.first, begins);
-    if (begins == Begins::kBeforeCut) {
+    if (begins == Begins::kBeforeBound) {
       last_before_ = part;
       unknown_.clear();
     } else {
@@ -140,8 +142,8 @@ class FenceSearch {
     size_t high = node.count;
     const auto narrow = [&](size_t index) {
       const Begins found = OfChild(children[index], node.level);
-      if (found == Begins::kBehindCut) high = index;
-      if (found == Begins::kBeforeCut) {
+      if (found == Begins::kBehindBound) high = index;
+      if (found == Begins::kBeforeBound) {
         low = index;
         begins = found;
       }
@@ -159,7 +161,7 @@ class FenceSearch {
 
   const PageTree& pages_;
   const Order& order_;
-  RankedPart last_before_;           // The last part that is known to begin before the cut.
+  RankedPart last_before_;           // The last part that is known to begin before the bound.
   std::vector<RankedPart> unknown_;  // The cold parts behind it whose fences do not tell.
 };
 

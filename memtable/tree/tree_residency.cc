@@ -53,7 +53,7 @@ Status WalkPages(const TreeHold* hold, const TreeChild& child, uint8_t height,
 
 // The node belongs to this tree alone.
 void EvictChild(TreeNode& node, size_t index, TreeKind kind, TreeTotals& totals,
-                ShedResult& result) {
+                EvictedPages& result) {
   TreeChild& child = node.children()[index];
   HF_CHECK(PieceMark::Of(child, node.level).landed());
   const TreeChild cold = ColdChild(RefOf(child, node.level, kind), ShortFenceOf(node, index, kind));
@@ -198,7 +198,7 @@ Status TreeResidency::ReadKey(uint64_t key) {
 
 // ---- evicting parts
 
-void TreeResidency::ShedPages(Place& place, ShedResult& result) {
+void TreeResidency::EvictPages(Place& place, EvictedPages& result) {
   for (size_t i = 0; i < place.last().node->count; ++i) {
     const TreeChild& child = place.last().node->children()[i];
     if (child.cold()) continue;
@@ -215,7 +215,7 @@ void TreeResidency::ShedPages(Place& place, ShedResult& result) {
 }
 
 // A node leaves after all its children. The root stays.
-void TreeResidency::ShedNode(Place& place, ShedResult& result) {
+void TreeResidency::EvictNode(Place& place, EvictedPages& result) {
   const TreeNode& node = *place.last().node;
   if (place.levels_ == 1 || !std::ranges::all_of(node.all(), &TreeChild::cold)) return;
   PieceMark mark(node);
@@ -230,7 +230,7 @@ void TreeResidency::ShedNode(Place& place, ShedResult& result) {
   }
 }
 
-void TreeResidency::Shed(uint64_t& hand, ShedResult& result) {
+void TreeResidency::EvictPages(uint64_t& hand, EvictedPages& result) {
   HF_CHECK(tree_.hold_ != nullptr);
   Place place = tree_.PathInMemory(hand);
   const TreeNode& node = *place.last().node;
@@ -241,30 +241,30 @@ void TreeResidency::Shed(uint64_t& hand, ShedResult& result) {
     if (node.level > 0 && !child.cold()) return;
     hand += child.items;
   }
-  if (node.level == 0) ShedPages(place, result);
-  ShedNode(place, result);
+  if (node.level == 0) EvictPages(place, result);
+  EvictNode(place, result);
 }
 
-void TreeResidency::ShedBelow(TreeChild& holder, ShedResult& result) {
+void TreeResidency::EvictBelow(TreeChild& holder, EvictedPages& result) {
   tree_.Unshare(holder);
   auto& node = *static_cast<TreeNode*>(holder.below);
   for (size_t i = 0; i < node.count; ++i) {
     TreeChild& child = node.children()[i];
     if (child.cold()) continue;
-    if (node.level > 0) ShedBelow(child, result);
+    if (node.level > 0) EvictBelow(child, result);
     if (PieceMark::Of(child, node.level).landed())
       EvictChild(node, i, tree_.hold_->kind(), tree_.totals_, result);
   }
 }
 
-void TreeResidency::ShedAll() {
+void TreeResidency::EvictAll() {
   if (tree_.empty()) return;
   HF_CHECK(tree_.hold_ != nullptr);
-  ShedResult result;
-  ShedBelow(tree_.root_, result);
+  EvictedPages result;
+  EvictBelow(tree_.root_, result);
 }
 
-void TreeResidency::ShedUnsharedBelow(TreeNode& node, ShedResult& result) {
+void TreeResidency::EvictUnsharedBelow(TreeNode& node, EvictedPages& result) {
   for (size_t i = 0; i < node.count; ++i) {
     TreeChild& child = node.children()[i];
     if (child.cold()) continue;
@@ -275,21 +275,21 @@ void TreeResidency::ShedUnsharedBelow(TreeNode& node, ShedResult& result) {
       auto& below = *static_cast<TreeNode*>(child.below);
       if (below.Shared()) continue;
       if (!landed || node.level > 1) {
-        ShedUnsharedBelow(below, result);
+        EvictUnsharedBelow(below, result);
         continue;
       }
-      ShedBelow(child, result);
+      EvictBelow(child, result);
     }
     EvictChild(node, i, tree_.hold_->kind(), tree_.totals_, result);
   }
 }
 
-void TreeResidency::ShedUnshared() {
+void TreeResidency::EvictUnshared() {
   if (tree_.empty()) return;
   HF_CHECK(tree_.hold_ != nullptr);
   auto& root = *static_cast<TreeNode*>(tree_.root_.below);
-  ShedResult result;
-  if (!root.Shared()) ShedUnsharedBelow(root, result);
+  EvictedPages result;
+  if (!root.Shared()) EvictUnsharedBelow(root, result);
 }
 
 // ---- whole trees

@@ -26,7 +26,7 @@ struct TreeGap {
 };
 
 // What one step of eviction has met.
-struct ShedResult {
+struct EvictedPages {
   uint64_t freed_bytes = 0;
   uint64_t spared_bytes = 0;  // These had been used recently.
 };
@@ -56,12 +56,12 @@ class TreeResidency {
 
   // Evicts what it can from the lowest node at the rank `hand`, and moves the hand behind that
   // node.
-  void Shed(uint64_t& hand, ShedResult& result);
+  void EvictPages(uint64_t& hand, EvictedPages& result);
   // Evicts all parts that have landed, except the root.
-  void ShedAll();
+  void EvictAll();
   // Evicts landed pages and lowest nodes that no copy of the tree shares any more. It changes no
   // shared node, so other threads may use those copies meanwhile.
-  void ShedUnshared();
+  void EvictUnshared();
   // Frees what faults have read.
   void ForgetFaults() { tree_.faulted_.reset(); }
   // While this is on, the tree throws PageTree::Miss instead of faulting.
@@ -71,10 +71,10 @@ class TreeResidency {
   TreeGap GapAt(const PageTree::Place& place) const;
   bool FindGap(PageTree::Place& place, TreeNode* node, uint64_t first, uint64_t end) const;
   void UnsharePath(PageTree::Place& place);
-  void ShedPages(PageTree::Place& place, ShedResult& result);
-  void ShedBelow(TreeChild& holder, ShedResult& result);
-  void ShedUnsharedBelow(TreeNode& node, ShedResult& result);
-  void ShedNode(PageTree::Place& place, ShedResult& result);
+  void EvictPages(PageTree::Place& place, EvictedPages& result);
+  void EvictBelow(TreeChild& holder, EvictedPages& result);
+  void EvictUnsharedBelow(TreeNode& node, EvictedPages& result);
+  void EvictNode(PageTree::Place& place, EvictedPages& result);
 
   PageTree& tree_;
 };

@@ -125,8 +125,8 @@ void TreeWindow::LandChanges() {
     // A removal must work on a full disk too, so it goes on in memory.
     static_cast<void>(options_.land(image));
   }
-  TreeResidency(copy_.pages).ShedAll();
-  TreeResidency(copy_.second).ShedAll();
+  TreeResidency(copy_.pages).EvictAll();
+  TreeResidency(copy_.second).EvictAll();
   settled_bytes_ = copy_.TreeBytes();
 }
 

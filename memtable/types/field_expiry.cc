@@ -18,7 +18,7 @@ PageOrder OrderOfExpiries(const HashSeed& seed) {
 
 // Behind all that is due. Times are searched as the doubles that scores are: those after the year
 // 287,000, which these do not tell apart, are in the order of the names.
-SortedCut CutBehind(UnixMs due_ms) {
+SortedBound BoundBehind(UnixMs due_ms) {
   return {.score = static_cast<double>(due_ms), .member = std::nullopt, .behind = true};
 }
 
@@ -117,7 +117,7 @@ uint64_t FieldsDue(const CollectionView& hash, UnixMs due_ms) {
   if (!hash.Has(kFieldsExpire) || due_ms == kNoExpiry) return 0;
   if (const Collection* large = hash.object()) {
     if (NoneIsDue(large->second, due_ms)) return 0;
-    const SortedSpot behind = FindCut(large->second, CutBehind(due_ms));
+    const SortedSpot behind = FindBound(large->second, BoundBehind(due_ms));
     return behind.place ? large->second.ItemsBefore(behind.place) + behind.before : 0;
   }
   uint64_t due = 0;
@@ -164,8 +164,8 @@ std::vector<std::string> DueFields(const CollectionView& hash, UnixMs due_ms, si
 }
 
 SortedSpot FindExpiry(const PageTree& expiries, std::string_view field, UnixMs expiry_ms) {
-  return FindCut(expiries,
-                 {.score = static_cast<double>(expiry_ms), .member = field, .behind = true});
+  return FindBound(expiries,
+                   {.score = static_cast<double>(expiry_ms), .member = field, .behind = true});
 }
 
 void FillExpiries(Collection& hash, const PageOrder& order) {
@@ -183,7 +183,7 @@ void FillExpiries(Collection& hash, const PageOrder& order) {
     }
   }
   std::ranges::sort(fields, [](const Timed& one, const Timed& other) {
-    // As CutBehind has them.
+    // As BoundBehind has them.
     const auto first = static_cast<double>(one.expiry_ms);
     const auto second = static_cast<double>(other.expiry_ms);
     return first != second ? first < second : one.field < other.field;

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "memtable/tree/collection.h"
-#include "memtable/types/sorted_cut.h"
+#include "memtable/types/sorted_bound.h"
 
 namespace holdfast::memtable {
 

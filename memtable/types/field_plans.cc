@@ -5,10 +5,10 @@
 #include <map>
 #include <string>
 
-#include "memtable/types/cut_wants.h"
+#include "memtable/types/bound_wants.h"
 #include "memtable/types/field_expiry.h"
 #include "memtable/types/hashed_items.h"
-#include "memtable/types/sorted_cut.h"
+#include "memtable/types/sorted_bound.h"
 
 namespace holdfast::memtable {
 namespace {
@@ -40,8 +40,8 @@ void WantNeighboursOfEmptied(PageWants& wants, const PageTree& pages, const Hash
 // Returns where the field stands, or would stand, with this time. Null means that it is missing.
 std::optional<SortedSpot> WantTime(PageWants& wants, const PageTree& expiries,
                                    std::string_view field, UnixMs expiry_ms) {
-  const SortedCut cut{.score = static_cast<double>(expiry_ms), .member = field, .behind = true};
-  if (!WantPageOfCut(wants, WhichTree::kSecond, expiries, cut)) return std::nullopt;
+  const SortedBound bound{.score = static_cast<double>(expiry_ms), .member = field, .behind = true};
+  if (!WantPageOfBound(wants, WhichTree::kSecond, expiries, bound)) return std::nullopt;
   return FindExpiry(expiries, field, expiry_ms);
 }
 
@@ -98,7 +98,7 @@ bool WantDueCount(PageWants& wants, const CollectionView& hash, UnixMs due_ms) {
   const PageTree& expiries = hash.object()->second;
   const auto due = static_cast<double>(due_ms);
   return !expiries.HasColdParts() || static_cast<double>(FirstExpiry(hash)) > due ||
-         WantPageOfCut(wants, WhichTree::kSecond, expiries, {.score = due, .behind = true});
+         WantPageOfBound(wants, WhichTree::kSecond, expiries, {.score = due, .behind = true});
 }
 
 bool WantDueFields(PageWants& wants, const CollectionView& hash, const HashSeed& seed,

@@ -24,14 +24,14 @@ size_t OffsetIn(std::string_view run, const char* item) {
 
 using Spot = SortedSpot;
 
-Spot FindCut(const CollectionView& set, const SortedCut& cut) {
-  return set.object() != nullptr ? memtable::FindCut(set.object()->pages, cut)
-                                 : memtable::FindCut(set.pack(), cut);
+Spot FindBound(const CollectionView& set, const SortedBound& bound) {
+  return set.object() != nullptr ? memtable::FindBound(set.object()->pages, bound)
+                                 : memtable::FindBound(set.pack(), bound);
 }
 
 // Right behind the member, or where it belongs.
 Spot FindMember(const CollectionView& set, std::string_view member, double score) {
-  return FindCut(set, {.score = score, .member = member, .behind = true});
+  return FindBound(set, {.score = score, .member = member, .behind = true});
 }
 
 // ---- the second tree of a large set: each member with its score
@@ -230,11 +230,11 @@ ScoredName At(const CollectionView& set, uint64_t rank) {
 // Where scores differ texts are in no order. Of a small set it is what stands before the first that
 // is not, as in Redis, whose skiplists find anything in a large one; here the members alone decide,
 // whatever pages they lie in: replay must find the same.
-uint64_t ItemsBeforeText(const CollectionView& set, const SortedCut& cut) {
+uint64_t ItemsBeforeText(const CollectionView& set, const SortedBound& bound) {
   constexpr uint64_t kSmall = 512;
   const auto stands_before = [&](uint64_t rank) {
-    const int order = ElementText(At(set, rank).member()).view().compare(*cut.member);
-    return order < 0 || (order == 0 && cut.behind);
+    const int order = ElementText(At(set, rank).member()).view().compare(*bound.member);
+    return order < 0 || (order == 0 && bound.behind);
   };
   uint64_t first = 0;
   if (set.size() <= kSmall) {
@@ -254,17 +254,17 @@ uint64_t ItemsBeforeText(const CollectionView& set, const SortedCut& cut) {
 
 }  // namespace
 
-bool IsOutermost(const SortedCut& cut) {
+bool IsOutermost(const SortedBound& bound) {
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
-  return !cut.member && (!cut.score || *cut.score == (cut.behind ? kInfinity : -kInfinity));
+  return !bound.member && (!bound.score || *bound.score == (bound.behind ? kInfinity : -kInfinity));
 }
 
-uint64_t ItemsBefore(const CollectionView& set, const SortedCut& cut) {
-  if (IsOutermost(cut)) return cut.behind ? set.size() : 0;
-  const bool by_text = !cut.score && set.size() != 0;
+uint64_t ItemsBefore(const CollectionView& set, const SortedBound& bound) {
+  if (IsOutermost(bound)) return bound.behind ? set.size() : 0;
+  const bool by_text = !bound.score && set.size() != 0;
   if (by_text && At(set, 0).score != At(set, set.size() - 1).score)
-    return ItemsBeforeText(set, cut);
-  const Spot spot = FindCut(set, cut);
+    return ItemsBeforeText(set, bound);
+  const Spot spot = FindBound(set, bound);
   return spot.place ? set.object()->pages.ItemsBefore(spot.place) + spot.before : spot.before;
 }
 

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "memtable/tree/collection.h"
-#include "memtable/types/sorted_cut.h"
+#include "memtable/types/sorted_bound.h"
 
 namespace holdfast::memtable {
 
@@ -31,9 +31,9 @@ bool StandsBefore(const ScoredName& first, const ScoredName& second);
 std::optional<double> ScoreOf(const CollectionView& set, const HashSeed& seed,
                               std::string_view member);
 
-// Whether the cut lies before or behind all members of any set. ItemsBefore reads no page for it.
-bool IsOutermost(const SortedCut& cut);
-uint64_t ItemsBefore(const CollectionView& set, const SortedCut& cut);
+// Whether the bound lies before or behind all members of any set. ItemsBefore reads no page for it.
+bool IsOutermost(const SortedBound& bound);
+uint64_t ItemsBefore(const CollectionView& set, const SortedBound& bound);
 
 struct PositionRange {
   uint64_t first = 0;

@@ -16,14 +16,14 @@ class TlsLink final : public commands::Link {
   TlsLink(Socket socket, std::shared_ptr<const tls::Context> context)
       : socket_(std::move(socket)), channel_(std::move(context), socket_.fd()) {}
 
-  Status Handshake(const commands::Patience& patience) {
+  Status Handshake(const commands::IoTimeout& io_timeout) {
     channel_.BecomeDialler({});
     while (true) {
       const tls::Channel::Progress progress = channel_.Handshake();
       if (progress == tls::Channel::Progress::kFailed) return Failure();
-      HF_TRY_STATUS(Flush(patience));
+      HF_TRY_STATUS(Flush(io_timeout));
       if (progress == tls::Channel::Progress::kDone) return {};
-      const Status answered = socket_.Await(Socket::Event::kReadable, patience);
+      const Status answered = socket_.Await(Socket::Event::kReadable, io_timeout);
       if (!answered)
         return MakeError(ErrorCode::kUnavailable, "TLS handshake: " + answered.error().message);
     }
@@ -37,12 +37,12 @@ class TlsLink final : public commands::Link {
     return read < 0 ? 0 : static_cast<size_t>(read);
   }
 
-  Status Write(std::string_view bytes, const commands::Patience& patience) override {
+  Status Write(std::string_view bytes, const commands::IoTimeout& io_timeout) override {
     while (!bytes.empty()) {
       const ssize_t taken = channel_.Write({&bytes, 1});
       if (taken < 0 && errno != EAGAIN) return Failure();
       if (taken > 0) bytes.remove_prefix(static_cast<size_t>(taken));
-      HF_TRY_STATUS(Flush(patience));
+      HF_TRY_STATUS(Flush(io_timeout));
     }
     return {};
   }
@@ -50,11 +50,11 @@ class TlsLink final : public commands::Link {
   int FileDescriptor() const override { return socket_.fd(); }
 
  private:
-  Status Flush(const commands::Patience& patience) {
+  Status Flush(const commands::IoTimeout& io_timeout) {
     while (true) {
       if (!channel_.Flush()) return Failure();
       if (channel_.UnsentBytes() == 0) return {};
-      HF_TRY_STATUS(socket_.Await(Socket::Event::kWritable, patience));
+      HF_TRY_STATUS(socket_.Await(Socket::Event::kWritable, io_timeout));
     }
   }
 
@@ -73,18 +73,18 @@ class TlsLink final : public commands::Link {
 
 Result<std::unique_ptr<commands::Link>> TlsDialer::Dial(const commands::Endpoint& endpoint,
                                                         bool tls,
-                                                        const commands::Patience& patience) {
-  if (!tls) return plain_.Dial(endpoint, false, patience);
+                                                        const commands::IoTimeout& io_timeout) {
+  if (!tls) return plain_.Dial(endpoint, false, io_timeout);
   const tls::Settings settings = tls::Settings::ForDialling(config_);
-  if (settings.authorities.empty()) {
+  if (settings.ca_paths.empty()) {
     return MakeError(ErrorCode::kInvalidArgument,
                      "set tls-ca-cert-file or tls-ca-cert-dir, so that the other server's "
                      "certificate can be verified");
   }
   std::shared_ptr<const tls::Context> context = HF_TRY(tls::Context::Make(settings));
   auto link =
-      std::make_unique<TlsLink>(HF_TRY(Socket::Connect(endpoint, patience)), std::move(context));
-  HF_TRY_STATUS(link->Handshake(patience));
+      std::make_unique<TlsLink>(HF_TRY(Socket::Connect(endpoint, io_timeout)), std::move(context));
+  HF_TRY_STATUS(link->Handshake(io_timeout));
   return link;
 }
 

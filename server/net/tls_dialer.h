@@ -16,7 +16,7 @@ class TlsDialer final : public commands::Dialer {
   explicit TlsDialer(const config::Config& config) : config_(config) {}
 
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint& endpoint, bool tls,
-                                               const commands::Patience& patience) override;
+                                               const commands::IoTimeout& io_timeout) override;
 
  private:
   const config::Config& config_;

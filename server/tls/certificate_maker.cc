@@ -24,7 +24,7 @@ namespace {
 
 constexpr size_t kMostNameBytes = 64;  // X.509 allows no longer common name.
 constexpr int kValidDays = 3653;
-constexpr uint64_t kMostAuthorityFileBytes = 1 << 20;
+constexpr uint64_t kMostCaFileBytes = 1 << 20;
 
 struct KeyedCertificate {
   Certificate certificate;
@@ -85,11 +85,11 @@ bool SetRandomSerial(X509* certificate) {
 }
 
 // Without an `authority` it creates one. The validity begins a day ago, since clocks differ.
-Result<KeyedCertificate> Issue(const std::string& name, const KeyedCertificate* authority) {
+Result<KeyedCertificate> Issue(const std::string& name, const KeyedCertificate* ca) {
   KeyedCertificate issued{Certificate(X509_new()), Key(EVP_EC_gen("P-256"))};
   X509* made = issued.certificate.get();
   if (made == nullptr || issued.key == nullptr) return CannotMake();
-  const KeyedCertificate& signer = authority != nullptr ? *authority : issued;
+  const KeyedCertificate& signer = ca != nullptr ? *ca : issued;
   const auto* text = reinterpret_cast<const unsigned char*>(name.c_str());
   const bool complete =
       X509_set_version(made, X509_VERSION_3) == 1 && SetRandomSerial(made) &&
@@ -152,19 +152,19 @@ Result<bool> HasPair(FileSystem& files, const std::string& stem) {
                                stem, has_key ? "key" : "crt", has_key ? "crt" : "key"));
 }
 
-Result<std::string> ReadAuthorityFile(FileSystem& files, const std::string& path) {
+Result<std::string> ReadCaFile(FileSystem& files, const std::string& path) {
   const auto file = HF_TRY(files.Open(path, {}));
   const uint64_t size = HF_TRY(file->Size());
-  std::string text(std::min(size, kMostAuthorityFileBytes), '\0');
+  std::string text(std::min(size, kMostCaFileBytes), '\0');
   text.resize(HF_TRY(file->ReadAt(0, text)));
   return text;
 }
 
-Result<KeyedCertificate> LoadAuthority(FileSystem& files, const std::string& stem) {
+Result<KeyedCertificate> LoadCa(FileSystem& files, const std::string& stem) {
   const std::string path = stem + ".crt";
   const std::string key_path = stem + ".key";
-  const std::string pem = HF_TRY(ReadAuthorityFile(files, path));
-  const std::string key_pem = HF_TRY(ReadAuthorityFile(files, key_path));
+  const std::string pem = HF_TRY(ReadCaFile(files, path));
+  const std::string key_pem = HF_TRY(ReadCaFile(files, key_path));
   std::vector<Certificate> found = HF_TRY(CertificatesIn(pem, path));
   Key key = HF_TRY(KeyIn(key_pem, key_path, ""));
   HF_TRY_STATUS(CheckTime(found.front(), path));
@@ -177,10 +177,10 @@ Result<KeyedCertificate> LoadAuthority(FileSystem& files, const std::string& ste
   return KeyedCertificate{std::move(found.front()), std::move(key)};
 }
 
-Result<KeyedCertificate> CreateAuthority(FileSystem& files, const std::string& stem) {
-  KeyedCertificate authority = HF_TRY(Issue("Holdfast cluster authority", nullptr));
-  HF_TRY_STATUS(SavePair(files, stem, authority));
-  return authority;
+Result<KeyedCertificate> CreateCa(FileSystem& files, const std::string& stem) {
+  KeyedCertificate ca = HF_TRY(Issue("Holdfast cluster authority", nullptr));
+  HF_TRY_STATUS(SavePair(files, stem, ca));
+  return ca;
 }
 
 }  // namespace
@@ -190,21 +190,21 @@ Status MakePeerCertificates(FileSystem& files, const std::string& directory,
   for (const std::string& name : names) HF_TRY_STATUS(CheckCertificateName(name));
   HF_TRY_STATUS(files.CreateDirectory(directory));
   const std::string prefix = directory + "/";
-  const bool has_authority = HF_TRY(HasPair(files, prefix + "ca"));
+  const bool has_ca = HF_TRY(HasPair(files, prefix + "ca"));
   std::vector<std::string> missing;
   for (const std::string& name : names) {
     const bool exists = HF_TRY(HasPair(files, prefix + name));
-    if (exists && !has_authority) {
+    if (exists && !has_ca) {
       return MakeError(
           ErrorCode::kInvalidArgument,
           fmt::format("{0}{1}.crt exists, but its authority {0}ca.crt is missing", prefix, name));
     }
     if (!exists && std::ranges::find(missing, name) == missing.end()) missing.push_back(name);
   }
-  const KeyedCertificate authority = HF_TRY(has_authority ? LoadAuthority(files, prefix + "ca")
-                                                          : CreateAuthority(files, prefix + "ca"));
+  const KeyedCertificate ca =
+      HF_TRY(has_ca ? LoadCa(files, prefix + "ca") : CreateCa(files, prefix + "ca"));
   for (const std::string& name : missing) {
-    const KeyedCertificate issued = HF_TRY(Issue(name, &authority));
+    const KeyedCertificate issued = HF_TRY(Issue(name, &ca));
     HF_TRY_STATUS(SavePair(files, prefix + name, issued));
   }
   return files.SyncDirectory(directory);

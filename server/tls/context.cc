@@ -15,7 +15,7 @@
 
 #include "holdfast/check.h"
 #include "holdfast/text.h"
-#include "server/tls/authority_folder.h"
+#include "server/tls/ca_folder.h"
 
 namespace holdfast::server::tls {
 namespace {
@@ -57,7 +57,7 @@ Result<size_t> Trust(X509_STORE* store, const std::string& path,
                      std::vector<std::string>& warnings) {
   std::error_code failed;
   const bool folder = std::filesystem::is_directory(path, failed);
-  const AuthorityFiles files = folder ? ChooseAuthorityFiles(path) : AuthorityFiles{{path}, {}};
+  const CaFiles files = folder ? ChooseCaFiles(path) : CaFiles{{path}, {}};
   for (const std::string& file : files.passed_over) {
     warnings.push_back(
         fmt::format("{} is ignored: its directory uses hashed file names, so only certificates "
@@ -70,10 +70,10 @@ Result<size_t> Trust(X509_STORE* store, const std::string& path,
     const auto found = pem ? CertificatesIn(*pem, file) : std::unexpected(pem.error());
     if (!found && folder) continue;  // a key, or somebody's notes
     if (!found) return std::unexpected(found.error());
-    for (const Certificate& authority : *found) {
-      if (X509_STORE_add_cert(store, authority.get()) != 1)
+    for (const Certificate& ca : *found) {
+      if (X509_STORE_add_cert(store, ca.get()) != 1)
         return Refuse(fmt::format("{}: {}", file, LastReason()));
-      if (CheckTime(authority, file)) ++valid;
+      if (CheckTime(ca, file)) ++valid;
     }
   }
   return valid;
@@ -95,7 +95,7 @@ Result<std::shared_ptr<const Context>> Context::Make(const Settings& settings) {
   }
   std::shared_ptr<Context> made(new Context(settings.dials));
   HF_TRY_STATUS(made->SetRules(settings));
-  HF_TRY_STATUS(made->SetAuthorities(settings));
+  HF_TRY_STATUS(made->SetCas(settings));
   HF_TRY_STATUS(made->SetCertificates(settings));
   made->SetSessions(settings);
   made->user_from_ = settings.user_from;
@@ -158,11 +158,11 @@ Status Context::SetRules(const Settings& settings) {
 }
 
 // They are read even if clients show no certificates: the server's own chain may lack some.
-Status Context::SetAuthorities(const Settings& settings) {
+Status Context::SetCas(const Settings& settings) {
   size_t valid = 0;
-  for (const std::string& path : settings.authorities) {
+  for (const std::string& path : settings.ca_paths) {
     std::error_code failed;
-    if (std::ranges::count(settings.optional_authorities, path) != 0 &&
+    if (std::ranges::count(settings.optional_ca_paths, path) != 0 &&
         !std::filesystem::exists(path, failed) && !failed) {
       without_effect_.push_back(
           fmt::format("{} in tls-ca-cert-dir is ignored: it does not exist", path));
@@ -180,12 +180,12 @@ Status Context::SetAuthorities(const Settings& settings) {
     }
     return {};
   }
-  if (settings.authorities.empty()) {
+  if (settings.ca_paths.empty()) {
     return Refuse(
         "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-auth-clients is "
         "enabled!");
   }
-  has_authority_ = valid > 0;
+  has_ca_ = valid > 0;
   const bool needed = settings.client_certificates == ClientCertificates::kNeeded;
   SSL_CTX_set_verify(context_, SSL_VERIFY_PEER | (needed ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                      nullptr);
@@ -215,7 +215,7 @@ std::vector<std::string> Context::Warnings() const {
     if (const Status checked = shown.CheckTimes(); !checked)
       warnings.push_back(checked.error().message);
   }
-  if (!has_authority_)
+  if (!has_ca_)
     warnings.emplace_back(
         "no CA certificate is currently valid, so all client certificates are rejected");
   return warnings;

@@ -36,7 +36,7 @@ class Context {
  private:
   explicit Context(bool dials = false);
   Status SetRules(const Settings& settings);
-  Status SetAuthorities(const Settings& settings);
+  Status SetCas(const Settings& settings);
   Status SetCertificates(const Settings& settings);
   void SetSessions(const Settings& settings);
   static int ChooseCertificate(ssl_st* session, void* context);
@@ -44,7 +44,7 @@ class Context {
   ssl_ctx_st* context_;
   std::vector<Credentials> credentials_;
   UserFrom user_from_ = UserFrom::kNowhere;
-  bool has_authority_ = true;
+  bool has_ca_ = true;
   std::string rejection_by_peers_;
   std::vector<std::string> without_effect_;  // warnings
 };

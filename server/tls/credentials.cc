@@ -114,14 +114,14 @@ Status Credentials::CheckServerPurpose() const {
                   file_, SubjectText(leaf_)));
 }
 
-Status Credentials::VerifyForPeers(x509_store_st* authorities) const {
+Status Credentials::VerifyForPeers(x509_store_st* ca_store) const {
   const Stack chain = StackOf(chain_);
   for (const auto& [purpose, usage] :
        {std::pair("ssl_server", "serverAuth"), std::pair("ssl_client", "clientAuth")}) {
     const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
         X509_STORE_CTX_new(), X509_STORE_CTX_free);
     HF_CHECK(check != nullptr &&
-             X509_STORE_CTX_init(check.get(), authorities, leaf_.get(), chain.get()) == 1 &&
+             X509_STORE_CTX_init(check.get(), ca_store, leaf_.get(), chain.get()) == 1 &&
              X509_STORE_CTX_set_default(check.get(), purpose) == 1);
     const bool verified = X509_verify_cert(check.get()) == 1;
     ERR_clear_error();
@@ -158,9 +158,9 @@ bool Credentials::SharesNameWith(const Credentials& other) const {
   return shares;
 }
 
-void Credentials::FindChain(x509_store_st* authorities) {
+void Credentials::FindChain(x509_store_st* ca_store) {
   X509_STORE_CTX* search = X509_STORE_CTX_new();
-  if (chain_.empty() && X509_STORE_CTX_init(search, authorities, leaf_.get(), nullptr) == 1) {
+  if (chain_.empty() && X509_STORE_CTX_init(search, ca_store, leaf_.get(), nullptr) == 1) {
     X509_verify_cert(search);  // it is not the verdict that counts
     STACK_OF(X509)* found = X509_STORE_CTX_get1_chain(search);
     for (int i = 1; i < sk_X509_num(found); ++i) {

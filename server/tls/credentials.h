@@ -22,7 +22,7 @@ class Credentials {
 
   // The chain, as far as `authorities` have it, where the file has none: clients may not know those
   // who stand between the certificate and the root.
-  void FindChain(x509_store_st* authorities);
+  void FindChain(x509_store_st* ca_store);
 
   enum class Match { kExact, kWildcard };
   bool IsFor(const std::string& host, Match match) const;
@@ -33,7 +33,7 @@ class Credentials {
   // Fails if clients will reject the certificate because it is not meant for a server.
   Status CheckServerPurpose() const;
   // Verifies the chain as another node would, both as a server's and as a client's.
-  Status VerifyForPeers(x509_store_st* authorities) const;
+  Status VerifyForPeers(x509_store_st* ca_store) const;
   bool operator==(const Credentials& other) const;
 
   // `beside`: what the context has for other kinds of keys.

@@ -19,7 +19,7 @@ std::string StampOf(const std::string& path) {
 }
 
 // OpenSSL reads tls-ca-cert-dir as a list with colons. A path that exists is not split.
-std::vector<std::string> AuthorityFolders(const config::Config& config) {
+std::vector<std::string> CaFolders(const config::Config& config) {
   const std::string whole = config.Path("tls-ca-cert-dir");
   if (struct stat found{}; ::stat(whole.c_str(), &found) == 0) return {whole};
   const std::string list = config.Text("tls-ca-cert-dir");
@@ -42,11 +42,11 @@ Settings Settings::From(const config::Config& config) {
   for (size_t i = 0; i + 1 < more.size(); i += 2)
     now.certificates.push_back({more[i], more[i + 1]});
   now.key_password = config.Text("tls-key-file-pass");
-  now.authorities = config.Paths("tls-extra-ca-certs");
+  now.ca_paths = config.Paths("tls-extra-ca-certs");
   if (std::string file = config.Path("tls-ca-cert-file"); !file.empty())
-    now.authorities.push_back(std::move(file));
-  now.optional_authorities = AuthorityFolders(config);
-  for (const std::string& folder : now.optional_authorities) now.authorities.push_back(folder);
+    now.ca_paths.push_back(std::move(file));
+  now.optional_ca_paths = CaFolders(config);
+  for (const std::string& folder : now.optional_ca_paths) now.ca_paths.push_back(folder);
   now.client_certificates = config.Enum<ClientCertificates>("tls-auth-clients");
   now.user_from = config.Enum<UserFrom>("tls-auth-clients-user");
   now.protocols = config.Text("tls-protocols");
@@ -60,10 +60,10 @@ Settings Settings::From(const config::Config& config) {
   return now;
 }
 
-Settings Settings::ForPeers(CertificateFiles files, std::string authority) {
+Settings Settings::ForPeers(CertificateFiles files, std::string ca) {
   Settings peers;
   peers.certificates.push_back(std::move(files));
-  peers.authorities.push_back(std::move(authority));
+  peers.ca_paths.push_back(std::move(ca));
   peers.protocols = "TLSv1.3";
   peers.caches_sessions = false;
   peers.dials = true;
@@ -91,7 +91,7 @@ std::string Settings::FileStamp() const {
   std::string stamp = StampOf(dh_file);
   for (const CertificateFiles& files : certificates)
     stamp += StampOf(files.certificate) + StampOf(files.key);
-  for (const std::string& path : authorities) {
+  for (const std::string& path : ca_paths) {
     stamp += StampOf(path);
     for (const std::string& member : MembersOf(path)) stamp += StampOf(member);
   }

@@ -21,10 +21,9 @@ struct Settings {
   // The first is for clients that ask for no name, or for one that no other has.
   std::vector<CertificateFiles> certificates;
   std::string key_password;
-  std::vector<std::string>
-      authorities;  // files and folders, of those who sign clients' certificates
+  std::vector<std::string> ca_paths;  // files and folders, of those who sign clients' certificates
   // The entries of `authorities` that may be missing, as OpenSSL allows for tls-ca-cert-dir.
-  std::vector<std::string> optional_authorities;
+  std::vector<std::string> optional_ca_paths;
   ClientCertificates client_certificates = ClientCertificates::kNeeded;
   UserFrom user_from = UserFrom::kNowhere;
   std::string protocols;
@@ -43,7 +42,7 @@ struct Settings {
   static Settings From(const config::Config& config);
   // For both ends of a connection between nodes. Each end verifies the other's chain, but no host
   // name. Sessions are not resumed.
-  static Settings ForPeers(CertificateFiles files, std::string authority);
+  static Settings ForPeers(CertificateFiles files, std::string ca);
   // For the connections that the server opens to a primary or for MIGRATE. As in Redis, the other
   // server's chain is verified, but not its host name. A certificate is optional.
   static Settings ForDialling(const config::Config& config);

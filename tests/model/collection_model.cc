@@ -79,7 +79,7 @@ void CollectionModel::ChangeMixture() {
   slow_reads_ = Below(5) == 0;
   calm_ = slow_reads_ || Below(4) == 0 ? 1 : 1 + Below(6);
   sweep_steps_ = Below(4) == 0 ? 0 : 1 + Below(4);
-  sheds_ = Below(4) != 0;
+  evicts_pages_ = Below(4) != 0;
   evicts_ = Below(2) == 0;
   steady_ = Below(5) != 0;
   if (Below(3) != 0) return;
@@ -471,7 +471,7 @@ void CollectionModel::Residency() {
   const size_t what = Below(20);
   if (what < 9) return tier_->Land(true);
   if (what < 12) return Spill(SomeKey(), evicts_ && Below(3) != 0);
-  if (what < 15) return Shed();
+  if (what < 15) return EvictPages();
   if (what < 18) {
     for (size_t left = sweep_steps_; left > 0 && violation_.empty(); --left)
       rows_.SweepStep(random_);
@@ -497,15 +497,15 @@ void CollectionModel::Spill(const KeyHandle& key, bool evict) {
 }
 
 // One turn evicts only a small part of a collection, so this takes several.
-void CollectionModel::Shed() {
-  if (!sheds_) return;
+void CollectionModel::EvictPages() {
+  if (!evicts_pages_) return;
   keyspace::Paging& paging = keyspace_->paging();
   const uint64_t evicted = paging.evicted_bytes();
   const uint64_t faults = rows_.Faults();
   const bool in_turn = Below(2) == 0;
   size_t turns = 1 + Below(Below(3) == 0 ? 24 : 4);
   if (in_turn) {
-    for (; turns > 0; --turns) paging.ShedNext(Below(8) == 0);
+    for (; turns > 0; --turns) paging.EvictNext(Below(8) == 0);
   } else {
     const KeyHandle key = SomeKey();
     LockedShards locks(*keyspace_);
@@ -513,9 +513,9 @@ void CollectionModel::Shed() {
     Entry* entry = Find(key);
     if (entry == nullptr || entry->object() == nullptr || entry->object()->listing == nullptr)
       return;
-    for (; turns > 0; --turns) paging.Shed(key, *entry);
+    for (; turns > 0; --turns) paging.EvictPages(key, *entry);
   }
-  if (paging.evicted_bytes() != evicted) Saw(in_turn ? "pages shed in turn" : "pages shed");
+  if (paging.evicted_bytes() != evicted) Saw(in_turn ? "pages evicted in turn" : "pages evicted");
   if (rows_.Faults() != faults) Violate("eviction has read a cold page");
 }
 

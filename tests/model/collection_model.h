@@ -149,7 +149,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   // ---- residency
   void Residency();
   void Spill(const keyspace::KeyHandle& key, bool evict);
-  void Shed();
+  void EvictPages();
   void FreeDiscarded();
   void QueuePostponed();
   std::vector<keyspace::KeyHandle> AllKeys();
@@ -191,7 +191,7 @@ class CollectionModel final : public keyspace::CutSink, public keyspace::ChangeL
   size_t calm_ = 1;          // The higher it is, the rarer commands are.
   bool slow_reads_ = false;  // No read ends.
   size_t sweep_steps_ = 1;   // The sweep takes up to so many steps at once.
-  bool sheds_ = true;
+  bool evicts_pages_ = true;
   bool evicts_ = true;     // Otherwise keys stay in memory when they have been written.
   bool steady_ = false;    // Keys are seldom replaced, so that their trees have long histories.
   int busy_database_ = 0;  // half of all is about one key

@@ -392,7 +392,7 @@ void CollectionModel::Open(const Checkpoint& from) {
       .seed = {7, 11}, .databases = kDatabases, .shards = SteppedTier::kShards});
   tier_ = std::make_unique<SteppedTier>(SteppedTier::Parts{
       .rows = &rows_, .keyspace = keyspace_.get(), .random = &random_, .fault = fault_});
-  // The limit decides which collections take turns to shed pages, and when they are written.
+  // The limit decides which collections take turns to evict pages, and when they are written.
   constexpr uint64_t kLimits[] = {0, 200 << 10, 4 << 20, 4 << 20};
   keyspace_->budget().SetLimit(kLimits[Below(std::size(kLimits))]);
   keyspace_->AttachColdStore(*tier_);

@@ -60,9 +60,9 @@ class LateReadTest : public testing::Test {
     tier_.LandAll();
     ASSERT_EQ(Find(), nullptr);
   }
-  void ShedAll() {
+  void EvictAll() {
     Do([&](KeyAccess&) {
-      for (int turn = 0; turn < 100; ++turn) keyspace_.paging().Shed(key_, *Find());
+      for (int turn = 0; turn < 100; ++turn) keyspace_.paging().EvictPages(key_, *Find());
     });
     ASSERT_EQ(Find()->object()->pages.pages(), 0U);
   }
@@ -140,7 +140,7 @@ TEST_F(LateReadTest, AnOldPageIsStillReadableAndIsNotPutIn) {
   late->Start(keyspace_);
   PutFields(kField, kField + 1, 2);
   Write();
-  ShedAll();
+  EvictAll();
   Sweep();
   tier_.ReadAll();
   ASSERT_TRUE(late->Ready());

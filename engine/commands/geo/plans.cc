@@ -13,7 +13,7 @@ namespace holdfast::commands {
 
 using geo::SearchForm;
 using memtable::PositionRange;
-using sorted_set::WantCut;
+using sorted_set::WantBound;
 using sorted_set::WantName;
 using sorted_set::WantRange;
 
@@ -59,8 +59,8 @@ void PlanSearch(PlanContext& plan, SearchForm form) {
   const std::vector<geo::Range> around = geo::ScoresAround(request->shape);
   std::vector<PositionRange> cells;
   for (const geo::Range& scores : around) {
-    const auto first = WantCut(plan, {.score = scores.min});
-    const auto end = WantCut(plan, {.score = scores.max});
+    const auto first = WantBound(plan, {.score = scores.min});
+    const auto end = WantBound(plan, {.score = scores.max});
     if (!first || !end) continue;
     cells.push_back({.first = *first, .end = *end});
   }

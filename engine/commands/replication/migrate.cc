@@ -86,8 +86,8 @@ class Migration {
   Migration(CommandContext& ctx, MigrateRequest request)
       : ctx_(ctx),
         request_(std::move(request)),
-        patience_{.timeout = std::chrono::milliseconds(request_.timeout_ms),
-                  .keep_going = [&ctx] { return !ctx.scripts->StoreIsClosing(); }} {}
+        io_timeout_{.timeout = std::chrono::milliseconds(request_.timeout_ms),
+                    .keep_going = [&ctx] { return !ctx.scripts->StoreIsClosing(); }} {}
 
   // The result is false if none of the keys exists. The message of an error is the reply.
   Result<bool> Run() {
@@ -138,14 +138,14 @@ class Migration {
     if (!ctx_.scripts->AwaitLog(request_.timeout_ms))
       return MakeError(ErrorCode::kIoError, "IOERR error or timeout writing to the local log");
     if (link_ == nullptr && request_.target.port != 0) {
-      auto connected = ctx_.services.replication->Connect(request_.target, patience_);
+      auto connected = ctx_.services.replication->Connect(request_.target, io_timeout_);
       if (!connected && connected.error().code != ErrorCode::kUnavailable)
         return MakeError(ErrorCode::kIoError, "IOERR " + connected.error().message);
       if (connected) link_ = *std::move(connected);
     }
     if (link_ == nullptr)
       return MakeError(ErrorCode::kIoError, "IOERR error or timeout connecting to the client");
-    if (!link_->Write(std::exchange(output_, {}), patience_))
+    if (!link_->Write(std::exchange(output_, {}), io_timeout_))
       return MakeError(ErrorCode::kIoError, "IOERR error or timeout writing to target instance");
     return {};
   }
@@ -157,7 +157,7 @@ class Migration {
     std::string first_error;
     bool preface_failed = false;
     for (size_t i = 0; i < preface + sent_.size(); ++i) {
-      const Result<std::string> reply = replies.Next(patience_);
+      const Result<std::string> reply = replies.Next(io_timeout_);
       const bool failed = reply && reply->starts_with('-');
       if (!failed && reply != "+OK") {
         if (!first_error.empty()) return MakeError(ErrorCode::kIoError, first_error);
@@ -176,7 +176,7 @@ class Migration {
 
   CommandContext& ctx_;
   const MigrateRequest request_;
-  const Patience patience_;
+  const IoTimeout io_timeout_;
   std::unique_ptr<Link> link_;
   std::string output_;
   std::vector<std::string_view> sent_;

@@ -17,7 +17,7 @@ using sorted_set::AddOptions;
 using sorted_set::Range;
 using sorted_set::RangeOf;
 using sorted_set::RangeOptions;
-using sorted_set::WantCut;
+using sorted_set::WantBound;
 using sorted_set::WantName;
 using sorted_set::WantPop;
 
@@ -33,8 +33,8 @@ void PlanAdd(PlanContext& plan, const AddOptions& named) {
 // Returns whether the range can be turned into ranks. Both ends are asked for in the same round.
 bool WantEnds(PlanContext& plan, const Range& range) {
   if (!range.from) return true;
-  const bool has_first = WantCut(plan, *range.from).has_value();
-  return WantCut(plan, range.to).has_value() && has_first;
+  const bool has_first = WantBound(plan, *range.from).has_value();
+  return WantBound(plan, range.to).has_value() && has_first;
 }
 
 // The range begins at args[first], and its options follow it.
@@ -114,7 +114,7 @@ void PlanZRank(PlanContext& plan) {
     return;
   if (!WantName(plan, member)) return;
   if (const auto score = memtable::ScoreOf(plan.view, plan.order.seed, member))
-    WantCut(plan, {.score = score, .member = member});
+    WantBound(plan, {.score = score, .member = member});
 }
 
 void PlanZCount(PlanContext& plan) { PlanCount(plan, RangeOf::kScores); }

@@ -8,25 +8,25 @@ namespace holdfast::commands::sorted_set {
 
 using memtable::CollectionView;
 using memtable::PositionRange;
-using memtable::SortedCut;
+using memtable::SortedBound;
 
 namespace {
 
 // "(1.5" is without what has that score.
-std::optional<SortedCut> ScoreCut(std::string_view argument, bool is_end) {
+std::optional<SortedBound> ScoreBound(std::string_view argument, bool is_end) {
   const bool open = argument.starts_with('(');
   const auto score = ParseBound(argument.substr(open ? 1 : 0));
   if (!score) return std::nullopt;
-  return SortedCut{.score = score, .behind = open != is_end};
+  return SortedBound{.score = score, .behind = open != is_end};
 }
 
-std::optional<SortedCut> TextCut(std::string_view argument, bool is_end) {
+std::optional<SortedBound> TextBound(std::string_view argument, bool is_end) {
   // All, or nothing.
   const std::string_view whole = UntilNul(argument);
-  if (whole == "-" || whole == "+") return SortedCut{.behind = whole == "+"};
+  if (whole == "-" || whole == "+") return SortedBound{.behind = whole == "+"};
   if (!argument.starts_with('(') && !argument.starts_with('[')) return std::nullopt;
   const bool open = argument.starts_with('(');
-  return SortedCut{.member = argument.substr(1), .behind = open != is_end};
+  return SortedBound{.member = argument.substr(1), .behind = open != is_end};
 }
 
 // LIMIT: a negative offset is behind everything, a negative count is all.
@@ -91,9 +91,9 @@ std::optional<Range> ParseRange(const ArgumentReader& in, RangeOf of, size_t fir
     range.stop = *stop;
     return range;
   }
-  const auto cut = of == RangeOf::kScores ? ScoreCut : TextCut;
-  range.from = cut(in.args()[backwards ? first + 1 : first], false);
-  const auto to = cut(in.args()[backwards ? first : first + 1], true);
+  const auto bound = of == RangeOf::kScores ? ScoreBound : TextBound;
+  range.from = bound(in.args()[backwards ? first + 1 : first], false);
+  const auto to = bound(in.args()[backwards ? first : first + 1], true);
   if (!range.from || !to) {
     return in.Refuse(of == RangeOf::kScores ? "ERR min or max is not a float"
                                             : "ERR min or max not valid string range item");

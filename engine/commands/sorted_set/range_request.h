@@ -27,8 +27,8 @@ struct RangeOptions {
 struct Range {
   int64_t start = 0;  // of positions, as they were given
   int64_t stop = 0;
-  std::optional<memtable::SortedCut> from;  // of scores and texts
-  memtable::SortedCut to;
+  std::optional<memtable::SortedBound> from;  // of scores and texts
+  memtable::SortedBound to;
 };
 
 // Adds the options from args[first] on to those that the command's name implies.

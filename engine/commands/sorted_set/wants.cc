@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "memtable/run.h"
-#include "memtable/types/cut_wants.h"
+#include "memtable/types/bound_wants.h"
 
 namespace holdfast::commands::sorted_set {
 
@@ -13,7 +13,7 @@ using memtable::PageTree;
 using memtable::PositionRange;
 using memtable::ReadAhead;
 using memtable::ScoredName;
-using memtable::SortedCut;
+using memtable::SortedBound;
 using memtable::WhichTree;
 
 namespace {
@@ -29,9 +29,9 @@ uint64_t HashOf(const PlanContext& plan, const ScoredName& member) {
   return memtable::HashOfElement(plan.order.seed, member.member());
 }
 
-// Wants the page of the first tree in which the cut lies.
-bool WantPageAt(PlanContext& plan, const SortedCut& cut) {
-  return memtable::WantPageOfCut(plan.wants, WhichTree::kFirst, ByScore(plan), cut);
+// Wants the page of the first tree in which the bound lies.
+bool WantPageAt(PlanContext& plan, const SortedBound& bound) {
+  return memtable::WantPageOfBound(plan.wants, WhichTree::kFirst, ByScore(plan), bound);
 }
 
 double ScoreAtRank(const PlanContext& plan, uint64_t rank) {
@@ -41,8 +41,8 @@ double ScoreAtRank(const PlanContext& plan, uint64_t rank) {
   return score;
 }
 
-// PutScore and EraseMember search for this cut.
-SortedCut CutBehind(std::string_view member, double score) {
+// PutScore and EraseMember search for this bound.
+SortedBound BoundBehind(std::string_view member, double score) {
   return {.score = score, .member = member, .behind = true};
 }
 
@@ -51,8 +51,8 @@ SortedCut CutBehind(std::string_view member, double score) {
 // command may be inserted there. When any page becomes empty, the search for such a member may have
 // to look into the next page, whose fence need not tell it from that member. The page of the moved
 // member is in memory.
-void WantHeirsOfMoved(PlanContext& plan, const SortedCut& moved, size_t members) {
-  const memtable::SortedSpot spot = memtable::FindCut(ByScore(plan), moved);
+void WantHeirsOfMoved(PlanContext& plan, const SortedBound& moved, size_t members) {
+  const memtable::SortedSpot spot = memtable::FindBound(ByScore(plan), moved);
   if (spot.before != 1) return;
   const uint64_t first = ByScore(plan).ItemsBefore(spot.place);
   const uint64_t end = first + memtable::ItemsOfRun(spot.run);
@@ -64,16 +64,16 @@ void WantAddition(PlanContext& plan, const AddOptions& options, std::string_view
                   double score, size_t members) {
   if (!WantName(plan, member)) {
     // The page of the new score is likely to be needed, and asking for it now saves a round trip.
-    if (!options.increments) WantPageAt(plan, CutBehind(member, score));
+    if (!options.increments) WantPageAt(plan, BoundBehind(member, score));
     return;
   }
   if (!ByScore(plan).HasColdParts()) return;
   const Addition addition =
       AdditionOf(options, memtable::ScoreOf(plan.view, plan.order.seed, member), score);
   if (std::isnan(addition.score) || !addition.Changes()) return;
-  WantPageAt(plan, CutBehind(member, addition.score));
+  WantPageAt(plan, BoundBehind(member, addition.score));
   if (!addition.old) return;
-  const SortedCut old = CutBehind(member, *addition.old);
+  const SortedBound old = BoundBehind(member, *addition.old);
   if (WantPageAt(plan, old) && members > 1) WantHeirsOfMoved(plan, old, members);
 }
 
@@ -142,20 +142,20 @@ bool WantName(PlanContext& plan, std::string_view member) {
   return !ByName(plan).HasColdParts() || plan.wants.Key(WhichTree::kSecond, HashOf(plan, member));
 }
 
-std::optional<uint64_t> WantCut(PlanContext& plan, const SortedCut& cut) {
-  if (IsOutermost(cut)) return memtable::ItemsBefore(plan.view, cut);
-  if (cut.score) {
-    if (!WantPageAt(plan, cut)) return std::nullopt;
-    return memtable::ItemsBefore(plan.view, cut);
+std::optional<uint64_t> WantBound(PlanContext& plan, const SortedBound& bound) {
+  if (IsOutermost(bound)) return memtable::ItemsBefore(plan.view, bound);
+  if (bound.score) {
+    if (!WantPageAt(plan, bound)) return std::nullopt;
+    return memtable::ItemsBefore(plan.view, bound);
   }
   // For a text, ItemsBefore first looks at both ends to see whether all scores are equal.
   const uint64_t size = plan.view.size();
   const bool has_first = WantRange(plan, {.first = 0, .end = 1});
   if (!WantRange(plan, {.first = size - 1, .end = size}) || !has_first) return std::nullopt;
-  if (ScoreAtRank(plan, 0) == ScoreAtRank(plan, size - 1) && !WantPageAt(plan, cut))
+  if (ScoreAtRank(plan, 0) == ScoreAtRank(plan, size - 1) && !WantPageAt(plan, bound))
     return std::nullopt;
   uint64_t before = 0;
-  if (!plan.wants.Probe([&] { before = memtable::ItemsBefore(plan.view, cut); }))
+  if (!plan.wants.Probe([&] { before = memtable::ItemsBefore(plan.view, bound); }))
     return std::nullopt;
   return before;
 }
@@ -176,7 +176,7 @@ void WantRemovals(PlanContext& plan, std::span<const std::string_view> members) 
     if (!WantName(plan, member)) {
       has_names = false;
     } else if (const auto score = memtable::ScoreOf(plan.view, plan.order.seed, member)) {
-      WantPageAt(plan, CutBehind(member, *score));
+      WantPageAt(plan, BoundBehind(member, *score));
     }
   }
   if (has_names && members.size() > 1 && ByName(plan).HasColdParts())

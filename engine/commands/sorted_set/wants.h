@@ -20,7 +20,7 @@ namespace holdfast::commands::sorted_set {
 // Wants what ScoreOf reads.
 bool WantName(PlanContext& plan, std::string_view member);
 // Wants what ItemsBefore reads. Returns its result, or nullopt if a page is missing.
-std::optional<uint64_t> WantCut(PlanContext& plan, const memtable::SortedCut& cut);
+std::optional<uint64_t> WantBound(PlanContext& plan, const memtable::SortedBound& bound);
 // Wants what ForEachIn reads.
 bool WantRange(PlanContext& plan, const memtable::PositionRange& range,
                memtable::ReadAhead ahead = memtable::ReadAhead::kNone);

@@ -37,8 +37,8 @@ void PlanXGroupDestroy(PlanContext& plan) {
   if (!group) return;
   wants.HeadPage();
   for (const auto& [from, to] : memtable::RecordsOfGroup(group->number)) {
-    wants.Cut(from, false);
-    wants.Cut(to, false);
+    wants.Bound(from, false);
+    wants.Bound(to, false);
   }
 }
 
@@ -83,10 +83,11 @@ void WantRoomForPending(StreamWants& wants, const StreamGroup& group, const Stre
   wants.Indexed(group.number, taker.number, last);
   const RecordKey from = RecordKey::Pending(group.number, range.first);
   const RecordKey to = RecordKey::Pending(group.number, last);
-  const bool has_first = wants.Cut(from, false);
+  const bool has_first = wants.Bound(from, false);
   if (!wants.Record(to) || !has_first) return;
-  const uint64_t pending = memtable::RankOf(wants.view(), memtable::CutAt(wants.view(), to, true)) -
-                           memtable::RecordsBefore(wants.view(), from);
+  const uint64_t pending =
+      memtable::RankOf(wants.view(), memtable::BoundAt(wants.view(), to, true)) -
+      memtable::RecordsBefore(wants.view(), from);
   if (pending == 0) return;
   wants.WalkPending(group, {.first = range.first, .last = last, .expected = pending},
                     [&](const PendingEntry& entry) {
@@ -103,7 +104,7 @@ void WantNewEntries(StreamWants& wants, const StreamGroup& group,
   wants.FirstEntry();
   if (acknowledged) return;
   if (has_entries && taker) return WantRoomForPending(wants, group, *taker, range);
-  wants.Cut(RecordKey::Pending(group.number, range.first), false);
+  wants.Bound(RecordKey::Pending(group.number, range.first), false);
   if (taker) wants.Indexed(group.number, taker->number, range.first);
 }
 

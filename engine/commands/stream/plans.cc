@@ -35,7 +35,7 @@ void WantFirstEntryAfter(StreamWants& wants, const memtable::TrimPlan& trim) {
   wants.Ranks(trim.first - 1, trim.first);
   wants.Probe([&] {
     for (uint64_t rank = trim.end(); rank < wants.view().size(); ++rank) {
-      const char* block = memtable::CutAtRank(wants.view(), rank).next;
+      const char* block = memtable::BoundAtRank(wants.view(), rank).next;
       if (memtable::BlockHeader::Of(memtable::RecordOf(block)).entries > 0) return;
     }
   });
@@ -103,7 +103,7 @@ void WantTrim(PlanContext& plan, StreamWants& wants, const TrimArguments& parsed
               const StreamHead& head, ReadAhead ahead) {
   if (head.length <= parsed.trim.max_length.value_or(0)) return;
   if (parsed.RegardsGroups()) return WantTrimWithReferences(plan, wants, parsed, head);
-  if (!wants.Cut(RecordKey::Entries({}), false)) return;
+  if (!wants.Bound(RecordKey::Entries({}), false)) return;
   memtable::TrimPlan trim;
   if (!wants.Probe([&] { trim = memtable::PlanTrim(wants.view(), head, parsed.trim); }, ahead))
     return;

@@ -31,14 +31,14 @@ bool WantConsumerByName(StreamWants& wants, uint32_t group, std::string_view nam
 // Wants the page behind the one in which a walk through the range stops, if the walk has to look
 // into it to learn that the range has ended. The page of the stop is in memory.
 bool WantBlockBehind(StreamWants& wants, const EntryRange& range) {
-  const memtable::RecordCut cut =
-      memtable::CutAt(wants.view(), RecordKey::Entries(range.stop()), true);
-  if (range.backwards || cut.last == nullptr) return true;
-  const std::string_view block = memtable::RecordOf(cut.last);
+  const memtable::RecordBound bound =
+      memtable::BoundAt(wants.view(), RecordKey::Entries(range.stop()), true);
+  if (range.backwards || bound.last == nullptr) return true;
+  const std::string_view block = memtable::RecordOf(bound.last);
   if (memtable::TagOf(block) == memtable::RecordTag::kEntries &&
       memtable::BlockHeader::Of(block).last > range.stop())
     return true;
-  const uint64_t behind = memtable::RankOf(wants.view(), cut);
+  const uint64_t behind = memtable::RankOf(wants.view(), bound);
   return wants.Ranks(behind, behind + 1);
 }
 
@@ -46,7 +46,7 @@ bool WantBlockBehind(StreamWants& wants, const EntryRange& range) {
 
 // ---- records
 
-bool StreamWants::Cut(const RecordKey& key, bool behind, ReadAhead ahead) {
+bool StreamWants::Bound(const RecordKey& key, bool behind, ReadAhead ahead) {
   for (StreamPart part; (part = memtable::PartAtKey(pages(), key, behind)).cold();) {
     if (missed_.contains(part.first)) return false;
     if (wants_.Part(memtable::WhichTree::kFirst, part.first, ahead)) continue;
@@ -57,23 +57,23 @@ bool StreamWants::Cut(const RecordKey& key, bool behind, ReadAhead ahead) {
 }
 
 bool StreamWants::Records(const memtable::RecordRange& range) {
-  const bool has_first = Cut(range.from, false);
-  if (!Cut(range.to, false) || !has_first) return false;
+  const bool has_first = Bound(range.from, false);
+  if (!Bound(range.to, false) || !has_first) return false;
   return Ranks(memtable::RecordsBefore(view_, range.from),
                memtable::RecordsBefore(view_, range.to) + 1);
 }
 
 bool StreamWants::PageBefore(const RecordKey& key) {
-  const memtable::RecordCut cut = memtable::CutAt(view_, key, true);
-  const uint64_t first = memtable::RankOf(view_, cut) - cut.before;
-  return cut.before != 1 || first == 0 || Ranks(first - 1, first);
+  const memtable::RecordBound bound = memtable::BoundAt(view_, key, true);
+  const uint64_t first = memtable::RankOf(view_, bound) - bound.before;
+  return bound.before != 1 || first == 0 || Ranks(first - 1, first);
 }
 
 // ---- entries
 
 // A miss in a probe costs an exception, so the pages that are sure to be read are named before it.
 bool StreamWants::FirstEntry() {
-  if (!Cut(RecordKey::Entries({}), false)) return false;
+  if (!Bound(RecordKey::Entries({}), false)) return false;
   const uint64_t first = memtable::RecordsBefore(view_, RecordKey::Entries({}));
   return Ranks(first, first + 1) && Probe([this] { memtable::FirstEntryId(view_); });
 }
@@ -84,9 +84,9 @@ bool StreamWants::LastEntry() {
 
 bool StreamWants::Entries(const EntryRange& range, ReadAhead ahead, uint64_t most_bytes) {
   const RecordKey start_key = RecordKey::Entries(range.start());
-  const bool has_start = Cut(start_key, true, ahead);
+  const bool has_start = Bound(start_key, true, ahead);
   if (range.first > range.last) return has_start;
-  if (range.count == 0) Cut(RecordKey::Entries(range.stop()), true);
+  if (range.count == 0) Bound(RecordKey::Entries(range.stop()), true);
   const StreamPart start = memtable::PartAtKey(pages(), start_key, true);
   if (start.height > 0) return false;
   if (has_start && !range.backwards && start.end() == view_.size()) return true;
@@ -127,7 +127,7 @@ std::optional<StreamConsumer> StreamWants::ConsumerOrRoom(uint32_t group, std::s
   if (consumer) return consumer;
   Probe([&] {
     const uint32_t number = memtable::NextConsumerNumber(view_, group);
-    memtable::CutAt(view_, RecordKey::Consumer(group, number), true);
+    memtable::BoundAt(view_, RecordKey::Consumer(group, number), true);
     consumer = StreamConsumer{.group = group, .number = number, .name = name};
   });
   return consumer;
@@ -146,8 +146,8 @@ uint32_t StreamWants::ReleasedOwner(uint32_t group) {
 
 bool StreamWants::IndexEnds(const StreamConsumer& consumer) {
   const auto [from, to] = memtable::IndexOfConsumer(consumer);
-  const bool has_first = Cut(from, false);
-  return Cut(to, false) && has_first;
+  const bool has_first = Bound(from, false);
+  return Bound(to, false) && has_first;
 }
 
 void StreamWants::Release(uint32_t group, const PendingEntry& entry) {
@@ -182,7 +182,7 @@ bool StreamWants::WalkPending(const StreamGroup& group, const StreamConsumer& co
   uint64_t unseen = consumer.pending;
   if (unseen == 0) return true;
   const RecordKey first = RecordKey::Indexed(group.number, consumer.number, search.first);
-  Cut(first, false);  // It is asked for now to save a round trip.
+  Bound(first, false);  // It is asked for now to save a round trip.
   if (!IndexEnds(consumer)) return false;
   const auto visit_own = [&](const PendingEntry& entry) {
     return entry.consumer != consumer.number || (visit(entry) && --unseen > 0);
@@ -196,7 +196,7 @@ bool StreamWants::WalkPending(const StreamGroup& group, const StreamConsumer& co
 bool StreamWants::Walk(const RecordKey& first, const RecordKey& last, uint64_t most,
                        uint64_t expected, const VisitPending& visit) {
   constexpr uint64_t kLeastLaterWindow = 64;
-  if (!Cut(first, false)) return false;
+  if (!Bound(first, false)) return false;
   uint64_t rank = memtable::RecordsBefore(view_, first);
   // A walk also looks at the record behind the last one that it is interested in.
   const uint64_t end = std::max(rank, memtable::PartAtKey(pages(), last, true).end());
@@ -210,7 +210,7 @@ bool StreamWants::Walk(const RecordKey& first, const RecordKey& last, uint64_t m
       return false;
     // The entries are copied first, because `visit` may change the nodes under the walk.
     entries.clear();
-    for (memtable::RecordWalk walk(view_, memtable::CutAtRank(view_, rank));
+    for (memtable::RecordWalk walk(view_, memtable::BoundAtRank(view_, rank));
          entries.size() < window;) {
       const std::string_view record = walk.Next();
       if (!memtable::IsPendingEntry(record) || last.Compare(record) > 0) break;

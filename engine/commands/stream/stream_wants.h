@@ -50,10 +50,10 @@ class StreamWants {
   bool HeadPage() { return Ranks(0, 1); }
   bool LastPage() { return Ranks(view_.size() - 1, view_.size()); }
 
-  // Wants the page in which CutAt ends.
-  bool Cut(const memtable::RecordKey& key, bool behind, ReadAhead ahead = ReadAhead::kNone);
+  // Wants the page in which BoundAt ends.
+  bool Bound(const memtable::RecordKey& key, bool behind, ReadAhead ahead = ReadAhead::kNone);
   // Wants the page in which the record is found or would be inserted.
-  bool Record(const memtable::RecordKey& key) { return Cut(key, true); }
+  bool Record(const memtable::RecordKey& key) { return Bound(key, true); }
   // Wants the records of the range and the one behind them, at which a walk stops.
   bool Records(const memtable::RecordRange& range);
   // If the first record of a page is erased, a later search for an absent key may end in the page
@@ -111,8 +111,8 @@ class StreamWants {
   memtable::PageWants& wants_;
   const memtable::CollectionView view_;
   PlanContext* window_plan_ = nullptr;
-  // The first ranks of the cold parts that Cut has asked for. Many IDs of one command often lie in
-  // the same part, and each miss of a probe costs an exception.
+  // The first ranks of the cold parts that Bound has asked for. Many IDs of one command often lie
+  // in the same part, and each miss of a probe costs an exception.
   std::unordered_set<uint64_t> missed_;
 };
 

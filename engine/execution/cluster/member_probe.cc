@@ -51,7 +51,7 @@ bool MemberProbe::HasPortOfTarget(const commands::MemberView& member) const {
 }
 
 // The timeout is for all steps together.
-commands::Patience MemberProbe::PatienceFor(std::chrono::seconds timeout) const {
+commands::IoTimeout MemberProbe::IoTimeoutFor(std::chrono::seconds timeout) const {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   return {.timeout = timeout, .keep_going = [this, deadline] {
             return !cancelled_ && std::chrono::steady_clock::now() < deadline;
@@ -60,12 +60,12 @@ commands::Patience MemberProbe::PatienceFor(std::chrono::seconds timeout) const 
 
 // This also recognizes a member that is down, or that needs a password.
 bool MemberProbe::ResolvesToMember() const {
-  const commands::Patience patience = PatienceFor(std::chrono::seconds(3));
+  const commands::IoTimeout io_timeout = IoTimeoutFor(std::chrono::seconds(3));
   std::optional<std::set<std::string>> wanted;
   for (const commands::MemberView& member : view_.members) {
     if (!HasPortOfTarget(member)) continue;
-    if (!wanted) wanted = AddressesOfHost(target_.host, patience.keep_going);
-    for (const std::string& address : AddressesOfHost(member.address.host, patience.keep_going)) {
+    if (!wanted) wanted = AddressesOfHost(target_.host, io_timeout.keep_going);
+    for (const std::string& address : AddressesOfHost(member.address.host, io_timeout.keep_going)) {
       if (wanted->contains(address)) return true;
     }
   }
@@ -78,15 +78,15 @@ Result<bool> MemberProbe::ReportsOwnCluster() const {
   commands::Dialer* dialer = core_.parts().dialer;
   if (dialer == nullptr) return false;
   const config::Config& config = core_.config();
-  const commands::Patience patience = PatienceFor(std::chrono::seconds(2));
+  const commands::IoTimeout io_timeout = IoTimeoutFor(std::chrono::seconds(2));
   const std::unique_ptr<commands::Link> link =
-      HF_TRY(dialer->Dial(target_, config.Bool("tls-replication"), patience));
+      HF_TRY(dialer->Dial(target_, config.Bool("tls-replication"), io_timeout));
   commands::LineReader lines(*link);
   const auto ask = [&](const std::vector<std::string_view>& command) -> Result<std::string> {
     std::string request;
     commands::AppendCommand(request, command);
-    HF_TRY_STATUS(link->Write(request, patience));
-    return lines.Next(patience);
+    HF_TRY_STATUS(link->Write(request, io_timeout));
+    return lines.Next(io_timeout);
   };
   const std::string user = config.Text("masteruser");
   const std::string password = config.Text("masterauth");
@@ -96,7 +96,8 @@ Result<bool> MemberProbe::ReportsOwnCluster() const {
   if (!line.starts_with('$')) return false;
   const std::string own = fmt::format("cluster_id:{:016x}", view_.cluster_id);
   // The reply has one section, which an empty line follows.
-  while (!line.empty() && line != own && patience.keep_going()) line = HF_TRY(lines.Next(patience));
+  while (!line.empty() && line != own && io_timeout.keep_going())
+    line = HF_TRY(lines.Next(io_timeout));
   return line == own;
 }
 

@@ -32,7 +32,7 @@ class MemberProbe {
   enum class Answer : uint8_t { kPending, kMember, kForeign };
 
   bool HasPortOfTarget(const commands::MemberView& member) const;
-  commands::Patience PatienceFor(std::chrono::seconds timeout) const;
+  commands::IoTimeout IoTimeoutFor(std::chrono::seconds timeout) const;
   bool ResolvesToMember() const;
   Result<bool> ReportsOwnCluster() const;
 

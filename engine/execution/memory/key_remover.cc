@@ -130,9 +130,10 @@ KeyRemover::Victim KeyRemover::EvictNext(uint64_t target_bytes) {
   visit_ = {};
   const EvictionRules& rules = thread_.batch.rules();
   if (rules.spills && pages_.PagesAreNext()) {
-    const keyspace::PagesShed shed = thread_.keyspace.paging().ShedNext(rules.policy.expiring_only);
-    pages_.NotePages(shed);
-    if (!shed.stuck) return VictimOf(shed);
+    const keyspace::PagesEvicted evicted =
+        thread_.keyspace.paging().EvictNext(rules.policy.expiring_only);
+    pages_.NotePages(evicted);
+    if (!evicted.stuck) return VictimOf(evicted);
   }
   const keyspace::ShardPicker::Place place =
       picker_.Pick(rules.policy.expiring_only, thread_.batch.eviction_random());
@@ -147,9 +148,9 @@ KeyRemover::Victim KeyRemover::EvictNext(uint64_t target_bytes) {
 }
 
 // Sparing a page is progress too, because the hand takes it the next time.
-KeyRemover::Victim KeyRemover::VictimOf(const keyspace::PagesShed& shed) {
-  if (shed.freed_bytes > 0) thread_.batch.budget().NoteVictim(shed.freed_bytes);
-  return shed.freed_bytes + shed.spared_bytes > 0 ? Victim::kEvicted : Victim::kPassed;
+KeyRemover::Victim KeyRemover::VictimOf(const keyspace::PagesEvicted& evicted) {
+  if (evicted.freed_bytes > 0) thread_.batch.budget().NoteVictim(evicted.freed_bytes);
+  return evicted.freed_bytes + evicted.spared_bytes > 0 ? Victim::kEvicted : Victim::kPassed;
 }
 
 void KeyRemover::RecordEvictionLatency(int64_t started_ns) {
@@ -184,7 +185,7 @@ KeyRemover::Victim KeyRemover::EvictGroup(keyspace::Shard& shard, int database,
     const KeyHandle key = thread_.keyspace.Handle(victim.database, name);
     HF_CHECK(key.shard == &shard);
     result = Evict(key, victim.entry, access);
-    if (result != Victim::kEvicted || only_one || visit_.shed_pages || visit_.too_large ||
+    if (result != Victim::kEvicted || only_one || visit_.evict_pages || visit_.too_large ||
         batch.budget().staying() <= target_bytes)
       break;
   }
@@ -229,13 +230,13 @@ KeyRemover::Victim KeyRemover::Evict(const KeyHandle& key, memtable::Entry* entr
   if (spills && key.shard->residency == nullptr) return Victim::kMustStay;
   HF_DCHECK(key.shard->lock.Held());
   HF_CHECK(spills || !key.shard->in_steps);
-  if (keyspace::Paging& paging = thread_.keyspace.paging(); spills && paging.ShedsPages(*entry)) {
-    const keyspace::PagesShed shed = paging.Shed(key, *entry);
+  if (keyspace::Paging& paging = thread_.keyspace.paging(); spills && paging.EvictsPages(*entry)) {
+    const keyspace::PagesEvicted evicted = paging.EvictPages(key, *entry);
     // If no page can leave although nothing is changed, the roots alone are that large.
-    if (!shed.stuck || entry->Has(memtable::kDirty)) {
-      visit_.shed_pages = true;
-      visit_.bytes += shed.freed_bytes;
-      return shed.stuck ? Victim::kMustStay : VictimOf(shed);
+    if (!evicted.stuck || entry->Has(memtable::kDirty)) {
+      visit_.evict_pages = true;
+      visit_.bytes += evicted.freed_bytes;
+      return evicted.stuck ? Victim::kMustStay : VictimOf(evicted);
     }
   }
   const uint64_t bytes = entry->AllocatedBytes();

@@ -86,7 +86,7 @@ class KeyRemover {
   struct Visit {
     int keys = 0;
     uint64_t bytes = 0;
-    bool shed_pages = false;
+    bool evict_pages = false;
     std::optional<keyspace::KeyName> too_large;
     uint64_t too_large_bytes = 0;
   };
@@ -94,7 +94,7 @@ class KeyRemover {
   bool MayEvict() const { return thread_.batch.rules().spills || MayDrop(); }
   EvictionEnd EvictUntil(uint64_t target_bytes, int64_t slice_ns, bool persistent);
   Victim EvictNext(uint64_t target_bytes);
-  Victim VictimOf(const keyspace::PagesShed& shed);
+  Victim VictimOf(const keyspace::PagesEvicted& evicted);
   Victim EvictGroup(keyspace::Shard& shard, int database, uint64_t target_bytes);
   Victim EvictFromPool(keyspace::Shard& shard, int database);
   Victim Evict(const keyspace::KeyHandle& key, memtable::Entry* entry, keyspace::KeyAccess& access);

@@ -23,13 +23,14 @@ class PageEviction {
     return owed_bytes_ == 0 && keyspace_.paging().bytes() > keyspace_.budget().limit() / kKeptPart;
   }
 
-  void NotePages(const keyspace::PagesShed& shed) {
+  void NotePages(const keyspace::PagesEvicted& evicted) {
     const uint64_t paged = std::max<uint64_t>(keyspace_.paging().bytes(), 1);
     const uint64_t used = keyspace_.budget().used();
     const double others_per_byte =
         static_cast<double>(used - std::min(used, paged)) / static_cast<double>(paged);
-    owed_bytes_ = static_cast<uint64_t>(static_cast<double>(shed.spared_bytes) * others_per_byte);
-    if (shed.stuck) ++owed_bytes_;
+    owed_bytes_ =
+        static_cast<uint64_t>(static_cast<double>(evicted.spared_bytes) * others_per_byte);
+    if (evicted.stuck) ++owed_bytes_;
   }
 
   // Eviction has had its turn at keys. If it has freed nothing, nothing more is owed.

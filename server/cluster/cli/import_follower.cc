@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "server/cluster/import/snapshot_dealer.h"
+#include "server/cluster/import/snapshot_router.h"
 #include "server/cluster/shard/status_text.h"
 
 namespace holdfast::cluster {
@@ -25,10 +25,10 @@ ImportFollower::ImportFollower(const ImportFollowerParts& parts, std::vector<Red
 Status ImportFollower::Run() {
   HF_TRY_STATUS(Load());
   // From the next phase on, `--finish --accept-loss` must find the functions in the cluster.
-  HF_TRY(DealRound());
+  HF_TRY(RouteRound());
   while (!library_conflict_.empty()) {
     std::this_thread::sleep_for(kIdleStreamPause);
-    HF_TRY(DealRound());
+    HF_TRY(RouteRound());
   }
   HF_TRY_STATUS(parts_.target.Step("follow"));
   parts_.progress.Announce(
@@ -36,7 +36,7 @@ Status ImportFollower::Run() {
       "'holdfast-server cluster import --finish'.");
   bool is_surveyed = false;  // The last survey was taken while `--finish` was waiting.
   for (Time next_survey = {};;) {
-    const bool has_dealt = HF_TRY(DealRound());
+    const bool has_routed = HF_TRY(RouteRound());
     if (is_surveyed && HasCaughtUp()) {
       is_surveyed = false;
       if (HF_TRY(TryToFinish())) return {};
@@ -50,7 +50,7 @@ Status ImportFollower::Run() {
       next_survey = std::chrono::steady_clock::now() + kSurveyInterval;
     }
     ShowLag();
-    if (!has_dealt) std::this_thread::sleep_for(kIdleStreamPause);
+    if (!has_routed) std::this_thread::sleep_for(kIdleStreamPause);
   }
 }
 
@@ -66,14 +66,14 @@ Status ImportFollower::Load() {
          .feed = std::make_unique<MasterFeed>(parts_.access, master.node.endpoint, parts_.scratch,
                                               limit, parts_.progress)});
   }
-  SnapshotDealer dealer(output_, parts_.scratch, parts_.progress, libraries_,
+  SnapshotRouter router(output_, parts_.scratch, parts_.progress, libraries_,
                         /*may_overlap=*/false);
   for (Source& source : sources_) {
     const MasterSnapshot received = HF_TRY(AwaitSnapshot(source));
-    const uint32_t database = HF_TRY(dealer.ReadRdb(source.origin, *received.file, received.bytes));
+    const uint32_t database = HF_TRY(router.ReadRdb(source.origin, *received.file, received.bytes));
     source.stream.emplace(received.offset, database);
   }
-  return parts_.target.FlushAndCheck(dealer.keys());
+  return parts_.target.FlushAndCheck(router.keys());
 }
 
 Result<MasterSnapshot> ImportFollower::AwaitSnapshot(const Source& source) {
@@ -94,10 +94,10 @@ Status ImportFollower::CheckFeeds() const {
   return {};
 }
 
-Result<bool> ImportFollower::DealRound() {
+Result<bool> ImportFollower::RouteRound() {
   HF_TRY_STATUS(CheckFeeds());
-  bool has_dealt = false;
-  for (Source& source : sources_) has_dealt |= HF_TRY(DealSome(source));
+  bool has_routed = false;
+  for (Source& source : sources_) has_routed |= HF_TRY(RouteSome(source));
   HF_TRY_STATUS(parts_.target.Flush());
   if (libraries_.TakeChanged()) {
     // The masters differ for a moment while a client updates a library on each of them.
@@ -107,10 +107,10 @@ Result<bool> ImportFollower::DealRound() {
   }
   parts_.progress.SetObstacle("the functions", library_conflict_);
   for (const Source& source : sources_) source.feed->Acknowledge(source.stream->offset());
-  return has_dealt;
+  return has_routed;
 }
 
-Result<bool> ImportFollower::DealSome(Source& source) {
+Result<bool> ImportFollower::RouteSome(Source& source) {
   PrimaryStream& stream = *source.stream;
   const size_t read = HF_TRY(source.feed->Read(stream.Room()));
   if (read == 0) return false;
@@ -118,7 +118,7 @@ Result<bool> ImportFollower::DealSome(Source& source) {
   if (!stream.HasGrown() && source.feed->waiting_bytes() > 0) return true;
   while (HF_TRY(stream.Next(batch_))) {
     for (const aof::LogCommand& command : batch_.commands)
-      HF_TRY_STATUS(dealer_.Deal(source.origin, command.database, batch_.Args(command)));
+      HF_TRY_STATUS(router_.Route(source.origin, command.database, batch_.Args(command)));
   }
   return true;
 }
@@ -157,7 +157,7 @@ void ImportFollower::ShowLag() const {
 
 // Writes after the end would be lost, so the target must catch up twice without a write in between.
 Result<bool> ImportFollower::TryToFinish() {
-  WriteCounts now{.writes = dealer_.client_writes(), .deletions = dealer_.deletions()};
+  WriteCounts now{.writes = router_.client_writes(), .deletions = router_.deletions()};
   for (const RedisMaster& master : layout_) now.own_deletions += master.own_deletions;
   const std::optional<WriteCounts> before = std::exchange(writes_before_, now);
   if (!before) return false;

@@ -18,7 +18,7 @@
 #include "server/cluster/cli/import_target.h"
 #include "server/cluster/import/master_feed.h"
 #include "server/cluster/import/redis_survey.h"
-#include "server/cluster/import/stream_dealer.h"
+#include "server/cluster/import/stream_router.h"
 
 namespace holdfast::cluster {
 
@@ -58,8 +58,8 @@ class ImportFollower {
   Result<MasterSnapshot> AwaitSnapshot(const Source& source);
   Status CheckFeeds() const;
   // Returns false if there was nothing to deal.
-  Result<bool> DealRound();
-  Result<bool> DealSome(Source& source);
+  Result<bool> RouteRound();
+  Result<bool> RouteSome(Source& source);
   // Returns false if the masters cannot be asked now.
   Result<bool> Survey();
   // Whether the target has committed all that the masters had at the last survey.
@@ -73,7 +73,7 @@ class ImportFollower {
   ImportOutput output_;
   SourceLibraries libraries_;
   std::string library_conflict_;  // It is empty while the masters have the same functions.
-  StreamDealer dealer_{output_, libraries_};
+  StreamRouter router_{output_, libraries_};
   std::vector<Source> sources_;
   aof::LogBatch batch_;
   // While `--finish` waits, these are the counts when the target last caught up.

@@ -15,7 +15,7 @@
 #include "server/cluster/cli/import_follower.h"
 #include "server/cluster/cli/terminal_text.h"
 #include "server/cluster/import/file_sources.h"
-#include "server/cluster/import/snapshot_dealer.h"
+#include "server/cluster/import/snapshot_router.h"
 #include "server/cluster/node/initial_group.h"
 #include "server/cluster/shard/message_text.h"
 #include "server/net/tls_dialer.h"
@@ -88,23 +88,23 @@ Status CloseAndImport(const ImportJob& job, const ImportAttempt& attempt) {
 }
 
 // Returns the number of keys.
-Result<uint64_t> DealFiles(const ImportJob& job, const std::vector<FileSource>& sources,
-                           const ImportOutput& output) {
+Result<uint64_t> RouteFiles(const ImportJob& job, const std::vector<FileSource>& sources,
+                            const ImportOutput& output) {
   SourceLibraries libraries;
-  SnapshotDealer dealer(output, job.scratch, job.progress, libraries, sources.size() > 1);
+  SnapshotRouter router(output, job.scratch, job.progress, libraries, sources.size() > 1);
   for (const FileSource& source : sources) {
-    const uint64_t before = dealer.keys();
-    HF_TRY_STATUS(dealer.ReadFile(source));
+    const uint64_t before = router.keys();
+    HF_TRY_STATUS(router.ReadFile(source));
     if (!output.send)
-      PrintLines(fmt::format("{} has {} keys.", source.path, dealer.keys() - before));
+      PrintLines(fmt::format("{} has {} keys.", source.path, router.keys() - before));
   }
   // This shows if the file of a master is missing.
   if (!output.send)
-    PrintLines(fmt::format("The keys are in {} of {} slots.", dealer.slots().count(),
-                           dealer.slots().size()));
+    PrintLines(fmt::format("The keys are in {} of {} slots.", router.slots().count(),
+                           router.slots().size()));
   const std::vector<std::string> codes = HF_TRY(libraries.Merge());
   if (output.send) HF_TRY_STATUS(job.target.SetLibraries(codes));
-  return dealer.keys();
+  return router.keys();
 }
 
 // The files are read once before the cluster is closed, so a damaged one changes nothing.
@@ -112,10 +112,10 @@ Status ImportFiles(const ImportJob& job) {
   const std::vector<FileSource> sources =
       HF_TRY(FindFileSources(*job.scratch.files, job.command.sources, job.command.accept_loss));
   const uint32_t databases = HF_TRY(CheckImportTarget(job.target));
-  HF_TRY(DealFiles(job, sources, {.databases = databases}));
+  HF_TRY(RouteFiles(job, sources, {.databases = databases}));
   return CloseAndImport(job, [&](const ImportHeartbeat&) -> Status {
     const ImportOutput output = HF_TRY(job.target.StartOver());
-    const uint64_t keys = HF_TRY(DealFiles(job, sources, output));
+    const uint64_t keys = HF_TRY(RouteFiles(job, sources, output));
     HF_TRY_STATUS(job.target.FlushAndCheck(keys));
     HF_TRY_STATUS(job.target.Step("complete"));
     PrintLines(fmt::format(

@@ -34,10 +34,10 @@ std::unexpected<Error> RefusedByRedis(std::string_view request, std::string_view
 Result<std::unique_ptr<RedisConnection>> RedisConnection::Open(const RedisAccess& access,
                                                                const commands::Endpoint& endpoint,
                                                                std::function<bool()> keep_going) {
-  commands::Patience patience{.timeout = access.timeout, .keep_going = std::move(keep_going)};
-  auto link = access.dialer->Dial(endpoint, access.tls, patience);
+  commands::IoTimeout io_timeout{.timeout = access.timeout, .keep_going = std::move(keep_going)};
+  auto link = access.dialer->Dial(endpoint, access.tls, io_timeout);
   if (!link) return MakeError(ErrorCode::kUnavailable, "cannot connect: " + link.error().message);
-  auto connection = std::make_unique<RedisConnection>(*std::move(link), std::move(patience));
+  auto connection = std::make_unique<RedisConnection>(*std::move(link), std::move(io_timeout));
   if (!access.user.empty()) {
     HF_TRY(connection->Ask({"AUTH", access.user, access.password}));
   } else if (!access.password.empty()) {
@@ -49,14 +49,14 @@ Result<std::unique_ptr<RedisConnection>> RedisConnection::Open(const RedisAccess
 Status RedisConnection::Send(std::initializer_list<std::string_view> command) {
   std::string bytes;
   commands::AppendCommand(bytes, {command.begin(), command.size()});
-  const Status sent = link_->Write(bytes, patience_);
+  const Status sent = link_->Write(bytes, io_timeout_);
   if (!sent) return BrokenRedisLink(sent.error());
   return {};
 }
 
 Result<std::string> RedisConnection::NextLine() {
-  while (patience_.keep_going()) {
-    Result<std::string> line = lines_.Next(patience_);
+  while (io_timeout_.keep_going()) {
+    Result<std::string> line = lines_.Next(io_timeout_);
     if (!line) return BrokenRedisLink(line.error());
     last_input_ = std::chrono::steady_clock::now();
     if (!line->empty()) return line;
@@ -88,12 +88,12 @@ Result<size_t> RedisConnection::Read(std::span<char> room) {
     unread_.erase(0, taken);
     return taken;
   }
-  if (!patience_.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
-  Result<size_t> read = link_->Read(room, commands::Patience::kCheckInterval);
+  if (!io_timeout_.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
+  Result<size_t> read = link_->Read(room, commands::IoTimeout::kCheckInterval);
   if (!read) return BrokenRedisLink(read.error());
   const auto now = std::chrono::steady_clock::now();
   if (*read > 0) last_input_ = now;
-  if (now - last_input_ > patience_.timeout)
+  if (now - last_input_ > io_timeout_.timeout)
     return MakeError(ErrorCode::kUnavailable, "it has been silent for too long");
   return read;
 }

@@ -33,8 +33,8 @@ class RedisConnection {
   static Result<std::unique_ptr<RedisConnection>> Open(const RedisAccess& access,
                                                        const commands::Endpoint& endpoint,
                                                        std::function<bool()> keep_going);
-  RedisConnection(std::unique_ptr<commands::Link> link, commands::Patience patience)
-      : link_(std::move(link)), lines_(*link_), patience_(std::move(patience)) {}
+  RedisConnection(std::unique_ptr<commands::Link> link, commands::IoTimeout io_timeout)
+      : link_(std::move(link)), lines_(*link_), io_timeout_(std::move(io_timeout)) {}
 
   Status Send(std::initializer_list<std::string_view> command);
   // Returns the first line of the reply.
@@ -49,7 +49,7 @@ class RedisConnection {
  private:
   const std::unique_ptr<commands::Link> link_;
   commands::LineReader lines_;
-  const commands::Patience patience_;
+  const commands::IoTimeout io_timeout_;
   std::string unread_;
   std::chrono::steady_clock::time_point last_input_;
 };

@@ -118,7 +118,7 @@ Result<PeerCredentials> LoadPeerCredentials(const config::Config& config) {
   const server::tls::CertificateFiles& files = settings.certificates.front();
   HF_TRY_STATUS(RequireTlsFile("cluster-tls-cert-file", files.certificate));
   HF_TRY_STATUS(RequireTlsFile("cluster-tls-key-file", files.key));
-  HF_TRY_STATUS(RequireTlsFile("cluster-tls-ca-cert-file", settings.authorities.front()));
+  HF_TRY_STATUS(RequireTlsFile("cluster-tls-ca-cert-file", settings.ca_paths.front()));
   // The stamp is taken first, so that a file that is replaced while it is read is read again.
   std::string stamp = settings.FileStamp();
   auto context = server::tls::Context::Make(settings);

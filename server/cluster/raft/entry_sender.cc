@@ -13,7 +13,7 @@ void EntrySender::Add(NodeId to, const EntryRange& range) {
   const auto found = streams_.find(to);
   if (found != streams_.end() && found->second.unsent.last_index == range.previous_index) {
     found->second.unsent.last_index = range.last_index;
-    found->second.owes_message = true;
+    found->second.needs_message = true;
   } else {
     streams_[to] = {.unsent = range, .start_index = range.previous_index};
   }
@@ -40,7 +40,7 @@ Status EntrySender::SendTo(NodeId to, Stream& stream, const RaftCore& core, uint
   };
   while (network_.QueuedBytes(to) < kFullLinkBytes) {
     const bool sends_entries = may_send_entries();
-    if (!std::exchange(stream.owes_message, false) && !sends_entries) break;
+    if (!std::exchange(stream.needs_message, false) && !sends_entries) break;
     AppendEntries append{.term = core.vote().term,
                          .previous_index = range.previous_index,
                          .previous_term = range.previous_term,

@@ -32,8 +32,8 @@ class EntrySender {
   // The consecutive ranges for one follower.
   struct Stream {
     EntryRange unsent;
-    uint64_t start_index = 0;  // The first of the ranges began after this entry.
-    bool owes_message = true;  // libraft has asked for one, which also serves as a heartbeat.
+    uint64_t start_index = 0;   // The first of the ranges began after this entry.
+    bool needs_message = true;  // libraft has asked for one, which also serves as a heartbeat.
   };
 
   Status SendTo(NodeId to, Stream& stream, const RaftCore& core, uint64_t commit_index);

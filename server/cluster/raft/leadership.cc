@@ -135,9 +135,9 @@ void Leadership::SendNotices() {
 
 int64_t Leadership::NextTurnMs() const {
   if (collects_until_ms_) return *collects_until_ms_;
-  const bool owes_notice = consensus_.commit_index() != noticed_index_ &&
-                           consensus_.commit_index() == consensus_.log().last_index();
-  return owes_notice ? noticed_ms_ + kNoticeDelayMs : INT64_MAX;
+  const bool needs_notice = consensus_.commit_index() != noticed_index_ &&
+                            consensus_.commit_index() == consensus_.log().last_index();
+  return needs_notice ? noticed_ms_ + kNoticeDelayMs : INT64_MAX;
 }
 
 // A change is safe only after an entry of the leader's own term has been committed.

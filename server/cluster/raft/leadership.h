@@ -11,9 +11,9 @@
 
 #include "holdfast/result.h"
 #include "server/cluster/raft/consensus.h"
-#include "server/cluster/raft/disk_room.h"
 #include "server/cluster/raft/framer.h"
 #include "server/cluster/raft/messages.h"
+#include "server/cluster/raft/quorum_disk_space.h"
 #include "server/cluster/raft/roster.h"
 #include "server/cluster/raft/rounds.h"
 #include "server/cluster/raft/store_role.h"
@@ -42,7 +42,7 @@ class Leadership {
   // Whether that member is at least as healthy as this node.
   bool MayLead(NodeId id) const { return ImpairmentOf(id) <= consensus_.impairment(); }
   Rounds& rounds() { return rounds_; }
-  DiskRoom& disk_room() { return disk_room_; }
+  QuorumDiskSpace& disk_room() { return disk_space_; }
   Roster& roster() { return roster_; }
   const Roster& roster() const { return roster_; }
 
@@ -75,7 +75,7 @@ class Leadership {
   uint64_t barrier_index_ = 0;
   Rounds rounds_;
   Roster roster_;
-  DiskRoom disk_room_{consensus_, roster_};
+  QuorumDiskSpace disk_space_{consensus_, roster_};
   std::optional<Framer> framer_;
   std::optional<int64_t> collects_until_ms_;  // Another entry is about to begin.
   std::optional<HandOver> hand_over_;

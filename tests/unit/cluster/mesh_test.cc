@@ -355,7 +355,7 @@ TEST_F(MeshTest, TheDiallerChecksWhoAnswers) {
   EXPECT_THAT(AskB(a_.hello, Tls("a")).error().message, HasSubstr("the name 'b'"));
 }
 
-TEST_F(MeshTest, AskToJoinNeedsTheSameAuthorityAndSettings) {
+TEST_F(MeshTest, AskToJoinNeedsTheSameCaAndSettings) {
   EXPECT_EQ(AskB(a_.hello, Tls("a")).value().cluster_id, 7U);
   ASSERT_TRUE(MakeCertificates("other", {"a"}));
   EXPECT_THAT(AskB(a_.hello, Tls("a", "good", "other")).error().message,

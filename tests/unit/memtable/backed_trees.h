@@ -47,20 +47,20 @@ inline void RebaseTrees(Collection& collection, const CollectionImage& landed) {
 }
 
 // Moves the eviction hand once over both trees.
-inline ShedResult ShedLap(Collection& collection) {
-  ShedResult result;
+inline EvictedPages EvictLap(Collection& collection) {
+  EvictedPages result;
   for (PageTree* tree : {&collection.pages, &collection.second}) {
     TreeResidency residency(*tree);
     residency.ForgetFaults();
-    for (uint64_t hand = 0; hand < tree->items();) residency.Shed(hand, result);
+    for (uint64_t hand = 0; hand < tree->items();) residency.EvictPages(hand, result);
   }
   return result;
 }
 
 // Evicts all parts that have landed, except for the roots.
-inline void ShedLandedParts(Collection& collection) {
+inline void EvictLandedParts(Collection& collection) {
   while (true) {
-    const ShedResult lap = ShedLap(collection);
+    const EvictedPages lap = EvictLap(collection);
     if (lap.freed_bytes + lap.spared_bytes == 0) return;
   }
 }

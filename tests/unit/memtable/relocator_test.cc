@@ -117,7 +117,7 @@ TYPED_TEST(TreeRelocationTest, EachPageNodeAndFenceIsVisitedOnce) {
     ASSERT_TRUE(this->pieces_->Land(image));
     RebaseTrees(*this->collection_, image);
   }
-  ShedLandedParts(*this->collection_);
+  EvictLandedParts(*this->collection_);
   this->Change(40);
   ASSERT_TRUE(this->collection_->HasColdParts());
   EXPECT_EQ(this->RelocateInSteps(), this->collection_->TreeBytes());

@@ -17,7 +17,7 @@
 
 #include "holdfast/random.h"
 #include "memtable/tree/page_wants.h"
-#include "memtable/types/cut_wants.h"
+#include "memtable/types/bound_wants.h"
 #include "memtable/types/sorted_items.h"
 #include "snapshot/format/piece_format.h"
 #include "tests/sim/test_size.h"
@@ -121,19 +121,20 @@ class ShortFenceTest : public testing::TestWithParam<FenceScenario> {
                        std::string(GetParam().padding_bytes, '.'));
   }
   const Scored& DrawPresent() { return model_[random_.Below(model_.size())]; }
-  SortedCut DrawCut(std::string& member) {
+  SortedBound DrawBound(std::string& member) {
     const Scored near = random_.Below(2) == 0 ? DrawPresent() : Scored(DrawScore(), DrawMember());
     member = near.second;
     if (random_.Below(4) == 0) member.resize(random_.Below(member.size() + 1));
-    SortedCut cut{.score = near.first, .member = member, .behind = random_.Below(2) == 0};
-    if (random_.Below(4) == 0) cut.member = std::nullopt;
-    if (cut.member && GetParam().scores == 1 && random_.Below(2) == 0) cut.score = std::nullopt;
-    return cut;
+    SortedBound bound{.score = near.first, .member = member, .behind = random_.Below(2) == 0};
+    if (random_.Below(4) == 0) bound.member = std::nullopt;
+    if (bound.member && GetParam().scores == 1 && random_.Below(2) == 0) bound.score = std::nullopt;
+    return bound;
   }
-  uint64_t ModelRank(const SortedCut& cut) const {
-    const auto before = [&cut](const Scored& item) {
-      if (cut.score && item.first != *cut.score) return item.first < *cut.score;
-      return !cut.member || item.second == *cut.member ? cut.behind : item.second < *cut.member;
+  uint64_t ModelRank(const SortedBound& bound) const {
+    const auto before = [&bound](const Scored& item) {
+      if (bound.score && item.first != *bound.score) return item.first < *bound.score;
+      return !bound.member || item.second == *bound.member ? bound.behind
+                                                           : item.second < *bound.member;
     };
     return static_cast<uint64_t>(std::ranges::partition_point(model_, before) - model_.begin());
   }
@@ -174,13 +175,13 @@ class ShortFenceTest : public testing::TestWithParam<FenceScenario> {
     }
     FAIL() << "the plan is never satisfied";
   }
-  void BringCut(const SortedCut& cut) {
+  void BringBound(const SortedBound& bound) {
     Bring([&](PageWants& wants) {
-      return WantPageOfCut(wants, WhichTree::kFirst, set_->pages, cut);
+      return WantPageOfBound(wants, WhichTree::kFirst, set_->pages, bound);
     });
   }
   void BringMember(const Scored& item) {
-    BringCut({.score = item.first, .member = item.second, .behind = true});
+    BringBound({.score = item.first, .member = item.second, .behind = true});
     Bring([&](PageWants& wants) {
       return wants.Key(WhichTree::kSecond, ElementCode(item.second).Hash(kFenceSeed));
     });
@@ -192,28 +193,28 @@ class ShortFenceTest : public testing::TestWithParam<FenceScenario> {
   }
   void MakeCold(bool whole_fences = false) {
     Land(whole_fences);
-    ShedLandedParts(*set_);
+    EvictLandedParts(*set_);
   }
 
-  // Returns the rank of the cut's page, and the rank of the cut.
-  static std::pair<uint64_t, uint64_t> Found(const PageTree& pages, const SortedCut& cut) {
-    const SortedSpot spot = FindCut(pages, cut);
+  // Returns the rank of the bound's page, and the rank of the bound.
+  static std::pair<uint64_t, uint64_t> Found(const PageTree& pages, const SortedBound& bound) {
+    const SortedSpot spot = FindBound(pages, bound);
     const uint64_t first = pages.ItemsBefore(spot.place);
     return {first, first + spot.before};
   }
   // A fault, a plan and the tree in memory all have to find the same page.
-  void CheckCut(bool has_shape_of_twin) {
+  void CheckBound(bool has_shape_of_twin) {
     std::string member;
-    const SortedCut cut = DrawCut(member);
+    const SortedBound bound = DrawBound(member);
     const uint64_t faults = pieces_->faults;
-    const auto faulted = Found(PageTree(set_->pages), cut);
+    const auto faulted = Found(PageTree(set_->pages), bound);
     pieces_->faults = faults;
-    BringCut(cut);
-    const auto planned = Found(set_->pages, cut);
-    ASSERT_EQ(planned.second, ModelRank(cut));
+    BringBound(bound);
+    const auto planned = Found(set_->pages, bound);
+    ASSERT_EQ(planned.second, ModelRank(bound));
     ASSERT_EQ(faulted, planned);
     if (has_shape_of_twin) {
-      ASSERT_EQ(planned, Found(twin_->pages, cut));
+      ASSERT_EQ(planned, Found(twin_->pages, bound));
     }
   }
   void ChangeOne() {
@@ -241,7 +242,7 @@ class ShortFenceTest : public testing::TestWithParam<FenceScenario> {
     for (int i = 0; i < kSearches; ++i) {
       MakeCold();
       const Scored& item = DrawPresent();
-      BringCut({.score = item.first, .member = item.second, .behind = true});
+      BringBound({.score = item.first, .member = item.second, .behind = true});
     }
     return {static_cast<double>(pieces_->pages_read) / kSearches,
             static_cast<double>(pieces_->node_bytes_read) / kSearches};
@@ -282,7 +283,7 @@ TEST_P(ShortFenceTest, AdditionsToColdPagesGiveTheShapeThatTheyGiveInMemory) {
     if (scores_.contains(added.second)) continue;
     BringMember(added);
     Put(added);
-    CheckCut(/*has_shape_of_twin=*/true);
+    CheckBound(/*has_shape_of_twin=*/true);
   }
   ExpectItemsOfModel();
 }
@@ -291,9 +292,9 @@ TEST_P(ShortFenceTest, RandomChangesAndEvictionsKeepTheItemsWithoutAFault) {
   MakeCold(/*whole_fences=*/true);
   for (int step = 0; step < TestRounds(800) && !HasFatalFailure(); ++step) {
     if (random_.Below(10) == 0) Land();
-    if (random_.Below(5) == 0) ShedLap(*set_);
+    if (random_.Below(5) == 0) EvictLap(*set_);
     ChangeOne();
-    CheckCut(/*has_shape_of_twin=*/false);
+    CheckBound(/*has_shape_of_twin=*/false);
   }
   ExpectItemsOfModel();
 }

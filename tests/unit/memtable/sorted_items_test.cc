@@ -85,14 +85,14 @@ class Pair {
               [&](const ScoredName& member) { found.push_back(Read(member)); });
     return found;
   }
-  // A random cut, and how many stand before it.
-  void CheckCut(const SortedCut& cut) const {
+  // A random bound, and how many stand before it.
+  void CheckBound(const SortedBound& bound) const {
     const auto before = [&](const Member& member) {
-      if (cut.score && member.first != *cut.score) return member.first < *cut.score;
-      if (cut.member && member.second != *cut.member) return member.second < *cut.member;
-      return cut.behind;
+      if (bound.score && member.first != *bound.score) return member.first < *bound.score;
+      if (bound.member && member.second != *bound.member) return member.second < *bound.member;
+      return bound.behind;
     };
-    ASSERT_EQ(ItemsBefore(view(), cut),
+    ASSERT_EQ(ItemsBefore(view(), bound),
               static_cast<uint64_t>(std::ranges::count_if(members_, before)));
   }
 
@@ -147,18 +147,18 @@ double RandomScore(SeededRandom& random) {
   }
 }
 
-SortedCut RandomCut(SeededRandom& random, const std::string& member) {
-  SortedCut cut{.score = std::nullopt, .member = std::nullopt, .behind = random.Below(2) == 0};
-  if (random.Below(10) > 0) cut.score = RandomScore(random);
-  if (cut.score && random.Below(2) == 0) cut.member = member;
-  return cut;
+SortedBound RandomBound(SeededRandom& random, const std::string& member) {
+  SortedBound bound{.score = std::nullopt, .member = std::nullopt, .behind = random.Below(2) == 0};
+  if (random.Below(10) > 0) bound.score = RandomScore(random);
+  if (bound.score && random.Below(2) == 0) bound.member = member;
+  return bound;
 }
 
 void CheckSome(const Pair& pair, SeededRandom& random, uint64_t names) {
   pair.Check();
   for (int i = 0; i < 60; ++i) {
     const std::string member = RandomMember(random, names);
-    pair.CheckCut(RandomCut(random, member));
+    pair.CheckBound(RandomBound(random, member));
     const uint64_t first = random.Below(pair.members().size());
     const uint64_t count = random.Below(std::min<uint64_t>(pair.members().size() - first, 400) + 1);
     const auto begin = std::next(pair.members().begin(), static_cast<ptrdiff_t>(first));
@@ -212,10 +212,10 @@ TEST(SortedItems, OneScoreForAllIsOrderedByText) {
   pair.Check();
   for (const std::string text : {"", "1", "10", "9", "399", "3999", "4", "x"}) {
     for (const bool behind : {false, true})
-      pair.CheckCut({.score = std::nullopt, .member = text, .behind = behind});
+      pair.CheckBound({.score = std::nullopt, .member = text, .behind = behind});
   }
-  pair.CheckCut({.score = -0.0, .member = std::nullopt, .behind = true});
-  pair.CheckCut({.score = -0.0, .member = std::nullopt, .behind = false});
+  pair.CheckBound({.score = -0.0, .member = std::nullopt, .behind = true});
+  pair.CheckBound({.score = -0.0, .member = std::nullopt, .behind = false});
 }
 
 TEST(SortedItems, TheLastMemberOfATreeGetsAnotherScore) {

@@ -124,7 +124,7 @@ TEST(StreamBlockTest, KnowsTheLengthOfRedisNode) {
     listpack.Append(own ? 8 : 5);
   }
   ASSERT_EQ(BlocksOf(holder.view()), 1u);
-  RecordWalk walk(holder.view(), CutAt(holder.view(), RecordKey::Entries({}), false));
+  RecordWalk walk(holder.view(), BoundAt(holder.view(), RecordKey::Entries({}), false));
   EXPECT_EQ(BlockHeader::Of(walk.Next()).ListpackBytes(), listpack.size());
   EXPECT_EQ(Walked(holder.view()), entries);
 }
@@ -524,7 +524,7 @@ class PendingBatchTest : public testing::Test {
   // Returns the records that a search finds, which excludes any that lie in the wrong page.
   static Fields FoundRecords(const CollectionView& stream) {
     Fields records;
-    RecordWalk walk(stream, CutAtRank(stream, 0));
+    RecordWalk walk(stream, BoundAtRank(stream, 0));
     for (std::string_view record = walk.Next(); !record.empty(); record = walk.Next()) {
       if (FindRecord(stream, RecordKey::Of(record))) records.emplace_back(record);
     }

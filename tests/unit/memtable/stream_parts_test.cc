@@ -187,8 +187,8 @@ TEST_P(StreamPartsTest, ErasingAGroupReadsOnlyThePagesAtItsCuts) {
   const CollectionView view(*cold);
   Bring(*cold, [&] {
     for (const auto& [from, to] : RecordsOfGroup(FindGroup(view, "b")->number)) {
-      CutAt(view, from, false);
-      CutAt(view, to, false);
+      BoundAt(view, from, false);
+      BoundAt(view, to, false);
     }
   });
   for (Collection* collection : {cold.get(), hot_.get()}) {

@@ -75,14 +75,14 @@ class TreeResidencyTest : public testing::Test {
   }
   void MakeCold() {
     FinishWrite(BeginWrite());
-    ShedLandedParts(*collection_);
+    EvictLandedParts(*collection_);
   }
-  void ShedSomewhere() {
+  void EvictSomewhere() {
     PageTree& tree = random_.Below(2) == 0 ? collection_->pages : collection_->second;
     TreeResidency(tree).ForgetFaults();
-    ShedResult result;
+    EvictedPages result;
     uint64_t hand = tree.empty() ? 0 : random_.Below(tree.items());
-    for (int i = 0; i < 8 && hand < tree.items(); ++i) TreeResidency(tree).Shed(hand, result);
+    for (int i = 0; i < 8 && hand < tree.items(); ++i) TreeResidency(tree).EvictPages(hand, result);
   }
   // The sweep is allowed few numbers, so it takes several passes.
   uint64_t Sweep() { return pieces_->Sweep(*value_, Subject::kType, roots_, 400); }
@@ -141,7 +141,7 @@ TYPED_TEST(TreeResidencyTest, RandomChangesSharesLandingsAndEvictionsKeepTheItem
     if (choice < 70) {
       this->Change(/*grow=*/this->random_.Below(10) < (step <= 1600 ? 2U : 8U));
     } else if (choice < 94) {
-      this->ShedSomewhere();
+      this->EvictSomewhere();
     } else if (choice < 95) {
       shares.push_back(this->MakeShare());
       if (shares.size() > 2) shares.pop_front();
@@ -149,8 +149,8 @@ TYPED_TEST(TreeResidencyTest, RandomChangesSharesLandingsAndEvictionsKeepTheItem
       write = this->BeginWrite();
     } else if (choice < 98) {
       this->pieces_->Land(write->image, 5000);
-      TreeResidency(write->image.pages).ShedUnshared();
-      TreeResidency(write->image.second).ShedUnshared();
+      TreeResidency(write->image.pages).EvictUnshared();
+      TreeResidency(write->image.second).EvictUnshared();
     } else {
       this->FinishWrite(*std::exchange(write, std::nullopt));
     }
@@ -170,12 +170,12 @@ TYPED_TEST(TreeResidencyTest, AnImageDoesNotKeepWhatItsCollectionHasEvicted) {
   PageTree& image = write.image.pages;
   const uint64_t pages = image.pages();
   this->pieces_->Land(write.image, 20'000);
-  TreeResidency(image).ShedUnshared();
+  TreeResidency(image).EvictUnshared();
   EXPECT_EQ(image.pages(), pages);
   for (bool complete = false; !complete;) {
     complete = this->pieces_->Land(write.image, 20'000);
-    ShedLandedParts(*this->collection_);
-    TreeResidency(image).ShedUnshared();
+    EvictLandedParts(*this->collection_);
+    TreeResidency(image).EvictUnshared();
     EXPECT_EQ(image.pages(), this->collection_->pages.pages());
   }
   EXPECT_EQ(image.pages(), 0U);
@@ -186,12 +186,12 @@ TYPED_TEST(TreeResidencyTest, AnImageDoesNotKeepWhatItsCollectionHasEvicted) {
 TYPED_TEST(TreeResidencyTest, OnlyPartsThatHaveLandedAreEvicted) {
   Collection& collection = *this->collection_;
   const uint64_t pages = collection.pages.pages();
-  EXPECT_EQ(ShedLap(collection).freed_bytes, 0U);
+  EXPECT_EQ(EvictLap(collection).freed_bytes, 0U);
   EXPECT_FALSE(collection.HasColdParts());
   this->FinishWrite(this->BeginWrite());
   EXPECT_EQ(UnstoredBytes(collection.pages, UINT64_MAX), 0U);
   const Collection share(collection);
-  ShedLandedParts(collection);
+  EvictLandedParts(collection);
   EXPECT_EQ(collection.pages.pages() + collection.second.pages(), 0U);
   // Only the roots are left. glibc may hand out a few bytes more for the same request.
   constexpr size_t kAllocatorSlackBytes = 128;
@@ -228,7 +228,7 @@ TYPED_TEST(TreeResidencyTest, UnusedNodesStayLongerThanTheirPagesButLeaveInTheEn
     for (auto place = pages.First(); place && pages.ItemsBefore(place) < end;
          pages.NextInMemory(place))
       pages.page(place);
-    ShedLap(*this->collection_);
+    EvictLap(*this->collection_);
   };
   lap_with_a_used_part();
   EXPECT_GE(NodesWithoutPages(pages.root(), pages.items() / 2), 5);
@@ -244,7 +244,7 @@ TYPED_TEST(TreeResidencyTest, AProbeGivesWhatAFaultGivesAndWhatMemoryGives) {
     const auto look = [&](const Collection& at) {
       return TypeParam::Look(CollectionView(at), number);
     };
-    ShedLandedParts(*this->collection_);
+    EvictLandedParts(*this->collection_);
     const uint64_t before = this->pieces_->faults();
     EXPECT_EQ(look(Collection(*this->collection_)), look(hot));
     const uint64_t faults = this->pieces_->faults();
@@ -264,7 +264,7 @@ TYPED_TEST(TreeResidencyTest, WantedRanksAndKeysAreReadWithoutAFault) {
   this->MakeCold();
   const PageTree& tree = this->collection_->pages;
   for (const ReadAhead ahead : {ReadAhead::kNone, ReadAhead::kForward, ReadAhead::kBackward}) {
-    ShedLandedParts(*this->collection_);
+    EvictLandedParts(*this->collection_);
     const uint64_t first = this->random_.Below(tree.items() - 200);
     const uint64_t key = hot.key(hot.Last()) - this->random_.Below(hot.key(hot.Last()) + 1);
     this->Satisfy([&](PageWants& wants) {
@@ -288,7 +288,7 @@ TYPED_TEST(TreeResidencyTest, WantedRanksAndKeysAreReadWithoutAFault) {
 // The share has parts of all three kinds: cold, landed and changed.
 TYPED_TEST(TreeResidencyTest, AShareIsReadOnAnotherThreadWhileTheOriginalChanges) {
   this->FinishWrite(this->BeginWrite());
-  for (int i = 0; i < 10; ++i) this->ShedSomewhere();
+  for (int i = 0; i < 10; ++i) this->EvictSomewhere();
   for (int i = 0; i < 30; ++i) this->Change(/*grow=*/true);
   ASSERT_TRUE(this->collection_->HasColdParts());
   std::atomic<bool> changed{false};

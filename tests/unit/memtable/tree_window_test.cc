@@ -48,7 +48,7 @@ class TreeWindowTest : public testing::Test {
     cold_ = filled();
     BackTrees(*cold_, type, std::make_shared<StoredValue>(1, pieces_));
     pieces_->Land(ImageOfTrees(*cold_));
-    ShedLandedParts(*cold_);
+    EvictLandedParts(*cold_);
   }
 
   Status InWindow(Collection& copy, const std::function<void(CollectionEditor&)>& work) {

@@ -52,7 +52,7 @@ class MockPrimary final : public commands::Dialer {
   }
 
   Result<std::unique_ptr<commands::Link>> Dial(const commands::Endpoint&, bool,
-                                               const commands::Patience&) override {
+                                               const commands::IoTimeout&) override {
     const MutexLock lock(mutex_);
     if (replies_.empty()) return MakeError(ErrorCode::kUnavailable, "it is down");
     auto link = std::make_unique<Connection>(*this, std::move(replies_.front()));
@@ -72,7 +72,7 @@ class MockPrimary final : public commands::Dialer {
       output_.erase(0, read);
       return read;
     }
-    Status Write(std::string_view bytes, const commands::Patience&) override {
+    Status Write(std::string_view bytes, const commands::IoTimeout&) override {
       if (bytes.contains("PSYNC")) {
         const MutexLock lock(primary_.mutex_);
         primary_.last_request_ = bytes;

@@ -35,7 +35,7 @@ class JsonPagesTest : public testing::Test {
     FillPages(cold_, value_);
     BackTrees(cold_, ValueType::kList, std::make_shared<StoredValue>(1, pieces_));
     pieces_->Land(ImageOfTrees(cold_));
-    ShedLandedParts(cold_);
+    EvictLandedParts(cold_);
   }
 
   // Runs the path as a plan until nothing is missing.

@@ -96,7 +96,7 @@ class TlsTest : public testing::Test {
   Settings SettingsFor(const Pair& server) const {
     Settings settings;
     settings.certificates = {Save(server, "server")};
-    settings.authorities = {Write("authority.crt", authority_.CertificatePem())};
+    settings.ca_paths = {Write("authority.crt", ca_.CertificatePem())};
     return settings;
   }
   std::string RefusalOf(const Settings& settings) const {
@@ -105,7 +105,7 @@ class TlsTest : public testing::Test {
   }
 
   const fs::path folder_ = fs::temp_directory_path() / ("holdfast-tls-" + std::to_string(getpid()));
-  const Pair authority_ = Sign("authority");
+  const Pair ca_ = Sign("authority");
 };
 
 // A client and a channel, at both ends of a pair of sockets with little room.
@@ -168,8 +168,8 @@ std::string RandomText(std::mt19937_64& random, size_t size) {
 
 // Both ways at once, with pieces and room of any size: nothing is lost, doubled or turned round.
 TEST_F(TlsTest, CarriesAllBytesInOrder) {
-  const Pair client = Sign("client", &authority_);
-  const auto context = *Context::Make(SettingsFor(Sign("server", &authority_)));
+  const Pair client = Sign("client", &ca_);
+  const auto context = *Context::Make(SettingsFor(Sign("server", &ca_)));
   std::mt19937_64 random(7);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     Talk talk(context, &client, version);
@@ -206,7 +206,7 @@ TEST_F(TlsTest, CarriesAllBytesInOrder) {
 
 // What the socket no longer has must be asked for: nobody else will tell of it.
 TEST_F(TlsTest, SaysThatMoreHasComeThanWasRead) {
-  Settings settings = SettingsFor(Sign("server", &authority_));
+  Settings settings = SettingsFor(Sign("server", &ca_));
   settings.client_certificates = ClientCertificates::kNone;
   Talk talk(*Context::Make(settings), nullptr, TLS1_3_VERSION);
   ASSERT_EQ(talk.Begin(), Channel::Progress::kDone);
@@ -224,9 +224,9 @@ TEST_F(TlsTest, SaysThatMoreHasComeThanWasRead) {
 }
 
 TEST_F(TlsTest, RefusesClientsWithoutAGoodCertificate) {
-  const auto context = *Context::Make(SettingsFor(Sign("server", &authority_)));
+  const auto context = *Context::Make(SettingsFor(Sign("server", &ca_)));
   const Pair stranger = Sign("stranger");
-  const Pair late = Sign("late", &authority_, 0);
+  const Pair late = Sign("late", &ca_, 0);
   for (const Pair* shown : {static_cast<const Pair*>(nullptr), &stranger, &late}) {
     Talk talk(context, shown, TLS1_3_VERSION);
     EXPECT_EQ(talk.Begin(), Channel::Progress::kFailed);
@@ -235,41 +235,41 @@ TEST_F(TlsTest, RefusesClientsWithoutAGoodCertificate) {
 }
 
 TEST_F(TlsTest, NamesTheFileThatIsOfNoUse) {
-  const Pair server = Sign("server", &authority_);
+  const Pair server = Sign("server", &ca_);
   Settings settings = SettingsFor(server);
   settings.certificates[0].key = Save(Sign("other"), "other").key;
   EXPECT_THAT(RefusalOf(settings), HasSubstr("does not belong to the certificate"));
-  settings.certificates[0] = Save(Sign("late", &authority_, 0), "late");
+  settings.certificates[0] = Save(Sign("late", &ca_, 0), "late");
   EXPECT_THAT((*Context::Make(settings))->Warnings(),
               ElementsAre(HasSubstr("late.crt: the certificate of 'CN = late' has expired")));
   settings.certificates[0] = Save(server, "server");
-  settings.authorities = {Write("notes", "no certificate")};
+  settings.ca_paths = {Write("notes", "no certificate")};
   EXPECT_THAT(RefusalOf(settings),
               HasSubstr("notes: the file contains no certificate in PEM format"));
 }
 
 // The intermediate is among the authorities: clients that know the root alone need it.
 TEST_F(TlsTest, CompletesItsChain) {
-  Pair between = Sign("between", &authority_);
+  Pair between = Sign("between", &ca_);
   X509_EXTENSION* may_sign =
       X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints, "critical,CA:TRUE");
   X509_add_ext(between.certificate.get(), may_sign, -1);
   X509_EXTENSION_free(may_sign);
-  HF_CHECK(X509_sign(between.certificate.get(), authority_.key.get(), EVP_sha256()) > 0);
+  HF_CHECK(X509_sign(between.certificate.get(), ca_.key.get(), EVP_sha256()) > 0);
   Settings settings = SettingsFor(Sign("server", &between));
   settings.client_certificates = ClientCertificates::kNone;
-  settings.authorities.push_back(Write("between.crt", between.CertificatePem()));
+  settings.ca_paths.push_back(Write("between.crt", between.CertificatePem()));
   Talk talk(*Context::Make(settings), nullptr, TLS1_3_VERSION);
   ASSERT_EQ(talk.Begin(), Channel::Progress::kDone);
   EXPECT_EQ(sk_X509_num(SSL_get_peer_cert_chain(talk.client)), 2);
 }
 
 TEST_F(TlsTest, ReadsUsersFromCertificates) {
-  Settings settings = SettingsFor(Sign("server", &authority_));
+  Settings settings = SettingsFor(Sign("server", &ca_));
   settings.user_from = UserFrom::kCommonName;
   const auto context = *Context::Make(settings);
-  const Pair alice = Sign("alice", &authority_);
-  const Pair nearly = Sign(std::string("alice\0.evil", 11), &authority_);
+  const Pair alice = Sign("alice", &ca_);
+  const Pair nearly = Sign(std::string("alice\0.evil", 11), &ca_);
   for (const Pair* shown : {&alice, &nearly}) {
     Talk talk(context, shown, TLS1_3_VERSION);
     ASSERT_EQ(talk.Begin(), Channel::Progress::kDone);

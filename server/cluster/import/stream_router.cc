@@ -1,4 +1,4 @@
-#include "server/cluster/import/stream_dealer.h"
+#include "server/cluster/import/stream_router.h"
 
 #include <fmt/core.h>
 
@@ -17,16 +17,16 @@ bool IsCommandAmong(std::string_view name, std::initializer_list<std::string_vie
   return std::ranges::any_of(names, [name](auto each) { return EqualIgnoringCase(name, each); });
 }
 
-std::unexpected<Error> CannotDeal(ErrorCode code, const ImportOrigin& origin, std::string_view name,
-                                  std::string_view remark) {
+std::unexpected<Error> CannotRoute(ErrorCode code, const ImportOrigin& origin,
+                                   std::string_view name, std::string_view remark) {
   return MakeError(
       code, fmt::format("{} has run '{}'{}", origin.name, commands::Printable(name), remark));
 }
 
 }  // namespace
 
-Status StreamDealer::Deal(const ImportOrigin& origin, uint32_t database,
-                          std::span<const std::string_view> args) {
+Status StreamRouter::Route(const ImportOrigin& origin, uint32_t database,
+                           std::span<const std::string_view> args) {
   const std::string_view name = args[0];
   if (IsCommandAmong(name, {"ping", "replconf", "publish", "spublish", "script"})) return {};
   ++(IsCommandAmong(name, {"del", "unlink", "hdel"}) ? deletions_ : client_writes_);
@@ -34,26 +34,26 @@ Status StreamDealer::Deal(const ImportOrigin& origin, uint32_t database,
   // These change whole databases, or move keys between the masters of a Redis Cluster.
   if (IsCommandAmong(name, {"flushall", "flushdb", "swapdb", "restore-asking", "sflush",
                             "trimslots", "cluster"}))
-    return CannotDeal(ErrorCode::kUnavailable, origin, name, "");
+    return CannotRoute(ErrorCode::kUnavailable, origin, name, "");
   const commands::CommandEntry* entry = table_.ResolveOriginal(args);
   if (entry == nullptr || !entry->ArityFits(args.size()) ||
       !commands::NamesKeys(entry->spec->locking)) {
-    return CannotDeal(ErrorCode::kUnsupported, origin, name,
-                      ", which Holdfast cannot apply; stop its use during the import");
+    return CannotRoute(ErrorCode::kUnsupported, origin, name,
+                       ", which Holdfast cannot apply; stop its use during the import");
   }
   if (database >= output_.databases) {
-    return CannotDeal(ErrorCode::kUnsupported, origin, name,
-                      fmt::format(" in database {}, so raise 'databases' on all nodes", database));
+    return CannotRoute(ErrorCode::kUnsupported, origin, name,
+                       fmt::format(" in database {}, so raise 'databases' on all nodes", database));
   }
-  return DealByKeys(origin, *entry, {.database = database, .args = args});
+  return RouteByKeys(origin, *entry, {.database = database, .args = args});
 }
 
-Status StreamDealer::DealByKeys(const ImportOrigin& origin, const commands::CommandEntry& entry,
-                                const MovedCommand& command) {
+Status StreamRouter::RouteByKeys(const ImportOrigin& origin, const commands::CommandEntry& entry,
+                                 const MovedCommand& command) {
   const std::span<const std::string_view> args = command.args;
   keys_.clear();
   if (!commands::CommandTable::FindKeys(entry, args, keys_) || keys_.empty())
-    return CannotDeal(ErrorCode::kUnsupported, origin, args[0], " with unknown arguments");
+    return CannotRoute(ErrorCode::kUnsupported, origin, args[0], " with unknown arguments");
   const std::string_view first = args[keys_.front().argument];
   const size_t group = output_.OwnerOf(memtable::SlotOf(first));
   bool has_one_owner = true;
@@ -63,12 +63,12 @@ Status StreamDealer::DealByKeys(const ImportOrigin& origin, const commands::Comm
   for (const commands::KeyPosition& key : keys_) {
     const uint16_t slot = memtable::SlotOf(args[key.argument]);
     if (!origin.slots[slot])
-      return CannotDeal(ErrorCode::kUnavailable, origin, args[0], " in another master's slot");
+      return CannotRoute(ErrorCode::kUnavailable, origin, args[0], " in another master's slot");
     has_one_owner &= output_.OwnerOf(slot) == group;
   }
   if (has_one_owner) return output_.send(group, command);
   if (HF_TRY(Split(entry.spec->name, command))) return {};
-  return CannotDeal(
+  return CannotRoute(
       ErrorCode::kUnsupported, origin, args[0],
       fmt::format(" on '{}' and on a key of another group; give such keys one hash tag, or stop "
                   "the writers and import an RDB file",
@@ -76,7 +76,7 @@ Status StreamDealer::DealByKeys(const ImportOrigin& origin, const commands::Comm
 }
 
 // A primary sends MSETNX and SMOVE only if they have taken effect.
-Result<bool> StreamDealer::Split(std::string_view name, const MovedCommand& command) {
+Result<bool> StreamRouter::Split(std::string_view name, const MovedCommand& command) {
   const std::span<const std::string_view> args = command.args;
   const auto send = [&](std::initializer_list<std::string_view> part) {
     return output_.send(output_.OwnerOf(memtable::SlotOf(part.begin()[1])),

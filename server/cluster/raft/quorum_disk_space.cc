@@ -1,4 +1,4 @@
-#include "server/cluster/raft/disk_room.h"
+#include "server/cluster/raft/quorum_disk_space.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 
 namespace holdfast::cluster {
 
-ReplicatedLog::SpaceVerdict DiskRoom::Judge(uint64_t log_room) {
+ReplicatedLog::SpaceVerdict QuorumDiskSpace::Judge(uint64_t log_room) {
   // The records that are admitted before the next turn need room too.
   constexpr uint64_t kLeastRoomBytes = uint64_t{1} << 20;
   HF_CHECK(consensus_.leads());
@@ -23,7 +23,7 @@ ReplicatedLog::SpaceVerdict DiskRoom::Judge(uint64_t log_room) {
 
 // The leader's own store refuses data if its disk is full. A follower has measured its room when it
 // had applied the entry that it reports, so all later entries count against that room.
-aof::AdmissionState DiskRoom::ForData() const {
+aof::AdmissionState QuorumDiskSpace::ForData() const {
   const Members& members = consensus_.members().members;
   size_t open = 0;
   size_t waiting = 0;

@@ -1,4 +1,4 @@
-#include "server/tls/authority_folder.h"
+#include "server/tls/ca_folder.h"
 
 #include <fmt/core.h>
 #include <openssl/evp.h>
@@ -54,10 +54,10 @@ bool IsNamedAfter(const std::string& path, const Certificate& certificate) {
 
 }  // namespace
 
-AuthorityFiles ChooseAuthorityFiles(const std::string& folder) {
+CaFiles ChooseCaFiles(const std::string& folder) {
   std::vector<std::string> members = MembersOf(folder);
   if (std::ranges::none_of(members, HasHashName)) return {std::move(members), {}};
-  AuthorityFiles files;
+  CaFiles files;
   std::set<std::string> fingerprints;
   std::vector<std::string> others;
   for (const std::string& path : members) {

@@ -1,4 +1,4 @@
-#include "server/cluster/import/snapshot_dealer.h"
+#include "server/cluster/import/snapshot_router.h"
 
 #include <fmt/core.h>
 
@@ -41,7 +41,7 @@ std::unexpected<Error> UnreadableRdb(const ImportOrigin& origin, const Error& er
 
 }  // namespace
 
-Status SnapshotDealer::ReadFile(const FileSource& source) {
+Status SnapshotRouter::ReadFile(const FileSource& source) {
   const ImportOrigin origin{.name = source.path};
   if (!source.checkpoint.empty()) return ReadBackup(origin, source);
   const auto file = HF_TRY(scratch_.files->Open(source.path, {}));
@@ -51,7 +51,7 @@ Status SnapshotDealer::ReadFile(const FileSource& source) {
 }
 
 // Keys that have expired are sent too, because a live source may still give them a longer life.
-Result<uint32_t> SnapshotDealer::ReadRdb(const ImportOrigin& origin, File& file, uint64_t bytes) {
+Result<uint32_t> SnapshotRouter::ReadRdb(const ImportOrigin& origin, File& file, uint64_t bytes) {
   snapshot::RdbCounts counts;
   const auto opened = snapshot::RdbPreambles({.counts = &counts})(file, bytes);
   if (!opened) return UnreadableRdb(origin, opened.error());
@@ -77,7 +77,7 @@ Result<uint32_t> SnapshotDealer::ReadRdb(const ImportOrigin& origin, File& file,
   return counts.stream_database.load();
 }
 
-Status SnapshotDealer::ReadBackup(const ImportOrigin& origin, const FileSource& source) {
+Status SnapshotRouter::ReadBackup(const ImportOrigin& origin, const FileSource& source) {
   constexpr uint64_t kCommandsPerReport = 1024;
   FileSystem& files = *scratch_.files;
   const auto reader = HF_TRY(snapshot::CheckpointReader::Open(files, source.checkpoint));
@@ -100,14 +100,14 @@ Status SnapshotDealer::ReadBackup(const ImportOrigin& origin, const FileSource& 
   return EndKey();
 }
 
-Status SnapshotDealer::Report(const ImportOrigin& origin, uint64_t done, uint64_t all) {
+Status SnapshotRouter::Report(const ImportOrigin& origin, uint64_t done, uint64_t all) {
   progress_.Update(fmt::format("{} {}: {}% are done, and all sources have had {} keys so far.",
                                output_.send ? "Loading" : "Checking", origin.name,
                                100 * done / std::max<uint64_t>(all, 1), keys_));
   return progress_.Check();
 }
 
-Status SnapshotDealer::Add(const ImportOrigin& origin, const MovedCommand& command) {
+Status SnapshotRouter::Add(const ImportOrigin& origin, const MovedCommand& command) {
   const std::span<const std::string_view> args = command.args;
   HF_CHECK(args.size() >= 3);
   if (EqualIgnoringCase(args[0], "function")) return libraries_.Apply(origin.name, args);
@@ -120,7 +120,7 @@ Status SnapshotDealer::Add(const ImportOrigin& origin, const MovedCommand& comma
   return output_.send(group_, command);
 }
 
-Status SnapshotDealer::BeginKey(const ImportOrigin& origin, uint32_t database,
+Status SnapshotRouter::BeginKey(const ImportOrigin& origin, uint32_t database,
                                 std::string_view key) {
   HF_TRY_STATUS(EndKey());
   if (database >= output_.databases) {
@@ -148,13 +148,13 @@ Status SnapshotDealer::BeginKey(const ImportOrigin& origin, uint32_t database,
   return output_.send(group_, {.database = database, .args = check});
 }
 
-Status SnapshotDealer::EndKey() {
+Status SnapshotRouter::EndKey() {
   has_key_ = false;
   return SendSorted();
 }
 
 // A sorted set has two orders, so sorting it by its members would not help.
-Result<bool> SnapshotDealer::Sort(const MovedCommand& command) {
+Result<bool> SnapshotRouter::Sort(const MovedCommand& command) {
   const auto type = SortedElements::TypeFilledBy(command.args[0]);
   if (!type || type == memtable::ValueType::kSortedSet) return false;
   for (const std::string_view arg : command.args.subspan(2)) key_bytes_ += arg.size() + 1;
@@ -169,7 +169,7 @@ Result<bool> SnapshotDealer::Sort(const MovedCommand& command) {
   return added;
 }
 
-Status SnapshotDealer::SendSorted() {
+Status SnapshotRouter::SendSorted() {
   if (sorted_ == nullptr) return {};
   const std::unique_ptr<SortedElements> elements = std::move(sorted_);
   const auto send = [this](const aof::LogBatch& batch) -> Status {
@@ -180,7 +180,7 @@ Status SnapshotDealer::SendSorted() {
   return ForEachElementBatch({database_, key_, sorted_type_}, *elements, send);
 }
 
-Status SnapshotDealer::SendString(const MovedCommand& command) {
+Status SnapshotRouter::SendString(const MovedCommand& command) {
   std::vector<std::string_view> args(command.args.begin(), command.args.end());
   for (std::string_view rest = args[2]; !rest.empty();) {
     args[2] = rest.substr(0, kStringPieceBytes);

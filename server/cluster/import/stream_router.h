@@ -16,20 +16,20 @@
 
 namespace holdfast::cluster {
 
-class StreamDealer {
+class StreamRouter {
  public:
-  StreamDealer(const ImportOutput& output, SourceLibraries& libraries)
+  StreamRouter(const ImportOutput& output, SourceLibraries& libraries)
       : output_(output), libraries_(libraries) {}
 
-  Status Deal(const ImportOrigin& origin, uint32_t database,
-              std::span<const std::string_view> args);
+  Status Route(const ImportOrigin& origin, uint32_t database,
+               std::span<const std::string_view> args);
   // Deletions are counted apart, because expiry and eviction cause them without a client.
   uint64_t client_writes() const { return client_writes_; }
   uint64_t deletions() const { return deletions_; }
 
  private:
-  Status DealByKeys(const ImportOrigin& origin, const commands::CommandEntry& entry,
-                    const MovedCommand& command);
+  Status RouteByKeys(const ImportOrigin& origin, const commands::CommandEntry& entry,
+                     const MovedCommand& command);
   // Returns false if the command cannot be split.
   Result<bool> Split(std::string_view name, const MovedCommand& command);
 

@@ -1,5 +1,6 @@
-// Where a cut lies between the items of a sorted set: in a run, or in the pages of a tree. What is
-// ordered in the same way by other times or numbers is searched by the same code (field_expiry.h).
+// Where a bound lies between the items of a sorted set: in a run, or in the pages of a tree. What
+// is ordered in the same way by other times or numbers is searched by the same code
+// (field_expiry.h).
 //
 // Plain functions, under the lock of the key's shard. What a spot refers to ends with the next
 // change.
@@ -14,9 +15,9 @@
 
 namespace holdfast::memtable {
 
-// A cut between two items, before or behind all that has this score and this member; what is not
+// A bound between two items, before or behind all that has this score and this member; what is not
 // given is equal to everything.
-struct SortedCut {
+struct SortedBound {
   std::optional<double> score = std::nullopt;
   std::optional<std::string_view> member = std::nullopt;  // without a score: all must have the same
   bool behind = false;
@@ -25,14 +26,15 @@ struct SortedCut {
 struct SortedSpot {
   PageTree::Place place;  // void: a pack
   std::string_view run;
-  const char* last = nullptr;  // of this run's items before the cut; null: there are none
-  const char* next = nullptr;  // what stands behind the cut, be it the run's end
+  const char* last = nullptr;  // of this run's items before the bound; null: there are none
+  const char* next = nullptr;  // what stands behind the bound, be it the run's end
   uint64_t before = 0;         // so many of this run's items do not
 
   size_t offset() const { return static_cast<size_t>(next - run.data()); }
 };
 
-SortedSpot FindCut(std::string_view pack, const SortedCut& cut);
-SortedSpot FindCut(const PageTree& pages, const SortedCut& cut);  // void if there are no pages
+SortedSpot FindBound(std::string_view pack, const SortedBound& bound);
+SortedSpot FindBound(const PageTree& pages,
+                     const SortedBound& bound);  // void if there are no pages
 
 }  // namespace holdfast::memtable

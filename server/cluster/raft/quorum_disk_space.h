@@ -16,9 +16,9 @@ namespace holdfast::cluster {
 // A full log is freed by the next snapshot. Writers and entries wait for that for this long.
 inline constexpr int64_t kFullLogPatienceMs = 10'000;
 
-class DiskRoom {
+class QuorumDiskSpace {
  public:
-  DiskRoom(const Consensus& consensus, const Roster& roster)
+  QuorumDiskSpace(const Consensus& consensus, const Roster& roster)
       : consensus_(consensus), roster_(roster) {}
 
   // The leader's own log can take `log_room` more bytes.

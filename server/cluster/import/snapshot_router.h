@@ -20,10 +20,10 @@
 
 namespace holdfast::cluster {
 
-class SnapshotDealer {
+class SnapshotRouter {
  public:
   // With `may_overlap`, the target checks that each key is new.
-  SnapshotDealer(const ImportOutput& output, const ScratchSpace& scratch, ImportProgress& progress,
+  SnapshotRouter(const ImportOutput& output, const ScratchSpace& scratch, ImportProgress& progress,
                  SourceLibraries& libraries, bool may_overlap)
       : output_(output),
         scratch_(scratch),

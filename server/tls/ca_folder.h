@@ -12,13 +12,13 @@
 
 namespace holdfast::server::tls {
 
-struct AuthorityFiles {
+struct CaFiles {
   std::vector<std::string> trusted;
   // The other files, except those that hold nothing but trusted certificates, such as the targets
   // of the hash links.
   std::vector<std::string> passed_over;
 };
 
-AuthorityFiles ChooseAuthorityFiles(const std::string& folder);
+CaFiles ChooseCaFiles(const std::string& folder);
 
 }  // namespace holdfast::server::tls

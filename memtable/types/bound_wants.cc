@@ -1,12 +1,13 @@
-#include "memtable/types/cut_wants.h"
+#include "memtable/types/bound_wants.h"
 
 #include "memtable/tree/fence_search.h"
-#include "memtable/types/cut_order.h"
+#include "memtable/types/bound_order.h"
 
 namespace holdfast::memtable {
 
-bool WantPageOfCut(PageWants& wants, WhichTree which, const PageTree& pages, const SortedCut& cut) {
-  const CutOrder order(cut);
+bool WantPageOfBound(PageWants& wants, WhichTree which, const PageTree& pages,
+                     const SortedBound& bound) {
+  const BoundOrder order(bound);
   while (pages.HasColdParts()) {
     const RankedPart next = FenceSearch(pages, order).Next();
     if (!next.child->cold()) break;

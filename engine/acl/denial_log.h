@@ -1,5 +1,5 @@
-// ACL LOG: what was refused, newest first; the same again within a minute is counted in its entry.
-// Owned by Users. Any thread.
+// ACL LOG lists denials, newest first. A denial that repeats within a minute is counted in its
+// existing entry. Users owns the log, and any thread may call it.
 #pragma once
 
 #include <array>

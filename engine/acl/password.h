@@ -1,5 +1,5 @@
-// Passwords are kept and compared as SHA-256 in 64 lower-case hexadecimal digits, Redis's form.
-// Pure functions; any thread.
+// Passwords are stored and compared in Redis's form, a SHA-256 in 64 lower-case hexadecimal digits.
+// Any thread may call these pure functions.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// What a record of a file of users (engine/acl/user_records.h) means in rules of ACL SETUSER. Pure
-// functions; any thread.
+// Translates a record of a user file (engine/acl/user_records.h) into rules of ACL SETUSER. Any
+// thread may call these pure functions.
 #pragma once
 
 #include <expected>

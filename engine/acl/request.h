@@ -1,7 +1,6 @@
-// What is asked of a user's rights: one command with its arguments, and the answer.
-//
-// A Request lives for one check, on one thread; its keys are looked for when they are first needed,
-// and once for all selectors of a user.
+// A command with its arguments, as a permission check sees it, and the result of that check. One
+// thread uses a Request for one check. Its keys are found on first use, and only once for all
+// selectors of a user.
 #pragma once
 
 #include <cstdint>

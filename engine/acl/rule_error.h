@@ -1,4 +1,4 @@
-// Why a rule of a user was not taken. Plain data; any thread.
+// The reasons why an ACL rule is rejected. Any thread may use these plain values.
 #pragma once
 
 #include <cstdint>

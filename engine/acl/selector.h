@@ -1,8 +1,8 @@
-// One list of rights: commands, keys and channels. A user has one, and may have more ("selectors"
-// in Redis); a command runs if a single one of them allows all of it.
+// An ACL selector is a set of permissions for commands, keys and channels. A user has one or more,
+// and a command runs if a single selector allows all of it.
 //
-// Built rule by rule, as ACL SETUSER gets them, by one thread; then part of an immutable User,
-// which any thread may ask. Keeps the rules of commands as they were given, for ACL LIST.
+// One thread builds it from the rules of ACL SETUSER. It is then part of an immutable User, which
+// any thread may read. It keeps the command rules as they were given, for ACL LIST.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The rights of one session: which user it has, whether it has logged in, what it may run now.
-// Called by the thread that runs the session's commands.
+// Tracks a session's user, whether it has logged in, and which commands it may run now. The thread
+// that runs the session's commands calls these functions.
 #pragma once
 
 #include <span>

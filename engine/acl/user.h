@@ -1,5 +1,5 @@
-// A user: name, passwords, and what it may do. Built by one thread, rule by rule; once in Users it
-// never changes, and any thread may ask it. A change makes a new object.
+// An ACL user has a name, passwords and permissions. One thread builds it rule by rule. Once it is
+// in Users it is immutable and any thread may read it; a change creates a new object.
 #pragma once
 
 #include <cstdint>

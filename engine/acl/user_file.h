@@ -1,9 +1,9 @@
-// The files that users come from: `user` lines of the conf file (conf_users.h), and the aclfile,
-// which is Redis's (a user a line) or, if its name ends in .yaml, .yml or .json, a list of records
-// (engine/acl/user_records.h). ACL LOAD, ACL SAVE and the start of a store.
+// Loads and saves users, for ACL LOAD, ACL SAVE and the start of a store. They come from the `user`
+// lines of the conf file (conf_users.h) or from the aclfile. That has Redis's format of one user
+// per line, or records (engine/acl/user_records.h) if its name ends in .yaml, .yml or .json.
 //
-// Any thread, one call at a time. Errors are one line for a person; after one all users are as
-// before. Warnings go to the logger, if there is one.
+// Any thread may call these functions, one call at a time. An error is one readable line, and
+// leaves all users unchanged. Warnings go to the logger, if there is one.
 #pragma once
 
 #include <expected>

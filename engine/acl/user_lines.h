@@ -1,5 +1,5 @@
-// Redis's own form of a file of users: "user NAME RULES", one a line. Unlike in Redis, the file may
-// have comments. Pure functions; any thread.
+// Reads and writes Redis's format of a user file, with one "user NAME RULES" per line. Unlike in
+// Redis, the file may have comments. Any thread may call these pure functions.
 #pragma once
 
 #include <expected>

@@ -1,20 +1,20 @@
-// Users as a list of records in YAML or JSON, with the field names of SugarDB's files, which load
-// as they are and give no more than they gave there:
+// Reads and writes users as a list of records in YAML or JSON. The field names are SugarDB's, so
+// its files load unchanged, and they grant no more permissions than they did there:
 //
 //   - Username: alice
 //     Enabled: true
 //     Passwords:                       # or one text each: plain, or "#" and its SHA-256
 //       - {PasswordType: SHA256, PasswordValue: 2bd806c9...}
-//     IncludedCategories: [string, read, write, fast, slow]   # a command needs all of its own
+//     IncludedCategories: [string, read, write, fast, slow]   # a command needs all its categories
 //     ExcludedCommands: [flushall]
 //     IncludedReadKeys: ["orders:*"]
 //     IncludedWriteKeys: ["orders:*"]
 //     IncludedPubSubChannels: ["*"]
 //
-// A list that is left out allows everything, an empty one nothing; NoKeys and NoPassword are said
-// by name. Instead of the lists a record may have `Rules`, in the words of ACL SETUSER; ACL SAVE
-// writes these. Names of fields are read in any letter case; unknown ones are refused, and a field
-// that is given twice. Pure functions; any thread.
+// An omitted list allows everything, and an empty list allows nothing. NoKeys and NoPassword must
+// be set explicitly. Instead of the lists, a record may have `Rules` in the syntax of ACL SETUSER,
+// which is what ACL SAVE writes. Field names are case-insensitive, and unknown or repeated fields
+// are refused. Any thread may call these pure functions.
 #pragma once
 
 #include <expected>

@@ -1,8 +1,8 @@
-// All users of a store. Owned by the Core; any thread.
+// Holds all users of a store. The Core owns it, and any thread may call it.
 //
-// A user is an immutable object behind a name. A change puts a new object in its place, then raises
-// the generation, then is answered; who checks a command reads the generation first and then takes
-// the object. So nothing that was sent after the answer runs with the rights of before.
+// Each name maps to an immutable User. A change replaces that object, increments the generation,
+// and only then replies. A permission check reads the generation before it takes the object. So no
+// command that is sent after the reply runs with the old permissions.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// How rules are read: letter case and white space. Pure functions; any thread.
+// Handles letter case and white space in ACL rules. Any thread may call these pure functions.
 #pragma once
 
 #include <algorithm>

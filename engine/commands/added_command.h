@@ -1,5 +1,5 @@
-// The row of a command that a program adds while the store runs, with all that it points to. Made
-// by one thread; then immutable but for `run`.
+// The specification of a custom command that a program adds at run time, and the data that it
+// points to. One thread creates it, and after that only `run` changes.
 #pragma once
 
 #include <memory>

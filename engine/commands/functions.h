@@ -1,5 +1,5 @@
-// What FUNCTION and its kin may ask of the libraries that the store keeps: implemented by the
-// execution. What goes wrong is an error as clients are told it.
+// The interface through which FUNCTION and related commands reach the store's function libraries.
+// The execution layer implements it. An error is the text that the client receives.
 #pragma once
 
 #include <cstdint>

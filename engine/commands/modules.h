@@ -1,7 +1,6 @@
-// Modules: shared objects that add commands to a store (holdfast/module.h). What MODULE may ask of
-// who loads them, which is implemented above this layer.
-//
-// All by who has the turn of scripts: no command of a module runs meanwhile.
+// The interface through which MODULE loads shared objects that add commands to a store
+// (holdfast/module.h). A higher layer implements it. The caller holds the script lock, so no
+// command of a module runs at the same time.
 #pragma once
 
 #include <cstdint>

@@ -1,11 +1,11 @@
-// Work of milliseconds that a handler does with no lock held, on a thread that nobody else waits
-// for: a change of a large collection, a value made of many items. What it has prepared takes its
-// place under the locks if nobody has changed meanwhile what it comes from: else once more, and in
-// the end under the locks.
+// Lets a handler do milliseconds of work, such as changing a large collection or building a value
+// from many items, without locks and on a thread that may block. The result is installed under the
+// locks if its inputs have not changed meanwhile. Otherwise the work is repeated, and the last
+// attempt runs under the locks.
 //
-// A handler asks for the next step where it would do the work, having changed, logged and replied
-// nothing; it runs again as often as it is told to return. A transaction and replay, whose locks
-// cannot be let go of, do all work where they are.
+// A handler calls NextStep where it would do the work, before it has changed, logged or replied
+// anything. Each time it is told to return, it is run again. Transactions and the replay cannot
+// release their locks, so they do all work in place.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// What commands of scripts (EVAL, FCALL, SCRIPT LOAD and their kin) may ask of the store:
-// implemented by the execution, which sees to it that one of them runs at a time and nobody else
-// uses keys meanwhile.
+// The interface through which EVAL, FCALL, SCRIPT LOAD and related commands reach the store. The
+// execution layer implements it, and ensures that only one of them runs at a time and that no other
+// command uses keys meanwhile.
 //
-// Lives for one execution. What goes wrong is an error in the reply.
+// An object lives for one execution. Errors are written to the reply.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Which arguments of commands are passwords and the like: SLOWLOG, MONITOR and error texts show
-// "(redacted)" in their place. Pure rules; any thread.
+// Finds the arguments that are passwords or other secrets. SLOWLOG, MONITOR and error texts show
+// "(redacted)" in their place. Any thread may call these pure functions.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// What becomes of connections whose user has gone, or may not hear any more what they hear. By the
-// thread that runs the command, before it answers.
+// Closes connections whose user was deleted or may no longer use one of their subscriptions. The
+// thread that runs the command calls these functions before it replies.
 #pragma once
 
 #include <functional>

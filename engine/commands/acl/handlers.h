@@ -1,4 +1,4 @@
-// The handlers of ACL. Any thread; they lock no key. Errors are replies.
+// The handlers of ACL. Any thread may call them. They lock no key, and errors are replies.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
-// The string at a key whose bits a command changes, and the argument that says where.
+// Changes the bits of a key's string, and parses the argument that gives their offset.
 //
-// Nothing becomes of the key until a bit is another than before or the string grows: what changes
-// nothing is no change, for the log and for watchers. Lives on the stack of one execution.
+// The key counts as changed, for the log and for watchers, only once a bit gets a different value
+// or the string grows. A BitString lives on the stack of one execution.
 #pragma once
 
 #include <cstdint>

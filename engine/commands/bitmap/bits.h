@@ -1,5 +1,5 @@
-// The bits of a string. Bit 0 is the highest of its first byte, and behind its end are zeros. Pure
-// functions that know nothing of keys; any thread.
+// Reads and writes the bits of a string. Bit 0 is the highest bit of the first byte, and bits past
+// the end are zero. These pure functions know nothing of keys, and any thread may call them.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// Decides how large a Bloom filter may become, and whether a command has room for the pages that it
-// touches. A command that has none works in a window (engine/commands/shared/windows.h).
+// Decides how large a Bloom filter may become, and whether there is memory for the pages that a
+// command touches. If not, the command works in a window (engine/commands/shared/windows.h).
 //
 // These functions are called under the lock of the key's shard. None of them sends a reply.
 #pragma once

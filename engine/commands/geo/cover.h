@@ -1,4 +1,4 @@
-// Where to search: the cells that cover a shape, as ranges of scores.
+// Finds the cells that cover a search shape, as ranges of scores.
 #pragma once
 
 #include <vector>

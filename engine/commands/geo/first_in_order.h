@@ -1,7 +1,6 @@
-// Brings the first few of many items into order, as Redis does it for COUNT: by a quicksort
-// (Bentley and McIlroy, "Engineering a Sort Function") that leaves out the parts in which none of
-// them can be. Which of several equal items come first follows from each of its steps, so they are
-// the same here.
+// Sorts only the first few of many items, as Redis does for COUNT. It is a quicksort (Bentley and
+// McIlroy, "Engineering a Sort Function") that skips the partitions which cannot contain them. The
+// order of equal items depends on every step of the algorithm, so the steps match Redis's.
 #pragma once
 
 #include <algorithm>

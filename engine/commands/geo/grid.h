@@ -1,10 +1,10 @@
-// Positions as sorted sets keep them. The world, up to the latitude at which maps of the web end,
-// is halved 26 times from west to east and 26 times from south to north; a member's score is the
-// number of its cell, the bits of column and row in turn. So the members of a larger cell are those
-// between two scores.
+// Converts between positions and the scores of a sorted set. The world, up to the latitude at which
+// web maps end, is halved 26 times from west to east and 26 times from south to north. A member's
+// score is the number of its cell, which interleaves the bits of the column and the row. The
+// members of a larger cell therefore form one range of scores.
 //
-// Plain values and functions; any thread. The arithmetic is Redis's, operation by operation: scores
-// and positions are equal to the last bit.
+// Any thread may use these plain values and functions. The arithmetic follows Redis operation by
+// operation, so scores and positions match to the last bit.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What GEOSEARCH, GEORADIUS and their like ask for, read from their arguments.
+// Parses the arguments of GEOSEARCH, GEORADIUS and related commands.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
-// Distances on the earth, and what a search asks for: all within a circle, a box or a polygon.
+// Computes distances on the earth, and tests whether a position is in a circle, box or polygon.
 //
-// Plain values and functions; any thread. The arithmetic is that of Redis and Valkey, operation by
-// operation.
+// Any thread may use these plain values and functions. The arithmetic follows Redis and Valkey
+// operation by operation.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,5 @@
-// How commands of the hash family find the hash that they change, and the fields that they are
-// given behind the word FIELDS.
-//
-// Plain functions, under the lock of the command's key.
+// Finds the hash that a command changes, and the field arguments after the word FIELDS. These plain
+// functions are called under the lock of the command's key.
 #pragma once
 
 #include <cstddef>

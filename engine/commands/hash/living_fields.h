@@ -1,5 +1,5 @@
-// The fields of a hash that are not due, by their rank among each other. HRANDFIELD and its plan
-// pick from them. The hash does not change while this object exists.
+// Ranks the unexpired fields of a hash, so that HRANDFIELD and its plan can pick from them. The
+// hash does not change while this object exists.
 #pragma once
 
 #include <algorithm>

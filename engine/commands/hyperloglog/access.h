@@ -1,4 +1,4 @@
-// What the handlers of HyperLogLogs share: how a key's sketch is read and stored, and errors.
+// The HyperLogLog handlers share these errors, and these functions that read and store a sketch.
 #pragma once
 
 #include <string_view>

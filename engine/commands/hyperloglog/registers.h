@@ -1,8 +1,8 @@
-// What a HyperLogLog consists of, and how many elements it has seen.
+// The registers of a HyperLogLog, and the estimate of how many elements it has seen.
 //
-// The hash of an element chooses one of 16384 registers, and its rank: how many bits of the rest go
-// by up to the first one, that one included. A register keeps its highest rank. Pure functions; any
-// thread.
+// An element's hash selects one of 16384 registers. Its rank is the position, counted from 1, of
+// the first set bit in the rest of the hash. A register keeps the highest rank that it has seen.
+// Any thread may call these pure functions.
 #pragma once
 
 #include <array>

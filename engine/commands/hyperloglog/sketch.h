@@ -1,17 +1,17 @@
-// The value of a HyperLogLog: a string with Redis's very bytes, so that it moves between both.
+// A HyperLogLog is a string with the same bytes as in Redis, so it can be copied between the two.
 //
 //   "HYLL" | form 1 | 0 0 0 | kept count 8 | registers
 //
-// The count is little-endian; its highest bit says that registers have changed since. Registers
-// are dense (registers.h), or sparse: runs of equal ones,
+// The count is little-endian, and its highest bit is set if registers have changed since. The
+// registers are either dense (registers.h) or sparse, which means runs of equal registers:
 //
 //   00nnnnnn            n + 1 registers of rank 0
 //   01nnnnnn nnnnnnnn   the same, for more than 64
 //   1rrrrrnn            n + 1 registers of rank r + 1
 //
-// A client may have written anything: what has passed IsSketch has a whole header, and registers
-// of the right length if they are dense. Runs are checked by whoever reads them. Pure functions;
-// any thread.
+// A client may have written any bytes. A value that passes IsSketch has a whole header and, if it
+// is dense, registers of the right length. Runs are checked when they are read. Any thread may call
+// these pure functions.
 #pragma once
 
 #include <cstddef>

@@ -1,9 +1,9 @@
-// Raises registers of a sketch, in a copy that is made when the first of them changes: damage that
-// is found half way leaves the value as it was.
+// Raises the registers of a sketch. It copies the value at the first change, so damage that is
+// found halfway leaves the original intact.
 //
-// A sparse sketch gets the bytes that Redis gives it: a run is divided in its place, and some that
-// follow are joined. It becomes dense when it would grow beyond its limit, or for a rank that no
-// run can have. Lives on the stack of one execution.
+// A sparse sketch gets the same bytes as in Redis: a run is split in place, and some following runs
+// are merged. It becomes dense if it would exceed its size limit, or if a rank is too high for a
+// run. An editor lives on the stack of one execution.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The handlers of the pub/sub family. Any thread that has the session; errors are replies.
+// The handlers of the pub/sub family. They run on the session's thread, and errors are replies.
 #pragma once
 
 namespace holdfast::commands {

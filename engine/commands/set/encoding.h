@@ -1,8 +1,8 @@
-// What OBJECT ENCODING calls a set: intset, listpack or hashtable, as Redis 7.2 comes to it. Redis
-// looks at how many arguments a command has before the first goes in, and then at each member that
-// does; a set never goes back to a smaller encoding, but for one that is made anew.
+// Tracks whether OBJECT ENCODING calls a set intset, listpack or hashtable, by the rules of Redis
+// 7.2. Redis checks the number of arguments before it adds the first member, and then each member
+// that it adds. A set never returns to a smaller encoding unless it is rebuilt.
 //
-// Under the lock of the key's shard.
+// The caller holds the lock of the key's shard.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
-// What the handlers of lists, hashes, sets and sorted sets share: type checks, replies, and when
-// Redis would change the encoding that OBJECT ENCODING names.
+// The handlers of lists, hashes, sets and sorted sets share these type checks, replies, and rules
+// for when Redis would change the encoding that OBJECT ENCODING reports.
 //
-// Plain functions, under the locks of the command's keys.
+// These plain functions are called under the locks of the command's keys.
 #pragma once
 
 #include <memory>

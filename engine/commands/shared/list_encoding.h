@@ -1,9 +1,9 @@
-// Which lists Redis 7.2 holds as a listpack and which as a quicklist, as OBJECT ENCODING says it.
-// Lists alone go back to the small encoding: when something was taken from them and they are no
-// longer than half of what it may have. (Redis also wants what is left to lie in one node of its
-// quicklist, which depends on how that was filled.)
+// Tracks whether OBJECT ENCODING calls a list listpack or quicklist, as in Redis 7.2. Only lists
+// return to the small encoding. They do so when a removal leaves them at no more than half of its
+// limit. (Redis also requires the rest to be in one quicklist node, which depends on how the list
+// was filled.)
 //
-// Plain functions, under the lock of the list's key.
+// These plain functions are called under the lock of the list's key.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
-// Changes of a large collection that would take milliseconds under its shard's lock. They are made
-// of a copy that shares the collection's pages, as prepared_work.h says.
+// Makes the changes of a large collection that would hold its shard's lock for milliseconds. They
+// are applied to a copy that shares the collection's pages, as prepared_work.h describes.
 #pragma once
 
 #include <cstdint>

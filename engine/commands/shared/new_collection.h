@@ -1,7 +1,5 @@
-// A collection that is made as a whole before a key gets it, be the key the source of its items:
-// RESTORE, SORT with STORE.
-//
-// Lives on the stack of one execution.
+// Builds a whole collection before it is stored under a key, for RESTORE and SORT with STORE. That
+// key may also be the source of the items. An object lives on the stack of one execution.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// Replies of commands that answer some of a collection's items: HRANDFIELD, SRANDMEMBER and
-// ZRANDMEMBER with a count, HSCAN and SSCAN. The parts that their plans share are here too.
+// Writes replies with some of a collection's items, for HRANDFIELD, SRANDMEMBER and ZRANDMEMBER
+// with a count, and for HSCAN and SSCAN. The parts that their plans share are here too.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// What SCAN and its kin for collections share: cursor and options as Redis reads them. The
-// functions that take a context answer the error themselves.
+// Parses the cursor and the options of SCAN, HSCAN, SSCAN and ZSCAN as Redis does. The functions
+// that take a context send the error reply themselves.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// The items of a collection as they are now, whoever changes or erases the key afterwards: a large
-// one's pages are shared, a small one's bytes copied. For commands that let go of their locks
-// before they are done with them, or make something else of the key.
+// Keeps the current items of a collection, even if the key is changed or deleted later. It shares
+// the pages of a large collection and copies a small one. Commands use it if they release their
+// locks before they are done with the items, or if they replace the key's value.
 //
-// Made under the lock of the key's shard; then any one thread's.
+// It is created under the lock of the key's shard. After that, any one thread may use it.
 #pragma once
 
 #include <cstdint>

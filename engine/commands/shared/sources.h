@@ -1,8 +1,8 @@
-// The collections that a command makes something of: an answer, or a value that another key gets.
-// Few items are looked at where they lie. Many are shared first, and looked at with no lock held,
-// on a thread that nobody else waits for. So are collections that need windows (windows.h).
+// The collections from which a command computes a reply or the value of another key. A few items
+// are read in place. Many items are shared first, and then read without locks on a thread that may
+// block. So are collections that need windows (windows.h).
 //
-// Made by a handler that has changed, logged and replied nothing yet; lives on its stack.
+// A handler creates it on its stack, before it has changed, logged or replied anything.
 #pragma once
 
 #include <cstdint>

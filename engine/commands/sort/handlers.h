@@ -1,4 +1,4 @@
-// The handlers of SORT and SORT_RO, and what their rows ask of the arguments.
+// The handlers of SORT and SORT_RO, and the functions that inspect their arguments for the table.
 #pragma once
 
 #include "engine/commands/context.h"

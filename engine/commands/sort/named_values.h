@@ -1,11 +1,11 @@
-// The values of the keys that SORT's patterns name by the elements: all shards are locked.
+// Reads the keys that SORT's patterns derive from the elements. All shards are locked meanwhile.
 //
-// Nobody could name these keys before the command ran, so some may be in the cold tier. Then the
-// command asks for all of them and runs again. Where it cannot, inside EXEC and in replay, they are
-// read where they are, without coming into memory.
+// These keys are not known before the command runs, so some may be in the cold tier. The command
+// then requests all of them and runs again. Inside EXEC and in a replay it cannot do that, so it
+// reads them from the tier without loading them into memory.
 //
-// Lives on the stack of one execution. What it answers holds until the execution changes a key, or
-// as long as this.
+// An object lives on the stack of one execution. Its results are valid until the execution changes
+// a key or the object is destroyed.
 #pragma once
 
 #include <deque>

@@ -1,6 +1,5 @@
-// What a client asks of SORT: its options, and the patterns that name a key for each element.
-//
-// Plain values, which refer to the command's arguments.
+// Parses the options of SORT, and the patterns that name a key for each element. The results are
+// plain values that refer to the command's arguments.
 #pragma once
 
 #include <cstdint>

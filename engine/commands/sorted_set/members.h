@@ -1,8 +1,7 @@
-// What several commands of the family do with members: answer them, perhaps with their scores, or
-// store them as a sorted set of their own.
+// Writes members to a reply, with or without their scores, or stores them as a new sorted set.
 //
-// Plain functions and values, under the locks of the command's keys. Members lie in the sets that
-// they come from: nothing may change in between.
+// These plain functions and values are used under the locks of the command's keys. The members
+// point into their source sets, which must not change meanwhile.
 #pragma once
 
 #include <cstdint>

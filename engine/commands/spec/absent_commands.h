@@ -1,6 +1,6 @@
-// Commands of Redis and Valkey that this store does not have. Rules of users and rename-command may
-// name them, as files of those servers do: such a rule is kept in its place, and counts once a
-// later version brings the command.
+// Lists the commands of Redis and Valkey that this store lacks. ACL rules and rename-command may
+// name them, as the files of those servers do. Such a rule keeps its position, and takes effect
+// once a later version adds the command.
 #pragma once
 
 #include <algorithm>

@@ -1,8 +1,8 @@
-// Commands by name, found in a few nanoseconds while others come and go. Owned by the command
-// table, which lets one thread at a time change it; any thread may ask, and takes no lock.
+// Finds a command by name in a few nanoseconds, even while commands come and go. The command table
+// owns it and lets one thread at a time change it. Any thread may read it without a lock.
 //
-// Open addressing. A cell once taken is never empty again: who looks for a name that stands behind
-// it must get there. What is full gives way to a larger copy, and stays for who still reads it.
+// It uses open addressing. A used cell never becomes empty, so that lookups still reach the names
+// after it. A full array is replaced by a larger copy, and is kept for threads that still read it.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// What many rows of the families' tables have in common: how a command meets its one key, and the
-// arguments that commands of every type take.
+// Many command specifications share these parts, which describe how a command accesses its key, and
+// the arguments that commands of every type take.
 #pragma once
 
 #include "engine/commands/spec/command_spec.h"

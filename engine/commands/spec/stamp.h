@@ -1,6 +1,6 @@
-// What a command's result may depend on beside contents and arguments: a time and a seed, fixed
-// before it runs. Standing alone a store takes them from its clock and generator; who applies what
-// was decided elsewhere is given them, and gets the same.
+// Besides the data and the arguments, a command's result may depend on a time and a seed, which are
+// fixed before it runs. A standalone store takes them from its clock and random generator. A store
+// that applies a command decided elsewhere is given them, and so gets the same result.
 #pragma once
 
 #include <cstdint>

@@ -1,10 +1,10 @@
-// What one consumer of a group takes, and what is taken from others or forgotten, in one change of
-// the stream. Counts are kept here, and put back when the change ends.
+// Tracks the pending entries that one consumer of a group takes, and those that other consumers
+// lose or that are dropped, in one change of a stream. It writes the counts back when it ends.
 //
 //   GroupChange changed(ctx, change.Edit(), group, "consumer");
 //   changed.Take(id, ctx.now_ms, 1);
 //
-// Lives on the stack of one handler, inside its CollectionChange.
+// It lives on the stack of one handler, inside that handler's CollectionChange.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// Ids among a stream command's arguments, as Redis reads them, and entries in its replies. The
-// functions that take a reader report the error to it and return nullopt.
+// Parses the IDs in a stream command's arguments as Redis does, and writes entries to replies. The
+// functions that take a reader report an error to it and return nullopt.
 //
-// Plain functions; what answers entries is called under the locks of their key, or of what was
-// shared.
+// These are plain functions. Those that write entries are called under the lock of the key, or on a
+// shared copy of the stream.
 #pragma once
 
 #include <cstdint>

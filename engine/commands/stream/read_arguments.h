@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP: which streams, from where on, how much.
+// Parses the arguments of XREAD and XREADGROUP: the streams, their start IDs and the count.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// MAXLEN and MINID as XADD and XTRIM take them, with what stands before the id of an XADD.
+// Parses MAXLEN and MINID for XADD and XTRIM, and the other options before the ID of an XADD.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// What docs/configuration.md says beside the rows: the heading under which a parameter stands, and
-// why one is accepted that has no effect. Constants; tools/dev/config_rows.cc prints them.
+// These constants give docs/configuration.md the heading of each parameter, and the reason why a
+// parameter without effect is accepted. tools/dev/config_rows.cc prints them.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// Parameters that Redis 8 and Valkey have added: the conf files that come with those are read, too.
-// They are no rows of the table, which is Redis 7.2's.
+// Lists the parameters that Redis 8 and Valkey have added, so that their conf files can be read.
+// They are not in the parameter table, which follows Redis 7.2.
 #pragma once
 
 #include <string_view>

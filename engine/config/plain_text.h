@@ -1,4 +1,4 @@
-// Text files as people, Windows and editors save them. Pure functions, any thread.
+// Normalizes the encodings and line ends of text files. Any thread may call these pure functions.
 #pragma once
 
 #include <optional>

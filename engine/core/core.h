@@ -1,7 +1,7 @@
-// What all parts of one store share: its keyspace and command table, configuration, the machine
-// (clock, randomness, files, the operator's log), figures, clients, and the door to the log. Parts
-// that need two or three of these take just them. Owned by the Store, which fills it; several live
-// in one process, nothing here is global. Any thread, except where said.
+// Holds what all parts of one store share: the keyspace, command table, configuration, clock,
+// random source, file system, logger, statistics, clients and LogHandle. A part that needs only a
+// few of these takes just those. The Store owns it and fills it in. Nothing here is global, so a
+// process can have several. Any thread may call it, except where noted.
 #pragma once
 
 #include <atomic>

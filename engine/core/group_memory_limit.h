@@ -1,5 +1,5 @@
-// How much memory and how many processors the process's control groups (systemd's MemoryMax= and
-// CPUQuota=, a container's limits) leave it. Any thread.
+// Reads how much memory and how many processors the process's control groups allow (systemd's
+// MemoryMax= and CPUQuota=, or a container's limits). Any thread may call these functions.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// How the parts of a store reach its log: what may be written now, where changes go, who waits for
-// them to be on the disk. The LogFront behind it comes with recovery, or when the log is turned
-// on; persistence or a cluster node owns it. Part of the Core; any thread, except where said.
+// Tells the parts of a store what may be logged now, where changes go, and how to wait until they
+// are on disk. Its LogFront, which persistence or a cluster node owns, is set at recovery or when
+// the log is turned on. It is part of the Core. Any thread may call it, except where noted.
 #pragma once
 
 #include <atomic>

@@ -1,6 +1,6 @@
-// Whether writes are refused, and in which words: for the sake of the disk, as persistence found
-// out (engine/persistence/disk/disk_guard.h), for want of replicas, or as the store is one itself.
-// That the log cannot be written is not among it: see LogHandle. Any thread.
+// Says whether writes are refused, and with which error. The cause may be the disk
+// (engine/persistence/disk/disk_guard.h), too few replicas, or that the store is itself a replica.
+// LogHandle covers a log that cannot be written. Any thread may call this class.
 #pragma once
 
 #include <atomic>

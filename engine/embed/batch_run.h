@@ -1,5 +1,5 @@
-// One call of DbSession::ExecuteAll. It runs the commands in as few turns as possible, prefetches
-// their keys, and waits for the log once at the end. The calling thread owns it.
+// One call of DbSession::ExecuteAll. It borrows an Executor as seldom as possible, prefetches the
+// commands' keys, and waits for the log once at the end. The calling thread owns it.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,8 @@
-// What an embedded session hears: it is a thread of subscribers by itself, with one of them, and
-// its caller fetches the messages. Who does not fetch them loses them, and its subscriptions:
-// publishers do not wait for a program that may never look.
+// Receives the pub/sub messages of an embedded session, as an Outlet with a single Subscriber. A
+// caller that does not fetch its messages loses them and its subscriptions, because publishers do
+// not wait for a program that may never read.
 //
-// Owned by the session, used by its thread; Close comes from whoever closes the store.
+// The session owns it and uses it on its thread. The thread that closes the store calls Close.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// Tells whether this process is the one that made it, or a child that fork() left with a copy of
-// the memory but none of the threads: there every lock may be taken for ever. Any thread.
+// Tells whether this process created the mark or is a forked child. A child has a copy of the
+// memory but not the threads, so any lock may stay locked forever. Any thread may call it.
 #pragma once
 
 #include <atomic>

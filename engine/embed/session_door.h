@@ -1,6 +1,6 @@
-// How embedded sessions reach their store: while it is open. Afterwards, and in a child that fork()
-// made, everything answers an error at once and touches nothing. Shared by a Db and its sessions,
-// so that they may end in any order. Any thread.
+// The entry point through which embedded sessions reach their store while it is open. After it has
+// closed, and in a forked child, every call returns an error at once and touches nothing. A Db and
+// its sessions share it, so they can be destroyed in any order. Any thread may call it.
 #pragma once
 
 #include <atomic>

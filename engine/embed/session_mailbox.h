@@ -1,6 +1,6 @@
 // The mailbox of an embedded session. The session's thread sleeps on it, or an event loop watches
-// its descriptor. Nobody waits for the session to take its letters: a mailbox that holds too much
-// overflows instead. Any thread may use it.
+// its descriptor. Senders never wait for the session to take its messages: a mailbox that holds too
+// much overflows instead. Any thread may use it.
 #pragma once
 
 #include <atomic>

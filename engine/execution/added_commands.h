@@ -1,8 +1,6 @@
-// Commands that the program, or a module that it has loaded, adds while the store runs
-// (holdfast/added_command.h): they come, go, and are called. They run as scripts do, one at a time,
-// and reach the store through the same script::Host.
-//
-// Owned by the Execution. Any thread, except where said.
+// Adds, removes and calls the custom commands (holdfast/added_command.h) that the program or one of
+// its modules provides at run time. Like scripts, they run one at a time and reach the store
+// through script::Host. The Execution owns this class. Any thread may call it, except where noted.
 #pragma once
 
 #include <atomic>

@@ -1,6 +1,6 @@
-// What the Executors of one store share beside its Core: the tier that cold keys are read from,
-// what becomes of keys that memory has no room for, the threads that run what an I/O thread must
-// not wait for, and the cycles of eviction, expiry and defragmentation. Owned by the Store.
+// Holds what the Executors of one store share besides its Core: the cold tier, the eviction
+// actions, the threads that run work which an I/O thread must not wait for, and the cycles of
+// eviction, expiry and defragmentation. The Store owns it.
 #pragma once
 
 #include <functional>

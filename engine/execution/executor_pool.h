@@ -1,6 +1,6 @@
-// Executors for callers that have none of their own: an embedded session is its state alone and
-// borrows one for each call. So there are as many as calls run at the same time, however many
-// sessions there are. Any thread.
+// Lends Executors to callers that have none. An embedded session holds only its state, and borrows
+// an Executor for each call. So their number depends on the concurrent calls, and not on the number
+// of sessions. Any thread may call the pool.
 #pragma once
 
 #include <array>

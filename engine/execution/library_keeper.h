@@ -1,8 +1,7 @@
-// The libraries of functions that the store keeps. They are changed and read in turns
-// (ScriptScheduler), as by a command of Locking::kScript; each of them never changes, and may be
-// read later.
-//
-// Owned by the Execution. Any thread, except where said.
+// Keeps the store's function libraries. The set is read and changed under the script lock
+// (ScriptScheduler), as a command of Locking::kScript does. Each library is immutable, so it may
+// still be read afterwards. The Execution owns this class. Any thread may call it, except where
+// noted.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Runs the lines of a library, or of a module in Lua, that is being loaded: they register what they
-// have, and call no command. Lives for that, on its thread.
+// The host of a library or Lua module that is being loaded. Its code may register functions or
+// commands, but may not call commands. It lives for one load, on the loading thread.
 #pragma once
 
 #include <cstdint>

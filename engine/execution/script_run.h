@@ -1,7 +1,7 @@
-// What the scripts and functions of one command, or of one transaction, do to the store: each
-// command that they call is a step of the executor that runs them (script_runner.h).
+// Connects the scripts and functions of one command or transaction to the store. Each command that
+// they call is a step of the executor that runs them (script_runner.h).
 //
-// Lives for that execution, on its thread, which has the turn (ScriptScheduler).
+// It lives for that execution, whose thread holds the script lock (ScriptScheduler).
 #pragma once
 
 #include <expected>

@@ -1,8 +1,8 @@
-// One script of the store runs at a time (Keyspace::TakeSteps): this is the machine that it uses,
-// and what others may ask of it meanwhile. Scripts of clients whose threads must not wait run on a
-// thread of their own, in the order in which they came.
+// A store runs one script at a time (Keyspace::TakeSteps). This class holds the Machine that runs
+// it, and answers other threads' requests about it. If a client's thread must not block, its
+// scripts run on a dedicated thread, in the order of their arrival.
 //
-// Owned by the Execution. Any thread, except where said.
+// The Execution owns it. Any thread may call it, except where noted.
 #pragma once
 
 #include <atomic>

@@ -1,8 +1,8 @@
 // Decides whether eviction takes pages of large collections next, or keys.
 //
-// Pages that nobody uses go first, so a growing queue does not push other keys out of memory. When
-// the hands pass pages that are in use, keys are evicted in proportion, as if one clock ran over
-// both. Large collections keep an eighth of the memory for writing behind and reading ahead.
+// Unused pages go first, so a growing queue does not push other keys out of memory. When the clock
+// hands pass pages that are in use, keys are evicted in proportion, as if one clock ran over both.
+// Large collections keep an eighth of the memory for writing behind and reading ahead.
 //
 // It belongs to the KeyRemover of one thread.
 #pragma once

@@ -1,9 +1,9 @@
-// A command whose reply comes later, by another thread than its session's: it takes long and runs
-// on a thread of its own (offload.h), or it waits for keys, and whoever changes one of them runs it
-// (blocked_clients.h). The session's connection is parked meanwhile; its next try takes the
-// recorded reply.
+// A command whose reply is produced later, by a thread other than its session's. Either it takes
+// long and runs on a separate thread (offload.h), or it waits for keys and is run by the thread
+// that changes one (blocked_clients.h). The session's connection is parked meanwhile, and its next
+// attempt takes the recorded reply.
 //
-// Shared by its session and the threads that may run it: each may leave first.
+// The session and the threads that may run the command share it, and any of them may end first.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// Between a reply and who makes it without being one of ours: whatever he does, one whole reply
-// that clients can read comes out. Used by one thread for one call.
+// Wraps the sink that a custom command's handler writes to. Whatever the handler does, the client
+// gets exactly one complete, valid reply. One thread uses it for one call.
 #pragma once
 
 #include <algorithm>

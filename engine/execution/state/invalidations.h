@@ -1,9 +1,9 @@
-// What clients that cache (CLIENT TRACKING) have to hear of an execution: collected while it runs,
-// under the locks of the keys that change, and put into the mailboxes of their threads before these
-// locks are let go of. So whoever reads a key after it changed has been entered after the message
-// of that change, and hears of the next one.
+// Collects the invalidation messages (CLIENT TRACKING) of one execution, under the locks of the
+// changed keys, and puts them into the mailboxes of the clients' threads before those locks are
+// released. So a client that reads a key after a change is registered after that change's message,
+// and is notified of the next change.
 //
-// A Notifier owns it, on one thread. Nothing here can fail.
+// A Notifier owns it, and one thread uses it. Nothing here can fail.
 #pragma once
 
 #include <cstdint>

@@ -1,17 +1,17 @@
-// Commands that your program adds to its store. Clients, sessions and scripts call them as any
-// other, in MULTI too:
+// Lets your program add custom commands to its store. Clients, sessions and scripts call them like
+// any other command, including inside MULTI:
 //
-//   db->AddCommand({.name = "shop.reserve", .arity = 3, .flags = {"write"}, .keys = {{.first =
-//   1}}},
-//                  [](CommandCall& call) {
-//                    const Reply left = call.Run({"DECRBY", call.args()[1], call.args()[2]});
-//                    call.Answer(left);
-//                  });
+//   db->AddCommand(
+//       {.name = "shop.reserve", .arity = 3, .flags = {"write"}, .keys = {{.first = 1}}},
+//       [](CommandCall& call) {
+//         const Reply left = call.Run({"DECRBY", call.args()[1], call.args()[2]});
+//         call.Answer(left);
+//       });
 //
-// A handler runs alone, as a script does: nobody sees half of what it does. All that it changes is
-// one group of the log, which is read back without it. It may run on any thread, one at a time of
-// all handlers and scripts of the store. It must not use sessions, nor remove commands: who waits
-// for it holds what they need. An exception that leaves it becomes an error reply.
+// A handler runs atomically, as a script does. Its changes are logged as one atomic record, which
+// is replayed without the handler. It may run on any thread, but a store runs only one handler or
+// script at a time. It must not use sessions or remove commands, because the threads that wait for
+// it hold what those calls need. An exception that escapes from it becomes an error reply.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// A double as Redis 7.2 writes it in replies: the shortest text that is read as the same number,
-// whole numbers up to 2^62 in full, an exponent only where the digits would be far from the point.
-// Pure; any thread.
+// Formats a double as Redis 7.2 does in replies, with the shortest text that parses to the same
+// number. Whole numbers up to 2^62 are written in full, and an exponent is used only if the digits
+// would be far from the point. It has no side effects, and any thread may use it.
 #pragma once
 
 #include <cstddef>

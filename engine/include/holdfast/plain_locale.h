@@ -1,6 +1,6 @@
-// While it lives this thread reads, writes, compares and classifies texts as in the locale "C",
-// whatever the program that holds the store has chosen: in many the decimal point is a comma. Takes
-// some nanoseconds.
+// While this object exists, the thread parses, formats, compares and classifies text in the "C"
+// locale, whichever locale the host program has chosen. Many locales use a comma as the decimal
+// point. The switch takes a few nanoseconds.
 #pragma once
 
 #include <locale.h>

@@ -1,5 +1,5 @@
-// A line's arguments as Redis quotes them (sdssplitargs): in inline requests, and where a script
-// names its engine. Pure; any thread. Unbalanced quotes are told by a false.
+// Parses quoted arguments as Redis does (sdssplitargs), in inline requests and where a script names
+// its engine. Any thread may use this pure code. Read returns false for unbalanced quotes.
 #pragma once
 
 #include <cstddef>

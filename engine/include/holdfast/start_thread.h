@@ -1,5 +1,5 @@
-// New threads, where the system may have none left: `ulimit -u`, or a container's limit of
-// processes. std::thread throws then, which ends a process where nobody catches it. Any thread.
+// Starts threads, which can fail under `ulimit -u` or a container's process limit. std::thread then
+// throws, and an uncaught exception ends the process. Any thread may call these functions.
 #pragma once
 
 #include <csignal>

@@ -1,5 +1,5 @@
-// Texts as Redis reads them: names in any letter case, arguments that end at a NUL. Pure functions;
-// any thread.
+// Handles text as Redis does: names are case-insensitive, and some arguments end at a NUL. Any
+// thread may call these pure functions.
 #pragma once
 
 #include <algorithm>

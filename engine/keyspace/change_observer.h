@@ -1,5 +1,5 @@
-// Who is told, under the locks of an execution, what its changes mean to others: KeyAccess knows
-// the executor by this.
+// The interface through which KeyAccess notifies the executor of changes that concern other
+// clients. It is called under the locks of the execution.
 #pragma once
 
 #include "engine/keyspace/keyspace.h"

@@ -1,13 +1,13 @@
-// One change of a collection, of however many items: what KeyAccess keeps of a change (expiry, old
-// images, watchers, counts) is kept once, from the first item that differs on. If none does, nobody
-// notices anything: the key stays clean, is not logged, and watchers hear nothing.
+// One change of a collection, which may affect any number of items. KeyAccess does its bookkeeping
+// (expiry, old images, watchers, counts) once, when the first item changes. If no item changes, the
+// key stays clean, nothing is logged, and watchers are not notified.
 //
 //   CollectionChange change(ctx.access, key, ctx.access.ForWrite(key), ValueType::kHash);
 //   if (AddMember(change.Edit(), member)) ...
 //
-// Whoever calls Edit is about to change something: first it looks into view(). The key is created
-// with its first item and erased with its last. Lives on the stack of one execution; nothing else
-// is done through the same KeyAccess until it has ended.
+// Call Edit only to make a change, so check view() first. The key is created with its first item
+// and deleted with its last. The object lives on the stack of one execution, which must not use the
+// same KeyAccess for anything else until the change has ended.
 #pragma once
 
 #include <optional>

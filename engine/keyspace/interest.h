@@ -1,6 +1,6 @@
-// What is unusual about a shard: who changes a key there, and finds all bits clear, need not look
-// at any of the tables that tell others of changes. One byte, under the shard's lock; each table
-// keeps its own bit.
+// Tells which of a shard's notification tables are in use. If all bits are clear, a thread that
+// changes a key there can skip those tables. It is one byte, which the shard's lock protects, and
+// each table maintains its own bit.
 #pragma once
 
 #include <cstdint>

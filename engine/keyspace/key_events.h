@@ -1,10 +1,10 @@
-// What an execution tells of keys: the keyspace events that clients hear of through pub/sub, in
-// Redis's words and order. Commands name theirs after the change (CommandContext::Notify);
-// KeyAccess adds what happens to keys whoever touches them: expired, evicted, new, keymiss.
+// Collects the keyspace events of an execution, which clients receive through pub/sub with Redis's
+// names and in Redis's order. A command adds its events after the change (CommandContext::Notify).
+// KeyAccess adds those that do not depend on the command: expired, evicted, new and keymiss.
 //
-// A collector belongs to the thread that executes, and is filled under the locks of the keys; the
-// end of the execution takes it all, and publishes it under the same locks. Who wants no event has
-// no collector: then an event costs the test of a null pointer.
+// The executing thread owns the collector and fills it under the locks of the keys. The events are
+// published at the end of the execution, under the same locks. If no events are wanted there is no
+// collector, and an event costs only the test of a null pointer.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// A key as tables name it that outlive the command.
+// Owns a copy of a key's name and database, for tables that outlive the command.
 #pragma once
 
 #include <cstddef>

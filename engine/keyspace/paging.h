@@ -1,9 +1,9 @@
 // Keeps large collections resident page by page: it connects them with the cold tier, and decides
 // which of their pages leave memory. The rules are N0 to N9 in residency.md.
 //
-// Sampling keys would seldom find one huge key, so large collections take turns in a ring. Each has
-// a clock hand that evicts pages which have landed and were not used since it last passed. If it
-// meets too many changed pages, it queues a write of the collection, which stays in memory.
+// Sampling keys would seldom find one huge key, so large collections are visited round-robin. Each
+// has a clock hand that evicts pages which are in the tier and were not used since it last passed.
+// If it meets too many changed pages, it queues a write of the collection, which stays in memory.
 //
 // The Keyspace owns it. The lock of the key's shard is held, unless a function says otherwise.
 // Nothing here waits for the tier or can fail.

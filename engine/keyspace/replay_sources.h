@@ -2,7 +2,7 @@
 // replay of the command has to read them from the cold tier
 // (engine/persistence/replay/replay_estimate.h).
 //
-// The caller holds the locks of the keys. No errors.
+// The caller holds the locks of the keys. Nothing here can fail.
 #pragma once
 
 #include <span>

@@ -1,8 +1,8 @@
-// Client-side caching (CLIENT TRACKING): which clients have read a key since it changed last. One
-// table per shard, under its lock. Clients are known by their ids, and forgotten with the key when
-// it changes: who has gone by then costs no more than its place.
+// Records which clients have read a key since its last change, for client-side caching (CLIENT
+// TRACKING). Each shard has one table, under its lock. Clients are stored by ID and dropped when
+// the key changes, so a client that has disconnected by then costs only its entry.
 //
-// As in Redis a name stands for the keys of all databases.
+// As in Redis, a name stands for the keys of that name in all databases.
 #pragma once
 
 #include <atomic>

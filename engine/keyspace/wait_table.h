@@ -1,12 +1,12 @@
-// Clients that wait for keys to change (BLPOP and its like): one table per shard, under its lock. A
-// client stands in the tables of all the keys it waits for. Whoever changes one of them serves it,
-// under the locks of the change, first come first served; or, if that cannot be done there, tells
-// it to try again, and it keeps its place.
+// Lists the clients that wait for keys to change, as BLPOP does. Each shard has one table, under
+// its lock, and a client is listed for every key that it waits for. The thread that changes a key
+// serves its waiters in order of arrival, under the locks of the change. If it cannot serve one
+// there, it tells that waiter to retry, and the waiter keeps its place.
 //
-// A client waits for one answer, and several may want to give it: who changes a key, its own thread
-// when the time is over, CLIENT UNBLOCK, the end of its connection. Claim has one winner, for good.
-// Who claims a waiter answers it. Entries of claimed ones may still stand in tables of other
-// shards; whoever meets one passes over it, and the client's own thread takes them out.
+// A waiter gets one reply, but several events may race to give it: a change of a key, the timeout
+// on its own thread, CLIENT UNBLOCK, or the end of its connection. Claim succeeds only once, and
+// the winner replies. A claimed waiter may still be listed in the tables of other shards. Other
+// threads skip those entries, and the client's own thread removes them.
 #pragma once
 
 #include <atomic>

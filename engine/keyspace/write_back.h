@@ -1,5 +1,5 @@
 // Moves keys from memory to the cold tier. It queues their writes, and makes an entry clean or
-// removes it when its write has landed (R5 to R8 in residency.md).
+// removes it when its write has reached the tier (R5 to R8 in residency.md).
 //
 // The Keyspace owns it. The caller holds the lock of the key's shard, unless a function says
 // otherwise. Nothing here fails, but a write may find no room in the queue.

@@ -1,12 +1,12 @@
-// What other threads have for the clients of one thread: letters, in one order for all of them.
+// Queues the messages that other threads send to the clients of one thread, in a single order.
 //
-// Any thread puts letters in, while it holds whatever locks of the store: that takes a mutex for
-// some ten nanoseconds and no system call. If Put says so, the owner is asleep, and the caller has
-// to wake it as soon as it has let go of its locks: at once, since others rely on it. The owner
-// works its letters off strictly in turn.
+// Any thread may call Put while it holds any locks of the store. The call locks a mutex for about
+// ten nanoseconds and makes no system call. If it returns true, the owner is asleep. The caller
+// must then wake it right after releasing its locks, because other senders rely on that. The owner
+// handles its messages strictly in order.
 //
-// Shared by its owner and by all who may have something for it; letters to an owner who has gone
-// are dropped with the mailbox. Nothing here can fail.
+// The owner and all possible senders share the mailbox. Messages to an owner that no longer exists
+// are destroyed with the mailbox. Nothing here can fail.
 #pragma once
 
 #include <atomic>

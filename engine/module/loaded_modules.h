@@ -1,6 +1,5 @@
-// Loads shared objects (holdfast/module.h) and Lua files, whose commands one store gets.
-//
-// Owned by the Store. Load and Unload: by who has the turn of scripts. List: any thread.
+// Loads shared objects (holdfast/module.h) and Lua files that add commands to one store. The Store
+// owns it. Load and Unload require the script lock, and any thread may call List.
 #pragma once
 
 #include <filesystem>

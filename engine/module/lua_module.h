@@ -1,9 +1,9 @@
-// A module in Lua: a file whose first line gives its name ("#!lua name=shop"), and whose others add
-// commands by redis.register_command. It has a Lua state of its own, so that scripts may call its
-// commands while they run.
+// A Lua module is a file whose first line gives its name ("#!lua name=shop"), and whose code adds
+// commands with redis.register_command. It has its own Lua state, so running scripts can call its
+// commands.
 //
-// Shared by the handlers of its commands, which go before the store's ScriptScheduler; used by who
-// has their turn.
+// The handlers of its commands share it, and are destroyed before the store's ScriptScheduler. Only
+// the thread that holds the script lock uses it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The table that modules get (holdfast/module.h), and what stands behind its handles. The table
-// never changes; a handle belongs to who made it, and is used by one thread at a time.
+// Implements the function table that modules receive (holdfast/module.h), and its handles. The
+// table never changes. A handle belongs to its creator, and one thread at a time uses it.
 #pragma once
 
 #include "engine/module/module_handle.h"

@@ -1,5 +1,5 @@
-// A module from its load until it is unloaded: what its handle (hf_module) stands for. Owned by
-// LoadedModules; what can change is touched by who has the turn of scripts alone.
+// Defines hf_module, the state of a module from its load until it is unloaded. LoadedModules owns
+// it. Only the thread that holds the script lock uses the parts that can change.
 #pragma once
 
 #include <functional>

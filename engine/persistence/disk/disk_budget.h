@@ -6,7 +6,7 @@
 // fifths of it. The rest is for the log, for the output of compactions, and for tables that only
 // the last checkpoint still links.
 //
-// A plain value. No errors.
+// It is a plain value, and nothing here can fail.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // from the bytes per key that the previous round found. The first round after a start takes them
 // from the tier's bottom level, which earlier compactions have written.
 //
-// Owned by the DiskReclaim. One thread, which holds no lock. After an error the round can be
+// The DiskReclaim owns it. One thread uses it, and holds no lock. After an error the round can be
 // repeated.
 #pragma once
 

@@ -1,9 +1,9 @@
-// What a replay is about to need of the cold tier, where every key of the checkpoint is after a
-// start: read for a stretch of the log at a time, in the order of the tier's keys. Each command
-// would read its own key, at ten times the cost.
+// Prefetches the cold keys that a replay is about to need. After a start, every key of the
+// checkpoint is cold. The keys for a stretch of the log are read together in the tier's order,
+// because it would cost ten times as much if each command read its own key.
 //
-// Belongs to one worker, whose shards nobody else changes. Whatever is not brought here, the
-// command asks for itself: nothing depends on it but time.
+// One worker owns it, and no other thread changes that worker's shards. A command reads any key
+// that was not prefetched, so this class affects only the speed.
 #pragma once
 
 #include <deque>

@@ -1,9 +1,8 @@
-// How long a start would take to replay the log: what says when a snapshot is to cut it short.
-// Commands, bytes, and the keys and values that are read from the cold tier cost what they do on a
-// small machine with two processors. A replay that lasted long enough shows how much faster or
-// slower this machine is.
+// Estimates how long a start would take to replay the log, which decides when a snapshot is due.
+// The costs of commands, bytes, and keys and values read from the cold tier are those of a small
+// machine with two processors. A long enough replay shows how much faster or slower this one is.
 //
-// A plain value; under its owner's lock.
+// It is a plain value, which its owner's lock protects.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 // ends the start, because it did change the data of the server that logged it. Whether a log can be
 // opened therefore depends on its commands alone, and aof-check can tell without loading the data.
 //
-// Owned by one replay; any of its threads may call it.
+// One replay owns it, and any of that replay's threads may call it.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// What a worker of a parallel replay is dealt. Plain values.
+// These plain values describe the work that a worker of a parallel replay receives.
 #pragma once
 
 #include <atomic>

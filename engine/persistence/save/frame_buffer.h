@@ -1,8 +1,6 @@
-// Entries of a keyspace as framed RESP commands, on their way into a base file. Who reads the file
-// holds one frame in memory at a time, so a frame ends with the first entry, or the first command
-// of a collection, that fills it.
-//
-// Belongs to one thread at a time.
+// Buffers keyspace entries as framed RESP commands for a base file. A reader of the file holds one
+// frame in memory at a time, so a frame ends as soon as an entry, or one command of a collection,
+// fills it. One thread at a time uses the buffer.
 #pragma once
 
 #include <cstddef>

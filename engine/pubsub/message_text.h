@@ -1,5 +1,5 @@
-// A message as its subscribers get it, encoded once for all of them: RESP2's array and RESP3's push
-// differ in their first byte alone. Pure functions, any thread.
+// Encodes a message once for all its subscribers, since the RESP2 array and the RESP3 push differ
+// only in their first byte. Any thread may call these pure functions.
 #pragma once
 
 #include <array>

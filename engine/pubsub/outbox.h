@@ -1,6 +1,6 @@
-// What a transaction has published and nobody has been told yet: others hear of it once it is in
-// the log, with its position. Who subscribes or leaves meanwhile is not in the number that PUBLISH
-// has answered. Owned by an Executor, used by its thread.
+// Holds the messages that a transaction has published until it is in the log. They are then
+// delivered with its log position. The count that PUBLISH returned does not reflect clients that
+// subscribe or unsubscribe meanwhile. An Executor owns it, and only its thread uses it.
 #pragma once
 
 #include <cstdint>

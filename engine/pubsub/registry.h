@@ -1,10 +1,10 @@
-// Who hears what, for publishers: which threads have subscribers of a channel or pattern, and how
-// many. Which clients those are each thread knows by itself (subscriber.h). So a message costs a
-// letter to each thread, whatever the number of its subscribers.
+// Tells publishers which threads have subscribers of a channel or pattern, and how many. Each
+// thread knows which of its clients those are (subscriber.h). So a message is put into one mailbox
+// per thread, however many subscribers the thread has.
 //
-// One per store; any thread. The lock is held while the letters of a message are put in: all
-// threads hear all messages in one order. It comes behind the shards' locks, which a publisher may
-// hold, and before those of mailboxes. Nothing here can fail.
+// Each store has one, and any thread may call it. Its lock is held while a message is put into the
+// mailboxes, so all threads receive all messages in the same order. The lock is taken after those
+// of shards, which a publisher may hold, and before those of mailboxes. Nothing here can fail.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
-// The hearing side of pub/sub. An Outlet is a thread's (or an embedded session's): it knows which
-// of its clients hear a topic, and hands them what its mailbox brings. A Subscriber is a client's.
+// The receiving side of pub/sub. Each thread or embedded session has an Outlet, which passes the
+// messages in its mailbox to the clients that subscribe to the topic. A client has a Subscriber.
 //
-// Both are used by their thread alone, but for what is said to be for any. Nothing here can fail.
+// Only their own thread uses them, except where noted. Nothing here can fail.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// What a client that caches (CLIENT TRACKING) is sent when keys have changed. Pure functions.
+// This pure function encodes the invalidation message that a client of CLIENT TRACKING receives.
 #pragma once
 
 #include <string>

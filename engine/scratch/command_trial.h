@@ -3,7 +3,7 @@
 // the data, because a failure that depends on the data stops no start
 // (engine/persistence/replay/replay_failures.h).
 //
-// Owned by one thread. The store is made on first use and touches no file.
+// One thread owns it. The store is created on first use and touches no file.
 #pragma once
 
 #include <cstdint>

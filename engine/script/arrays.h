@@ -1,7 +1,6 @@
-// Functions on arrays in the place of Lua's own, which do as much as they are asked to without a
-// pause (those of `table`), or which the compiler has robbed of a check (unpack: with
-// bounds that overflow Debian's writes beyond the stack). Same results and errors. For a Lua state;
-// its thread.
+// Replaces Lua's array functions with ones that have the same results and errors. Those of `table`
+// cannot be interrupted. In Debian's `unpack` the compiler has removed a check, so bounds that
+// overflow make it write beyond the stack. The functions run on the thread of their Lua state.
 #pragma once
 
 struct lua_State;

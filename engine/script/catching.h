@@ -1,5 +1,5 @@
-// Lua's functions that catch errors (pcall, xpcall, coroutines), as scripts may have them: none
-// catches that a run is void or killed. For a Lua state; its thread; errors as Lua's.
+// Replaces Lua's functions that catch errors (pcall, xpcall, coroutines), so that a script cannot
+// catch being aborted or killed. They run on the thread of their Lua state and raise Lua errors.
 #pragma once
 
 struct lua_State;

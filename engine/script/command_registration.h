@@ -1,5 +1,5 @@
-// redis.register_command: how the file of a module in Lua says, while it is loaded, which commands
-// it adds.
+// Implements redis.register_command, with which a Lua module declares its commands while it is
+// being loaded.
 #pragma once
 
 struct lua_State;

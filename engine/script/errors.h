@@ -1,4 +1,4 @@
-// Errors of `redis` as tables {err = "CODE text"}. For a Lua state; its thread.
+// Builds the errors of `redis` as tables {err = "CODE text"}, on the thread of the Lua state.
 #pragma once
 
 #include <string_view>

@@ -1,6 +1,6 @@
-// Makes a reply of the value that a script returns, as Redis does. For a Lua state; its thread; it
-// runs no code of the script and raises no errors: what is nested too deep is an error inside the
-// reply, and a value that is too large is replaced by an error.
+// Converts the value that a script returns to a reply, as Redis does. It runs on the thread of the
+// Lua state, runs no code of the script and raises no errors. A value that is nested too deeply
+// becomes an error inside the reply, and a value that is too large is replaced by an error.
 #pragma once
 
 #include <string>

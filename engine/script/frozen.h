@@ -1,7 +1,7 @@
-// Read-only tables, which Lua 5.1 does not have. A script gets a view: an empty table whose
-// metatable reads from the table behind it and refuses to write. Lua's functions that pass by
-// metatables are replaced, so that nothing gets into a view, and nobody behind it. Functions for a
-// Lua state; its thread; errors as Lua's.
+// Implements read-only tables, which Lua 5.1 lacks. A script gets a view: an empty table whose
+// metatable reads from the real table and refuses writes. Lua's functions that bypass metatables
+// are replaced, so a script can neither write to a view nor reach the real table. These functions
+// run on the thread of their Lua state and raise Lua errors.
 #pragma once
 
 #include <span>

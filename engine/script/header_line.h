@@ -1,6 +1,6 @@
-// The first line of a script or library, where it may say (a library has to) who runs it and how:
-// "#!lua flags=no-writes", "#!lua name=mylib". Pure; any thread. Errors are replies: "ERR Invalid
-// ...".
+// Parses the first line of a script or library, such as "#!lua flags=no-writes" or
+// "#!lua name=mylib". It names the engine and its options, and is optional only for scripts. Any
+// thread may call these pure functions. Errors are replies, such as "ERR Invalid ...".
 #pragma once
 
 #include <cstddef>

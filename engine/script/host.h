@@ -1,8 +1,7 @@
-// What a script may ask of the store that runs it. Scripts, functions and modules call commands
-// through this one interface, whatever runs them. Implemented above this layer, for one run at a
-// time; called on the thread that runs the script, never by two at once. What goes wrong with a
-// command is its reply; a false says that the run is void or killed: no more of the script is run,
-// and what it would have replied is nobody's business.
+// The one interface through which scripts, functions and modules call commands in the store that
+// runs them. A higher layer implements it for one run at a time. The thread that runs the script
+// calls it, and calls never overlap. A command's error is its reply. A result of false means that
+// the run was aborted or killed: the script stops, and its reply is discarded.
 #pragma once
 
 #include <cstdint>

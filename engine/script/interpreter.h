@@ -1,6 +1,6 @@
-// A Lua state, its memory and what is run in it right now. Owned by the Machine; one thread at a
-// time. Lua's errors are C++ exceptions, so what they pass on their way is destroyed. They are
-// raised in functions that Lua calls, and end in the protected call around each run: none leaves
+// Holds a Lua state, its memory and its current run. The Machine owns it, and one thread at a time
+// uses it. Lua's errors are C++ exceptions, so they run destructors as they unwind. They are raised
+// in functions that Lua calls and are caught by the protected call around each run, so none leaves
 // this folder.
 #pragma once
 

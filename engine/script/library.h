@@ -1,7 +1,7 @@
-// Libraries of functions and the registry of their names. A Library is a value that never changes:
-// FUNCTION LIST and DUMP and snapshots may read it on any thread. A LibrarySet belongs to its
-// Machine, on whose thread it is used and destroyed. Errors are replies: "ERR Function f already
-// exists".
+// Function libraries and the registry of their names. A Library is immutable, so FUNCTION LIST,
+// FUNCTION DUMP and snapshots may read it on any thread. A LibrarySet belongs to its Machine, and
+// is used and destroyed on that Machine's thread. Errors are replies, such as "ERR Function f
+// already exists".
 #pragma once
 
 #include <expected>

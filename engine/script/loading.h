@@ -1,6 +1,6 @@
-// Lua's load and loadstring, and the one way by which any script is compiled. All refuse bytecode,
-// which could do anything to the process: it is read as a text, and is a syntax error, as in Redis.
-// For a Lua state; its thread; errors as Lua's.
+// Implements Lua's load and loadstring, and the function that compiles every script. Bytecode could
+// do anything to the process, so it is read as text and gives a syntax error, as in Redis. These
+// functions run on the thread of their Lua state and raise Lua errors.
 #pragma once
 
 #include <string_view>

@@ -1,6 +1,6 @@
-// Runs scripts and functions. A store has one machine: whoever has the store's script lock is alone
-// in it, on whatever thread. Commands are run by the Host that comes with each call; the machine
-// itself knows no store. Errors are replies, or their texts: "ERR Error compiling script ...".
+// Runs scripts and functions. A store has one machine, which only the thread that holds the script
+// lock uses. The machine knows no store: the Host that comes with each call runs the commands.
+// Errors are replies or their texts, such as "ERR Error compiling script ...".
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
-// Matches Lua's patterns with the same results and errors as Lua's own matcher, whose C functions
-// cannot be interrupted, and which overflows the stack where a pattern has many items. This one
-// counts its steps (Interpreter::Charge) and keeps what it has to come back to on a stack of its
-// own. Errors are Lua's.
+// Matches Lua patterns with the same results and errors as Lua's own matcher, which cannot be
+// interrupted and overflows the stack on a pattern with many items. This one counts its steps
+// (Interpreter::Charge) and keeps its backtracking points on its own stack. It raises Lua errors.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
-// The numbers of math.random: those of lrand48() for the same seed, on every machine, as scripts of
-// Redis know them. Any thread, one at a time.
+// Generates the numbers of math.random. As in Redis, they are those of lrand48() for the same seed,
+// on every machine. One thread at a time may use a generator.
 #pragma once
 
 #include <cstdint>

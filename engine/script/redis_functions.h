@@ -1,4 +1,4 @@
-// The table `redis` of scripts and functions. For a Lua state; its thread; errors as Lua's.
+// Builds the `redis` table of scripts. It runs on the Lua state's thread and raises Lua errors.
 #pragma once
 
 struct lua_State;

@@ -1,5 +1,5 @@
-// redis.register_function: how a library says, while it is loaded, which functions it has.
-// Made for one loading, on the machine's thread.
+// Implements redis.register_function, with which a library declares its functions while it is being
+// loaded. A Registration lives for one load, on the machine's thread.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// Whether what is run may take long by itself, whatever its commands do: by loops, or by functions
-// that call each other. A guess to the safe side, from the words of the text. Any thread, but for
-// what has a Lua state.
+// Guesses from the words of a script whether loops or recursion may make it run long, whatever its
+// commands do. When in doubt, the answer is yes. Any thread may call these functions, except for
+// those that take a Lua state.
 #pragma once
 
 #include <string_view>

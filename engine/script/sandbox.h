@@ -1,6 +1,6 @@
-// What scripts and functions find when they run: the globals that Redis gives them, all read-only.
-// Nothing that reaches files, the process or other scripts is there, and nothing that one leaves
-// behind is found by the next. For a Lua state; its thread; errors as Lua's.
+// Gives scripts and functions the same globals as Redis does, all read-only. None of them reaches
+// files, the process or other scripts, and a script cannot leave anything behind for the next one.
+// These functions run on the thread of their Lua state and raise Lua errors.
 #pragma once
 
 #include <cstdint>

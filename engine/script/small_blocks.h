@@ -1,5 +1,5 @@
-// Blocks of a few sizes that are taken and given back all the time: what was given back is kept, up
-// to a bound, so that the next one costs no call of the allocator. One thread.
+// Caches freed memory blocks of a few small sizes, up to a limit, so that frequent allocations need
+// no call of the allocator. One thread uses it.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
-// The functions of `string` that Lua's own cannot serve: those with patterns, which have to be
-// interruptible (pattern.h), and `rep`, which has to be quick and within the bound of memory.
-// For a Lua state; its thread; errors as Lua's.
+// Replaces some functions of Lua's `string`. Those with patterns must be interruptible (pattern.h),
+// and `rep` must be fast and stay within the memory limit. They run on the thread of their Lua
+// state and raise Lua errors.
 #pragma once
 
 struct lua_State;

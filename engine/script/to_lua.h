@@ -1,6 +1,6 @@
-// Makes Lua values of a command's reply, as Redis does: in RESP2 an aggregate is an array and null
-// is false; in RESP3 maps, sets, doubles and their kin are tables with a field of that name and
-// null is nil. Made for one call of redis.call, on its thread. It leaves one value on the stack.
+// Converts a command's reply to one Lua value on the stack, as Redis does. In RESP2 an aggregate is
+// an array and null is false. In RESP3 null is nil, and maps, sets, doubles and similar types are
+// tables with a field of that name. It lives for one redis.call, on that call's thread.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
-// Lua's numbers as integers, where C++ leaves open what becomes of those that do not fit. Scripts
-// have the results of Redis on x86-64, on every processor. Pure functions; any thread.
+// Converts Lua numbers to integers. C++ does not define the result for those that do not fit, so
+// these pure functions give that of Redis on x86-64 on every processor. Any thread may call them.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Reads JSON into Lua's values. Lives on the stack of the function that decodes; a text that is no
-// JSON is an error of Lua.
+// Reads JSON into Lua values. It lives on the stack of the decoding function, and raises a Lua
+// error for invalid JSON.
 #pragma once
 
 #include <string_view>

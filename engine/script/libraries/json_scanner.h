@@ -1,5 +1,5 @@
-// Takes a JSON text apart into tokens, as generous as Redis's: numbers may be anything that C
-// reads. Knows nothing of Lua. One thread.
+// Splits a JSON text into tokens. It is as lenient as Redis, so a number may be anything that C can
+// parse. It does not depend on Lua, and one thread uses it.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What the functions of one table `cjson` have been told: their common upvalue, owned by the state.
+// The functions of one `cjson` table share these settings as an upvalue, which the Lua state owns.
 #pragma once
 
 #include <string>

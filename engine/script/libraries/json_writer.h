@@ -1,5 +1,5 @@
-// Writes Lua's values as JSON. Lives on the stack of the function that encodes; what has no form in
-// JSON is an error of Lua.
+// Writes Lua values as JSON. It lives on the stack of the encoding function, and raises a Lua error
+// for a value that JSON cannot represent.
 #pragma once
 
 #include <string_view>

@@ -1,11 +1,11 @@
-// The libraries that Redis gives to scripts besides Lua's own. Each function leaves a table in the
-// global variable named beside it, and the stack as it was. Debian's packages of these libraries
-// are not used: they are made for the Lua of C programs, end the process when memory is short, and
-// answer otherwise than Redis here and there.
+// The libraries that Redis gives to scripts besides Lua's own. Each function stores a table in the
+// global variable named beside it, and leaves the stack unchanged. Debian's packages of these
+// libraries are not used, because they are built for the Lua of C programs, end the process when
+// memory is short, and sometimes give other results than Redis.
 //
-// Called by the owner of the state, once for each state, in protected mode: an error is Lua's. What
-// a script hands in, however large, deep or damaged, ends in a result or in an error of the script.
-// A value that is too deep for the thread's stack is an error too (guards.h).
+// The owner of a state calls each function once, in protected mode, and errors are Lua errors. Any
+// input from a script, however large, deep or damaged, gives a result or an error of the script. A
+// value that is too deep for the thread's stack is an error too (guards.h).
 #pragma once
 
 struct lua_State;

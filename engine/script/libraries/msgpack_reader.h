@@ -1,5 +1,5 @@
-// Reads MessagePack into Lua's values. Lives on the stack of the function that unpacks; cut-off or
-// damaged input is an error of Lua.
+// Reads MessagePack into Lua values. It lives on the stack of the unpacking function, and raises a
+// Lua error for truncated or damaged input.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Writes Lua's values as MessagePack. Lives on the stack of the function that packs.
+// Writes Lua values as MessagePack. It lives on the stack of the packing function.
 #pragma once
 
 #include <cstddef>

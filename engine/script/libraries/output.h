@@ -1,7 +1,7 @@
-// The bytes that a library writes for a script. A few lines of script name more than any memory
-// holds (a table that is its own child twice, and so on), so there is a limit, past which Add
-// raises an error of the script. Now and then Add lets the state's owner interrupt it. Lives on the
-// stack of the function that writes; Lua's errors destroy it.
+// Collects the bytes that a library writes for a script. A short script can describe more data than
+// fits in memory, such as a table that contains itself twice, so Add raises a Lua error beyond a
+// limit. Add also lets the state's owner interrupt it periodically. The object lives on the stack
+// of the writing function, and a Lua error destroys it.
 #pragma once
 
 #include <concepts>

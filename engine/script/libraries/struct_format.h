@@ -1,6 +1,6 @@
-// The format texts of the library `struct`, read letter by letter: what stands there, its size, its
-// alignment and the order of bytes. Lives on the stack of the function that reads; bad formats are
-// Lua's errors.
+// Parses a format string of the `struct` library letter by letter, and gives each item's type,
+// size, alignment and byte order. It lives on the stack of the calling function, and raises a Lua
+// error for an invalid format.
 #pragma once
 
 #include <bit>

@@ -1,7 +1,7 @@
-// Client-side caching as clients ask for it (CLIENT TRACKING): what a client wants to hear, and who
-// wants to hear of all keys under some prefix (BCAST). Which client has read which key the shards
-// know (engine/keyspace/tracking_table.h); who is told of a change
-// engine/execution/state/invalidations.h sees to.
+// Holds the options that a client has set with CLIENT TRACKING, and the clients that track all keys
+// with some prefix (BCAST). The shards record which client has read which key
+// (engine/keyspace/tracking_table.h), and engine/execution/state/invalidations.h notifies clients
+// of changes.
 #pragma once
 
 #include <atomic>

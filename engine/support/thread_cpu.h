@@ -1,4 +1,4 @@
-// What the calling thread has used, for work whose cost the store has to know.
+// Measures the calling thread's CPU time and waits, for work whose cost the store has to know.
 #pragma once
 
 #include <cstdint>

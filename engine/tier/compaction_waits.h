@@ -1,10 +1,10 @@
-// Decides how long a landing waits while compactions are behind. Writers wait for landings, so the
-// waits start short and grow, which slows the writers down instead of stopping them.
+// Decides how long a write to the cold tier waits while compactions are behind. Writers wait for
+// these writes, so the waits start short and grow, which slows writers instead of stopping them.
 //
-// A disk that is nearly full has no room to compact, but may have room for what lands. After two
-// seconds of waiting in vain, some landings therefore do not wait, twice as many each time.
+// A nearly full disk may have space for these writes but not for a compaction. After two seconds of
+// waiting in vain, some writes therefore skip the wait, twice as many each time.
 //
-// This is a plain value of the landing thread.
+// This is a plain value, which belongs to the thread that writes to the tier.
 #pragma once
 
 #include <algorithm>

@@ -1,12 +1,11 @@
-// Cold keys that come back into memory many at a time, in the order of the tier's keys, which costs
-// a small part of reading them one by one: for warm-up, and for a replay that is about to need
-// them.
+// Loads many cold keys at a time in the tier's key order, which costs a fraction of reading them
+// one by one. The warm-up uses it, and so does a replay that is about to need the keys.
 //
-// A key that is in memory, or was since the reading began, stays as it is
-// (engine/keyspace/key_installer.h). Nothing comes where there is no room below the mark at which
-// eviction ends: whoever needs a key then reads it alone.
+// A key that is in memory, or has been since the read began, is left unchanged
+// (engine/keyspace/key_installer.h). Keys are loaded only if they fit below the mark at which
+// eviction stops. The others are read individually when they are needed.
 //
-// Any thread, without locks; one at a time for each shard.
+// Any thread that holds no lock may call it, but only one at a time for each shard.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// What aof-check repairs checkpoints with. That takes knowledge of their files and a store, which
-// this layer does not have.
+// The interface through which aof-check repairs checkpoints. A repair needs a store and knowledge
+// of the checkpoint's files, which this layer does not have.
 //
 // The program owns it, and the checker's thread uses it. Errors name the file.
 #pragma once

@@ -1,6 +1,6 @@
 // Measures what truncating a log would remove, so that aof-check can say so before it asks.
 //
-// The part behind the cut may be damaged, so it is scanned leniently: the scan counts everything
+// The part to be removed may be damaged, so it is scanned leniently: the scan counts everything
 // that has the form of a command, and continues at the next line after anything else. It takes
 // linear time and constant memory. These are plain functions for one thread, and their only errors
 // are those of the file system.

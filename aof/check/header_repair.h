@@ -1,6 +1,6 @@
 // Restores the header line of a log file. The line holds only the file's id, which the manifest has
-// too, so damage to it need not cost any frame. Plain functions for one thread; errors are those of
-// the file system.
+// too, so damage to it need not cost any frame. One thread calls these functions, and errors are
+// those of the file system.
 #pragma once
 
 #include <string>

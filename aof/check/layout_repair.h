@@ -2,7 +2,7 @@
 // rather than holds data: the manifest, the header lines of log files, and the small files of
 // checkpoints. Without --fix it changes nothing, and only reports a manifest that cannot be read.
 //
-// Owned by the checker; one thread. The error is kCorruption if the manifest remains unreadable.
+// The checker owns it, and one thread uses it. A manifest that stays unreadable is kCorruption.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// What a person means by a path: the log of a data directory, of a log directory or of a manifest;
-// or one file, a log file or an RDB file, or one checkpoint, by itself. Plain function; one thread.
+// Finds what a path given by the user refers to: the log of a data directory, log directory or
+// manifest, or a single log file, RDB file or checkpoint. One thread calls these functions.
 #pragma once
 
 #include <cstdint>

@@ -1,12 +1,12 @@
 // Works out a lost or damaged manifest from the files of a log directory.
 //
 // The data set begins at the newest checkpoint or base. Its log begins with the file whose first
-// frame follows that cut, and ends at the first gap in the file numbers. The hash key is that of
-// the checkpoint; a log without a checkpoint does not depend on one. Whatever does not fit is left
-// out and named, and whatever cannot be verified is said in a note.
+// frame follows that snapshot point, and ends at the first gap in the file numbers. The hash key is
+// that of the checkpoint; a log without a checkpoint does not depend on one. Files that do not fit
+// are left out and named, and a note reports what cannot be verified.
 //
-// Plain functions for one thread. The error is kCorruption if the files do not tell where the data
-// set begins.
+// One thread calls these functions. The error is kCorruption if the files do not tell where the
+// data set begins.
 #pragma once
 
 #include <string>

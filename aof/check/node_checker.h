@@ -1,6 +1,6 @@
-// One reading by aof-check of the directory of a cluster node: it checks the node's files,
-// checkpoints and Raft log, and exports the data, up to a requested time if there is one. It never
-// changes the directory, and the node may be running.
+// Runs aof-check once on the directory of a cluster node. It checks the node's files, checkpoints
+// and Raft log, and exports the data, up to a requested time if there is one. It never changes the
+// directory, and the node may be running.
 //
 // One thread owns and uses it. Damage that keeps the node from starting is the error kCorruption,
 // unless an export can do without the damaged file.

@@ -1,5 +1,5 @@
-// How aof-check reads the Raft log and the other files of a cluster node, which only the cluster's
-// layer understands.
+// The interface through which aof-check reads the Raft log and the other files of a cluster node,
+// which only the cluster's layer understands.
 //
 // One thread owns and uses a source. It changes no file. Damage is kCorruption, with the message
 // with which the node would refuse to start.

@@ -1,5 +1,5 @@
-// What aof-check --export-rdb passes the data to. Turning a log into an RDB file takes a store,
-// which this layer does not know.
+// The interface that receives the data of aof-check --export-rdb. Turning a log into an RDB file
+// needs a store, which this layer does not know.
 //
 // The program owns it, and the checker's thread uses it. The file appears under its name, synced,
 // when Finish succeeds. Begin and the destructor remove whatever an unfinished export has written.

@@ -5,7 +5,7 @@
 // names the file, and then it moves the file. Redis 7 takes these two steps in the same order.
 // Holdfast 0.2.0 moved the file first, so it may also lie in the log directory without a manifest.
 //
-// Plain functions for one thread. After an error or a crash they can be called again.
+// One thread calls these functions. After an error or a crash they can be called again.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // The file system for the metadata that completes a snapshot. While the store's reserve is lent,
-// each call first takes from it the room that it lacks, so that a snapshot which has written all
-// its data does not fail for some kilobytes.
+// each call first takes from it the disk space that it lacks, so that a snapshot which has written
+// all its data does not fail for some kilobytes.
 //
 // The other file system and the reserve outlive it and its files. Any thread may call it, and
 // errors are passed on.

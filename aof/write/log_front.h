@@ -1,12 +1,12 @@
-// What a store sees of its log: the ring that changes enter, the admission of writes, and the
-// watermark that replies wait for. A LogWriter empties the ring into files. In a cluster, the node
-// replicates it instead.
+// A store's interface to its log: the ring buffer that changes enter, the admission of writes, and
+// the watermark that replies wait for. A LogWriter drains the buffer into files. In a cluster, the
+// node replicates it instead.
 //
-// A mutation, on any thread:
-//   before its locks   if (!log.Admits(frees, bytes)) -> wait or refuse, by AdmissionState
-//   under its locks    position = log.Append(slot, record);  the shards keep it as their newest
-//   at the turn's end  log.FlushTurn(): each thread that appended must call it
-//   before it replies  log.covered() >= the newest position of the shards it touched; else Park
+// A write takes these steps, on any thread:
+//   before it locks    if (!log.Admits(frees, bytes)), it waits or fails, as AdmissionState says.
+//   under its locks    position = log.Append(slot, record); the shards keep it as their newest.
+//   afterwards         Each thread that appended calls log.FlushTurn() as its loop iteration ends.
+//   before it replies  It calls Park unless log.covered() >= the newest position of its shards.
 //
 // Any thread may call it, and appending never fails.
 #pragma once

@@ -1,14 +1,14 @@
-// How far the log's file is filled with zeros ahead of its end, and whether a write still has its
-// place there when the disk is small or nearly full.
+// Decides how much of the log's file is preallocated with zeros, and whether a write still fits
+// when the disk is small or nearly full.
 //
-// What is filled follows what is written: as much again as the file got since it was opened, or
-// twice what the ring had to hold, between kilobytes and the bound of the ring. Of that a reserve
-// is kept for commands that free space. While much is free on the disk nobody needs to ask; with
-// less, a write is admitted only if it, the reserve and all that the ring retains fit into the
-// zeros: so what was accepted has its place, whatever other programs do to the disk.
+// The preallocation follows the writes: it is what the file has received since it was opened, or
+// twice the peak use of the ring buffer, and lies between some kilobytes and the buffer's limit.
+// Part of it is reserved for commands that free space. Writes are checked only when disk space is
+// low. A write is then admitted only if it, the reserve and the buffer's contents fit into the
+// zeros, so an accepted write has space whatever other programs do to the disk.
 //
-// Owner: LogFiles. Look, Target and NoteFilled: the fill thread. Anything else: any thread. Nothing
-// here waits or fails.
+// LogFiles owns it. Only the fill thread calls Look, Target and NoteFilled, and any thread may call
+// the other methods. Nothing here blocks or fails.
 #pragma once
 
 #include <algorithm>

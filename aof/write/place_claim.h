@@ -1,7 +1,7 @@
-// A write's claim on its place ahead of the log, from its admission until it is appended, so that
-// no two are admitted to the same place. Only taken while there is little space.
+// Reserves preallocated log space for a write from its admission until it is appended, so that two
+// writes are not admitted to the same space. A claim is taken only while disk space is low.
 //
-// Owner: whoever asks for admission, one thread. The log outlives it.
+// The thread that asks for admission owns the claim, and the log outlives it.
 #pragma once
 
 #include <atomic>

@@ -1,9 +1,9 @@
-// One element of a collection as a run holds it (formats.md, "Run"): a string, an integer, or
-// the score of a sorted set's member. The code is canonical: equal texts have equal codes, so a
-// search encodes its argument once and compares bytes. Before the value of a hash's field may stand
-// when the field expires (field_expiry.h): who only reads the value need not know.
+// One element of a collection as a run stores it (formats.md, "Run"): a string, an integer, or the
+// score of a sorted set's member. The encoding is canonical: equal texts have equal codes, so a
+// search encodes its argument once and compares bytes. The value of a hash field may be preceded by
+// its expiration time (field_expiry.h), which readers of the value can ignore.
 //
-// Plain values and functions; any thread. What reads a code trusts it, but for CheckElement.
+// Any thread may use these values and functions. Only CheckElement validates the code it reads.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Up to where a collection is a pack, and from where on a tree (collection.h).
+// The size limits above which a collection changes from a pack to a tree (collection.h).
 #pragma once
 
 #include <cstddef>

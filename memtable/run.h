@@ -1,10 +1,10 @@
-// A run: items of a collection one behind the other, as memory and the live tier hold them
-// (formats.md, "Run"). A small collection is one run, its pack; a large one is a tree whose
-// pages are runs (page_tree.h).
+// A run is a packed array of a collection's items, as memory and the cold tier store them
+// (formats.md, "Run"). A small collection is a single run, called its pack. A large one is a tree
+// whose pages are runs (page_tree.h).
 //
 //   shape 1 | number of items 2 | items: elements, one or two to an item
 //
-// Plain functions; a run belongs to whoever holds its bytes.
+// These are plain functions. A run belongs to the owner of its bytes.
 #pragma once
 
 #include <cstddef>

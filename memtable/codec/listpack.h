@@ -1,14 +1,14 @@
-// The packed forms of Redis's small collections, as they stand in DUMP payloads and RDB files: one
-// run of bytes with all elements. Listpacks are read and written; ziplists, zipmaps and intsets, of
-// older versions and of sets of integers, are read. formats.md has the layouts.
+// The packed forms of Redis's small collections in DUMP payloads and RDB files, which hold all
+// elements in one byte string. Listpacks are read and written. The ziplists and zipmaps of older
+// versions, and the intsets of integer sets, are only read. formats.md has the layouts.
 //
 //   PackedReader reader = HF_TRY(PackedReader::Open(PackedForm::kListpack, run));
 //   PackedElement element;
 //   while (HF_TRY(reader.Next(element))) Take(element.view());
 //
-// Plain values; any thread. A reader trusts nothing: each length is held against the bytes that are
-// there and against its twin behind the element, counts and offsets are checked when the end is
-// reached. What does not fit is kCorruption. Nothing is allocated.
+// Any thread may use these values, and nothing is allocated. A reader checks each length against
+// the remaining bytes and against its copy after the element. It checks counts and offsets when it
+// reaches the end. Any mismatch is kCorruption.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// An item that comes from outside in Redis's serial form, into a collection of any type.
+// Adds an item that was read from Redis's serialization format to a collection of any type.
 #pragma once
 
 #include "memtable/rdb/rdb_collection.h"

@@ -1,8 +1,8 @@
-// The commands that make a collection, a few dozen items each: as a rewritten log, an export and an
-// import have them.
+// Builds the commands that recreate a collection in a rewritten log, an export or an import. Each
+// command has a few dozen items.
 //
-// Plain values and functions; any thread. What args() refers to, the items too, must outlive its
-// use.
+// Any thread may use these values and functions. The data that args() refers to, including the
+// items, must stay valid while the arguments are in use.
 #pragma once
 
 #include <cstddef>

@@ -1,12 +1,12 @@
-// A list as redis-server 7.0 writes it: nodes of up to 8 KiB, each a listpack, and an element that
-// is too long for any listpack as a node by itself. A list to which the same elements were pushed
-// at the tail gives the same bytes.
+// Writes a list as redis-server 7.0 does, in listpack nodes of up to 8 KiB. An element that is too
+// long for any listpack gets a node of its own. The bytes equal those of a Redis list to whose tail
+// the same elements were pushed.
 //
 //   QuicklistWriter writer(out, compress);
 //   for (element : list) writer.Append(element);
 //   writer.End();
 //
-// Owned by whoever encodes; one thread. Memory: a node, besides what is written.
+// The caller owns the writer and uses it on one thread. Besides the output, it holds one node.
 #pragma once
 
 #include <cstddef>

@@ -1,13 +1,12 @@
-// Lists, hashes, sets and sorted sets in Redis's serial form, as they stand behind a type byte in
-// DUMP payloads and RDB files: every form that Redis has written is read, those of redis-server 7.0
-// are written. formats.md has the layouts.
+// Reads and writes lists, hashes, sets and sorted sets as they follow a type byte in DUMP payloads
+// and RDB files. It reads every form that Redis has ever written, and writes those of redis-server
+// 7.0. formats.md has the layouts.
 //
-// Plain functions and values; any thread. A collection is read item by item: memory is what one
-// item takes, or one packed run (a node of a list, a small collection). Errors:
-//   kCorruption  the bytes are no such value
-//   kNotFound    a whole value without items, which Redis does not keep either; the decoder stands
-//                behind it
-//   any other    of the decoder's source, or of whoever takes the items
+// Any thread may use these functions and values. A collection is read item by item, so memory holds
+// only one item or one packed run (a list node or a small collection). The errors are:
+//   kCorruption  The bytes are not a valid value.
+//   kNotFound    The value is valid but empty, so Redis drops it too. The decoder has consumed it.
+// Errors of the decoder's source and of the callback that takes the items are passed on.
 #pragma once
 
 #include <cstdint>

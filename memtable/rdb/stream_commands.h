@@ -1,9 +1,9 @@
-// The commands that make a stream: as a rewritten log and an export have them, so that redis-server
-// reads them too. XADD for each entry, then the groups, and at the end what the stream remembers.
-// When a consumer was last seen is not among it, as in Redis's own logs.
+// Builds the commands that recreate a stream in a rewritten log or an export. redis-server can run
+// them too. An XADD for each entry comes first, then the groups, and then the stream's metadata. As
+// in Redis's own logs, the time at which a consumer was last seen is not kept.
 //
-// Redis gives nobody an entry that is not there. So an entry that has gone, but is still pending,
-// is added at its place, and removed again.
+// Redis lets a consumer claim only an entry that exists. A deleted entry that is still pending is
+// therefore added at its position, and removed again afterwards.
 #pragma once
 
 #include <functional>

@@ -1,10 +1,9 @@
-// Streams in Redis's serial form, as they stand behind a type byte in DUMP payloads and RDB files:
-// the five forms that Redis has written are read, that of redis-server 7.0 is written, and the one
-// of 7.2, which also knows when a consumer last got something. formats.md has the layouts.
+// Reads and writes streams as they follow a type byte in DUMP payloads and RDB files. It reads all
+// five forms that Redis has written. It writes the form of redis-server 7.0, and that of 7.2, which
+// also records when a consumer last received an entry. formats.md has the layouts.
 //
-// Plain functions; any thread that may use the stream. Errors:
-//   kCorruption  the bytes are no such value
-//   any other    of the decoder's source
+// Any thread that may use the stream may call these functions. They return kCorruption if the bytes
+// are not a valid stream, and pass on the errors of the decoder's source.
 #pragma once
 
 #include <cstdint>

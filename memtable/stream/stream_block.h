@@ -1,12 +1,12 @@
-// A block: some dozen entries of a stream, one behind the other, in one record (stream_record.h).
-// The names of the first entry's fields stand there once; who has the same does not repeat them.
+// A block holds a few dozen consecutive entries of a stream in one record (stream_record.h). It
+// stores the field names of its first entry once, and entries with the same names omit them.
 //
 //   tag 1 | first id 16 | last id 16 | entries 4 | deleted 4 | listpack bytes 4 | names | entries
 //
-// Redis trims a stream roughly by whole nodes, and clients see which: so a block ends where Redis's
-// node would, and remembers how long that would be, with what was deleted from it.
+// Redis's approximate trimming removes whole nodes, which clients can observe. A block therefore
+// ends where Redis's node would, and records that node's size, including its deleted entries.
 //
-// Plain functions on bytes; any thread. What reads a block trusts it, but for CheckBlock.
+// Any thread may call these functions. Only CheckBlock validates the block that it reads.
 #pragma once
 
 #include <cstddef>

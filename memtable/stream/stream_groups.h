@@ -1,13 +1,13 @@
-// The consumer groups of a stream: who reads it together, how far they are, and what they were
-// given and have not acknowledged. A group's consumers and pending entries are found by its number,
-// those of a consumer by his.
+// The consumer groups of a stream: their consumers, their read positions, and the entries that were
+// delivered but not acknowledged. A group's consumers and pending entries are found by the group's
+// number, and a consumer's pending entries by the consumer's number.
 //
 // Each pending entry is stored twice: in the group's list, which is ordered by ID, and in the
 // index, which is ordered by consumer and ID. Earlier versions wrote no index, so an entry may lack
 // its copy until it is put again. The group's list is always complete.
 //
-// Plain functions on a view or an editor, under the lock of the key's shard. What has been read is
-// a copy, but for names: those end with the next change. Who has changed a copy puts it back.
+// These functions take a view or an editor, and run under the lock of the key's shard. They return
+// copies, which the caller writes back after a change. Names are valid only until the next change.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,5 @@
-// The name of a stream's entry: a time in ms, and a number among those of that time. What is given
-// later is greater.
-//
-// Plain values.
+// The ID of a stream entry consists of a time in milliseconds and a sequence number within that
+// millisecond. Later entries have greater IDs. These are plain values.
 #pragma once
 
 #include <array>

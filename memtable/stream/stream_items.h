@@ -1,6 +1,6 @@
-// The entries of a stream, and what it remembers of those that have gone.
+// Reads and changes the entries of a stream, and its metadata about deleted entries.
 //
-// Plain functions on a view or an editor, under the lock of the key's shard.
+// These functions take a view or an editor, and run under the lock of the key's shard.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// What can be said about a large stream without reading a cold page.
+// Answers questions about a large stream without reading a cold page.
 //
 // The tree of a stream is seen here as a sequence of parts. Each part is either a page in memory or
 // a cold child, which may stand for a whole subtree. The functions are used under the lock of the
-// key's shard. None of them causes a fault, and their results are void after any change of the
+// key's shard. None of them causes a fault, and their results are invalid after any change of the
 // tree.
 #pragma once
 

@@ -1,10 +1,10 @@
-// A stream is a collection whose items are records: what is known of it as a whole, its groups with
-// their consumers and pending entries, and the entries, some dozen to a block. Each record has its
-// place in one order, so all of it lies in the same pages (formats.md, "Records of a stream").
+// A stream is a collection whose items are records: its metadata, its groups with their consumers
+// and pending entries, and blocks of a few dozen entries. All records are sorted in one order, so
+// they share the same pages (formats.md, "Records of a stream").
 //
-// This is where records stand, and how one is found, put in, changed and erased; stream_block.h and
-// stream_groups.h know what is in them. Plain functions on a view or an editor, under the lock of
-// the key's shard.
+// This header defines that order, and finds, inserts, changes and erases records. stream_block.h
+// and stream_groups.h define their contents. The functions take a view or an editor, and run under
+// the lock of the key's shard.
 #pragma once
 
 #include <cstddef>

@@ -1,10 +1,10 @@
-// A list, hash, set or sorted set, in whichever form it lies in memory: as a pack, one run in the
-// entry or in a block of its own, or when it is large as a tree of pages. A pack becomes a tree
-// when it outgrows its limits, a tree never becomes a pack: what becomes of a collection follows
-// from what was done to it alone, not from configuration or from where it has been.
+// A list, hash, set or sorted set in memory. A small one is a pack, which is one run in the entry
+// or in a block of its own. A large one is a tree of pages. A pack becomes a tree when it outgrows
+// its limits, and a tree never becomes a pack. The form thus depends only on the operations that
+// were applied, and not on the configuration or on where the collection has been stored.
 //
-// CollectionView reads, CollectionEditor changes; both are used under the lock of the key's shard.
-// What the items mean is known to those who use them (hashed_items.h and its like).
+// CollectionView reads and CollectionEditor writes, both under the lock of the key's shard. The
+// code for each type, such as hashed_items.h, interprets the items.
 #pragma once
 
 #include <cstddef>

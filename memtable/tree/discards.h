@@ -1,5 +1,5 @@
-// Large collections that no key has any more: to free one of ten million items takes a tenth of a
-// second, which nobody should spend under a shard's lock. Owned by the Keyspace; any thread.
+// Holds large collections that no key refers to, until they are freed outside the shard locks: ten
+// million items take a tenth of a second to free. The Keyspace owns it, and any thread may call it.
 #pragma once
 
 #include <cstddef>

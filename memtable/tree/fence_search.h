@@ -6,7 +6,7 @@
 // are. They decide only how much is read.
 //
 // A search is a short-lived view of a tree, and is used under the lock of the key's shard. It is
-// void after any change of the tree, and after a part has come in or left.
+// invalid after any change of the tree, and after a part has been loaded or evicted.
 #pragma once
 
 #include <cstddef>

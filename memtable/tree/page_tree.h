@@ -1,10 +1,10 @@
-// The pages of a large collection in their order: a counted B+-tree. A page is a run (run.h) of
-// about 2 KiB in a CountedBlock; nodes hold for each child how many items lie below it and the
-// lowest key that belongs there: a hash, a score, or nothing, where only the position counts.
+// A counted B+-tree that keeps the pages of a large collection in order. A page is a run (run.h) of
+// about 2 KiB in a CountedBlock. For each child, a node holds the number of items below it and the
+// lowest key that belongs there. The key is a hash, a score, or absent if only positions count.
 //
-// Copying a tree shares all of it, in constant time. Who changes a tree that shares nodes or pages
-// copies those on the way to the change first, so a copy stays what it was: for a write to the live
-// tier, a snapshot's image, a reply, COPY.
+// A copy shares the whole tree and takes constant time. A change first copies the shared nodes and
+// pages on its path, so other copies stay unchanged. Writes to the cold tier, snapshot images,
+// replies and COPY rely on that.
 //
 // A tree that is backed by the cold tier may have cold children (tree_node.h); its root is always
 // in memory. A command's plan brings in the pages that it needs beforehand (page_wants.h). Should a
@@ -12,8 +12,8 @@
 // a *fault*: the result is right, but the caller waits for the disk with its locks held.
 // A tree that has a window (tree_window.h) reads through it instead, and that read may throw.
 //
-// A tree belongs to one thread at a time (a collection's: who holds its shard's lock); trees that
-// share nodes may belong to different threads.
+// A tree belongs to one thread at a time, which for a collection is the holder of its shard's lock.
+// Trees that share nodes may belong to different threads.
 #pragma once
 
 #include <array>

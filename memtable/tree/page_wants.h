@@ -1,4 +1,4 @@
-// What a command's plan uses to say which pages of a partly cold collection the handler is going to
+// Lets a command's plan declare which pages of a partly cold collection the handler is going to
 // touch.
 //
 // Each function puts parts that have been read into the collection, and notes those that are still

@@ -1,8 +1,8 @@
-// Items in the pages of a tree: found, changed, divided over pages. Of hashes and sets a page holds
-// the names of a range of hashes, in any order; they are shown in the order of hash and name, which
-// no division changes. Of other types items stand as they are shown.
+// Finds and changes items in a tree's pages, and divides them among pages. A page of a hash or set
+// holds the names of one range of hashes in any order. Clients see them ordered by hash and name,
+// however the pages are divided. Other types store their items in the order that clients see.
 //
-// Plain functions; a tree is its owner's.
+// These are plain functions for the thread that owns the tree.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What connects the trees of a large collection with its pieces in the cold tier.
+// These objects connect the trees of a large collection with its pieces in the cold tier.
 //
 // All trees that descend from one another share a StoredValue (rule N0 in residency.md). Each
 // of them has a TreeHold, which keeps the sweep from removing pieces that it may still read (N4).

@@ -2,7 +2,7 @@
 // items. The rules are N0 to N9 in residency.md.
 //
 // It is a short-lived view of a tree, and is used by the thread that owns the tree. Places and
-// views of pages are void afterwards. Only the functions that return a Status read the tier.
+// views of pages are invalid afterwards. Only the functions that return a Status read the tier.
 #pragma once
 
 #include <cstdint>

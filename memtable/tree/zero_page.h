@@ -1,5 +1,5 @@
 // A page that stands for any number of zero bytes (formats.md, "Bloom filters"). Only the trees of
-// Bloom filters have such pages, so that a filter needs room only where bits are set.
+// Bloom filters have such pages, so that a filter takes space only where bits are set.
 //
 // These are plain functions that any thread may call. None of them can fail.
 #pragma once

@@ -1,6 +1,6 @@
-// Wants the pages that FindBound (sorted_bound.h) touches, without the exception that a miss costs
-// in PageWants::Probe. This is a part of plans (page_wants.h), and runs under the lock of the key's
-// shard. Nothing here can fail.
+// Requests the pages that FindBound (sorted_bound.h) touches, without the exception that a miss
+// costs in PageWants::Probe. This is a part of plans (page_wants.h), and runs under the lock of the
+// key's shard. Nothing here can fail.
 #pragma once
 
 #include "memtable/tree/page_tree.h"

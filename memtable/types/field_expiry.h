@@ -1,12 +1,12 @@
-// When fields of a hash expire. The time stands before the value's code (element.h), so a field
-// without one costs nothing, and who walks items need not know of times. A large hash has a second
-// tree, of times and fields in the order of a sorted set: the next that is due is found at its
-// front, however many there are.
+// The expiration times of hash fields. A time precedes the code of the value (element.h), so a
+// field without one costs nothing, and code that iterates over items can ignore times. A large hash
+// has a second tree of times and fields, ordered like a sorted set, so the next field to expire is
+// at its front however many fields there are.
 //
-// A field is due from its time on. Who only reads passes over what is due; it is removed by who
-// changes the hash, and by the expire cycle.
+// A field is due once its time is reached. Reads skip due fields. Writes to the hash and the expire
+// cycle remove them.
 //
-// Plain functions on a view or an editor, under the lock of the key's shard.
+// These functions take a view or an editor, and run under the lock of the key's shard.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Wants the pages that the functions of hashed_items.h and field_expiry.h touch in a partly cold
+// Requests the pages that the functions of hashed_items.h and field_expiry.h touch in a partly cold
 // hash or set. These are parts of plans (page_wants.h), and run under the lock of the key's shard.
 // The view is of the collection that the PageWants was made for. Nothing here can fail.
 #pragma once

@@ -1,7 +1,7 @@
-// Hashes and sets: names, each there once, a hash's with a value, and perhaps a time at which the
-// field expires (field_expiry.h).
+// Reads and changes hashes and sets, whose items have unique names. In a hash, each name has a
+// value and may have an expiration time (field_expiry.h).
 //
-// Plain functions on a view or an editor, under the lock of the key's shard.
+// These functions take a view or an editor, and run under the lock of the key's shard.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
-// Lists: elements in the order of their positions, which count from 0 on the left.
+// Reads and changes lists. The positions of their elements count from 0 at the left end.
 //
-// Plain functions on a view or an editor, under the lock of the key's shard. A run can only be read
-// from its left, so a position costs the way down the tree and half a page.
+// These functions take a view or an editor, and run under the lock of the key's shard. A run can
+// only be read from the left, so finding a position costs a tree descent and a scan of half a page.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// How long a list would be as Redis's listpack: what decides which encoding it has there.
+// Computes the size that a list would have as a listpack, which decides its encoding in Redis.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
-// Members that lie in other sets: to be answered, or to become a set of their own.
+// A list of references to the members of other sets, from which a reply or a new set is built.
 //
-// A plain value; void when one of those sets changes.
+// It is a plain value, and becomes invalid when one of those sets changes.
 #pragma once
 
 #include <cstddef>

@@ -1,10 +1,10 @@
-// What several sets have in common, all together, or the first has alone. Each form of a set can be
-// walked in the one order of hash and name, so sets of like size are walked side by side; in one
-// that is much larger the members of the smaller are looked up. So a large set costs no more than
-// its part in the work, and nothing is kept of it.
+// Computes the intersection, union and difference of sets. Every form of a set can be iterated in
+// the order of hash and name, so sets of similar size are read side by side. If one set is much
+// larger, the members of the smaller one are looked up in it. A large set thus costs only as much
+// as is needed of it, and none of it is retained.
 //
-// Plain functions on views, under the locks of the keys' shards. Nothing changes the sets until
-// what was taken of them is used up.
+// These functions take views, and run under the locks of the keys' shards. The sets must not change
+// while the members that were taken from them are in use.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,7 @@
-// Where a bound lies between the items of a sorted set: in a run, or in the pages of a tree. What
-// is ordered in the same way by other times or numbers is searched by the same code
-// (field_expiry.h).
+// Finds the position of a bound among the items of a sorted set, in a run or in the pages of a
+// tree. The same code searches other items that are ordered by a time or a number (field_expiry.h).
 //
-// Plain functions, under the lock of the key's shard. What a spot refers to ends with the next
+// These functions run under the lock of the key's shard. A SortedSpot is valid only until the next
 // change.
 #pragma once
 

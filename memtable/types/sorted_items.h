@@ -1,7 +1,7 @@
-// Sorted sets: members, each there once with a score, in the order of score and member's text.
-// Positions in that order count from 0, ranges of them are without their end.
+// Reads and changes sorted sets. Each member is unique and has a score, and members are ordered by
+// score and then by text. Positions count from 0, and a range of positions excludes its end.
 //
-// Plain functions on a view or an editor, under the lock of the key's shard.
+// These functions take a view or an editor, and run under the lock of the key's shard.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
-// maxmemory-clients: what the buffers of all clients may take together. Over it the clients that
-// hold most are disconnected, as by redis-server, before keys must leave memory for them.
+// Enforces `maxmemory-clients`, the limit on the buffers of all clients together. Above it, the
+// largest clients are disconnected, as in redis-server, before keys are evicted to make space.
 //
-// Owned by the Server. Any thread; nothing here can fail.
+// The Server owns it, and any thread may call it. Nothing here can fail.
 #pragma once
 
 #include <atomic>

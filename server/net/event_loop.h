@@ -1,8 +1,8 @@
 // The event loop of one I/O thread. One iteration, called a turn, has these steps:
 //
-// 1. It processes the letters that other threads have sent.
+// 1. It processes the messages that other threads have sent.
 // 2. It reads all ready sockets, and executes their requests and those of resumed connections.
-// 3. It hands the log its records, and processes the letters that have arrived meanwhile.
+// 3. It hands the log its records, and processes the messages that have arrived meanwhile.
 // 4. It sends the replies that the log covers, and closes the connections that have ended.
 //
 // Timers, tunnels and new sockets are handled between turns, as ordinary Asio handlers. Inline

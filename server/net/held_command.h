@@ -1,6 +1,6 @@
-// The command that a connection holds back because it cannot run yet, and whether its client still
-// waits for it: what runs long after its owner has gone does harm. Owned by the Connection, used on
-// its I/O thread. Times are the monotonic clock's.
+// Tracks the command that a connection holds back because it cannot run yet, and whether its client
+// still waits for it. A command that runs long after its client has left can do harm. The
+// Connection owns this object, and its I/O thread uses it. Times come from the monotonic clock.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Reads the mailbox of one I/O thread, strictly in order. It delivers published messages to the
-// thread's subscribers itself, and hands all other letters to its caller. The EventLoop owns it.
+// thread's subscribers itself, and hands all other mail to its caller. The EventLoop owns it.
 #pragma once
 
 #include <cstddef>

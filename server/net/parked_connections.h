@@ -1,5 +1,5 @@
 // The connections of one I/O thread whose next command cannot run yet. A parked connection costs no
-// CPU time until a letter arrives for it or the RetrySchedule makes it due. It is then resumed,
+// CPU time until a message arrives for it or the RetrySchedule makes it due. It is then resumed,
 // which means that the RequestRunner tries its command again in the next iteration.
 //
 // This class also decides whether a parked command still runs after its client has disconnected.

@@ -1,4 +1,4 @@
-// Whether a client is turned away because nobody has said who may use the store. Any thread.
+// Decides whether a client is refused because no authentication is set up. Any thread may call it.
 #pragma once
 
 #include <string_view>

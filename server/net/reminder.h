@@ -1,5 +1,5 @@
-// Says when something that may happen a thousand times a second is worth another line in the log.
-// Used by one thread at a time.
+// Limits how often the server log reports an event that may happen a thousand times a second. One
+// thread at a time uses it.
 #pragma once
 
 #include <chrono>

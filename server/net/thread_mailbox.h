@@ -1,5 +1,5 @@
-// The mailbox of an I/O thread, which sleeps in epoll: whoever has to wake it writes to an eventfd.
-// Any thread; shared, so that a letter to a thread that has ended does no harm.
+// The mailbox of an I/O thread. That thread sleeps in epoll, so senders wake it through an eventfd.
+// Any thread may call it. Ownership is shared, so sending to a thread that has ended is harmless.
 #pragma once
 
 #include "engine/mail/mailbox.h"

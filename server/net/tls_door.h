@@ -1,10 +1,10 @@
-// What clients of tls-port are met with: certificates and rules that are loaded at the start, by
-// CONFIG SET, and, where tls-auto-reload-interval asks for it, when a file has been replaced.
-// Clients that are connected keep those that they came with.
+// Holds the certificates and TLS settings for new clients of `tls-port`. They are loaded at the
+// start, by CONFIG SET, and, with `tls-auto-reload-interval`, when a file has been replaced.
+// Connected clients keep the ones that they connected with.
 //
-// Owned by the Server. Load and Meet may be called by any thread; the files are watched by the one
-// that runs the context, and read by a thread of their own: many files, or a slow disk, hold up
-// no client. What is wrong with a file goes to the log, and the old ones stay.
+// The Server owns it, and any thread may call Load and Meet. The thread that runs the context
+// watches the files. A separate thread reads them, so many files or a slow disk delay no client. If
+// a file is invalid, the error is logged and the old certificates stay in use.
 #pragma once
 
 #include <asio/io_context.hpp>

@@ -1,6 +1,6 @@
-// The name that a unix socket has in the file system. What is removed was looked at before: a
-// socket at which nobody answers any more, and in the end the one that was made here. Owned by the
-// Listener, used under its lock.
+// The file of a Unix socket. It checks a file before it removes it, and removes only a socket on
+// which no server listens or, at the end, the socket that this server created. The Listener owns
+// it, and uses it under its lock.
 #pragma once
 
 #include <cstdint>

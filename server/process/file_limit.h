@@ -1,6 +1,6 @@
-// How many files the process may have open, and how clients share them with the log, the cold tier
-// and the server itself, which must never go without: each client is one of them. Called by main()
-// before it serves, by CONFIG SET and by whoever accepts; changes only the process's own limit.
+// Divides the limit on open files between the clients, which need one each, and the log, the cold
+// tier and the server itself, which must never run out. main() calls it before serving, and so do
+// CONFIG SET and the threads that accept clients. It changes only this process's limit.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// oom-score-adj: tells the kernel how soon this process is to be ended when the machine has no
-// memory left. Owned by ProcessSettings; used by its start, then inside CONFIG SET, which takes
-// turns.
+// Applies `oom-score-adj`, which tells the kernel how readily to kill this process when the machine
+// runs out of memory. ProcessSettings owns it, and uses it at the start and then in CONFIG SET,
+// whose calls are serialized.
 #pragma once
 
 #include <optional>

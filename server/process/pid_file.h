@@ -1,6 +1,6 @@
-// The file that tells others which process serves. A path given by mistake may be that of
-// somebody's data: nothing but a process id is written over or removed. The main thread's; errors
-// are results.
+// Writes and removes the file with the server's process ID. A mistaken path may name a file with
+// other data, so a file is overwritten or removed only if it holds nothing but a process ID. The
+// main thread calls these functions, and errors are returned as values.
 #pragma once
 
 #include <string>

@@ -1,9 +1,9 @@
-// One connection's TLS: bytes of its socket in, plain bytes out, and the other way round.
+// The TLS layer of one connection. It decrypts the socket's input and encrypts its output.
 //
-// OpenSSL reads from the socket itself, a batch of records at a time. What it encrypts is gathered
-// here and leaves in one send(2): measured, this costs less than letting it write, or than handing
-// it what was read. Owned by the connection and used by its I/O thread; the socket is not owned.
-// Never waits. What a client does wrong ends its connection.
+// OpenSSL reads from the socket itself, a batch of records at a time. Its output is collected here
+// and sent with one send(2). This was measured to cost less than letting OpenSSL write, or than
+// passing it the input. The connection owns the channel, and its I/O thread uses it. The channel
+// does not own the socket, and never blocks. A client's protocol error ends its connection.
 #pragma once
 
 #include <cstddef>

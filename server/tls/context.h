@@ -1,7 +1,7 @@
-// What connections share: certificates, authorities, rules of the handshake. Made anew when one of
-// them changes; connections keep the one that they began with.
+// The certificates, CAs and handshake settings that connections share. A new context is created
+// when one of them changes, and existing connections keep the one that they began with.
 //
-// Never changes, so any thread may use it. An error of Make is one line for the operator.
+// A context is immutable, so any thread may use it. An error of Make is one line for the operator.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// One certificate of the server with its chain and its key, fit to be shown to clients.
-// A value that is moved, read by any thread. An error is one line that names the file.
+// One certificate of the server with its chain and its key, ready to be presented to clients. It is
+// a movable value that any thread may read. An error is one line that names the file.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
-// Certificates and keys in PEM files, as people, Windows and editors save them: with a byte order
-// mark, in UTF-16, with text between them, in any order. An error is one line that names the file.
-// Functions for any thread.
+// Reads certificates and keys from PEM files as people, Windows and editors save them: with a byte
+// order mark, in UTF-16, with text between the blocks, or in any order. Any thread may call these
+// functions. An error is one line that names the file.
 #pragma once
 
 #include <memory>

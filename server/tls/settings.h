@@ -1,4 +1,4 @@
-// What the tls-* parameters say at one moment: a value, for any thread.
+// The values of the tls-* parameters at one moment. Any thread may use this plain value.
 #pragma once
 
 #include <cstdint>

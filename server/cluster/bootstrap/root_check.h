@@ -1,4 +1,4 @@
-// Keeps a root that was restored from a backup of before the sharding from starting beside the
+// Keeps a root that was restored from a backup that predates the sharding from starting beside the
 // groups that have survived. One thread calls the function while the node does not run.
 #pragma once
 

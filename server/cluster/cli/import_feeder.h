@@ -1,7 +1,7 @@
 // Sends the commands of an import to one group, in numbered batches of which each runs once.
 //
-// One thread at a time uses it. Its calls wait for as long as the group has no leader or no room,
-// and tell the ImportProgress why. Errors are those of import_output.h.
+// One thread at a time uses it. Its calls wait for as long as the group has no leader or no free
+// space, and tell the ImportProgress why. Errors are those of import_output.h.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// Sends one command to the peer port of a running node, and waits for the reply. The certificate
-// of the cluster gives the connection full rights. Any thread may call it.
+// Sends one command to the peer port of a running node, and waits for the reply. The certificate of
+// the cluster gives the connection all permissions. Any thread may call it.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,6 @@
 // Warns if a sharded cluster looks for one of its groups at a leader that serves all slots itself.
-// That happens when a root is restored from a backup of before the sharding. It only warns, because
-// the nodes that ask may as well be left over from a cluster that no longer exists.
+// That happens when a root is restored from a backup that predates the sharding. It only warns,
+// because the nodes that ask may as well be left over from a cluster that no longer exists.
 //
 // The StoreSharding owns it, and any thread may call it.
 #pragma once

@@ -1,6 +1,6 @@
-// The bytes of a replication stream that have arrived and have not been dealt yet. They are kept in
-// a series of temporary files, so the disk space of dealt bytes is freed. One thread pushes, and
-// another one pops. Errors are those of the files.
+// The bytes of a replication stream that have arrived and have not been routed yet. They are kept
+// in a series of temporary files, so the disk space of routed bytes is freed. One thread pushes,
+// and another one pops. Errors are those of the files.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// Has the store take a snapshot, and pins a checkpoint whose cut lies after the first call of Poll.
-// It shares that snapshot with whoever else wants one, and holds up neither backups nor replicas.
+// Makes the store take a snapshot, and pins a checkpoint whose snapshot point follows the first
+// call of Poll. Other requests share that snapshot, and it delays neither backups nor replicas.
 //
 // One thread at a time uses it, and no call waits for the snapshot. The store outlives it.
 #pragma once

@@ -2,8 +2,8 @@
 // log and transfer snapshots.
 //
 // If the log cannot be written, the replica is closed, so that the node acknowledges nothing and
-// leads no longer. It is opened again from the disk once there is room, for which the log before
-// the snapshot is deleted. A damaged log is salvaged when the replica is opened.
+// stops leading. It is reopened from the disk once there is free space, and the log before the
+// snapshot is deleted to free some. A damaged log is salvaged when the replica is opened.
 //
 // Any thread may call the public methods, but the callbacks must not.
 #pragma once

@@ -1,6 +1,6 @@
 // Keeps a follower from taking entries faster than its disk allows. An entry takes space in the
-// log, and again in the store, and only a snapshot frees the log. If a backlog took the room of
-// that snapshot, the follower could never go on, not even to the deletions that follow.
+// log, and again in the store, and only a snapshot frees the log. If a backlog took the space for
+// that snapshot, the follower could never continue, even to the deletions that follow.
 //
 // A Replica owns it, and the raft thread uses it. Nothing here fails.
 #pragma once

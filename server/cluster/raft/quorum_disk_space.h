@@ -1,5 +1,5 @@
 // Keeps the writes of a cluster within the disk space of its nodes. A deletion needs a majority
-// that can store it, so the leader stops accepting data while such a majority still has room.
+// that can store it, so the leader stops accepting data while such a majority still has space.
 //
 // A Leadership owns it, and the raft thread uses it. Nothing here fails.
 #pragma once

@@ -1,7 +1,7 @@
 // The log of a store in a cluster. Commands append to its ring as they do in a standalone store.
 // The raft thread makes entries of the ring, and raises the watermark when they are committed.
 //
-// It also places the cut of a snapshot. It knows which entry corresponds to the store's state at a
+// It also chooses the snapshot point. It knows which entry corresponds to the store's state at a
 // position of the ring, and lets a snapshot go on only when that entry is committed and is durable
 // on this node. A StoreRole owns it. Any thread may call it, except where noted.
 #pragma once

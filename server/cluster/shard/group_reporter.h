@@ -1,5 +1,5 @@
-// Describes the own group and its move for the root. The map thread calls it, but any thread may
-// call CancelOwnMove.
+// Describes this node's group and its move for the root. The map thread calls it, but any thread
+// may call CancelOwnMove.
 #pragma once
 
 #include <atomic>

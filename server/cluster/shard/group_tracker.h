@@ -1,5 +1,5 @@
-// What the root's leader has heard from each group in its term. The RootLeader owns it, and calls
-// it under its mutex.
+// Records what each group has reported to the root's leader in its term. The RootLeader owns it,
+// and calls it under its mutex.
 #pragma once
 
 #include <cstdint>

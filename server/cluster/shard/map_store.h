@@ -1,4 +1,4 @@
-// What the rules of sharding need of a leader's store to keep the map. One object belongs to one
+// The interface through which sharding keeps the map in a leader's store. One object belongs to one
 // term. Any thread may call it. The calls that change something may block briefly, and fail with
 // kUnavailable while the store does not lead in that term.
 #pragma once

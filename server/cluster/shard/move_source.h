@@ -1,6 +1,6 @@
 // The source's side of a move (M5): it answers the target's pulls. Any thread may call it, and a
-// call may wait for the disk. The target learns of an error in the reply, and has the move
-// cancelled.
+// call may wait for the disk. The target learns of an error in the reply, and the root then cancels
+// the move.
 #pragma once
 
 #include <cstdint>

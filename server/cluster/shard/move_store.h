@@ -1,7 +1,7 @@
-// What the rules of sharding need of a leader's store to move keys (M5). One MoveStore belongs to
-// one term, and outlives the objects that it makes. Any thread may call it, and one thread at a
-// time each of those objects. Calls may wait for the disk, but not for a snapshot or another node.
-// An error ends the move, and is a sentence for the operator.
+// The interface through which sharding moves the keys of a leader's store (M5). One MoveStore
+// belongs to one term, and outlives the objects that it makes. Any thread may call it. One thread
+// at a time uses each of those objects. Calls may wait for the disk, but not for a snapshot or
+// another node. An error ends the move, and is a sentence for the operator.
 #pragma once
 
 #include <array>

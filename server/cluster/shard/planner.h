@@ -1,4 +1,4 @@
-// Computes where the shards of a map are wanted (M3). These are plain functions for any thread.
+// Computes the desired owners of a map's shards (M3). These are plain functions for any thread.
 // They change only the map that they are given, and an error is a sentence for the operator.
 #pragma once
 

@@ -1,6 +1,6 @@
-// What only the root's leader does: it hears the polls, serves the operator, and decides on each
-// new map. The map thread calls Step, and any thread may call the other methods. An error is a
-// sentence for the operator.
+// The work that only the root's leader does: it answers the polls, serves the operator, and decides
+// on each new map. The map thread calls Step, and any thread may call the other methods. An error
+// is a sentence for the operator.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // It combines the store's slot map with what the twins in other groups have said about newer maps.
 // The EventLoop owns it, and only its thread uses it.
 //
-// Forwarding calls the own group by the empty name, because that group need not have a map.
+// Forwarding refers to this node's group by the empty name, because that group need not have a map.
 #pragma once
 
 #include <cstdint>

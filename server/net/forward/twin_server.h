@@ -2,7 +2,7 @@
 // twin_protocol.h), and sends the notices. A twin never forwards. If its node does not lead, or
 // its group may not run a command, it skips the rest of the batch and says so in the trailer.
 //
-// A connection from the peer port that sends no opening is an ordinary client with full rights,
+// A connection from the peer port that sends no opening is an ordinary client with all permissions,
 // which is what the command line uses. The Connection owns this object, and its I/O thread uses it.
 // A malformed message closes the connection.
 #pragma once

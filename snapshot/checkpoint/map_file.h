@@ -1,5 +1,5 @@
-// The file in which a checkpoint keeps its group's name and slot map, as of the cut (formats.md,
-// "Slot map"). The functions of text_file.h write and read it.
+// The file in which a checkpoint keeps its group's name and slot map, as of the snapshot point
+// (formats.md, "Slot map"). The functions of text_file.h write and read it.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// The shared settings of a cluster as of a checkpoint's cut. They are a file beside the tables,
-// whose size and checksum SealCheckpoint lists. Only a cluster of level 2 or higher writes one.
+// The shared settings of a cluster as of a snapshot point. They are a file beside the tables, whose
+// size and checksum SealCheckpoint lists. Only a cluster of level 2 or higher writes one.
 //
 // Any thread may call these functions, one for each directory. Errors name the file.
 #pragma once

@@ -1,6 +1,6 @@
-// Restores a table of a checkpoint from its twin, which is the same table in the live tier or in
-// another checkpoint of the data directory. A twin that is a hard link outlives the removal of the
-// checkpoint's link. One that is a copy also outlives damage to the checkpoint's file.
+// Restores a table of a checkpoint from a duplicate (a "twin") in the cold tier or in another
+// checkpoint of the data directory. A duplicate that is a hard link survives the removal of the
+// checkpoint's link. One that is a copy also survives damage to the checkpoint's file.
 //
 // These are plain functions for any thread, and they block on the disk. Only the holder of the data
 // directory's lock may change a checkpoint. The errors are those of checkpoint.h.

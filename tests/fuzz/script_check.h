@@ -1,5 +1,5 @@
-// What the fuzz targets of the scripts' libraries share: one machine, in which a script takes an
-// input apart and says what was wrong. One thread.
+// The check that the fuzz targets of the script libraries share. It runs a script that parses an
+// input and reports what was wrong. All calls share one Lua machine, so one thread makes them.
 #pragma once
 
 #include <string>

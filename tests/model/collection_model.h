@@ -4,9 +4,9 @@
 //
 // Keys of four collection types are read and changed with and without plans, shared, copied,
 // renamed, given an expiry, erased and overwritten. Their pages are evicted and read back, late or
-// in vain. Writes find no room, fail or land in parts. The sweep runs beside all that, databases
-// are flushed and swapped, and snapshots are made or given up. Any step may be a crash, even during
-// recovery, which starts from a checkpoint and replays the log.
+// in vain. Writes run out of space, fail or reach the tier in parts. The sweep runs beside all
+// that, databases are flushed and swapped, and snapshots are made or given up. Any step may be a
+// crash, even during recovery, which starts from a checkpoint and replays the log.
 //
 // Every read must give what a plain reference says. From time to time the model compares all data
 // in memory and in the tier, and checks the accounts and that no needed piece is missing. Once

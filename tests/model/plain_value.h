@@ -1,8 +1,8 @@
-// What a key of the model of collections holds, as a plain reference: numbers that stand for texts
-// of up to 1700 bytes, so that some dozen items are a collection in pieces, and a single one
-// changes a page of it. And changes, which are made of the reference and of the real thing alike.
+// The reference value of a key in the model of collections. Its items are numbers that stand for
+// texts of up to 1700 bytes, so a few dozen items make a collection that is stored in pieces, and
+// one item changes a page. An Edit is applied to both the reference and the real collection.
 //
-// Plain values and functions.
+// These are plain values and functions.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Waits until another thread has made a condition true. A test that asserts the result fails at the
-// right line after a minute, whereas a bare spin loop would hang until ctest's timeout. Any thread.
+// Waits until another thread makes a condition true. A test that asserts the result fails at the
+// right line after a minute, instead of spinning until ctest's timeout. Any thread may call it.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,6 @@
-// A thread that a test starts so that it waits for something: the test goes on as soon as it
-// sleeps. A pause in place of that would be too short on a busy machine, and the test would prove
-// nothing. Linux: the state of a thread stands in /proc.
+// Lets a test wait until a thread that it has started is blocked. A fixed pause would be too short
+// on a busy machine, and the test would then prove nothing. It reads the thread's state from /proc,
+// so it needs Linux.
 #pragma once
 
 #include <unistd.h>

@@ -1,5 +1,5 @@
-// A disk with an end: files grow to so many bytes in all, as others leave them room. What has a
-// place may be overwritten. Any thread.
+// A disk of limited capacity. A file can grow only into the space that other files leave free, but
+// existing bytes can always be overwritten. Any thread may use it.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// Keeps what a store reports to its operator. Owned by the test, outlives the store; any thread.
+// Records a store's log messages. The test owns it, it outlives the store, and it is thread-safe.
 #pragma once
 
 #include <mutex>

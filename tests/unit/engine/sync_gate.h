@@ -1,4 +1,4 @@
-// A disk whose syncs the test holds.
+// Lets a test block the syncs of a simulated disk.
 #pragma once
 
 #include <atomic>

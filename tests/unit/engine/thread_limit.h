@@ -1,5 +1,5 @@
-// A system that has few threads left: as `ulimit -u` or a container's limit of processes, which
-// tests that run as root cannot set. One at a time.
+// Limits the number of new threads, as `ulimit -u` or a container's process limit would. Tests that
+// run as root cannot set those limits. Only one object may exist at a time.
 #pragma once
 
 namespace holdfast::engine_test {

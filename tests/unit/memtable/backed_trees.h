@@ -1,5 +1,5 @@
-// What the keyspace does with a large collection (engine/keyspace/paging.h), for tests of the
-// layers below it.
+// Handles a large collection as the keyspace does (engine/keyspace/paging.h), for tests of the
+// layers below the keyspace.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The machine's disk as RocksDB sees it, for tests that have it fail where they say. Any thread.
+// Wraps RocksDB's real file system so that a test can make chosen calls fail. It is thread-safe.
 #pragma once
 
 #include <rocksdb/file_system.h>

@@ -1,5 +1,4 @@
-// Says where RocksDB puts the tables that land, which depends on its version. It has only a
-// constant.
+// A constant that says at which level RocksDB puts ingested tables, which depends on its version.
 #pragma once
 
 #include <rocksdb/version.h>

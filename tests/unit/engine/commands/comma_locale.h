@@ -1,5 +1,5 @@
-// The numbers of a program for people who write 1,5: as in de_DE, whether the machine has that or
-// not. Chosen for the whole process while this lives.
+// Sets a locale with a decimal comma, as in de_DE, even if the machine has no such locale. It
+// applies to the whole process while the object lives.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// What commands that are added while a store runs have to do, whatever they are written in: a shop
-// whose commands a program, a module and a script each make, and the replies that all must give.
+// The behaviour that custom commands must have, however they are written. A program, a module and a
+// script each implement the commands of a shop, and all must give the replies listed here.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// What the tests of failed starts and of repairs share: logs as Redis writes them, and aof-check
-// with the parts that its program gives it. One thread.
+// Helpers for the tests of failed starts and of repairs. They write logs as Redis does, and run
+// aof-check with the same components as its program. One thread uses them.
 #pragma once
 
 #include <fmt/core.h>

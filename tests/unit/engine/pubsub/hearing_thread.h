@@ -1,5 +1,5 @@
-// A thread of subscribers without sockets: what its mailbox brings is worked off when the test
-// says.
+// Stands in for a thread of subscribers, without sockets. It processes the messages in its mailbox
+// only when the test tells it to.
 #pragma once
 
 #include <deque>

@@ -1,5 +1,5 @@
-// Expressions of Lua with the results that redis-server gives them in scripts: how the tests of the
-// script libraries say what they expect.
+// Lets the tests of the script libraries state their expectations as Lua expressions, each with the
+// result that redis-server gives for it in a script.
 #pragma once
 
 #include <span>

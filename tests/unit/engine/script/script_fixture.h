@@ -1,5 +1,5 @@
-// A machine and a host that answers from a map, for tests of scripts. Replies are shown as RESP, in
-// which the oracle's were noted. One thread.
+// A Lua machine and a host that answers from a map, for tests of scripts. Replies are shown as
+// RESP, the form in which the reference replies were recorded. One thread uses it.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// An I/O thread without a server, at work until it is stopped. The store must outlive it.
+// Runs an I/O thread without a server until it is stopped. The store must outlive it.
 #pragma once
 
 #include <string_view>

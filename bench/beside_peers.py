@@ -20,8 +20,8 @@ import statistics
 from typing import NamedTuple
 
 from compare import KEYS, benchmark, flags_for, in_turn, machine, measure, product, table
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
 from plots import add_plot_argument, draw_bars
-from server_process import ServerProcess, add_server_argument, server_under_test
 
 ANY = "__rand_int__"  # redis-benchmark replaces each of these with a random number.
 VALUE = "v" * 32

@@ -43,16 +43,13 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, TypeVar
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
-                                "compat"))
-
-from beyond.page_cache import CannotLimit, PageCache  # noqa: E402
-from beyond.report import Report, figures_of, progress  # noqa: E402
-from beyond.server import BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server  # noqa: E402
-from beyond.workloads import DATA_SETS, MORE_OF_SMALL_VALUES, DataSet, Workload  # noqa: E402
-from compare import in_turn, machine, version  # noqa: E402
-from plots import add_plot_argument  # noqa: E402
-from server_process import add_server_argument, built, server_under_test  # noqa: E402
+from beyond.report import Report, figures_of, progress
+from beyond.server import BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server
+from beyond.workloads import DATA_SETS, MORE_OF_SMALL_VALUES, DataSet, Workload
+from compare import in_turn, machine, version
+from harness.page_cache import CannotLimit, PageCache
+from harness.server_process import add_server_argument, built, server_under_test
+from plots import add_plot_argument
 
 T = TypeVar("T")
 Samples = dict[str, list[Sample]]

@@ -21,13 +21,10 @@ import subprocess
 import sys
 from collections.abc import Sequence
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                                "tests", "compat"))
-
-from advice import figures, predictions, read_through, real_hit_ratio  # noqa: E402
-from hit_ratio import read_trace  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import ServerProcess, add_server_argument, server_under_test  # noqa: E402
+from harness.advice import figures, predictions, read_through, real_hit_ratio
+from harness.resp import encode
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
+from hit_ratio import read_trace
 
 MOST_ERROR_POINTS = 3.0
 MOST_MEMORY_PERCENT = 1.0

@@ -25,14 +25,11 @@ import subprocess
 import sys
 import tempfile
 
+from compare import fill_in_order, flags_for, in_turn, machine, median_of, ratio, table, version
+from harness.nodes import Cluster, reserve_port, wait_for
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
+
 BENCH = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(BENCH, "..", "tests", "cluster"))
-
-from compare import (fill_in_order, flags_for, in_turn, machine, median_of, ratio,  # noqa: E402
-                     table, version)
-from nodes import Cluster, reserve_port, wait_for  # noqa: E402
-from server_process import ServerProcess, add_server_argument, server_under_test  # noqa: E402
-
 KEYS = 100000
 PARTS = ("writes", "reads")
 CONSISTENCIES = ("linearizable", "lease", "stale")

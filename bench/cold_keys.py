@@ -16,11 +16,7 @@ import os
 import sys
 import time
 
-REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(REPOSITORY, "tests", "compat"))
-
-from server_process import (ServerProcess, add_server_argument, logged,  # noqa: E402
-                            server_under_test)
+from harness.server_process import ServerProcess, add_server_argument, logged, server_under_test
 
 BATCH = 2000
 

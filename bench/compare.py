@@ -29,13 +29,10 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
-                                "compat"))
-
-from paced import paced  # noqa: E402
-from rounds import Ratio, paired_ratio, run_until_precise  # noqa: E402
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
-                            dropping, is_redis, logged, memory_only, server_under_test)
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, dropping,
+                                    is_redis, logged, memory_only, server_under_test)
+from paced import paced
+from rounds import Ratio, paired_ratio, run_until_precise
 
 KEYS = 1000000
 REQUESTS = {("off", 1): 300000, ("off", 16): 2000000, ("off", 100): 4000000,

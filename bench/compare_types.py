@@ -15,7 +15,8 @@ import time
 from collections.abc import Callable, Iterator
 
 from compare import Pair, flags_for, in_turn, measure, median_of, ratio, table, version
-from server_process import REDIS_SERVER, ServerProcess, add_server_argument, server_under_test
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument,
+                                    server_under_test)
 
 ANY = "__rand_int__"  # redis-benchmark puts another number in each place
 VALUE = "v" * 32

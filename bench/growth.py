@@ -15,11 +15,8 @@ import sys
 import tempfile
 import time
 
-REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(REPOSITORY, "tests", folder) for folder in ("compat", "crash")]
-
-from bulk_files import KINDS, io_bytes, write_dump  # noqa: E402
-from server_process import ServerProcess, add_server_argument, server_under_test  # noqa: E402
+from harness.bulk_files import KINDS, io_bytes, write_dump
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
 
 MOST_GROWTH = 15
 SET_KEYS = "for i = ARGV[1], ARGV[2] do redis.call('SET', redis.sha1hex(i), i, 'PX', ARGV[3]) end"

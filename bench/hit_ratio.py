@@ -29,12 +29,10 @@ import shutil
 import subprocess
 import sys
 
+from harness.advice import figures
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
+
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(REPOSITORY, "tests", "compat"))
-
-from advice import figures  # noqa: E402
-from server_process import ServerProcess, add_server_argument, server_under_test  # noqa: E402
-
 SERVER_SIZES, VALUE_BYTES, PIPELINE = (10, 20), 500, 32
 SIZES = ("1", "5", "10", "20")  # percent of the keys
 COLUMNS = ("LRU", "redis-lru-5", "redis-lru-10", "redis-lfu@1k", "redis-lfu@10k", "S3-FIFO", "OPT")

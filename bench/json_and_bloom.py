@@ -23,12 +23,12 @@ import sys
 import time
 from typing import Iterable, Iterator
 
-from compare import flags_for, in_turn, machine, measure, ratio, table
 from beyond.server import HOLDFAST, KVROCKS, flags_of
 from beyond.workloads import DATA_SETS
-from json_bloom.reference import MODULES, redis_with_modules
-from replication import info, run
-from server_process import ServerProcess, add_server_argument, logged, server_under_test
+from compare import flags_for, in_turn, machine, measure, ratio, table
+from harness.references import MODULES, redis_with_modules
+from harness.replication import info, run
+from harness.server_process import ServerProcess, add_server_argument, logged, server_under_test
 
 ANY = "__rand_int__"  # redis-benchmark replaces each of these with a random number of 12 digits.
 MB = 1 << 20

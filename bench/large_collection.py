@@ -17,10 +17,10 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
+from harness.resp import Status, encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
+                                    logged, server_under_test)
 from paced import PacedLoad
-from resp import Status, encode  # paced made it importable
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis, logged,
-                            server_under_test)
 
 SMALL_KEYS = 100_000
 FIELDS_PER_COMMAND = 10

@@ -24,12 +24,10 @@ import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "tests" / "compat"))
-
-from cases import Failed, expect  # noqa: E402
-from metrics_client import FIELD_OF_METRIC, basic, differences, get, read_info  # noqa: E402
-from server_process import (REPOSITORY, ServerProcess, add_server_argument,  # noqa: E402
-                            free_port, server_under_test)
+from harness.cases import Failed, expect
+from harness.metrics_client import FIELD_OF_METRIC, basic, differences, get, read_info
+from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, free_port,
+                                    server_under_test)
 
 VALUE_BYTES = 100
 PASSWORD = "secret"

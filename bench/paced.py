@@ -1,14 +1,10 @@
 """Runs paced_load (bench/paced_load.cc) and reads what it prints."""
 
-import os
 import subprocess
 import sys
 from typing import NamedTuple
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests",
-                                "compat"))
-
-from server_process import built  # noqa: E402
+from harness.server_process import built
 
 
 class Latencies(NamedTuple):

@@ -16,9 +16,8 @@ import socket
 import time
 from typing import Callable
 
-import paced  # noqa: F401  (makes the next ones importable)
-from resp import Client, encode
-from server_process import ServerProcess, add_server_argument, server_under_test
+from harness.resp import Client, encode
+from harness.server_process import ServerProcess, add_server_argument, server_under_test
 
 
 def endless_script(server: ServerProcess) -> socket.socket:

@@ -20,10 +20,9 @@ import threading
 import time
 from multiprocessing.connection import Connection
 
-import paced  # noqa: F401  (makes the next ones importable)
-from resp import encode
-from server_process import (REDIS_SERVER, TICKS_PER_S, ServerProcess, add_server_argument,
-                            server_under_test)
+from harness.resp import encode
+from harness.server_process import (REDIS_SERVER, TICKS_PER_S, ServerProcess, add_server_argument,
+                                    server_under_test)
 
 PAYLOAD = b"x" * 100
 MESSAGE = b"*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$100\r\n" + PAYLOAD + b"\r\n"

@@ -31,16 +31,14 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 
+from compare import machine, ratio, table
+from harness.catalogue import CASES
+from harness.installing import Command, NotInstalled, install
+from harness.resp import encode
+from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, logged,
+                                    server_under_test)
+
 TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests")
-sys.path[:0] = [os.path.join(TESTS, "compat"), os.path.join(TESTS, "libraries")]
-
-from catalogue import CASES  # noqa: E402
-from compare import machine, ratio, table  # noqa: E402
-from installing import Command, NotInstalled, install  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import (REPOSITORY, ServerProcess, add_server_argument, logged,  # noqa: E402
-                            server_under_test)
-
 JOBS_PROGRAM = os.path.join(TESTS, "libraries", "python", "queue_backlog_jobs.py")
 INSTALL_TIMEOUT_S = 600
 OTHER_KEYS = 1000

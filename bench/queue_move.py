@@ -16,15 +16,13 @@ import sys
 import threading
 import time
 
+from harness.catalogue import CASES
+from harness.installing import Command, install
+from harness.replication import catch_up, follow, info, peer, run
+from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add_server_argument,
+                                    logged, server_under_test)
+
 TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests")
-sys.path[:0] = [os.path.join(TESTS, "compat"), os.path.join(TESTS, "libraries")]
-
-from catalogue import CASES  # noqa: E402
-from installing import Command, install  # noqa: E402
-from replication import catch_up, follow, info, peer, run  # noqa: E402
-from server_process import (REDIS_SERVER, REPOSITORY, ServerProcess,  # noqa: E402
-                            add_server_argument, logged, server_under_test)
-
 JOBS_PROGRAM = os.path.join(TESTS, "libraries", "python", "queue_move_jobs.py")
 INSTALL_TIMEOUT_S = 600
 PHASE_S = 2

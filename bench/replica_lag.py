@@ -16,13 +16,10 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
-                                "tests", "compat"))
-
-from compare import machine, ratio, table  # noqa: E402
-from replication import catch_up, follow, peer, run, syncs  # noqa: E402
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged,  # noqa: E402
-                            server_under_test)
+from compare import machine, ratio, table
+from harness.replication import catch_up, follow, peer, run, syncs
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged,
+                                    server_under_test)
 
 PROBE_INTERVAL_S = 0.02
 POLL_INTERVAL_S = 0.0002

@@ -10,10 +10,9 @@ import argparse
 import os
 import statistics
 
-import paced  # noqa: F401  (makes the next one importable)
 from compare import benchmark
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
-                            server_under_test)
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
+                                    server_under_test)
 
 KEYS = 100_000
 KEY = "key:__rand_int__"

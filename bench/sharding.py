@@ -36,17 +36,12 @@ import threading
 import time
 from collections.abc import Iterator
 
-BENCH = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(BENCH, "..", "tests", "cluster"))
-
-from cluster import absolute_path  # noqa: E402
-from compare import (exact_cpu_seconds, flags_for, in_turn, machine, median_of,  # noqa: E402
-                     table, version)
-from groups import SLOTS, SLOTS_PER_SHARD, ShardedCluster, key_in, slot_of  # noqa: E402
-from nodes import Node, is_error, wait_for  # noqa: E402
-from resp import Client, encode  # noqa: E402
-from server_process import (ServerProcess, add_server_argument, free_port,  # noqa: E402
-                            server_under_test)
+from cluster import absolute_path
+from compare import exact_cpu_seconds, flags_for, in_turn, machine, median_of, table, version
+from harness.groups import SLOTS, SLOTS_PER_SHARD, ShardedCluster, key_in, slot_of
+from harness.nodes import Node, is_error, wait_for
+from harness.resp import Client, encode
+from harness.server_process import ServerProcess, add_server_argument, free_port, server_under_test
 
 PARTS = ("pause", "cpu", "memory")
 KINDS = ("strings", "hash", "list", "zset")

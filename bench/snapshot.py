@@ -17,10 +17,10 @@ import statistics
 import sys
 import time
 
+from harness.resp import encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, descendants,
+                                    is_redis, logged, server_under_test)
 from paced import PacedLoad, paced
-from resp import encode  # paced made it importable
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, descendants,
-                            is_redis, logged, server_under_test)
 
 BATCH = 1000
 

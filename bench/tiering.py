@@ -17,18 +17,14 @@ with 1 if a value was wrong or missing.
 """
 
 import argparse
-import os
 import random
 import sys
 import time
 
-REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(REPOSITORY, "tests", "compat"))
-
-from paced import paced  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
-                            logged, server_under_test)
+from harness.resp import encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged,
+                                    server_under_test)
+from paced import paced
 
 BATCH = 500
 

@@ -4,7 +4,7 @@
 #   ctest --test-dir build/test -C suites -L suite --no-tests=error [-R crash/kill9]
 #
 # A suite that cannot run all of its parts here exits with 77 and is listed as skipped
-# (compat/skips.py). CI fails on every skip that .ci/check-skips does not expect.
+# (harness/skips.py). CI fails on every skip that .ci/check-skips does not expect.
 #
 # A new file NAME_test.py is a suite by itself. Here stands what is not as its defaults are; longer
 # runs: docs/development/testing.md, "Longer campaigns".

@@ -11,10 +11,10 @@ import threading
 import time
 from typing import Iterator, NamedTuple
 
-from server_process import ServerProcess, is_redis, logged
+from harness.page_cache import PageCache
+from harness.server_process import ServerProcess, is_redis, logged
 
 from .disk_use import DiskUse, disk_use
-from .page_cache import PageCache
 from .workloads import BATCH, CLIENTS, DataSet, Workload
 
 HOLDFAST, WITH_LZ4, BASELINE, KVROCKS = "Holdfast", "Holdfast, LZ4", "Baseline", "Kvrocks"

@@ -16,9 +16,9 @@ import sys
 import tempfile
 import threading
 
-from nodes import Cluster
-from cases import expect
-from server_process import holdfast_server
+from harness.cases import expect
+from harness.nodes import Cluster
+from harness.server_process import holdfast_server
 
 ROLES = ("leader", "follower")
 # A busy machine must not cause an election.

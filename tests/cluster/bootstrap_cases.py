@@ -8,9 +8,9 @@ import itertools
 import os
 import shutil
 
-from nodes import Node, is_error, reserve_port, wait_for
-from cases import expect
-from metrics_client import get
+from harness.cases import expect
+from harness.metrics_client import get
+from harness.nodes import Node, is_error, reserve_port, wait_for
 from recovery_cases import expect_refusal
 
 

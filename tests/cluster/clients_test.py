@@ -23,16 +23,13 @@ import sys
 import time
 from dataclasses import dataclass
 
-from nodes import PATIENCE_S, TESTS, Cluster, is_error, wait_for
-
-sys.path.append(os.path.join(TESTS, "libraries"))
-
-import skips  # noqa: E402
-from bounded import end_group  # noqa: E402
-from cases import expect, option, run_campaign, run_cases, select_names  # noqa: E402
-from catalogue import CASES, Case  # noqa: E402
-from installing import NotInstalled, install  # noqa: E402
-from server_process import REPOSITORY  # noqa: E402
+from harness import skips
+from harness.bounded import end_group
+from harness.cases import expect, option, run_campaign, run_cases, select_names
+from harness.catalogue import CASES, Case
+from harness.installing import NotInstalled, install
+from harness.nodes import PATIENCE_S, TESTS, Cluster, is_error, wait_for
+from harness.server_process import REPOSITORY
 
 JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
 LIBRARIES = {case.name: case for case in (

@@ -4,10 +4,10 @@ import os
 import socket
 import time
 
-from nodes import BROKEN, TRANSIENT, is_error, wait_for
-from cases import expect
-from replication import peer, run
-from resp import encode, parse
+from harness.cases import expect
+from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
+from harness.replication import peer, run
+from harness.resp import encode, parse
 from stage import configured, without_election
 
 LIBRARY = "#!lua name=exported\nredis.register_function('exported', function() return '%s' end)"

@@ -5,11 +5,11 @@ import contextlib
 import os
 import time
 
-from nodes import STEADY, TRANSIENT, is_error, wait_for
-from cases import expect
-from server_process import REPOSITORY
+from harness.cases import expect
+from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
+from harness.server_process import REPOSITORY
+from harness.workload import MEGABYTE, expect_filled, fill, value_of
 from stage import without_election
-from workload import MEGABYTE, expect_filled, fill, value_of
 
 MODULES = os.path.join(REPOSITORY, "tests", "modules")
 SHOP = os.path.join(MODULES, "shop.lua")

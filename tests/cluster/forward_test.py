@@ -11,9 +11,9 @@ import tempfile
 import threading
 import time
 
-from nodes import STEADY, Cluster, fields, is_error, wait_for
-from cases import ONLY, cases_in, expect, run_campaign, run_cases
-from resp import encode, parse
+from harness.cases import ONLY, cases_in, expect, run_campaign, run_cases
+from harness.nodes import STEADY, Cluster, fields, is_error, wait_for
+from harness.resp import encode, parse
 
 
 def same(actual, expected):

@@ -2,11 +2,11 @@
 
 import os
 
-from nodes import TRANSIENT, is_error, wait_for
-import skips
-from cases import Failed, expect
-from small_volume import Neighbour, Skipped, Volume
-from workload import value_of
+from harness import skips
+from harness.cases import Failed, expect
+from harness.nodes import TRANSIENT, is_error, wait_for
+from harness.small_volume import Neighbour, Skipped, Volume
+from harness.workload import value_of
 
 BLOCK = 128 << 10
 FLAGS = ["--maxmemory", "8mb"]

@@ -7,12 +7,12 @@ import shutil
 import subprocess
 import types
 
-from nodes import TESTS, is_error, wait_for
-import skips
-from cases import expect
-from small_volume import Neighbour, Skipped, Volume
+from harness import skips
+from harness.cases import expect
+from harness.nodes import TESTS, is_error, wait_for
+from harness.small_volume import Neighbour, Skipped, Volume
+from harness.workload import MEGABYTE, expect_filled, fill, value_of
 from stage import configured
-from workload import MEGABYTE, expect_filled, fill, value_of
 
 VALUE_SIZE = 16 << 10
 ENDLESS = b"""EVAL "redis.call('SET', 'half', 1) while true do end" 0\r\n"""

@@ -3,9 +3,9 @@
 import itertools
 import re
 
-from nodes import wait_for
-from cases import expect
-from resp import parse
+from harness.cases import expect
+from harness.nodes import wait_for
+from harness.resp import parse
 from stage import without_election
 
 POLICIES = ("allkeys-s3fifo", "allkeys-lru", "allkeys-lfu")

@@ -5,11 +5,11 @@ import os
 import re
 import subprocess
 
-from nodes import STEADY, reserve_port, wait_for
-from cases import expect
 from feature_cases import reopen_store_of
-from metrics_client import basic, get, parse_metrics
-from server_process import REPOSITORY
+from harness.cases import expect
+from harness.metrics_client import basic, get, parse_metrics
+from harness.nodes import STEADY, reserve_port, wait_for
+from harness.server_process import REPOSITORY
 
 
 def checked_metrics(port):

@@ -9,9 +9,9 @@ import os
 import subprocess
 import time
 
-from nodes import BROKEN, TESTS, wait_for
-from small_volume import Neighbour, Volume
-from workload import value_of
+from harness.nodes import BROKEN, TESTS, wait_for
+from harness.small_volume import Neighbour, Volume
+from harness.workload import value_of
 
 VOLUME_MEGABYTES = 192
 FEWEST_NODES, MOST_NODES = 3, 5

@@ -16,13 +16,13 @@ import sys
 import tempfile
 import time
 
-from nodes import PATIENCE_S, Cluster, wait_for
-import skips
-from cases import PROBLEMS, expect, option, run_campaign
-from namespaces import Namespaces, private_network
+from harness import skips
+from harness.cases import PROBLEMS, expect, option, run_campaign
+from harness.namespaces import Namespaces, private_network
+from harness.nodes import PATIENCE_S, Cluster, wait_for
+from harness.workload import DONE, Appends, Caller, Workers
 from nemesis import Machines, Nemesis
 from registers import Registers, build_checker
-from workload import DONE, Appends, Caller, Workers
 
 CLIENTS = 10
 

@@ -9,12 +9,12 @@ import subprocess
 import threading
 import time
 
-from nodes import PATIENCE_S, fields, is_error, run_tool, wait_for
-from cases import expect
-from resp import Client
-from server_process import REPOSITORY, ServerProcess, descendants
+from harness.cases import expect
+from harness.nodes import PATIENCE_S, fields, is_error, run_tool, wait_for
+from harness.resp import Client
+from harness.server_process import REPOSITORY, ServerProcess, descendants
+from harness.workload import DONE, Appends, Caller, Load, Workers, expect_filled, fill
 from stage import term_of
-from workload import DONE, Appends, Caller, Load, Workers, expect_filled, fill
 
 
 def time_one_failover(cluster):

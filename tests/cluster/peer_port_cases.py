@@ -9,15 +9,15 @@ import ssl
 import struct
 import subprocess
 
-from nodes import PATIENCE_S, certificate_flags, run_tool, wait_for
-from cases import expect
-from links import in_background
+from harness.cases import expect
+from harness.links import in_background
+from harness.nodes import (PATIENCE_S, RAFT_MARK, TUNNEL_MARK, TWIN_MARK, certificate_flags,
+                           run_tool, wait_for)
+from harness.resp import encode
+from harness.workload import Load
 from recovery_cases import expect_failed_start, expect_refusal
-from resp import encode
 from stage import term_of
-from workload import Load
 
-RAFT_MARK, TWIN_MARK, TUNNEL_MARK = b"R", b"T", b"M"  # One of these precedes the TLS handshake.
 WIRE_MAGIC, WIRE_VERSION = b"HFPW", 1
 
 

@@ -3,11 +3,11 @@
 import os
 import subprocess
 
-from nodes import STEADY, is_error, wait_for
-from cases import expect
-from replication import (MixedLoad, catch_up, expect_equal, expect_key_outlives_its_time, follow,
-                         info, peer, run, syncs)
-from server_process import REDIS_SERVER
+from harness.cases import expect
+from harness.nodes import STEADY, is_error, wait_for
+from harness.replication import (MixedLoad, catch_up, expect_equal, expect_key_outlives_its_time,
+                                 follow, info, peer, run, syncs)
+from harness.server_process import REDIS_SERVER
 
 
 def case_cluster_follows_redis_across_leaders(stage):

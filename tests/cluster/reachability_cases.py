@@ -5,11 +5,11 @@ import os
 import shutil
 import subprocess
 
-from nodes import TESTS, fields, is_error, reserve_port, wait_for
-from cases import expect
-from certificates import Authority, openssl
-from metrics_client import get
-from server_process import ServerProcess
+from harness.cases import expect
+from harness.certificates import Authority, openssl
+from harness.metrics_client import get
+from harness.nodes import TESTS, fields, is_error, reserve_port, wait_for
+from harness.server_process import ServerProcess
 
 
 class Names:

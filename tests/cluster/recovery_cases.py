@@ -7,12 +7,12 @@ import os
 import shutil
 import time
 
-from nodes import STEADY, TRANSIENT, is_error, wait_for
-import skips
-from cases import expect
-from namespaces import NotPermitted, private_network
-from small_volume import Neighbour, Skipped, Volume
-from workload import DONE, MEGABYTE, Caller, Load, expect_filled, fill, value_of
+from harness import skips
+from harness.cases import expect
+from harness.namespaces import NotPermitted, private_network
+from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
+from harness.small_volume import Neighbour, Skipped, Volume
+from harness.workload import DONE, MEGABYTE, Caller, Load, expect_filled, fill, value_of
 
 
 def expect_refusal(node, verb, *operands, reason):

@@ -6,9 +6,9 @@ import os
 import subprocess
 import time
 
-from nodes import TESTS
-from cases import expect
-from workload import DONE, REFUSED, UNKNOWN
+from harness.cases import expect
+from harness.nodes import TESTS
+from harness.workload import DONE, REFUSED, UNKNOWN
 
 SWAP = """local found = redis.call('GET', KEYS[1]) or ''
 if found == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end

@@ -5,11 +5,11 @@ import glob
 import os
 import time
 
-from nodes import BROKEN, TRANSIENT, is_error, wait_for
-from cases import expect
+from harness.cases import expect
+from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
+from harness.workload import fill, value_of
 from health_cases import VALUE_SIZE, damage_tables, problem_of
 from recovery_cases import expect_failed_start, flip_a_bit_in
-from workload import fill, value_of
 
 FROM_ITSELF = "repaired itself from its own snapshot"
 FROM_A_PEER = "repaired itself with a snapshot from another node"

@@ -7,11 +7,11 @@ import shlex
 import subprocess
 import time
 
-from nodes import PATIENCE_S, TESTS, wait_for
-from cases import expect
-from replication import peer, run, syncs
-from server_process import REDIS_SERVER
-from workload import Load
+from harness.cases import expect
+from harness.nodes import PATIENCE_S, TESTS, wait_for
+from harness.replication import peer, run, syncs
+from harness.server_process import REDIS_SERVER
+from harness.workload import Load
 
 
 def checker_of(node):

@@ -12,12 +12,12 @@ import signal
 import sys
 import time
 
-from nodes import PATIENCE_S, Cluster, run_tool, wait_for
-from cases import ONLY, cases_in, expect, option, run_campaign, run_cases
-from replication import run
-from sentinel_group import Group
+from harness.cases import ONLY, cases_in, expect, option, run_campaign, run_cases
+from harness.nodes import PATIENCE_S, Cluster, run_tool, wait_for
+from harness.replication import run
+from harness.sentinel_group import Group
+from harness.workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill
 from settings_cases import expect_login, upgrade as raise_level
-from workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill
 
 VALUE_BYTES = 16 << 10
 

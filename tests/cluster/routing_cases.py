@@ -5,11 +5,11 @@ import socket
 import threading
 import time
 
-from nodes import is_error, wait_for
-from cases import expect
-from replication import peer, run
-from resp import encode, parse
-from server_process import REDIS_SERVER
+from harness.cases import expect
+from harness.nodes import is_error, wait_for
+from harness.replication import peer, run
+from harness.resp import encode, parse
+from harness.server_process import REDIS_SERVER
 from stage import configured, without_election
 
 GET = "return redis.call('GET', KEYS[1])"

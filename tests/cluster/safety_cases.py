@@ -5,12 +5,12 @@ import itertools
 import random
 import time
 
-from nodes import BROKEN, TRANSIENT, is_error, wait_for
-from cases import expect
-from resp import encode, parse
-from server_process import ServerProcess, memory_only
+from harness.cases import expect
+from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
+from harness.resp import encode, parse
+from harness.server_process import ServerProcess, memory_only
+from harness.workload import DONE, MEGABYTE, REFUSED, Appends, Caller, Load, Subscribers, Workers
 from stage import configured, term_of, without_election
-from workload import DONE, MEGABYTE, REFUSED, Appends, Caller, Load, Subscribers, Workers
 
 
 def depose_by_cut(cluster, leader):

@@ -2,9 +2,9 @@
 
 import os
 
-from nodes import is_error, wait_for
-from cases import expect
-from resp import encode, parse
+from harness.cases import expect
+from harness.nodes import is_error, wait_for
+from harness.resp import encode, parse
 from stage import without_election
 
 NAME = "shop"

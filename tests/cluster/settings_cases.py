@@ -4,11 +4,11 @@ import glob
 import os
 import subprocess
 
-from nodes import BROKEN, TRANSIENT, is_error, run_tool, wait_for
-from cases import expect
-from resp import encode
+from harness.cases import expect
+from harness.nodes import BROKEN, TRANSIENT, is_error, run_tool, wait_for
+from harness.resp import encode
+from harness.server_process import ServerProcess
 from restore_cases import checker_of
-from server_process import ServerProcess
 from stage import without_election
 
 ALL_RIGHTS = ("~*", "&*", "+@all")

@@ -6,12 +6,12 @@ import os
 import ssl
 import threading
 
-from nodes import BROKEN, fields, is_error, wait_for
-from cases import expect
 from forward_test import fails, receive, replies, same, wait_until_blocked
-from groups import SLOTS_PER_SHARD, slot_of
-from resp import Client, encode
-from server_process import reserve_port
+from harness.cases import expect
+from harness.groups import SLOTS_PER_SHARD, slot_of
+from harness.nodes import BROKEN, fields, is_error, wait_for
+from harness.resp import Client, encode
+from harness.server_process import reserve_port
 
 # A slow machine must not turn a wait for a leader into CLUSTERDOWN, or cause an election.
 PATIENT = ["--cluster-leader-wait-ms", "60000", "--cluster-election-timeout-ms", "3000"]

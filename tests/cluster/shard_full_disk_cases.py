@@ -5,11 +5,11 @@ import random
 import re
 import time
 
-from nodes import TRANSIENT, is_error, wait_for
-import skips
-from cases import expect
-from groups import key_in, map_of
-from small_volume import Neighbour, Skipped, Volume
+from harness import skips
+from harness.cases import expect
+from harness.groups import key_in, map_of
+from harness.nodes import TRANSIENT, is_error, wait_for
+from harness.small_volume import Neighbour, Skipped, Volume
 
 MOVING = "{%s}" % key_in(0, 63)
 KEYS, VALUE_BYTES = 200, 32 << 10

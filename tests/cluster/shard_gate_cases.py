@@ -7,12 +7,12 @@ import os
 import subprocess
 import threading
 
-from nodes import PATIENCE_S, is_error, reserve_port, wait_for
-from cases import expect
-from groups import key_in, map_of, slot_of
-from metrics_client import get
+from harness.cases import expect
+from harness.groups import key_in, map_of, slot_of
+from harness.metrics_client import get
+from harness.nodes import PATIENCE_S, is_error, reserve_port, wait_for
+from harness.resp import Client, encode, parse
 from monitoring_cases import checked_metrics
-from resp import Client, encode, parse
 
 CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot"
 # The leaders keep their places on a slow machine.

@@ -15,13 +15,13 @@ import subprocess
 import threading
 import time
 
-from nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
-import certificates
-from cases import expect
-from groups import key_in, slot_of
-from replication import knows, peer, run, syncs
-from resp import parse
-from server_process import REDIS_SERVER, ServerProcess, free_port
+from harness import certificates
+from harness.cases import expect
+from harness.groups import key_in, slot_of
+from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
+from harness.replication import knows, peer, run, syncs
+from harness.resp import parse
+from harness.server_process import REDIS_SERVER, ServerProcess, free_port
 from shard_move_cases import (FAR_MS, LIBRARY, MAXMEMORY, MEGABYTE, describe_stream, large_keys,
                               named, small_keys, some_writes)
 

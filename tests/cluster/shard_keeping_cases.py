@@ -5,12 +5,12 @@ import glob
 import os
 import subprocess
 
-from nodes import is_error, wait_for
-from cases import expect
-from groups import key_in, map_of, slot_of
-from resp import encode, parse
+from harness.cases import expect
+from harness.groups import key_in, map_of, slot_of
+from harness.nodes import is_error, wait_for
+from harness.resp import encode, parse
+from harness.server_process import ServerProcess
 from restore_cases import checker_of
-from server_process import ServerProcess
 
 MOVING = "{%s}" % key_in(0, 63)  # The group a owns these two tags at first.
 STAYING = "{%s}" % key_in(64, 127)

@@ -12,11 +12,11 @@ import re
 import threading
 import time
 
-from nodes import NOTHING_RAN, PATIENCE_S, STEADY, is_error, wait_for
-from cases import expect
-from groups import SLOTS_PER_SHARD, key_in, map_of, slot_of
-from resp import parse
-from server_process import ServerProcess
+from harness.cases import expect
+from harness.groups import SLOTS_PER_SHARD, key_in, map_of, slot_of
+from harness.nodes import NOTHING_RAN, PATIENCE_S, STEADY, is_error, wait_for
+from harness.resp import parse
+from harness.server_process import ServerProcess
 
 MEGABYTE = 1 << 20
 MAXMEMORY = 4 * MEGABYTE

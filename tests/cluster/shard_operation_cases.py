@@ -4,10 +4,10 @@ import concurrent.futures
 import os
 import re
 
-from nodes import STEADY, is_error, wait_for
 from bootstrap_cases import lose_volume, wait_for_status
-from cases import expect
-from groups import key_in, map_of
+from harness.cases import expect
+from harness.groups import key_in, map_of
+from harness.nodes import STEADY, is_error, wait_for
 from operation_cases import free_port_range, run_serve_cluster
 
 KEYS = ["key%d" % number for number in range(40)]

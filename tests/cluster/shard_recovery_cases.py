@@ -4,11 +4,11 @@ import os
 import signal
 import subprocess
 
-from nodes import PATIENCE_S, is_error, wait_for
 from bootstrap_cases import lose_volume, wait_for_status
-from cases import expect
-from groups import key_in
-from resp import encode
+from harness.cases import expect
+from harness.groups import key_in
+from harness.nodes import PATIENCE_S, is_error, wait_for
+from harness.resp import encode
 from shard_forwarding_cases import PATIENT
 from shard_operation_cases import prints, refuses, restore
 from shard_settings_cases import LIBRARY

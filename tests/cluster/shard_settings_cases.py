@@ -4,10 +4,10 @@ import itertools
 import os
 import ssl
 
-from nodes import PATIENCE_S, TRANSIENT, is_error, wait_for
-from cases import expect
-from resp import Client, parse
-from server_process import reserve_port
+from harness.cases import expect
+from harness.nodes import PATIENCE_S, TRANSIENT, is_error, wait_for
+from harness.resp import Client, parse
+from harness.server_process import reserve_port
 
 LIBRARY = "#!lua name=shared\nredis.register_function('answer', function() return %d end)"
 PUBLISHER = "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('PUBLISH', 'orders', ARGV[1])"

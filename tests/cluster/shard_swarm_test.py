@@ -27,16 +27,16 @@ import time
 import traceback
 import types
 
-from nodes import BROKEN, PATIENCE_S, wait_for
-import skips
-from cases import expect, option, run_campaign
-from groups import SLOTS_PER_SHARD, ShardedCluster, map_of, slot_of
+from harness import skips
+from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.cases import expect, option, run_campaign
+from harness.groups import SLOTS_PER_SHARD, ShardedCluster, map_of, slot_of
+from harness.nodes import BROKEN, PATIENCE_S, wait_for
+from harness.replication import peer
+from harness.server_process import REDIS_SERVER
+from harness.workload import DONE, Appends, Caller, Workers, value_of
 from registers import Registers, build_checker
-from replication import peer
-from server_process import REDIS_SERVER
 from shard_import_cases import FOLLOWING, Importer, finish, url_of
-from swarm.campaign import Result, leave, parse_seeds, run_seeds
-from workload import DONE, Appends, Caller, Workers, value_of
 
 CLIENTS, KEYS = 4, 60
 SIZES = ((1, 1), (1, 1, 1), (3, 1, 1), (1, 3, 1), (1, 1, 3), (1, 3))

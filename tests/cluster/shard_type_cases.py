@@ -1,12 +1,12 @@
 """Cases of sharding_test.py in which JSON documents and Bloom filters are imported and moved."""
 
-from nodes import STEADY
-from cases import expect
-from groups import key_in
-from replication import run
-from server_process import ServerProcess
+from harness.cases import expect
+from harness.groups import key_in
+from harness.nodes import STEADY
+from harness.replication import run
+from harness.server_process import ServerProcess
+from harness.typed_keys import create_keys, expect_keys
 from shard_import_cases import DEBUG, FOLLOWING, Importer, finish, url_of
-from typed_keys import create_keys, expect_keys
 
 
 def case_new_types_are_imported_and_moved(stage):

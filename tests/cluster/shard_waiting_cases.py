@@ -6,12 +6,12 @@ import re
 import threading
 import time
 
-from nodes import NOTHING_RAN, PATIENCE_S, is_error, wait_for
-from cases import expect
 from forward_test import fails, receive, same
-from groups import SLOTS_PER_SHARD, key_in, map_of
-from resp import Client, encode
-from server_process import reserve_port
+from harness.cases import expect
+from harness.groups import SLOTS_PER_SHARD, key_in, map_of
+from harness.nodes import NOTHING_RAN, PATIENCE_S, is_error, wait_for
+from harness.resp import Client, encode
+from harness.server_process import reserve_port
 from shard_forwarding_cases import PATIENT, is_closed_by, shard_range
 
 MOVING = "{%s}" % key_in(64, 127)

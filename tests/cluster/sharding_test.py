@@ -9,8 +9,7 @@ import importlib
 import os
 import sys
 
-import nodes  # noqa: F401 (It extends the module path.)
-from cases import ONLY, cases_in, option, run_campaign
+from harness.cases import ONLY, cases_in, option, run_campaign
 from stage import run_on_stage
 
 FILES = sorted(glob.glob(os.path.join(os.path.dirname(__file__), "shard_*_cases.py")))

@@ -8,7 +8,6 @@ than an hour, and also checks the failover time and that heavy work causes no el
 
 import sys
 
-import nodes  # noqa: F401 (It extends the module path.)
 import bootstrap_cases
 import export_cases
 import feature_cases
@@ -28,7 +27,7 @@ import safety_cases
 import sentinel_cases
 import settings_cases
 import type_cases
-from cases import ONLY, cases_in, option, run_campaign
+from harness.cases import ONLY, cases_in, option, run_campaign
 from stage import run_on_stage
 
 MODULES = (bootstrap_cases,

@@ -7,9 +7,9 @@ import sys
 import tempfile
 import time
 
-from nodes import Cluster
-from cases import PROBLEMS, run_cases
-from groups import ShardedCluster
+from harness.cases import PROBLEMS, run_cases
+from harness.groups import ShardedCluster
+from harness.nodes import Cluster
 
 
 class Stage:

@@ -15,11 +15,11 @@ import sys
 import tempfile
 import threading
 
-from nodes import PATIENCE_S, STEADY, Cluster, is_error, wait_for
-from cases import ONLY, cases_in, expect, option, run_campaign, run_cases
-from forward_test import (BULK, COPIES, VALUE, expect_output_to_wait_on_leader, fails,
-                          named_client, receive, replies, same, setting, wait_until_blocked)
-from resp import encode
+from forward_test import (BULK, COPIES, VALUE, expect_output_to_wait_on_leader, fails, named_client,
+                          receive, replies, same, setting, wait_until_blocked)
+from harness.cases import ONLY, cases_in, expect, option, run_campaign, run_cases
+from harness.nodes import PATIENCE_S, STEADY, Cluster, is_error, wait_for
+from harness.resp import encode
 
 IO_THREADS = 2
 OPEN, DATA, CREDIT = range(3)

@@ -1,10 +1,10 @@
 """JSON documents and Bloom filters, which need a cluster of level 2."""
 
-from nodes import STEADY, is_error, wait_for
-from cases import expect
-from replication import catch_up, follow, info, run
-from server_process import ServerProcess
-from typed_keys import create_keys, expect_keys
+from harness.cases import expect
+from harness.nodes import STEADY, is_error, wait_for
+from harness.replication import catch_up, follow, info, run
+from harness.server_process import ServerProcess
+from harness.typed_keys import create_keys, expect_keys
 
 ADVICE = "cluster upgrade"
 

@@ -20,12 +20,12 @@ import threading
 import time
 
 import family_grammars
-import newer_server
 import server_grammar
-from cases import option, run_campaign
 from command_grammar import KEYS, Vocabulary, mutate
-from resp import ReplyError, parse
-from server_process import REDIS_SERVER, ServerProcess
+from harness import references
+from harness.cases import option, run_campaign
+from harness.resp import ReplyError, parse
+from harness.server_process import REDIS_SERVER, ServerProcess
 
 FAMILIES = {**server_grammar.FAMILIES, **family_grammars.FAMILIES}
 CATEGORIES = [b"keyspace", b"read", b"write", b"set", b"sortedset", b"list", b"hash", b"string",
@@ -315,7 +315,7 @@ def stays_with_its_keys(server, commands, seed):
 
 
 OPTIONS = [
-    option("--reference", default=newer_server.valkey_server(),
+    option("--reference", default=references.valkey_server(),
            help="a server of Redis 7.2 or later, for the texts of ACL LIST"),
     option("--rules", type=int, default=20000),
     option("--checks", type=int, default=20000),
@@ -328,7 +328,7 @@ def run(options):
     if options.reference:
         newer = ServerProcess(options.reference, ["--save", ""])
     else:
-        newer_server.skip_valkey()
+        references.skip_valkey()
     with newer or contextlib.nullcontext(), \
             ServerProcess(REDIS_SERVER, ["--save", ""]) as reference, \
             ServerProcess(options.server, SUBJECT_FLAGS) as subject:

@@ -17,9 +17,9 @@ import subprocess
 import sys
 import tempfile
 
-from cases import Failed
-from resp import encode
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, built
+from harness.cases import Failed
+from harness.resp import encode
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, built
 
 FILE_ID = 0x0123456789abcdef
 REDIS_FLAGS = ["--appendonly", "yes", "--save", "", "--aof-load-truncated", "no",

@@ -13,11 +13,11 @@ import struct
 import sys
 
 import bloom_recording as recorded
-from bloom_filters import PAGED, add_items, chunks_of, header_of, items, load_chunks
-from cases import cases_in, expect, option, run_suite
 from dump_payload import seal
-from resp import ReplyError
-from server_process import ServerProcess, memory_only
+from harness.bloom_filters import PAGED, add_items, chunks_of, header_of, items, load_chunks
+from harness.cases import cases_in, expect, option, run_suite
+from harness.resp import ReplyError
+from harness.server_process import ServerProcess, memory_only
 
 EXACT_SIZE, WIDE_HASH = 1, 4
 BAD_DATA = "ERR received bad data"

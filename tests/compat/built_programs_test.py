@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-import server_process
+from harness import server_process
 
 
 class BuiltPrograms(unittest.TestCase):

@@ -11,9 +11,9 @@ import subprocess
 import sys
 import time
 
-from advice import figures, predictions, read_through, real_hit_ratio
-from cases import cases_in, expect, run_suite
-from server_process import ServerProcess
+from harness.advice import figures, predictions, read_through, real_hit_ratio
+from harness.cases import cases_in, expect, run_suite
+from harness.server_process import ServerProcess
 
 LIMIT = 16 << 20
 VALUE_BYTES = 960

@@ -14,10 +14,10 @@ import sys
 import tempfile
 
 from altering_proxy import AlteringProxy
-from cases import expect, select_names
-from resp import Client, encode
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
-                            server_under_test)
+from harness.cases import expect, select_names
+from harness.resp import Client, encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
+                                    server_under_test)
 
 try:
     import redis

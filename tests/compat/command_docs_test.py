@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-from server_process import REPOSITORY, holdfast_server
+from harness.server_process import REPOSITORY, holdfast_server
 
 if __name__ == "__main__":
     server = holdfast_server()

@@ -16,10 +16,10 @@ import re
 import sys
 
 import family_grammars
-from resp import ReplyError, parse
+from harness.resp import ReplyError, parse
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
+                                    server_under_test)
 from server_grammar import ALL_NAMES
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
-                            server_under_test)
 
 # Commands of Redis 7.2 and later, which the oracle (7.0) lacks.
 NEWER = {"client|setinfo", "client|no-touch", "cluster|myshardid", "waitaof"}

@@ -8,7 +8,7 @@ import zlib
 
 import reply_rules
 from command_grammar import KEYS
-from resp import Client, ConnectionLost, ProtocolError, elements, encode, parse
+from harness.resp import Client, ConnectionLost, ProtocolError, elements, encode, parse
 from scenarios import BARE, Step, show
 from server_grammar import CONFIG_VALUES
 

@@ -13,8 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port,
-                            memory_only, server_under_test)
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port,
+                                    server_under_test)
 
 # Parameters that redis-server 7.0 does not have.
 OURS_ALONE = {

@@ -25,11 +25,11 @@ import reply_rules
 from altering_proxy import ALTERATIONS, AlteringProxy
 from cluster_differences import NodeRules
 from comparison import Comparison, minimise, signature
-from seeds import default_seed
-from server_grammar import FAMILIES, Generator
-from server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, REPOSITORY, ServerProcess,
-                            add_server_argument, is_redis, memory_only, server_under_test)
+from harness.seeds import default_seed
+from harness.server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, REPOSITORY, ServerProcess,
+                                    add_server_argument, is_redis, memory_only, server_under_test)
 from scenarios import section_steps
+from server_grammar import FAMILIES, Generator
 
 # The policy is Redis's default, and not ours.
 FLAGS = ["--enable-debug-command", "yes", "--slowlog-log-slower-than", "-1",

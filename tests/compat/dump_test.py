@@ -9,8 +9,8 @@ import argparse
 import random
 import sys
 
-import server_process
-from server_process import ServerProcess
+from harness import server_process
+from harness.server_process import ServerProcess
 
 WORDS = [b"the", b"quick", b"brown", b"fox", b"key", b"value", b"0", b"1234", b"\x00\xff", b" ", b"\r\n"]
 

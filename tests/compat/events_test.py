@@ -14,13 +14,14 @@ import sys
 
 import family_grammars
 import newer_server
-from cases import option, run_campaign
-from command_grammar import (GENERIC, STRING, Vocabulary, mutate, sets_past_time,
-                             without_near_expiry)
+from command_grammar import GENERIC, STRING, Vocabulary, mutate, sets_past_time, without_near_expiry
 from families.hash import has_options_after_fields, lacks_fields_keyword
-from resp import Client, encode, parse
+from harness import references
+from harness.cases import option, run_campaign
+from harness.resp import Client, encode, parse
+from harness.server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, ServerProcess, is_redis,
+                                    memory_only)
 from server_grammar import unsafe
-from server_process import PROMPT_TIMEOUTS, REDIS_SERVER, ServerProcess, is_redis, memory_only
 
 FLAGS = ["--notify-keyspace-events", "KEAmn", "--enable-debug-command", "yes",
          "--maxmemory-policy", "noeviction", *PROMPT_TIMEOUTS]
@@ -175,7 +176,7 @@ def compare(reference_path, subject_path, table, arguments):
 
 
 OPTIONS = [
-    option("--reference", default=newer_server.valkey_server(),
+    option("--reference", default=references.valkey_server(),
            help="a valkey-server, 9.1 or later, for streams and fields that expire"),
     option("--max-failures", type=int, default=10),
     *newer_server.SECTION_OPTIONS,
@@ -187,7 +188,7 @@ def run(options):
     if options.reference:
         failures += compare(options.reference, options.server, NEWER, options)
     else:
-        newer_server.skip_valkey()
+        references.skip_valkey()
     return failures
 
 

@@ -17,9 +17,9 @@ import itertools
 import random
 import sys
 
-from resp import encode
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, dropping, is_redis, logged,
-                            memory_only, server_under_test)
+from harness.resp import encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, dropping,
+                                    is_redis, logged, memory_only, server_under_test)
 
 POLICIES = ["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu",
             "volatile-random", "volatile-ttl"]

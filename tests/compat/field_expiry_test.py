@@ -17,11 +17,11 @@ import time
 import argument_abuse
 import family_grammars
 import newer_server
-from cases import run_campaign
 from command_grammar import mutate
 from families.hash import has_options_after_fields, lacks_fields_keyword
+from harness.cases import run_campaign
+from harness.resp import parse
 from reply_rules import acceptable
-from resp import parse
 
 COMMANDS = {**family_grammars.FAMILIES["hash"], **family_grammars.NEWER}
 # Beside them: what becomes of such hashes.

@@ -11,10 +11,10 @@ import signal
 import sys
 import time
 
-from cases import Failed, cases_in, expect, run_suite
+from harness.cases import Failed, cases_in, expect, run_suite
+from harness.resp import Client, ConnectionLost, encode
+from harness.server_process import ServerProcess
 from loading_test import KEYS, LOADING, write_log
-from resp import Client, ConnectionLost, encode
-from server_process import ServerProcess
 
 QUICK_START_S = 2  # kSmallLoadingWait in server/main.cc
 

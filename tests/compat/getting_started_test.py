@@ -19,8 +19,8 @@ import tempfile
 import urllib.request
 from functools import partial
 
-from cases import PROBLEMS, eventually, expect, run_campaign
-from server_process import REPOSITORY, aof_check, free_port, server_under_test
+from harness.cases import PROBLEMS, eventually, expect, run_campaign
+from harness.server_process import REPOSITORY, aof_check, free_port, server_under_test
 
 PAGE = os.path.join(REPOSITORY, "docs", "getting-started.md")
 STEP = re.compile(r"^```(text|console)\n(.*?)^```|<(http://localhost[^>]*)>", re.M | re.S)

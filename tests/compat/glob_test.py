@@ -11,9 +11,9 @@ import argparse
 import random
 import sys
 
-from resp import parse
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
-                            server_under_test)
+from harness.resp import parse
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
+                                    server_under_test)
 
 KEY_BYTES = b"ab-]^[\\*?c\x00\x80\xffAB"
 DENSE_BYTES = b"ab*[]^-\\"

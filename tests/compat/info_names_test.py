@@ -13,9 +13,9 @@ import re
 import sys
 import time
 
-from resp import Client, ConnectionLost
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged, memory_only,
-                            server_under_test)
+from harness.resp import Client, ConnectionLost
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, logged,
+                                    memory_only, server_under_test)
 
 # Fields that redis-server 7.0 does not have.
 OURS_ALONE = {

@@ -10,8 +10,8 @@ import re
 import subprocess
 import sys
 
-from cases import cases_in, expect, run_suite
-from server_process import ServerProcess, free_port, memory_only
+from harness.cases import cases_in, expect, run_suite
+from harness.server_process import ServerProcess, free_port, memory_only
 
 CONF = """# The shop's cache
 maxmemory 1.5gb

@@ -17,12 +17,13 @@ import subprocess
 import sys
 import threading
 
-from cases import cases_in, expect, option, run_suite
+from harness.cases import cases_in, expect, option, run_suite
+from harness.references import MODULES, redis_with_modules
+from harness.replication import PATIENCE_S, PEER_FLAGS, catch_up, follow, run, syncs
+from harness.server_process import ServerProcess, aof_check, is_redis, logged
 from json_bloom.grammar import DOCUMENTS, FILTERS, SECTION_COMMANDS, draw_section
-from json_bloom.reference import MODULES, expected_replies, redis_with_modules
+from json_bloom.reference import expected_replies
 from log_cases import rewrite
-from replication import PATIENCE_S, PEER_FLAGS, catch_up, follow, run, syncs
-from server_process import ServerProcess, aof_check, is_redis, logged
 
 DOCUMENT, FILTER = "ReJSON-RL", "MBbloom--"
 KEYS = {name.encode() for name in ("text", "other", "absent", "vector", *DOCUMENTS, *FILTERS)}

@@ -13,9 +13,9 @@ import sys
 import tarfile
 from xml.etree import ElementTree
 
-from cases import option, run_campaign
-from json_bloom.reference import MODULES, redis_with_modules
-from server_process import REPOSITORY, ServerProcess, memory_only
+from harness.cases import option, run_campaign
+from harness.references import MODULES, redis_with_modules
+from harness.server_process import REPOSITORY, ServerProcess, memory_only
 
 VERSION = "8.2.1"
 PACKAGES = ["pytest", "pytest-asyncio", "pytest-timeout", "packaging", "pybreaker", "redis-entraid",

@@ -13,12 +13,13 @@ compares the replies with the digests that were recorded from Redis.
 import collections
 import sys
 
-from cases import option, run_campaign
+from harness.cases import option, run_campaign
+from harness.references import MODULES, redis_with_modules
+from harness.replication import info
+from harness.server_process import ServerProcess, memory_only, server_under_test
 from json_bloom import recording
 from json_bloom.grammar import SECTION_COMMANDS, draw_section
-from json_bloom.reference import MODULES, expected_replies, redis_with_modules, run_section
-from replication import info
-from server_process import ServerProcess, memory_only, server_under_test
+from json_bloom.reference import expected_replies, run_section
 
 EVENTS = [b"(the events of the section)"]  # This stands for the command of the last reply.
 COLD_RECORDED_SECTIONS = (2, 4, 7)  # These have filters, large documents and small ones.

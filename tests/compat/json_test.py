@@ -8,10 +8,10 @@ import json
 import os
 import sys
 
-from cases import cases_in, expect, run_suite
+from harness.cases import cases_in, expect, run_suite
+from harness.resp import ReplyError, parse, reply_end
+from harness.server_process import ServerProcess, logged
 from json_recording import DUMPED, DUMPED_TEXT, EVENTS, REPLIES
-from resp import ReplyError, parse, reply_end
-from server_process import ServerProcess, logged
 
 NAMES = ["JSON.ARRAPPEND", "JSON.ARRINDEX", "JSON.ARRINSERT", "JSON.ARRLEN", "JSON.ARRPOP",
          "JSON.ARRTRIM", "JSON.CLEAR", "JSON.DEBUG", "JSON.DEL", "JSON.FORGET", "JSON.GET",

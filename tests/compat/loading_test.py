@@ -18,11 +18,11 @@ import sys
 import tempfile
 import time
 
-from cases import Failed
+from harness.cases import Failed
+from harness.resp import Client, ConnectionLost, encode
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
+                                    is_redis, logged, server_under_test)
 from info_names_test import OURS_ALONE
-from resp import Client, ConnectionLost, encode
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
-                            is_redis, logged, server_under_test)
 
 KEYS = 100000
 LOADING = b"-LOADING Redis is loading the dataset in memory\r\n"

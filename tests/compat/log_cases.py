@@ -12,12 +12,12 @@ import subprocess
 import tempfile
 import time
 
-from cases import Failed
+from harness.cases import Failed
+from harness.resp import ConnectionLost, parse
+from harness.seeds import default_seed
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
+                                    aof_check, logged, server_under_test)
 from reply_rules import stream_facts
-from resp import ConnectionLost, parse
-from seeds import default_seed
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
-                            aof_check, logged, server_under_test)
 
 DATABASES = 16
 KEY = object()

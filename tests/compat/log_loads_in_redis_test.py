@@ -20,11 +20,12 @@ import sys
 import threading
 import time
 
-from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incremental_files, rewrite, run_main)
-from resp import ConnectionLost, encode
+from harness.resp import ConnectionLost, encode
+from harness.server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, ServerFailed, ServerProcess,
+                                    aof_check, is_redis, logged, surviving_kills)
+from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incremental_files,
+                       rewrite, run_main)
 from server_grammar import Generator
-from server_process import (PROMPT_TIMEOUTS, REDIS_SERVER, ServerFailed, ServerProcess, aof_check,
-                            is_redis, logged, surviving_kills)
 
 FLAGS = logged("everysec", ["--auto-aof-rewrite-percentage", "0", "--aof-use-rdb-preamble", "no",
                             *PROMPT_TIMEOUTS])

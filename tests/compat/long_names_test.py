@@ -12,8 +12,8 @@ import os
 import random
 import sys
 
-from cases import cases_in, expect, option, run_suite
-from server_process import ServerProcess
+from harness.cases import cases_in, expect, option, run_suite
+from harness.server_process import ServerProcess
 
 FLAGS = ["--enable-debug-command", "yes", "--save", ""]
 SPECIAL_SCORES = ["0", "-0", "inf", "-inf", "0.5"]

@@ -19,8 +19,8 @@ import sys
 import tempfile
 import time
 
-from cases import option, run_campaign
-from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, free_port
+from harness.cases import option, run_campaign
+from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, free_port
 
 # What takes minutes or changes the machine. tools/dev/bare-debian-test runs the first two.
 LEFT_OUT = ("tools/test", "tools/install-packages", "tools/build", "cmake --install")

@@ -19,16 +19,14 @@ import subprocess
 import sys
 import time
 
-import skips
-from cases import Failed, cases_in, eventually, expect, run_suite
-from certificates import Authority, client_context
-from metrics_client import basic, differences, get, parse_metrics, read_info
-from resp import encode
-from server_process import (REPOSITORY, ServerFailed, ServerProcess, free_port, logged,
-                            memory_only)
-
-sys.path.append(os.path.join(REPOSITORY, "tests", "cluster"))
-from namespaces import NotPermitted, add_address, private_network  # noqa: E402
+from harness import skips
+from harness.cases import Failed, cases_in, eventually, expect, run_suite
+from harness.certificates import Authority, client_context
+from harness.metrics_client import basic, differences, get, parse_metrics, read_info
+from harness.namespaces import NotPermitted, add_address, private_network
+from harness.resp import encode
+from harness.server_process import (REPOSITORY, ServerFailed, ServerProcess, free_port, logged,
+                                    memory_only)
 
 ALERTS = os.path.join(REPOSITORY, "docs", "alerts.yml")
 

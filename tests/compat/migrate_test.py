@@ -4,11 +4,11 @@
 import socket
 import sys
 
-import certificates
-from cases import cases_in, eventually, expect, run_suite
-from replication import MixedLoad, attempt, contents, expect_equal, info, peer, run
-from resp import encode
-from server_process import REDIS_SERVER, ServerProcess, logged
+from harness import certificates
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import MixedLoad, attempt, contents, expect_equal, info, peer, run
+from harness.resp import encode
+from harness.server_process import REDIS_SERVER, ServerProcess, logged
 
 USER = ["--requirepass", "secret", "--user", "mover", "on", ">pass", "~*", "+@all"]
 # T is the address of the target, which has the key `taken`.

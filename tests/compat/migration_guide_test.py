@@ -15,13 +15,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-from cases import Failed, cases_in, expect, option, run_suite
-from replication import attempt, info, run
-from sentinel_group import NAME, NEVER_MS, Group, Member, follows, read_page
-from server_process import REDIS_SERVER, REPOSITORY
-
-from nodes import PATIENCE_S, TRANSIENT, Cluster, Node, reserve_port, wait_for
-from workload import DONE, Load, expect_filled, fill
+from harness.cases import Failed, cases_in, expect, option, run_suite
+from harness.nodes import PATIENCE_S, TRANSIENT, Cluster, Node, reserve_port, wait_for
+from harness.replication import attempt, info, run
+from harness.sentinel_group import NAME, NEVER_MS, Group, Member, follows, read_page
+from harness.server_process import REDIS_SERVER, REPOSITORY
+from harness.workload import DONE, Load, expect_filled, fill
 
 LIVE, WITH_A_FILE = "Moving without stopping Redis", "Moving back with a dump.rdb"
 REDIS_PORT, HOLDFAST_PORT, UNUSED_PORT, SENTINEL_PORT = "6379", "6380", "6399", "26379"

@@ -18,20 +18,21 @@ import family_grammars
 import log_cases
 import newer_grammar
 import newer_server
-from cases import Failed, cases_in, expect, run_suite
 from command_grammar import Vocabulary, mutate, sets_past_time, without_near_expiry
 from events_test import OLDER, Side, events_of
+from harness import references
+from harness.cases import Failed, cases_in, expect, run_suite
+from harness.resp import ReplyError, parse
+from harness.seeds import default_seed
+from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, logged, memory_only
 from reply_rules import acceptable
-from resp import ReplyError, parse
-from seeds import default_seed
 from server_grammar import unsafe
-from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, logged, memory_only
 
 SEED = default_seed()
 SECTIONS, SECTION = 8, 350
 FLAGS = logged("no", ["--notify-keyspace-events", "EAmn", *newer_server.SUBJECT_FLAGS])
-PEERS = {"redis8": (newer_server.redis8_server(), newer_server.skip_redis8),
-         "valkey": (newer_server.valkey_server(), newer_server.skip_valkey)}
+PEERS = {"redis8": (references.redis8_server(), references.skip_redis8),
+         "valkey": (references.valkey_server(), references.skip_valkey)}
 CALL = b"return redis.pcall(unpack(ARGV))"
 IN_SCRIPTS = (b"SET", b"MSETEX", b"DELEX", b"DELIFEQ", b"DIGEST", b"BITOP", b"GEOSEARCHSTORE")
 

@@ -5,49 +5,16 @@ Its path is --reference, $HOLDFAST_VALKEY_SERVER, or where tools/dev/install-ref
 Without one, a suite reports the comparison as skipped and exits with 77.
 """
 
-import os
 import random
 
-import skips
-from cases import option
 from command_grammar import Vocabulary
-from server_process import REPOSITORY, ServerProcess, first_program, memory_only
+from harness.cases import option
+from harness.references import skip_valkey, valkey_server
+from harness.server_process import ServerProcess, memory_only
 
 SECTION = 400
 # The policy is Redis's default, and not ours.
 SUBJECT_FLAGS = ["--enable-debug-command", "yes", "--maxmemory-policy", "noeviction"]
-
-
-class Servers:
-    def __init__(self, reference, subject, protocol):
-        self.clients = [server.connect(protocol) for server in (reference, subject)]
-
-    def both(self, *args):
-        return [client.raw_command(*args) for client in self.clients]
-
-
-def valkey_server():
-    """The default path of the reference, or None if there is none."""
-    return os.environ.get("HOLDFAST_VALKEY_SERVER") or first_program(
-        [os.path.join(REPOSITORY, "build", "valkey", "bin", "valkey-server")])
-
-
-def redis8_server():
-    """The path of a redis-server 8.8, or None if there is none."""
-    return os.environ.get("HOLDFAST_REDIS8_SERVER") or first_program(
-        [os.path.join(REPOSITORY, "build", "redis8", "bin", "redis-server")])
-
-
-def skip_redis8():
-    skips.skip("redis8", "no redis-server 8.8 was found; run tools/dev/install-references, or set "
-                         "$HOLDFAST_REDIS8_SERVER")
-
-
-def skip_valkey():
-    skips.skip("valkey", "no valkey-server was found; run tools/dev/install-references, or "
-                         "give --reference or $HOLDFAST_VALKEY_SERVER")
-
-
 SECTION_OPTIONS = [
     option("--commands", type=int, default=40000),
     option("--spill-percent", type=int, default=2, metavar="N",
@@ -59,6 +26,14 @@ OPTIONS = [
            help="the valkey-server to compare with, 9.1 or later"),
     *SECTION_OPTIONS,
 ]
+
+
+class Servers:
+    def __init__(self, reference, subject, protocol):
+        self.clients = [server.connect(protocol) for server in (reference, subject)]
+
+    def both(self, *args):
+        return [client.raw_command(*args) for client in self.clients]
 
 
 def run_section(servers, arguments, section, draw, same):

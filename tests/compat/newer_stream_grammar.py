@@ -7,7 +7,7 @@ import time
 
 import family_grammars
 from command_grammar import mutate
-from resp import ReplyError, parse
+from harness.resp import ReplyError, parse
 
 STREAM = family_grammars.MODULES["stream"]
 # Only Redis 8 reports the first seven. The others are times, or depend on the layout in memory.

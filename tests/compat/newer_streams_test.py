@@ -12,14 +12,14 @@ import sys
 import time
 from pathlib import Path
 
-import newer_server
-from cases import cases_in, eventually, expect, run_suite
 from command_grammar import Vocabulary
 from events_test import Side, events_of, without
+from harness import references
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import elements, encode, parse
+from harness.seeds import default_seed
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess
 from newer_stream_grammar import distinct_delivery_times, draw, facts_of, has_word, same
-from resp import elements, encode, parse
-from seeds import default_seed
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess
 
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
          "--appendfsync", "no"]
@@ -36,7 +36,7 @@ def needs_redis8(case):
 
 
 def redis8(flags=(), folder=None):
-    return ServerProcess(newer_server.redis8_server(), FLAGS + list(flags), folder)
+    return ServerProcess(references.redis8_server(), FLAGS + list(flags), folder)
 
 
 def lines_of(text):
@@ -368,8 +368,8 @@ def case_plans_name_all_pages(binary, folder):
 
 
 def run(case, options, folder):
-    if getattr(case, "needs_redis8", False) and not newer_server.redis8_server():
-        newer_server.skip_redis8()
+    if getattr(case, "needs_redis8", False) and not references.redis8_server():
+        references.skip_redis8()
     else:
         case(options.server, folder)
 

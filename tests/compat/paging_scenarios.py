@@ -8,11 +8,11 @@ import collections
 import itertools
 
 import family_grammars
-from cases import eventually
 from command_grammar import Vocabulary
+from harness.cases import eventually
+from harness.resp import encode, parse
 from paging_grammar import (ANY_TYPE, DEEP_ITEMS, KINDS, MANY, MEDIUM_ITEMS, SMALL_ITEMS, WHOLE,
                             Arguments, StringArguments, field)
-from resp import encode, parse
 
 PAST_MS = 1_000_000_000_000
 TIMEOUT_S = 120

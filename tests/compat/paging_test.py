@@ -29,11 +29,11 @@ import sys
 import tempfile
 import time
 
-from cases import PROBLEMS, Failed, expect, option, run_campaign, select_names
+from harness.cases import PROBLEMS, Failed, expect, option, run_campaign, select_names
+from harness.resp import encode
+from harness.server_process import ServerProcess, server_under_test
 from paging_grammar import ELEMENT, END, KINDS, WHOLE
 from paging_scenarios import PAST_MS, TIMEOUT_S, Keys
-from resp import encode
-from server_process import ServerProcess, server_under_test
 from stamped_commands_test import FIRST_STAMP_MS
 
 FLAGS = ["--enable-debug-command", "yes", "--appendonly", "yes", "--appendfsync", "no",

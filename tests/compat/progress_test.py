@@ -9,9 +9,9 @@ import subprocess
 import sys
 import time
 
-from cases import cases_in, eventually, expect, run_suite
-from resp import encode
-from server_process import ServerProcess, aof_check, free_port, logged
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import encode
+from harness.server_process import ServerProcess, aof_check, free_port, logged
 
 HINT = "eviction-action is not set"
 TINY = "less than 1 MB"

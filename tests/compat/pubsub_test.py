@@ -13,9 +13,9 @@ import sys
 import threading
 import time
 
-from cases import eventually, expect, option, run_suite
-from resp import ConnectionLost, encode, parse
-from server_process import REDIS_SERVER, ServerProcess, is_redis
+from harness.cases import eventually, expect, option, run_suite
+from harness.resp import ConnectionLost, encode, parse
+from harness.server_process import REDIS_SERVER, ServerProcess, is_redis
 from sockets_test import STALLED_SYNC
 
 CHANNELS = ["news", "news.art", "weather", "a b", ""]

@@ -20,13 +20,11 @@ import sys
 import tarfile
 import time
 
-from cases import cases_in, expect, run_suite
-from newer_server import redis8_server, skip_redis8, skip_valkey, valkey_server
-from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, logged, memory_only
-
-sys.path.insert(0, os.path.join(REPOSITORY, "tests", "released"))
-
-from key_contents import READERS, as_map, run_all, scan_keys  # noqa: E402
+from harness.cases import cases_in, expect, run_suite
+from harness.key_contents import READERS, as_map, run_all, scan_keys
+from harness.references import redis8_server, skip_redis8, skip_valkey, valkey_server
+from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, logged,
+                                    memory_only)
 
 DEBUG = ["--enable-debug-command", "yes"]
 LATEST_REDIS_FIELD_TIME = 2 ** 46 - 1

@@ -19,9 +19,10 @@ import sys
 import tempfile
 import time
 
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, aof_check, dropping,
+                                    is_redis)
 from log_cases import (Failed, compare, copy_for_redis, copy_of, data_set, incremental_files,
                        listing, rewrite, run_main)
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, dropping, is_redis
 
 WITHOUT_LOG = ["--save", "", "--appendonly", "no", "--enable-debug-command", "local"]
 WITH_LOG = ["--save", "", "--appendonly", "yes", "--enable-debug-command", "local",

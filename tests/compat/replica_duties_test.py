@@ -8,11 +8,11 @@ import os
 import sys
 import time
 
-import metrics_client
-from cases import cases_in, eventually, expect, run_suite
-from replication import attempt, catch_up, follow, info, peer, run, syncs
-from resp import ReplyError, parse
-from server_process import REDIS_SERVER, ServerProcess, free_port, logged
+from harness import metrics_client
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import attempt, catch_up, follow, info, peer, run, syncs
+from harness.resp import ReplyError, parse
+from harness.server_process import REDIS_SERVER, ServerProcess, free_port, logged
 
 DEBUG = ["--enable-debug-command", "yes"]
 WRITABLE = ["--replica-read-only", "no", *DEBUG]

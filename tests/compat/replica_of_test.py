@@ -8,13 +8,14 @@ servers instead, separated by colons.
 import os
 import sys
 
-import certificates
-from cases import cases_in, eventually, expect, run_suite
-from replication import (LIBRARY, PATIENCE_S, MixedLoad, attempt, await_error, await_link,
-                         await_received, catch_up, data_bytes, expect_equal,
-                         expect_key_outlives_its_time, follow, info, knows, peer, peers, run, syncs)
-from resp import encode
-from server_process import REDIS_SERVER, ServerProcess, logged, memory_only
+from harness import certificates
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import (LIBRARY, PATIENCE_S, MixedLoad, attempt, await_error, await_link,
+                                 await_received, catch_up, data_bytes, expect_equal,
+                                 expect_key_outlives_its_time, follow, info, knows, peer, peers,
+                                 run, syncs)
+from harness.resp import encode
+from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 
 
 def replica_flags(primary):

@@ -12,9 +12,9 @@ import sys
 import tempfile
 import time
 
-from cases import Failed, eventually, expect, run_cases, run_suite
-from resp import Client, encode
-from server_process import REDIS_SERVER, ServerProcess, free_port
+from harness.cases import Failed, eventually, expect, run_cases, run_suite
+from harness.resp import Client, encode
+from harness.server_process import REDIS_SERVER, ServerProcess, free_port
 
 EVAL = b"#!lua flags=%s\nreturn redis.call('get', 'k')"
 COMMANDS = [line.split() for line in (

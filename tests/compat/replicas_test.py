@@ -11,13 +11,13 @@ import subprocess
 import sys
 import time
 
-import certificates
-from cases import cases_in, eventually, expect, run_suite
-from replication import (FAR_FUTURE_MS, LIBRARY, PATIENCE_S, MixedLoad, attempt, await_link,
-                         catch_up, data_bytes, expect_equal, follow, info, knows, peer, peers, run,
-                         syncs)
-from resp import encode
-from server_process import REDIS_SERVER, ServerProcess, logged, memory_only
+from harness import certificates
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import (FAR_FUTURE_MS, LIBRARY, PATIENCE_S, MixedLoad, attempt, await_link,
+                                 catch_up, data_bytes, expect_equal, follow, info, knows, peer,
+                                 peers, run, syncs)
+from harness.resp import encode
+from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 
 BACKLOG = ["--repl-backlog-size", "64mb"]
 

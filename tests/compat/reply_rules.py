@@ -10,7 +10,7 @@ import re
 import dump_payload
 from allowed_differences import (CLIENT_FIELDS, LOG_LEVELS, OLD_LOG_LEVELS, OUR_NAMES, TOLERANCE_MS,
                                  rule_for)
-from resp import parse
+from harness.resp import parse
 from server_grammar import ALL_NAMES
 
 LISTED = {name.lower() for name in ALL_NAMES}

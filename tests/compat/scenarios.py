@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Optional, Union
 
 from command_grammar import HOSTILE, sets_past_time, without_near_expiry
-from resp import encode
+from harness.resp import encode
 from server_grammar import unsafe
 
 BARE = 1000  # connections from here on get no handshake; odd ones below it speak RESP3

@@ -12,9 +12,9 @@ import random
 import subprocess
 import sys
 
+from harness.seeds import default_seed
+from harness.server_process import REDIS_SERVER, ServerProcess, built, memory_only
 from script_values import KINDS
-from seeds import default_seed
-from server_process import REDIS_SERVER, ServerProcess, built, memory_only
 
 CALLS_IN_A_SCRIPT = 40
 SHOWN = 1000  # bytes of each text in a message

@@ -10,9 +10,9 @@ import sys
 import tempfile
 import threading
 
-from cases import Failed, cases_in, eventually, expect, run_suite
-from resp import ConnectionLost, ReplyError, encode, parse
-from server_process import ServerProcess, logged
+from harness.cases import Failed, cases_in, eventually, expect, run_suite
+from harness.resp import ConnectionLost, ReplyError, encode, parse
+from harness.server_process import ServerProcess, logged
 
 ENDLESS = "while true do end"
 WRITES = "redis.call('SET','half','written') "

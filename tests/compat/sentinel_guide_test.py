@@ -4,12 +4,11 @@ says, and Sentinel's user lacks no permission for it."""
 
 import sys
 
-from cases import cases_in, expect, run_suite
-from replication import run
-from sentinel_group import Group, manual_settings
-from server_process import REDIS_SERVER
-
-from workload import expect_filled, fill
+from harness.cases import cases_in, expect, run_suite
+from harness.replication import run
+from harness.sentinel_group import Group, manual_settings
+from harness.server_process import REDIS_SERVER
+from harness.workload import expect_filled, fill
 
 
 def replace_primary(folder, binaries):

@@ -7,8 +7,8 @@ import shutil
 import subprocess
 import sys
 
-from cases import expect, run_cases
-from server_process import REPOSITORY
+from harness.cases import expect, run_cases
+from harness.server_process import REPOSITORY
 
 SERVER = "build/release/server/holdfast-server"
 TEXT = "# of ours\ntimeout 7\n%s\nport 7000\n"

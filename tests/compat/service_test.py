@@ -17,10 +17,10 @@ import sys
 import tempfile
 import time
 
-from cases import Failed, eventually, expect, run_cases
-from resp import Client, ConnectionLost
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port, is_redis,
-                            server_under_test)
+from harness.cases import Failed, eventually, expect, run_cases
+from harness.resp import Client, ConnectionLost
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port,
+                                    is_redis, server_under_test)
 
 CANNOT_STOP = "ERR Errors trying to SHUTDOWN. Check logs."
 VALUES = 200

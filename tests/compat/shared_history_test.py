@@ -7,11 +7,11 @@ import signal
 import sys
 import threading
 
-from cases import cases_in, eventually, expect, run_suite
-from replication import (FAR_FUTURE_MS, PATIENCE_S, MixedLoad, attempt, await_link, catch_up,
-                         expect_equal, follow, info, peer, run, syncs)
-from resp import ConnectionLost, ReplyError, encode
-from server_process import REDIS_SERVER, ServerProcess, logged, memory_only
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import (FAR_FUTURE_MS, PATIENCE_S, MixedLoad, attempt, await_link,
+                                 catch_up, expect_equal, follow, info, peer, run, syncs)
+from harness.resp import ConnectionLost, ReplyError, encode
+from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 
 BACKLOG = ["--repl-backlog-size", "64mb"]
 NO_PINGS = ["--repl-ping-replica-period", 3600]

@@ -16,9 +16,9 @@ import subprocess
 import sys
 import tempfile
 
-from cases import Failed, eventually, expect, run_suite
-from resp import Client, ConnectionLost, encode
-from server_process import ServerProcess, dropping, free_port, is_redis
+from harness.cases import Failed, eventually, expect, run_suite
+from harness.resp import Client, ConnectionLost, encode
+from harness.server_process import ServerProcess, dropping, free_port, is_redis
 
 FAILED_SET = "ERR CONFIG SET failed (possibly related to argument '%s') - %s"
 NO_PORT = "Unable to listen on this port. Check server logs."

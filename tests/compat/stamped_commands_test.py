@@ -14,10 +14,10 @@ import tempfile
 import time
 
 import family_grammars
-from cases import option, run_campaign
 from command_grammar import GENERIC, STRING, Vocabulary
-from resp import parse
-from server_process import ServerProcess, server_under_test
+from harness.cases import option, run_campaign
+from harness.resp import parse
+from harness.server_process import ServerProcess, server_under_test
 
 COMMON = ["--enable-debug-command", "yes", "--appendonly", "yes", "--save", ""]
 FIRST = ["--io-threads", "1", "--maxmemory", "0", "--appendfsync", "no"]

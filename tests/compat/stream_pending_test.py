@@ -7,8 +7,8 @@ read of a page that its plan did not ask for.
 
 import sys
 
-from cases import cases_in, expect, run_suite
-from server_process import ServerProcess
+from harness.cases import cases_in, expect, run_suite
+from harness.server_process import ServerProcess
 
 FLAGS = ["--enable-debug-command", "yes", "--save", ""]
 BACKLOG = 20000  # The group's list of these pending entries has over 400 pages.

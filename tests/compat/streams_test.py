@@ -13,9 +13,9 @@ import sys
 
 import family_grammars
 import newer_server
-from cases import run_campaign
 from command_grammar import mutate
-from resp import parse
+from harness.cases import run_campaign
+from harness.resp import parse
 
 COMMANDS = family_grammars.FAMILIES["stream"]
 TIMES = (b"idle", b"inactive", b"seen-time", b"active-time")

@@ -16,9 +16,9 @@ from pathlib import Path
 from unittest import mock
 
 import harnesses_test
-import skips
-from cases import Failed, expect, option, run_campaign, run_suite
-from server_process import REPOSITORY, SKIPPED
+from harness import skips
+from harness.cases import Failed, expect, option, run_campaign, run_suite
+from harness.server_process import REPOSITORY, SKIPPED
 
 TESTS = Path(REPOSITORY, "tests")
 THIS_FILE = TESTS / "compat" / "suite_rules_test.py"

@@ -15,11 +15,11 @@ import sys
 import threading
 import time
 
-from cases import eventually, expect, option, run_suite
-from certificates import Authority, client_context, openssl
+from harness.cases import eventually, expect, option, run_suite
+from harness.certificates import Authority, client_context, openssl
+from harness.resp import Client, ConnectionLost, encode
+from harness.server_process import ServerFailed, ServerProcess, free_port, memory_only
 from proxy import Proxy
-from resp import Client, ConnectionLost, encode
-from server_process import ServerFailed, ServerProcess, free_port, memory_only
 
 REFUSED = (ssl.SSLError, ConnectionLost, ConnectionResetError, BrokenPipeError)
 OLD, NEW = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3

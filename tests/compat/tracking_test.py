@@ -14,9 +14,9 @@ import sys
 import threading
 import time
 
-from cases import option, run_campaign
-from resp import Client, ReplyError, encode, parse
-from server_process import ServerProcess, memory_only
+from harness.cases import option, run_campaign
+from harness.resp import Client, ReplyError, encode, parse
+from harness.server_process import ServerProcess, memory_only
 
 KEYS = [b"{%d}k%d" % (number % 7, number) for number in range(60)]
 FLAGS = ["--enable-debug-command", "yes", "--maxmemory-policy", "noeviction"]

@@ -9,8 +9,8 @@ import shutil
 import sys
 from pathlib import Path
 
-from cases import cases_in, expect, run_suite
-from server_process import REPOSITORY
+from harness.cases import cases_in, expect, run_suite
+from harness.server_process import REPOSITORY
 
 ROOT = Path(REPOSITORY)
 sys.path.insert(0, str(ROOT / "tools" / "dev"))

@@ -10,11 +10,11 @@ import os
 import subprocess
 import sys
 
-from cases import cases_in, eventually, expect, run_suite
-from replication import PATIENCE_S, attempt, catch_up, follow, info, peer, run
-from resp import encode
-from server_process import REDIS_SERVER, ServerProcess, aof_check, logged
-from typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import PATIENCE_S, attempt, catch_up, follow, info, peer, run
+from harness.resp import encode
+from harness.server_process import REDIS_SERVER, ServerProcess, aof_check, logged
+from harness.typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys
 
 DEBUG = ["--enable-debug-command", "yes"]
 TIER = logged("no", DEBUG)

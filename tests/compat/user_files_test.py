@@ -10,8 +10,8 @@ import os
 import shutil
 import sys
 
-from cases import expect, run_suite
-from server_process import REPOSITORY, ServerProcess, memory_only
+from harness.cases import expect, run_suite
+from harness.server_process import REPOSITORY, ServerProcess, memory_only
 
 FEW, MANY = 5000, 40000
 # Linear cost makes MANY eight times as expensive as FEW, and quadratic cost 64 times.

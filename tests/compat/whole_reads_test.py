@@ -11,9 +11,9 @@ import os
 import select
 import sys
 
-from cases import ONLY, cases_in, eventually, expect, run_campaign, run_cases
-from resp import encode
-from server_process import ServerProcess
+from harness.cases import ONLY, cases_in, eventually, expect, run_campaign, run_cases
+from harness.resp import encode
+from harness.server_process import ServerProcess
 
 LIMIT = 2 << 20
 ITEMS = 6000

@@ -5,67 +5,18 @@ The replica must name the cause in INFO. After a bad RDB file it has the data th
 and after a bad stream everything up to the last whole transaction.
 """
 
-import contextlib
 import os
-import socket
 import sys
-import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from replication import attempt, await_error, await_link, follow, info, peer, run  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import REDIS_SERVER, ServerProcess, logged  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import attempt, await_error, await_link, follow, info, peer, run
+from harness.resp import encode
+from harness.scripted_primary import HANG, ScriptedPrimary
+from harness.server_process import REDIS_SERVER, ServerProcess, logged
 
 STREAM_ID = b"a" * 40
 FULL = b"+FULLRESYNC " + STREAM_ID + b" 100\r\n"
 MARK = b"m" * 40
-HANG = object()  # The connection stays open, and nothing more is sent.
-
-
-class ScriptedPrimary:
-    """Answers each PSYNC with the next script, an iterable of bytes. Later ones get LOADING."""
-
-    def __init__(self, *scripts, port=0):
-        self.scripts = list(scripts)
-        self.requests = []
-        self.listener = socket.create_server(("127.0.0.1", port))
-        self.port = self.listener.getsockname()[1]
-        self.thread = threading.Thread(target=self._accept, daemon=True)
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                connection, _ = self.listener.accept()
-                with connection, contextlib.suppress(OSError, ValueError):
-                    self._serve(connection)
-
-    def _serve(self, connection):
-        lines = connection.makefile("rb")
-        while True:
-            count = int(lines.readline()[1:])
-            words = [lines.readline().strip() for _ in range(2 * count)][1::2]
-            if words[0] == b"PSYNC":
-                break
-            connection.sendall(b"+OK\r\n")
-        self.requests.append(words[1:])
-        for piece in self.scripts.pop(0) if self.scripts else [b"-LOADING later\r\n"]:
-            if piece is HANG:
-                break
-            connection.sendall(piece)
-        else:
-            connection.shutdown(socket.SHUT_WR)
-        while lines.read1(4096):  # A close with unread input would discard what was sent.
-            pass
 
 
 def rdb_of(*commands, flags=()):

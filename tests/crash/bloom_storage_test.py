@@ -8,13 +8,11 @@ import random
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from bloom_filters import add_items, chunks_of, header_of, items  # noqa: E402
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from replication import catch_up, follow, info  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import ServerProcess, aof_check  # noqa: E402
+from harness.bloom_filters import add_items, chunks_of, header_of, items
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import catch_up, follow, info
+from harness.resp import encode
+from harness.server_process import ServerProcess, aof_check
 
 DEADLINE_S = 180
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes", "--warmup", "no",

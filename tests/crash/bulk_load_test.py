@@ -7,14 +7,12 @@ import os
 import random
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from bulk_files import FIRST_FIELD_MS, KINDS, io_bytes, write_dump  # noqa: E402
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
-from skips import skip  # noqa: E402
-from small_volume import Skipped, Volume  # noqa: E402
+from harness.bulk_files import FIRST_FIELD_MS, KINDS, io_bytes, write_dump
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import encode
+from harness.server_process import ServerProcess
+from harness.skips import skip
+from harness.small_volume import Skipped, Volume
 
 ELEMENTS = 30000
 LIMITED = ["--maxmemory", "3mb"]

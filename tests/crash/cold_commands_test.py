@@ -16,18 +16,14 @@ marker of that era's values.
 
 import argparse
 import collections
-import os
 import random
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from resp import encode, parse  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (ServerProcess, add_server_argument, logged,  # noqa: E402
-                            server_under_test)
-from textures import TEXTURES, dictionaries_with, pool  # noqa: E402
+from harness.resp import encode, parse
+from harness.seeds import default_seed
+from harness.server_process import ServerProcess, add_server_argument, logged, server_under_test
+from textures import TEXTURES, dictionaries_with, pool
 
 FLAGS = logged("no", ["--enable-debug-command", "yes"])
 PIPELINE = 200

@@ -16,11 +16,9 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import ONLY, eventually, expect, run_campaign, run_cases  # noqa: E402
-from resp import ConnectionLost, encode  # noqa: E402
-from server_process import REPOSITORY, ServerProcess  # noqa: E402
+from harness.cases import ONLY, eventually, expect, run_campaign, run_cases
+from harness.resp import ConnectionLost, encode
+from harness.server_process import REPOSITORY, ServerProcess
 
 
 class Target:

@@ -18,13 +18,10 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import Failed, expect  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, aof_check, dropping, logged,
-                            server_under_test)
+from harness.cases import Failed, expect
+from harness.seeds import default_seed
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
+                                    aof_check, dropping, logged, server_under_test)
 
 VALUES = [b"value of key %d" % number for number in range(6)]
 

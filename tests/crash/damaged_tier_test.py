@@ -14,13 +14,11 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from replication import await_link, follow, info  # noqa: E402
-from resp import ReplyError, parse  # noqa: E402
-from saving import save  # noqa: E402
-from server_process import ServerProcess, aof_check  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import await_link, follow, info
+from harness.resp import ReplyError, parse
+from harness.server_process import ServerProcess, aof_check
+from saving import save
 
 FLAGS = ["--enable-debug-command", "yes", "--warmup", "no", "--save", "",
          "--max-replay-time", 600000]

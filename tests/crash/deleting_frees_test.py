@@ -19,12 +19,10 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, option, run_suite  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
-from skips import skip  # noqa: E402
-from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
+from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.server_process import ServerProcess
+from harness.skips import skip
+from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
 
 PATIENCE_S = 180
 SIZE = 2000

@@ -9,11 +9,9 @@ import os
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from saving import save  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.server_process import ServerProcess
+from saving import save
 
 MEGABYTE = 1 << 20
 LIMIT = 32 * MEGABYTE

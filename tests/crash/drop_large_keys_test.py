@@ -5,10 +5,8 @@ dropped, and only as many of them as the limit calls for."""
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.server_process import ServerProcess
 
 FLAGS = ["--appendonly", "no", "--save", "", "--enable-debug-command", "yes",
          "--max-disk-policy", "drop-coldest"]

@@ -23,21 +23,19 @@ import signal
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-import skips  # noqa: E402
-from cases import PROBLEMS, expect, option, run_campaign  # noqa: E402
-from endurance import trend  # noqa: E402
-from endurance.container import Container  # noqa: E402
-from endurance.workload import PATIENCE_S, WAYS, Workload  # noqa: E402
-from resp import ConnectionLost  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
-from small_volume import MEGABYTE, Skipped  # noqa: E402
-from swarm.campaign import leave  # noqa: E402
-from swarm.connections import Parser, encode  # noqa: E402
-from swarm.invariants import resident_bound  # noqa: E402
-from swarm.service import await_rest  # noqa: E402
-from swarm.volumes import used_bytes  # noqa: E402
+from endurance import trend
+from endurance.container import Container
+from endurance.workload import PATIENCE_S, WAYS, Workload
+from harness import skips
+from harness.campaign import leave
+from harness.cases import PROBLEMS, expect, option, run_campaign
+from harness.resp import ConnectionLost
+from harness.server_process import ServerProcess
+from harness.small_volume import MEGABYTE, Skipped
+from swarm.connections import Parser, encode
+from swarm.invariants import resident_bound
+from swarm.service import await_rest
+from swarm.volumes import used_bytes
 
 DISK_FACTOR = 3
 KILLS_END_AT = 0.4

@@ -20,13 +20,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import option, run_campaign  # noqa: E402
-from resp import ConnectionLost, ReplyError, encode, parse  # noqa: E402
-from server_process import ServerFailed, ServerProcess, logged  # noqa: E402
-from skips import skip  # noqa: E402
-from small_volume import MEGABYTE, Neighbour, Skipped, Volume  # noqa: E402
+from harness.cases import option, run_campaign
+from harness.resp import ConnectionLost, ReplyError, encode, parse
+from harness.server_process import ServerFailed, ServerProcess, logged
+from harness.skips import skip
+from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
 
 LIMIT_S = 5.0  # in which every request is answered
 RESUMES_S = 2.5  # in which writes are taken again once there is room

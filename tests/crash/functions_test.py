@@ -5,18 +5,15 @@ server is killed. After each start they are as they were last acknowledged, or s
   functions_test.py --self-test      redis-server, then with functions that nobody has asked for
 """
 
-import os
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import option, run_campaign  # noqa: E402
-from resp import ConnectionLost, ReplyError  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis,  # noqa: E402
-                            logged, surviving_kills)
+from harness.cases import option, run_campaign
+from harness.resp import ConnectionLost, ReplyError
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged,
+                                    surviving_kills)
 
 LIBRARIES = 4
 CODE = "#!lua name=lib%d\nredis.register_function('version%d', function() return %d end)"

@@ -7,7 +7,6 @@ or kept waiting long. Bounded in count and time (under a minute).
 """
 
 import argparse
-import os
 import random
 import select
 import socket
@@ -15,11 +14,9 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from resp import Client, ConnectionLost, encode  # noqa: E402
-from server_process import (REDIS_SERVER, ServerProcess, add_server_argument,  # noqa: E402
-                            memory_only, server_under_test)
+from harness.resp import Client, ConnectionLost, encode
+from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
+                                    server_under_test)
 
 MIB = 1 << 20
 LIMITS = ["--client-query-buffer-limit", "64mb", "--proto-max-bulk-len", "32mb"]

@@ -6,11 +6,9 @@ import os
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from bulk_files import io_bytes  # noqa: E402
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
+from harness.bulk_files import io_bytes
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.server_process import ServerProcess
 
 FLAGS = ["--appendonly", "no", "--save", "", "--enable-debug-command", "yes"]
 DAY_MS = 86_400_000

@@ -8,11 +8,9 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from replication import attempt, await_error, peer, run  # noqa: E402
-from server_process import REDIS_SERVER, ServerProcess, aof_check, logged  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.replication import attempt, await_error, peer, run
+from harness.server_process import REDIS_SERVER, ServerProcess, aof_check, logged
 
 KEYS = 5000
 

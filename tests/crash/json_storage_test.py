@@ -6,18 +6,15 @@
 
 import contextlib
 import json
-import os
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, option, run_suite  # noqa: E402
-from replication import info  # noqa: E402
-from resp import encode  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
+from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.replication import info
+from harness.resp import encode
+from harness.server_process import ServerProcess
 
 DEADLINE_S = 180
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes", "--warmup", "no",

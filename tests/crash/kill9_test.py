@@ -22,14 +22,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from ledger import Reader, Refused, all_workloads  # noqa: E402
-from resp import ConnectionLost  # noqa: E402
-from seeds import default_seed  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, aof_check, dropping, is_redis, logged,
-                            server_under_test)
+from harness.resp import ConnectionLost
+from harness.seeds import default_seed
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
+                                    aof_check, dropping, is_redis, logged, server_under_test)
+from ledger import Reader, Refused, all_workloads
 
 
 # So little memory that most keys are cold: rewrites are snapshots then, with spills under way.

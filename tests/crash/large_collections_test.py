@@ -18,17 +18,15 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import Failed, cases_in, eventually, expect, option, run_suite  # noqa: E402
-from kill9_test import Load  # noqa: E402
-from large_collections import (HASH, LIST, STREAM, VALUE_BYTES, CappedStream,  # noqa: E402
-                               LongQueue, WideHash, number_of, run_all, value, windows)
-from ledger import Counter, Reader  # noqa: E402
-from memory_limit_test import MB, figure  # noqa: E402
-from resp import ConnectionLost, ReplyError, parse  # noqa: E402
-from server_process import REDIS_SERVER, ServerProcess, aof_check  # noqa: E402
-from table_blocks import damage_live_tables  # noqa: E402
+from harness.cases import Failed, cases_in, eventually, expect, option, run_suite
+from harness.resp import ConnectionLost, ReplyError, parse
+from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
+from kill9_test import Load
+from large_collections import (HASH, LIST, STREAM, VALUE_BYTES, CappedStream, LongQueue, WideHash,
+                               number_of, run_all, value, windows)
+from ledger import Counter, Reader
+from memory_limit_test import MB, figure
+from table_blocks import damage_live_tables
 
 DEADLINE_S = 180
 LIMIT = 4 * MB

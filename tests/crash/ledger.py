@@ -7,7 +7,7 @@ check also notes what it found as the new starting point.
 
 import random
 
-from resp import ReplyError, encode, parse
+from harness.resp import ReplyError, encode, parse
 from textures import TEXTURES, pool
 
 

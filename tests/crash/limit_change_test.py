@@ -5,15 +5,12 @@
 """
 
 import itertools
-import os
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import eventually, expect, run_suite  # noqa: E402
-from resp import ConnectionLost  # noqa: E402
-from server_process import ServerProcess, logged  # noqa: E402
+from harness.cases import eventually, expect, run_suite
+from harness.resp import ConnectionLost
+from harness.server_process import ServerProcess, logged
 
 MB = 1 << 20
 SMALLEST_RING = MB // 2

@@ -19,11 +19,12 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from resp import ConnectionLost, encode, parse  # noqa: E402
-from seeds import default_seed  # noqa: E402
+from harness.resp import ConnectionLost, encode, parse  # noqa: E402
+from harness.seeds import default_seed  # noqa: E402
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
+                                    add_server_argument, aof_check, is_redis, logged,
+                                    server_under_test)
 from server_grammar import Generator  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, aof_check, is_redis, logged, server_under_test)
 
 DATABASES = 16
 FLAGS = ["--io-threads", "4", "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb",

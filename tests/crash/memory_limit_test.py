@@ -13,11 +13,9 @@ import os
 import random
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from resp import encode, parse  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import encode, parse
+from harness.server_process import ServerProcess
 
 MB = 1 << 20
 LIMIT = 8 * MB

@@ -5,20 +5,17 @@ Each case plants faults in healthy servers, behind the ledger's back, and expect
 """
 
 import contextlib
-import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import Failed, cases_in, expect, run_suite  # noqa: E402
-from operator_swarm.cluster import RaftCluster  # noqa: E402
-from operator_swarm.group import Group  # noqa: E402
-from operator_swarm.group_operations import confirm_one_write  # noqa: E402
-from operator_swarm.ledger import COUNTER, COUNTER_DATABASE, Kind, State  # noqa: E402
-from operator_swarm.load import state_after  # noqa: E402
-from operator_swarm_test import parse_options  # noqa: E402
-from resp import ReplyError  # noqa: E402
-from swarm.finding import Finding  # noqa: E402
+from harness.cases import Failed, cases_in, expect, run_suite
+from harness.resp import ReplyError
+from operator_swarm.cluster import RaftCluster
+from operator_swarm.group import Group
+from operator_swarm.group_operations import confirm_one_write
+from operator_swarm.ledger import COUNTER, COUNTER_DATABASE, Kind, State
+from operator_swarm.load import state_after
+from operator_swarm_test import parse_options
+from swarm.finding import Finding
 
 
 class PlainGroup(Group):

@@ -38,17 +38,15 @@ import tempfile
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-import skips  # noqa: E402
-from cases import Failed  # noqa: E402
-from operator_swarm.cluster import RaftCluster  # noqa: E402
-from operator_swarm.group import Group  # noqa: E402
-from server_process import add_server_argument, is_redis, server_under_test  # noqa: E402
-from small_volume import Skipped, Volume  # noqa: E402
-from swarm.campaign import Result, leave, parse_seeds, run_seeds  # noqa: E402
-from swarm.finding import Finding  # noqa: E402
-from swarm.server import log_tail  # noqa: E402
+from harness import skips
+from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.cases import Failed
+from harness.server_process import add_server_argument, is_redis, server_under_test
+from harness.small_volume import Skipped, Volume
+from operator_swarm.cluster import RaftCluster
+from operator_swarm.group import Group
+from swarm.finding import Finding
+from swarm.server import log_tail
 
 DEFAULT_SEEDS = "5-10"  # Between them, these have most of the operations that risk data.
 TOPOLOGIES = {"cluster": RaftCluster, "sentinel": Group}

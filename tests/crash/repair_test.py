@@ -16,9 +16,9 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from cases import Failed, expect, run_campaign  # noqa: E402
+from harness.cases import Failed, expect, run_campaign  # noqa: E402
+from harness.server_process import ServerFailed, ServerProcess, aof_check, logged  # noqa: E402
 from log_cases import listing, rewrite  # noqa: E402
-from server_process import ServerFailed, ServerProcess, aof_check, logged  # noqa: E402
 
 WRITES = 30
 WRITES_PER_SNAPSHOT = 10

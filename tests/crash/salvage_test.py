@@ -19,15 +19,13 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import cases_in, eventually, expect, option, run_suite  # noqa: E402
-from resp import parse  # noqa: E402
-from saving import save  # noqa: E402
-from server_process import ServerFailed, ServerProcess, aof_check  # noqa: E402
-from skips import skip  # noqa: E402
-from small_volume import Neighbour, Skipped, Volume  # noqa: E402
-from table_blocks import blocks_of  # noqa: E402
+from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.resp import parse
+from harness.server_process import ServerFailed, ServerProcess, aof_check
+from harness.skips import skip
+from harness.small_volume import Neighbour, Skipped, Volume
+from saving import save
+from table_blocks import blocks_of
 
 FLAGS = ["--appendonly", "yes", "--save", "", "--databases", "24", "--max-replay-time", "600000",
          "--enable-debug-command", "yes"]

@@ -1,7 +1,7 @@
 """Takes a snapshot on a server that may also start snapshots by itself."""
 
-from cases import eventually, expect
-from resp import Client
+from harness.cases import eventually, expect
+from harness.resp import Client
 
 
 def save(client: Client) -> None:

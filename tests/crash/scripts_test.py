@@ -6,18 +6,15 @@ is killed. Whoever adds all accounts up, at any moment and after each start, fin
   scripts_test.py --self-test      redis-server, then with a client that moves money in two steps
 """
 
-import os
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import option, run_campaign  # noqa: E402
-from resp import ConnectionLost  # noqa: E402
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis,  # noqa: E402
-                            logged, surviving_kills)
+from harness.cases import option, run_campaign
+from harness.resp import ConnectionLost
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged,
+                                    surviving_kills)
 
 ACCOUNTS = [b"account:%d" % i for i in range(40)]
 START = 1000

@@ -6,18 +6,15 @@ could have run one after the other; after a kill -9 what is there fits to it.
   serial_order_test.py --self-test     redis-server, then with a transaction without MULTI
 """
 
-import os
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import option, run_campaign  # noqa: E402
-from resp import ConnectionLost, parse  # noqa: E402
-from serial_order import Operation, SerialOrder  # noqa: E402
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
+from harness.cases import option, run_campaign
+from harness.resp import ConnectionLost, parse
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged
+from serial_order import Operation, SerialOrder
 
 KEYS = [b"key:%d" % i for i in range(30)]
 FLAGS = ["--enable-debug-command", "yes", "--io-threads", "4"]

@@ -14,26 +14,24 @@ import signal
 import sys
 import types
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-import skips  # noqa: E402
-from cases import Failed, cases_in, expect, run_suite  # noqa: E402
-from endurance import ledger, trend  # noqa: E402
-from server_process import aof_check, built  # noqa: E402
-from swarm import command_walk, commands, directory, embedding, faults, full_disk  # noqa: E402
-from swarm import invariants, losses, repairs, service, sharing  # noqa: E402
-from swarm.configuration import FIXED, MB, Configuration  # noqa: E402
-from swarm.connections import Connection, Lane, complete, exchange  # noqa: E402
-from swarm.contents import check_contents, settle  # noqa: E402
-from swarm.datatypes import TYPES, Target  # noqa: E402
-from swarm.durability import Durability  # noqa: E402
-from swarm.finding import Finding  # noqa: E402
-from swarm.framing import Single  # noqa: E402
-from swarm.members import Members  # noqa: E402
-from swarm.model import DROPS_ALL, DROPS_EXPIRING, NEVER, Model  # noqa: E402
-from swarm.population import Shape  # noqa: E402
-from swarm.server import Server  # noqa: E402
-from textures import MARKER, pool  # noqa: E402
+from endurance import ledger, trend
+from harness import skips
+from harness.cases import Failed, cases_in, expect, run_suite
+from harness.server_process import aof_check, built
+from swarm import (command_walk, commands, directory, embedding, faults, full_disk, invariants,
+                   losses, repairs, service, sharing)
+from swarm.configuration import FIXED, MB, Configuration
+from swarm.connections import Connection, Lane, complete, exchange
+from swarm.contents import check_contents, settle
+from swarm.datatypes import TYPES, Target
+from swarm.durability import Durability
+from swarm.finding import Finding
+from swarm.framing import Single
+from swarm.members import Members
+from swarm.model import DROPS_ALL, DROPS_EXPIRING, NEVER, Model
+from swarm.population import Shape
+from swarm.server import Server
+from textures import MARKER, pool
 
 PLAIN = {**FIXED, "eviction-action": "spill", "appendonly": "no", "save": "", "maxmemory": 0,
          "maxmemory-policy": "allkeys-lru", "max-disk": 0}

@@ -62,20 +62,18 @@ import tempfile
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-import skips  # noqa: E402
-from resp import ConnectionLost  # noqa: E402
-from server_process import add_server_argument, aof_check, built, server_under_test  # noqa: E402
-from small_volume import Skipped  # noqa: E402
-from swarm import incidents, sharing  # noqa: E402
-from swarm.campaign import Result, leave, parse_seeds, run_seeds  # noqa: E402
-from swarm.cluster import ClusterLife, is_clustered  # noqa: E402
-from swarm.embedding import is_embedded  # noqa: E402
-from swarm.finding import Finding  # noqa: E402
-from swarm.life import Life  # noqa: E402
-from swarm.server import log_tail  # noqa: E402
-from swarm.volumes import enter_mount_namespace  # noqa: E402
+from harness import skips
+from harness.campaign import Result, leave, parse_seeds, run_seeds
+from harness.resp import ConnectionLost
+from harness.server_process import add_server_argument, aof_check, built, server_under_test
+from harness.small_volume import Skipped
+from swarm import incidents, sharing
+from swarm.cluster import ClusterLife, is_clustered
+from swarm.embedding import is_embedded
+from swarm.finding import Finding
+from swarm.life import Life
+from swarm.server import log_tail
+from swarm.volumes import enter_mount_namespace
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,

@@ -12,10 +12,8 @@ import shutil
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from server_process import (REDIS_SERVER, ServerFailed, ServerProcess,  # noqa: E402
-                            add_server_argument, is_redis, logged, server_under_test)
+from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
+                                    is_redis, logged, server_under_test)
 
 GROUP = [("MULTI",), ("SET", "group:a", "1"), ("SET", "{other}group:b", "2"), ("INCR", "counter"),
          ("SELECT", "2"), ("SET", "group:c", "3"), ("SELECT", "0"), ("DEL", "before"), ("EXEC",)]

@@ -8,17 +8,14 @@ Under ThreadSanitizer this is the run that looks for races among waiters (tools/
   waiting_clients_test.py --self-test      redis-server, then with elements that are taken twice
 """
 
-import os
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-from cases import option, run_campaign  # noqa: E402
-from resp import ConnectionLost, encode  # noqa: E402
-from server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged  # noqa: E402
+from harness.cases import option, run_campaign
+from harness.resp import ConnectionLost, encode
+from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged
 
 FLAGS = ["--enable-debug-command", "yes"]
 KEYS = [b"queue:%d" % i for i in range(4)]

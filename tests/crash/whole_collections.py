@@ -14,13 +14,10 @@ import contextlib
 import json
 import os
 import re
-import sys
+
+from harness.resp import ReplyError, parse
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "compat"))
-
-from resp import ReplyError, parse  # noqa: E402
-
 MANUAL = os.path.join(HERE, "..", "..", "docs", "limits.md")
 HEADING = "## Commands that need a whole collection"
 PREFIX = "{whole}:"

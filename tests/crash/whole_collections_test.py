@@ -11,14 +11,12 @@ import re
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
-
-import whole_collections as whole  # noqa: E402
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from resp import ReplyError  # noqa: E402
-from server_process import ServerProcess  # noqa: E402
-from table_blocks import damage_live_tables  # noqa: E402
-from whole_collections import PREFIX, item  # noqa: E402
+import whole_collections as whole
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import ReplyError
+from harness.server_process import ServerProcess
+from table_blocks import damage_live_tables
+from whole_collections import PREFIX, item
 
 DEADLINE_S = 180
 # Snapshots happen only when a case asks for them, so that it knows what a restart replays.

@@ -26,8 +26,7 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "compat"))
-from server_process import reserve_port  # noqa: E402
+from harness.server_process import reserve_port  # noqa: E402
 
 LIBRARY, HOSTS = Path(sys.argv.pop(1)).resolve(), Path(sys.argv.pop(1)).resolve()
 PATIENCE_S = 60

@@ -16,15 +16,13 @@ import sys
 from pathlib import Path
 
 import yaml
+from harness.cases import ONLY, cases_in, expect, run_campaign, run_cases
+from harness.metrics_client import get
+from harness.namespaces import Namespaces, private_network
+from harness.nodes import BROKEN, PATIENCE_S, fields, is_error, wait_for
+from harness.resp import Client
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/cluster"))
-from nodes import BROKEN, PATIENCE_S, fields, is_error, wait_for  # noqa: E402
-from cases import ONLY, cases_in, expect, run_campaign, run_cases  # noqa: E402
-from metrics_client import get  # noqa: E402
-from namespaces import Namespaces, private_network  # noqa: E402
-from resp import Client  # noqa: E402
-
 FILES = ROOT / "tools/packaging/cluster"
 PASSWORD = "a-long-random-password"
 

@@ -20,8 +20,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/compat"))
 import getting_started_test  # noqa: E402
-from cases import cases_in, expect, run_cases  # noqa: E402
-from resp import encode  # noqa: E402
+from harness.cases import cases_in, expect, run_cases  # noqa: E402
+from harness.resp import encode  # noqa: E402
 
 PREFIX = "holdfast-test-%d" % os.getpid()
 # Unlike crun, runc also supports machines that have both versions of cgroups.

@@ -9,9 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "compat"))
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from server_process import ServerProcess, aof_check, free_port  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.server_process import ServerProcess, aof_check, free_port
 
 IS_ROOT = os.geteuid() == 0
 OWNER = (12345, 23456) if IS_ROOT else (os.geteuid(), os.getegid())

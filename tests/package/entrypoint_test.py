@@ -11,12 +11,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/compat"))
-from cases import cases_in, eventually, expect, run_suite  # noqa: E402
-from resp import Client, encode  # noqa: E402
-from server_process import aof_check  # noqa: E402
+from harness.cases import cases_in, eventually, expect, run_suite
+from harness.resp import Client, encode
+from harness.server_process import aof_check
 
+ROOT = Path(__file__).resolve().parents[2]
 ENTRYPOINT = ROOT / "tools/packaging/container/entrypoint"
 PASSWORD = b"--s3cret \"'\\x41 $(id) #\xff\xc2\xa0\nport 1 "
 EVERYWHERE, LOOPBACK = b"* -::*", b"127.0.0.1 -::1"

@@ -19,10 +19,9 @@ import socket
 import ssl
 import tempfile
 
-from cases import PROBLEMS, Failed, expect
 from described_case import ITEM, check_contents, expect_equal, expect_planted_key, start_twice
-from nodes import PATIENCE_S, Cluster, Node, run_tool, wait_for
-from peer_port_cases import RAFT_MARK
+from harness.cases import PROBLEMS, Failed, expect
+from harness.nodes import PATIENCE_S, RAFT_MARK, Cluster, Node, run_tool, wait_for
 from replica_case import MockPrimary, check_resumed
 
 PEER_PORT_OFFSET = 10000

@@ -23,10 +23,10 @@ import json
 import os
 import tempfile
 
-from cases import PROBLEMS, Failed, eventually, expect
-from key_contents import as_json, as_map, describe_all, describe_key, run_all
-from resp import ReplyError
-from server_process import ServerProcess
+from harness.cases import PROBLEMS, Failed, eventually, expect
+from harness.key_contents import as_json, as_map, describe_all, describe_key, run_all
+from harness.resp import ReplyError
+from harness.server_process import ServerProcess
 
 ITEM = "added by the test"
 CHANGE_AND_UNDO = {

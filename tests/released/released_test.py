@@ -22,17 +22,14 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+import cluster_case
+import described_case
+import replica_case
+from harness.cases import PROBLEMS, expect, select_names
+from harness.resp import parse
+from harness.server_process import ServerProcess, add_server_argument, aof_check, server_under_test
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / folder) for folder in ("compat", "cluster", "crash")]
-
-import cluster_case  # noqa: E402
-import described_case  # noqa: E402
-import replica_case  # noqa: E402
-from cases import PROBLEMS, expect, select_names  # noqa: E402
-from resp import parse  # noqa: E402
-from server_process import (ServerProcess, add_server_argument, aof_check,  # noqa: E402
-                            server_under_test)
-
 # How the directories were served that need other options than the defaults.
 OPTIONS = {
     "drop-log": ["--eviction-action", "drop"],

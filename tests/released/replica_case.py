@@ -11,12 +11,12 @@ The description has the fields of described_case.py, and `primary` is a map of t
 
 import queue
 
-from bad_primary_test import HANG, ScriptedPrimary
 from described_case import (ITEM, answer, check_contents, expect_equal, expect_planted_key,
                             run_probes, start_twice)
-from nodes import PATIENCE_S, fields, wait_for
-from resp import encode
-from server_process import ServerProcess
+from harness.nodes import PATIENCE_S, fields, wait_for
+from harness.resp import encode
+from harness.scripted_primary import HANG, ScriptedPrimary
+from harness.server_process import ServerProcess
 
 
 class MockPrimary(ScriptedPrimary):

@@ -19,16 +19,14 @@ import sys
 import tempfile
 from pathlib import Path
 
+from harness.cases import expect
+from harness.metrics_client import get, parse_metrics
+from harness.nodes import Cluster, fields, reserve_port, run_tool, wait_for
+from harness.replication import attempt, follow, info, run
+from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, aof_check,
+                                    logged, server_under_test)
+
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / folder) for folder in ("compat", "cluster")]
-
-from cases import expect  # noqa: E402
-from metrics_client import get, parse_metrics  # noqa: E402
-from nodes import Cluster, fields, reserve_port, run_tool, wait_for  # noqa: E402
-from replication import attempt, follow, info, run  # noqa: E402
-from server_process import (REPOSITORY, ServerProcess, add_server_argument,  # noqa: E402
-                            aof_check, logged, server_under_test)
-
 INCLUDE = Path(REPOSITORY, "engine", "include")
 CLUSTER_LISTS = {"cluster-info-fields", "cluster-metrics"}
 TIMEOUT_S = 300

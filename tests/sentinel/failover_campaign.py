@@ -23,16 +23,13 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path += [os.path.join(TESTS, folder) for folder in ("compat", "cluster", "libraries")]
-
-from cases import PROBLEMS, expect, option, run_campaign, select_names  # noqa: E402
-from nodes import is_error, wait_for  # noqa: E402
-from replication import attempt, info, run  # noqa: E402
-from sentinel_group import NAME, NEVER_MS, Group, follows, manual_settings  # noqa: E402
-from server_process import REDIS_SERVER, REPOSITORY, is_redis  # noqa: E402
-from workload import fill, value_of  # noqa: E402
-from writers import LIBRARIES, Writer, install_library  # noqa: E402
+from harness.cases import PROBLEMS, expect, option, run_campaign, select_names
+from harness.nodes import is_error, wait_for
+from harness.replication import attempt, info, run
+from harness.sentinel_group import NAME, NEVER_MS, Group, follows, manual_settings
+from harness.server_process import REDIS_SERVER, REPOSITORY, is_redis
+from harness.workload import fill, value_of
+from writers import LIBRARIES, Writer, install_library
 
 VALUE_BYTES = 4096
 KILL = "kill -9 of the primary, the failover and its return"

@@ -9,9 +9,9 @@ import os
 import subprocess
 import threading
 
-from cases import Failed, expect
-from installing import install
-from nodes import PATIENCE_S, wait_for
+from harness.cases import Failed, expect
+from harness.installing import install
+from harness.nodes import PATIENCE_S, wait_for
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients")
 INSTALL_TIMEOUT_S = 600

@@ -4,10 +4,10 @@ import contextlib
 import os
 from collections.abc import Iterator, Sequence
 
-from groups import SLOTS, SLOTS_PER_SHARD, ShardedCluster
-from nodes import wait_for
-from resp import Client
-from server_process import ServerProcess
+from harness.groups import SLOTS, SLOTS_PER_SHARD, ShardedCluster
+from harness.nodes import wait_for
+from harness.resp import Client
+from harness.server_process import ServerProcess
 from suites import Layout
 
 REFERENCE_FLAGS = ["--cluster-enabled", "yes", "--save", "", "--enable-debug-command", "yes",

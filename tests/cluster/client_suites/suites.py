@@ -12,7 +12,7 @@ import tarfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from installing import Command, Place, install_maven, install_npm, install_pip, run_tool
+from harness.installing import Command, Place, install_maven, install_npm, install_pip, run_tool
 
 THREE_EQUAL_SHARES = (0, 5461, 10923)
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]

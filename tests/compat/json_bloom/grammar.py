@@ -8,8 +8,8 @@ import math
 import struct
 from typing import NamedTuple
 
+from harness.resp import to_bytes
 from json_bloom.documents import BAD_TEXTS, FRACTIONS, INTEGERS, LARGE_ITEMS, Dice, Paths, Texts
-from resp import to_bytes
 
 SECTION_COMMANDS = 250
 DOCUMENTS, FILTERS = ("doc0", "doc1", "doc2"), ("bf0", "bf1", "bf2")

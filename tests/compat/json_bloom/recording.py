@@ -11,7 +11,7 @@ import string
 import zlib
 from typing import NamedTuple
 
-from resp import encode
+from harness.resp import encode
 
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 REPLIES_PATH = os.path.join(FOLDER, "recorded_replies.txt")

@@ -19,18 +19,10 @@ The commands that meet one of these faults are left out:
 
 import itertools
 import json
-import os
 import re
-import sys
 
-import newer_server
-from cases import option
-from resp import ConnectionLost, elements, encode, parse
-from server_process import ServerProcess
+from harness.resp import ConnectionLost, elements, encode, parse
 
-MODULES = option("--modules", default=os.environ.get("HOLDFAST_REDIS_MODULES"), metavar="FOLDER",
-                 help="the folder with rejson.so and redisbloom.so of Redis 8.8 "
-                      "(default: $HOLDFAST_REDIS_MODULES)")
 TRIAL_KEY = b"trial"
 ARITHMETIC = {b"JSON.NUMINCRBY", b"JSON.NUMMULTBY", b"JSON.NUMPOWBY"}
 FAIL_HALFWAY = ARITHMETIC | {b"JSON.ARRINSERT", b"JSON.ARRAPPEND", b"JSON.MERGE", b"JSON.CLEAR"}
@@ -39,19 +31,6 @@ FRACTIONS_ONLY = re.compile(rb"\[(?:-?\d+[.e][-\de]+[,\]])+(?<=\])")
 INTEGERS_ONLY = re.compile(rb"\[[-\d,]+\]")
 LONG_INTEGER = re.compile(rb"(?<![.\d])\d{19,20}(?![.\de])")
 RESP3_DOUBLE = re.compile(rb"^,(-?\d[\d.]*(?:e[-+]\d+)?)\r$", re.MULTILINE)
-
-
-def redis_with_modules(modules, flags=("--save", ""), **options):
-    """Ends the program if Redis or a module is missing."""
-    binary = newer_server.redis8_server()
-    if not binary:
-        sys.exit("Redis 8.8 is missing: run tools/dev/install-references")
-    paths = [os.path.abspath(os.path.join(modules or "", name))
-             for name in ("rejson.so", "redisbloom.so")]
-    if not modules or not all(map(os.path.isfile, paths)):
-        sys.exit("--modules must name a folder with rejson.so and redisbloom.so")
-    loads = [word for path in paths for word in ("--loadmodule", path)]
-    return ServerProcess(binary, [*loads, "--crash-log-enabled", "no", *flags], **options)
 
 
 def run_section(server, section, send, left_out=()):

@@ -1,17 +1,11 @@
 """A small disk and a memory cgroup for one server."""
 
-import os
-import sys
 import tempfile
 from pathlib import Path
 
-from server_process import REPOSITORY
-from small_volume import Skipped, Volume
+from harness.page_cache import CannotLimit, parent_cgroup
+from harness.small_volume import Skipped, Volume
 from swarm.volumes import enter_mount_namespace
-
-sys.path.append(os.path.join(REPOSITORY, "bench"))
-
-from beyond.page_cache import CannotLimit, parent_cgroup  # noqa: E402
 
 
 class Cgroup:

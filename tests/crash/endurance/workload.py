@@ -3,9 +3,9 @@
 import itertools
 import time
 
-from cases import eventually, expect
 from endurance.ledger import NEVER, QUEUE, Ledger, batches, name_of, now_ms, size_of, value_of
-from resp import ReplyError
+from harness.cases import eventually, expect
+from harness.resp import ReplyError
 from swarm.framing import is_refusal
 from swarm.full_disk import PAUSE_S, PIPELINE_BYTES, REFUSALS, REFUSED_PIPELINES
 

@@ -6,9 +6,9 @@ import os
 import shutil
 import subprocess
 
-from nodes import BROKEN, PATIENCE_S, is_error
+from harness.nodes import BROKEN, PATIENCE_S, is_error
+from harness.resp import encode, parse
 from operator_swarm.servers import Standalone
-from resp import encode, parse
 from swarm.finding import Finding
 
 OPENER = {"appendonly": "no", "save": '""', "io-threads": 1}

@@ -3,7 +3,7 @@
 import itertools
 import shutil
 
-from nodes import Cluster, is_error
+from harness.nodes import Cluster, is_error
 from operator_swarm import cluster_operations
 from operator_swarm.deployment import FIXED, MEMORY, Deployment
 from operator_swarm.ledger import State

@@ -7,7 +7,7 @@ acknowledged write must survive, unless a restore undoes it.
 import contextlib
 import time
 
-from nodes import BROKEN
+from harness.nodes import BROKEN
 
 
 def lose_node(cluster, rng):

@@ -7,13 +7,13 @@ import random
 import shutil
 import time
 
-from cases import Failed
-from nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
+from harness.cases import Failed
+from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
+from harness.resp import parse
+from harness.small_volume import Neighbour, Volume
 from operator_swarm.backups import Backups
 from operator_swarm.ledger import Kind, Ledger, State, first_error
 from operator_swarm.load import Load
-from resp import parse
-from small_volume import Neighbour, Volume
 from swarm.finding import Finding
 
 VOLUME_MEGABYTES = 96

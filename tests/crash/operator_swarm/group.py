@@ -1,11 +1,11 @@
 """A primary with two replicas under three Sentinels. Any of the servers may be Redis."""
 
+from harness.server_process import REDIS_SERVER, is_redis
 from operator_swarm import group_operations
 from operator_swarm.deployment import FIXED, MEMORY, Deployment
 from operator_swarm.ledger import State
 from operator_swarm.sentinels import Sentinels
 from operator_swarm.servers import Standalone
-from server_process import REDIS_SERVER, is_redis
 from swarm.finding import Finding
 
 # A clean stop must wait for the replicas even on a very slow machine.

@@ -11,7 +11,7 @@ has lost data never returns as the primary, and cannot be promoted before it has
 import contextlib
 import time
 
-from nodes import BROKEN, fields, is_error
+from harness.nodes import BROKEN, fields, is_error
 from operator_swarm.ledger import State
 from swarm.finding import Finding
 

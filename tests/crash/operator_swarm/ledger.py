@@ -9,8 +9,8 @@ import enum
 import random
 import threading
 
-from nodes import TRANSIENT, is_error, wait_for
-from resp import parse
+from harness.nodes import TRANSIENT, is_error, wait_for
+from harness.resp import parse
 from swarm.finding import Finding, short
 
 LISTS = 3

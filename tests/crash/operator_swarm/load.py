@@ -5,10 +5,9 @@ import random
 import threading
 import time
 
-from nodes import BROKEN, NOTHING_RAN, is_error
-from operator_swarm.ledger import (COUNTER, COUNTER_DATABASE, INCREMENTS, Kind, State,
-                                   first_error)
-from resp import parse
+from harness.nodes import BROKEN, NOTHING_RAN, is_error
+from harness.resp import parse
+from operator_swarm.ledger import COUNTER, COUNTER_DATABASE, INCREMENTS, Kind, State, first_error
 
 CLIENTS = 2
 PAUSE_S = 0.09

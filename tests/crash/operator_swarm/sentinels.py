@@ -2,9 +2,9 @@
 
 import time
 
-from nodes import is_error
+from harness.nodes import is_error
+from harness.server_process import REDIS_SERVER
 from operator_swarm.servers import Standalone
-from server_process import REDIS_SERVER
 
 NAME = "main"
 COUNT, QUORUM = 3, 2

@@ -7,9 +7,9 @@ import shutil
 import subprocess
 import types
 
-import metrics_client
-from nodes import BROKEN, PATIENCE_S, Node, fields, is_error, reserve_port, wait_for
-from server_process import is_redis
+from harness import metrics_client
+from harness.nodes import BROKEN, PATIENCE_S, Node, fields, is_error, reserve_port, wait_for
+from harness.server_process import is_redis
 from swarm.finding import Finding
 
 SMALLEST_DAMAGED_TABLE = 32 << 10

@@ -1,6 +1,6 @@
 """Disturbances by clients that wait, listen, stop reading or leave."""
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm.commands import SCRATCH, whole
 from swarm.connections import EVERYTHING, complete
 from swarm.datatypes import TYPES

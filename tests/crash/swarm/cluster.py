@@ -9,15 +9,15 @@ import contextlib
 import functools
 import os
 
-from resp import ConnectionLost, ReplyError
+from harness.resp import ConnectionLost, ReplyError
 from swarm.configuration import Configuration
 from swarm.disturbances import switch_log
 from swarm.durability import Durability
 from swarm.finding import Finding
 from swarm.followers import FOLLOWER_DISTURBANCES
-from swarm.replicas import attach_replica
 from swarm.life import Life
 from swarm.members import Failed, Members
+from swarm.replicas import attach_replica
 
 # These seeds are odd, so they never embed the store.
 CLUSTERED_EVERY, FIRST_CLUSTERED = 20, 3

@@ -7,7 +7,7 @@ race in the server.
 import select
 import time
 
-from resp import ConnectionLost, ReplyError
+from harness.resp import ConnectionLost, ReplyError
 from swarm.finding import Finding, short
 from swarm.framing import Request
 

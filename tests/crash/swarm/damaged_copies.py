@@ -4,7 +4,7 @@ no key may be lost, and the operator has almost nothing to do."""
 import contextlib
 import os
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm import faults, losses, repairs, replicas
 from swarm.damage import SETTINGS
 from swarm.finding import Finding, short

@@ -10,8 +10,8 @@ import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from metrics_client import get, parse_metrics
-from resp import ReplyError
+from harness.metrics_client import get, parse_metrics
+from harness.resp import ReplyError
 from swarm.configuration import MAIN, TUNING, UNRELEASED, Configuration
 from swarm.contents import DATABASES
 from swarm.finding import Finding, short

@@ -5,7 +5,7 @@ the allocated bytes stay at the limit. A script writes the keys, which is much c
 them. They are in a database that the model does not follow.
 """
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm import invariants
 from swarm.configuration import MB
 from swarm.finding import Finding, short

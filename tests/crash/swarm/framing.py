@@ -2,7 +2,7 @@
 
 import hashlib
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm.datatypes import OK
 from swarm.finding import Finding, short
 

@@ -4,8 +4,8 @@ import itertools
 import os
 import time
 
-from resp import ReplyError
-from small_volume import Neighbour
+from harness.resp import ReplyError
+from harness.small_volume import Neighbour
 from swarm import backlogs
 from swarm.configuration import MB, NO_TIER
 from swarm.faults import files_in

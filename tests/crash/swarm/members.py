@@ -2,16 +2,11 @@
 
 import collections
 import contextlib
-import os
-import sys
 
+from harness.nodes import Cluster, Failed, wait_for
 from swarm.configuration import MAIN, MB, Configuration
 from swarm.finding import Finding, short
 from swarm.server import Server
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "cluster"))
-
-from nodes import Cluster, Failed, wait_for  # noqa: E402
 
 SIZE = 3
 # A timeout that is longer than the default makes unplanned elections rare on a busy machine.

@@ -3,7 +3,7 @@
 import os
 import shutil
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm import directory, losses
 from swarm.contents import apply
 from swarm.datatypes import OK

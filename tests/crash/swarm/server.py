@@ -5,8 +5,8 @@ import signal
 import socket
 import subprocess
 
-from resp import ConnectionLost, ReplyError
-from server_process import ServerFailed, ServerProcess
+from harness.resp import ConnectionLost, ReplyError
+from harness.server_process import ServerFailed, ServerProcess
 from swarm.connections import Connection, complete
 from swarm.finding import Finding, short, wait_until
 from swarm.invariants import parse_info, reply_bound_s

@@ -5,7 +5,7 @@ import re
 import shutil
 import time
 
-from resp import ReplyError
+from harness.resp import ReplyError
 from swarm.commands import SCRATCH
 from swarm.finding import Finding, short, wait_until
 from textures import pool

@@ -12,8 +12,8 @@ import runpy
 import sys
 import time
 
-from resp import ConnectionLost
-from server_process import REPOSITORY
+from harness.resp import ConnectionLost
+from harness.server_process import REPOSITORY
 from swarm import clients, disturbances, incidents
 from swarm.configuration import Configuration
 from swarm.connections import call_at, complete

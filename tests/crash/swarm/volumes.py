@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from small_volume import Skipped
+from harness.small_volume import Skipped
 
 CLONE_NEWNS = 0x00020000
 MS_REC, MS_PRIVATE = 1 << 14, 1 << 18

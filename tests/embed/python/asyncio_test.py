@@ -7,7 +7,7 @@ import redis
 import redis.asyncio
 
 import holdfast
-from harness import PATIENCE, Case, address_of, wait_for_blocked
+from fixtures import PATIENCE, Case, address_of, wait_for_blocked
 
 
 class AsyncResp3Test(Case, unittest.IsolatedAsyncioTestCase):

@@ -12,7 +12,7 @@ import redis
 import redis.utils
 
 import holdfast
-from harness import PATIENCE, Case, wait_for_blocked, wait_until
+from fixtures import PATIENCE, Case, wait_for_blocked, wait_until
 
 
 class Resp3Test(Case):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import holdfast
 import redis
-from harness import Case, wait_for_blocked
+from fixtures import Case, wait_for_blocked
 
 HERE = Path(__file__).resolve().parent
 

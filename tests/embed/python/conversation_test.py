@@ -5,7 +5,7 @@ from unittest import mock
 import redis
 
 import holdfast
-from harness import Case
+from fixtures import Case
 from holdfast._conversation import _HANDOVER_NOTICE, Conversation
 from holdfast._resp import ReplySplitter, pack, split_requests
 

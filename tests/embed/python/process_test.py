@@ -5,12 +5,12 @@ import subprocess
 import sys
 import textwrap
 
-from harness import PATIENCE, Case
+from fixtures import PATIENCE, Case
 
 PRELUDE = """
 import asyncio, os, signal, sys, threading
 import holdfast
-from harness import wait_for_blocked, wait_until
+from fixtures import wait_for_blocked, wait_until
 directory = sys.argv[1]
 """
 
@@ -137,7 +137,7 @@ class ProcessTest(Case):
     def test_callback_thread_yields_to_other_greenlets(self):
         said = self.run_program("""
             import _thread, redis, time
-            from harness import address_of
+            from fixtures import address_of
 
             # gevent replaces these two functions, and runs the other greenlets during a sleep.
             slept, called, sleep = threading.Event(), threading.Event(), time.sleep

@@ -14,7 +14,7 @@ import threading
 import redis
 
 import holdfast
-from harness import PATIENCE, Case, address_of, wait_for_blocked, wait_until
+from fixtures import PATIENCE, Case, address_of, wait_for_blocked, wait_until
 
 
 class StoreTest(Case):

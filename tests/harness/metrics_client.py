@@ -5,7 +5,7 @@ import collections
 import http.client
 import re
 
-from cases import expect
+from harness.cases import expect
 
 Reply = collections.namedtuple("Reply", "status headers text")
 

@@ -7,10 +7,10 @@ import random
 import threading
 import time
 
-import newer_server
-from cases import Failed, eventually, expect
-from resp import ConnectionLost, ReplyError, parse
-from server_process import REDIS_SERVER, ServerProcess
+from harness import references
+from harness.cases import Failed, eventually, expect
+from harness.resp import ConnectionLost, ReplyError, parse
+from harness.server_process import REDIS_SERVER, ServerProcess
 
 DATABASES = (0, 3)
 PATIENCE_S = 60
@@ -23,8 +23,8 @@ PEER_FLAGS = ["--save", "", "--repl-diskless-sync-delay", "0", "--repl-backlog-s
 def peers() -> list[str]:
     """Debian's redis-server and the newer references. A missing one is reported as a skip."""
     found = [REDIS_SERVER]
-    for path, skip in ((newer_server.redis8_server(), newer_server.skip_redis8),
-                       (newer_server.valkey_server(), newer_server.skip_valkey)):
+    for path, skip in ((references.redis8_server(), references.skip_redis8),
+                       (references.valkey_server(), references.skip_valkey)):
         if path:
             found.append(path)
         else:

@@ -7,9 +7,9 @@ import socket
 import threading
 import time
 
-from nodes import BROKEN, NOTHING_RAN, is_error, wait_for
-from cases import Failed, expect
-from resp import parse
+from harness.cases import Failed, expect
+from harness.nodes import BROKEN, NOTHING_RAN, is_error, wait_for
+from harness.resp import parse
 
 DONE, REFUSED, UNKNOWN = "done", "refused", "unknown"
 MEGABYTE = 1 << 20

@@ -16,8 +16,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from xml.sax.saxutils import escape
 
-from bounded import run_bounded
-from server_process import REPOSITORY
+from harness.bounded import run_bounded
+from harness.server_process import REPOSITORY
 
 BUILD_TIMEOUT_S = 600
 DONE = ".installed"  # a folder without it was left half-way

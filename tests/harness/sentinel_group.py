@@ -1,21 +1,17 @@
 """A primary with replicas under real Sentinels. Each server may be Holdfast or Redis.
 
 Every process has a configuration file, which Sentinel has it rewrite, and keeps its port across
-restarts. Importing this module puts tests/cluster on the module path.
+restarts.
 """
 
 import os
 import re
 import subprocess
-import sys
 
-from cases import Failed, expect
-from replication import attempt, info, run
-from server_process import REDIS_SERVER, REPOSITORY, ServerProcess, is_redis
-
-sys.path.append(os.path.join(REPOSITORY, "tests", "cluster"))
-
-from nodes import CRASH_REPORT, PATIENCE_S, is_error, reserve_port, wait_for  # noqa: E402
+from harness.cases import Failed, expect
+from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, reserve_port, wait_for
+from harness.replication import attempt, info, run
+from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, is_redis
 
 NAME = "mymaster"
 NEVER_MS = 600_000  # With this time for detecting a failure, a slow machine causes no failover.

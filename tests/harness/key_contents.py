@@ -6,7 +6,7 @@ The digests in the released archives were computed from exactly this form, so it
 import hashlib
 import json
 
-from resp import ReplyError, parse
+from harness.resp import ReplyError, parse
 
 COMMANDS_AT_ONCE = 500
 

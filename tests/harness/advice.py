@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from resp import Client
+from harness.resp import Client
 
 KEYS_PER_CALL = 100
 READ_THROUGH = """

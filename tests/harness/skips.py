@@ -8,14 +8,14 @@ with the skips that CI expects.
 import os
 import sys
 
-from server_process import REPOSITORY, SKIPPED
+from harness.server_process import REPOSITORY, SKIPPED
 
 _skipped = []
 
 
 def suite_name():
     """The name of the running suite in ctest, such as compat/streams or libraries."""
-    path = os.path.relpath(os.path.abspath(sys.argv[0]), os.path.join(REPOSITORY, "tests"))
+    path = os.path.relpath(os.path.realpath(sys.argv[0]), os.path.join(REPOSITORY, "tests"))
     return path.removesuffix("_test.py").removesuffix("/run")
 
 

@@ -16,11 +16,14 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
-import certificates
-from resp import Client, ConnectionLost, Status, encode
+from harness import certificates
+from harness.resp import Client, ConnectionLost, Status, encode
 
-REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# This package is reached through links, which an archive may have replaced with copies.
+REPOSITORY = str(next(folder for folder in Path(__file__).resolve().parents
+                      if (folder / "CMakePresets.json").exists()))
 REDIS_SERVER = shutil.which("redis-server") or "/usr/bin/redis-server"
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 SKIPPED = 77  # the exit status of a suite that could not test everything, see skips.py

@@ -10,7 +10,7 @@ import os
 import socket
 import threading
 
-from resp import RECEIVE_BYTES
+from harness.resp import RECEIVE_BYTES
 
 
 def socket_name(local_port, remote_port):

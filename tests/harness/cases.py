@@ -8,10 +8,10 @@ import sys
 import tempfile
 import time
 
-import skips
-from resp import ConnectionLost
-from seeds import default_seed
-from server_process import ServerFailed, add_server_argument, server_under_test
+from harness import skips
+from harness.resp import ConnectionLost
+from harness.seeds import default_seed
+from harness.server_process import ServerFailed, add_server_argument, server_under_test
 
 
 class Failed(Exception):

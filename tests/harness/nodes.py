@@ -6,8 +6,8 @@
         cluster.settle()                        # starts what is down and waits for all nodes
         cluster.expect_equal_digests()
 
-Importing this module puts tests/compat and tests/crash on the module path. Every process is ended
-by its id. Leaving the `with` block fails if a node has crashed, and prints the logs on any failure.
+Every process is ended by its id. Leaving the `with` block fails if a node has crashed, and prints
+the logs on any failure.
 """
 
 import os
@@ -15,20 +15,18 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path += [os.path.join(TESTS, "compat"), os.path.join(TESTS, "crash")]
+from harness.cases import Failed, expect
+from harness.links import Links
+from harness.resp import Client, ConnectionLost, ReplyError
+from harness.server_process import REPOSITORY, ServerProcess, reserve_port
 
-from cases import Failed, expect  # noqa: E402
-from links import Links  # noqa: E402
-from resp import Client, ConnectionLost, ReplyError  # noqa: E402
-from server_process import ServerProcess, reserve_port  # noqa: E402
-
+TESTS = os.path.join(REPOSITORY, "tests")
 PATIENCE_S = int(os.environ.get("HOLDFAST_PATIENCE_S", 90))  # Only a failing test waits this long.
 # A case that relies on its leader uses these flags, so that a busy machine causes no election.
 STEADY = ["--cluster-election-timeout-ms", "3000"]
+RAFT_MARK, TWIN_MARK, TUNNEL_MARK = b"R", b"T", b"M"  # One of these precedes the TLS handshake.
 BROKEN = (OSError, ConnectionLost)
 NOTHING_RAN = ("MOVED", "CLUSTERDOWN", "LOADING")
 TRANSIENT = NOTHING_RAN + ("UNCERTAIN",)

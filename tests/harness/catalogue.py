@@ -1,7 +1,7 @@
 """The libraries: one row each, with what its case shows.
 
-The case stands in LANGUAGE/FILE and is run with REDIS_URL and REDIS_PORT; it ends with status 0 and
-prints nothing if all is as documented.
+The case is tests/libraries/LANGUAGE/FILE and is run with REDIS_URL and REDIS_PORT. It ends with
+status 0 and prints nothing if all is as documented.
 """
 
 from dataclasses import dataclass

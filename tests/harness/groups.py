@@ -14,8 +14,8 @@ import os
 import string
 import textwrap
 
-from nodes import BROKEN, Cluster, run_tool, wait_for
-from cases import PROBLEMS, Failed
+from harness.cases import PROBLEMS, Failed
+from harness.nodes import BROKEN, Cluster, run_tool, wait_for
 
 SlotMap = collections.namedtuple("SlotMap", "version groups owners wanted moves")
 SLOTS, SLOTS_PER_SHARD = 16384, 64

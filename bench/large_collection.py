@@ -17,6 +17,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
+from harness.checks import LONG_PATIENCE_S, eventually
 from harness.resp import Status, encode
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, is_redis,
                                     logged, server_under_test)
@@ -41,13 +42,6 @@ class Large:
         lines = self.client.must("INFO", section).decode().split("\r\n")
         return dict(line.split(":", 1) for line in lines if ":" in line)
 
-    def wait_for(self, done: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + 600
-        while not done():
-            if time.monotonic() > deadline:
-                sys.exit("a step does not end")
-            time.sleep(0.02)
-
     def fill_small(self) -> None:
         for start in range(0, SMALL_KEYS, 1000):
             self.client.send(b"".join(encode(b"SET", b"key:%d" % n, b"v" * 32)
@@ -68,7 +62,9 @@ class Large:
 
     def save(self) -> None:
         self.client.must("BGSAVE")
-        self.wait_for(lambda: self.info("persistence")["rdb_bgsave_in_progress"] == "0")
+        eventually("the snapshot ends",
+                   lambda: self.info("persistence")["rdb_bgsave_in_progress"] == "0",
+                   LONG_PATIENCE_S, longest_pause_s=0.02)
         if self.info("persistence")["rdb_last_bgsave_status"] != "ok":
             sys.exit("the snapshot failed")
 
@@ -87,7 +83,7 @@ class Large:
                 self.client.must("CONFIG", "SET", "maxmemory", limit)
             return tiering["cold_keys"] != "0"
 
-        self.wait_for(is_cold)
+        eventually("the collection is cold", is_cold, LONG_PATIENCE_S, longest_pause_s=0.02)
 
     def load(self) -> None:
         self.client.must("CONFIG", "SET", "maxmemory", 0)
@@ -119,7 +115,8 @@ class Large:
 
     def expire(self) -> None:
         self.client.must("PEXPIRE", "large", 1)
-        self.wait_for(lambda: self.client.must("EXISTS", "large") == 0)
+        eventually("the collection is gone", lambda: self.client.must("EXISTS", "large") == 0,
+                   LONG_PATIENCE_S, longest_pause_s=0.02)
 
     def steps(self) -> Iterator[tuple[str, Callable[[], None]]]:
         yield "nothing", lambda: time.sleep(2)

@@ -24,7 +24,7 @@ import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
-from harness.cases import Failed, expect
+from harness.checks import Failed, expect
 from harness.metrics_client import FIELD_OF_METRIC, basic, differences, get, read_info
 from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, free_port,
                                     server_under_test)

@@ -33,6 +33,7 @@ from collections.abc import Iterator, Sequence
 
 from compare import machine, ratio, table
 from harness.catalogue import CASES
+from harness.checks import LONG_PATIENCE_S
 from harness.installing import Command, NotInstalled, install
 from harness.resp import encode
 from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, logged,
@@ -40,7 +41,6 @@ from harness.server_process import (REPOSITORY, ServerProcess, add_server_argume
 
 TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests")
 JOBS_PROGRAM = os.path.join(TESTS, "libraries", "python", "queue_backlog_jobs.py")
-INSTALL_TIMEOUT_S = 600
 OTHER_KEYS = 1000
 OTHER_VALUE = b"v" * 32
 OTHER_INTERVAL_S = 0.001
@@ -267,7 +267,7 @@ def main() -> int:
     binary = server_under_test(arguments)
     case = next(case for case in CASES if case.name == arguments.library)
     try:
-        command = install(arguments.cache, INSTALL_TIMEOUT_S, case.language, case.packages,
+        command = install(arguments.cache, LONG_PATIENCE_S, case.language, case.packages,
                           JOBS_PROGRAM)
     except NotInstalled as reason:
         sys.exit("%s cannot be installed: %s" % (case.name, reason))

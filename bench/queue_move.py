@@ -17,6 +17,7 @@ import threading
 import time
 
 from harness.catalogue import CASES
+from harness.checks import LONG_PATIENCE_S
 from harness.installing import Command, install
 from harness.replication import catch_up, follow, info, peer, run
 from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add_server_argument,
@@ -24,7 +25,6 @@ from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, add
 
 TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests")
 JOBS_PROGRAM = os.path.join(TESTS, "libraries", "python", "queue_move_jobs.py")
-INSTALL_TIMEOUT_S = 600
 PHASE_S = 2
 
 
@@ -96,7 +96,7 @@ def main() -> int:
     parser.add_argument("--cache", default=os.path.join(REPOSITORY, "build", "libraries"))
     arguments = parser.parse_args()
     case = next(case for case in CASES if case.name == "dramatiq")
-    command = install(arguments.cache, INSTALL_TIMEOUT_S, case.language, case.packages,
+    command = install(arguments.cache, LONG_PATIENCE_S, case.language, case.packages,
                       JOBS_PROGRAM)
     with peer(arguments.source) as old, \
             ServerProcess(server_under_test(arguments), logged("everysec")) as new:

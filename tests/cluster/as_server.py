@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import Cluster
 from harness.server_process import holdfast_server
 

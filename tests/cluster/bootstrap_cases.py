@@ -8,7 +8,7 @@ import itertools
 import os
 import shutil
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.metrics_client import get
 from harness.nodes import Node, is_error, reserve_port, wait_for
 from recovery_cases import expect_refusal

@@ -25,10 +25,11 @@ from dataclasses import dataclass
 
 from harness import skips
 from harness.bounded import end_group
-from harness.cases import expect, option, run_campaign, run_cases, select_names
+from harness.cases import option, run_campaign, run_cases, select_names
 from harness.catalogue import CASES, Case
+from harness.checks import LONG_PATIENCE_S, PATIENCE_S, expect
 from harness.installing import NotInstalled, install
-from harness.nodes import PATIENCE_S, TESTS, Cluster, is_error, wait_for
+from harness.nodes import TESTS, Cluster, is_error, wait_for
 from harness.server_process import REPOSITORY
 
 JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
@@ -40,7 +41,6 @@ LIBRARIES = {case.name: case for case in (
 SENTINEL_FLAGS = ("--cluster-sentinel-name shop --user app on >app-secret ~* &* +@all "
                   "--user finder on >finder-secret &* +@connection -@dangerous +sentinel "
                   "-sentinel|failover +subscribe +psubscribe").split()
-INSTALL_TIMEOUT_S = 600
 STEPS = 3  # A program has recovered when so many further steps have succeeded.
 
 
@@ -218,7 +218,7 @@ def install_programs(offered, options):
     for program in (each for each in offered if each.name in names):
         library = LIBRARIES[program.library]
         try:
-            commands[program] = install(options.cache, INSTALL_TIMEOUT_S, library.language,
+            commands[program] = install(options.cache, LONG_PATIENCE_S, library.language,
                                         library.packages,
                                         os.path.join(TESTS, "cluster", "clients", program.file))
         except NotInstalled as reason:

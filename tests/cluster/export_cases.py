@@ -4,7 +4,7 @@ import os
 import socket
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
 from harness.replication import peer, run
 from harness.resp import encode, parse

@@ -5,7 +5,7 @@ import contextlib
 import os
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
 from harness.server_process import REPOSITORY
 from harness.workload import MEGABYTE, expect_filled, fill, value_of

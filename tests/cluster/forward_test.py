@@ -11,7 +11,8 @@ import tempfile
 import threading
 import time
 
-from harness.cases import ONLY, cases_in, expect, run_campaign, run_cases
+from harness.cases import ONLY, cases_in, run_campaign, run_cases
+from harness.checks import expect
 from harness.nodes import STEADY, Cluster, fields, is_error, wait_for
 from harness.resp import encode, parse
 

@@ -3,7 +3,7 @@
 import os
 
 from harness import skips
-from harness.cases import Failed, expect
+from harness.checks import Failed, expect
 from harness.nodes import TRANSIENT, is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume
 from harness.workload import value_of

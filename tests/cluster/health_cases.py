@@ -8,7 +8,7 @@ import subprocess
 import types
 
 from harness import skips
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import TESTS, is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume
 from harness.workload import MEGABYTE, expect_filled, fill, value_of

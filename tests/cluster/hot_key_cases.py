@@ -3,7 +3,7 @@
 import itertools
 import re
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import wait_for
 from harness.resp import parse
 from stage import without_election

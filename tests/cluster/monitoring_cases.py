@@ -6,7 +6,7 @@ import re
 import subprocess
 
 from feature_cases import reopen_store_of
-from harness.cases import expect
+from harness.checks import expect
 from harness.metrics_client import basic, get, parse_metrics
 from harness.nodes import STEADY, reserve_port, wait_for
 from harness.server_process import REPOSITORY

@@ -17,9 +17,10 @@ import tempfile
 import time
 
 from harness import skips
-from harness.cases import PROBLEMS, expect, option, run_campaign
+from harness.cases import PROBLEMS, option, run_campaign
+from harness.checks import PATIENCE_S, expect
 from harness.namespaces import Namespaces, private_network
-from harness.nodes import PATIENCE_S, Cluster, wait_for
+from harness.nodes import Cluster, wait_for
 from harness.workload import DONE, Appends, Caller, Workers
 from nemesis import Machines, Nemesis
 from registers import Registers, build_checker

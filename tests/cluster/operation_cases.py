@@ -9,8 +9,8 @@ import subprocess
 import threading
 import time
 
-from harness.cases import expect
-from harness.nodes import PATIENCE_S, fields, is_error, run_tool, wait_for
+from harness.checks import PATIENCE_S, expect
+from harness.nodes import fields, is_error, run_tool, wait_for
 from harness.resp import Client
 from harness.server_process import REPOSITORY, ServerProcess, descendants
 from harness.workload import DONE, Appends, Caller, Load, Workers, expect_filled, fill

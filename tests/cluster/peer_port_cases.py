@@ -9,10 +9,9 @@ import ssl
 import struct
 import subprocess
 
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.links import in_background
-from harness.nodes import (PATIENCE_S, RAFT_MARK, TUNNEL_MARK, TWIN_MARK, certificate_flags,
-                           run_tool, wait_for)
+from harness.nodes import RAFT_MARK, TUNNEL_MARK, TWIN_MARK, certificate_flags, run_tool, wait_for
 from harness.resp import encode
 from harness.workload import Load
 from recovery_cases import expect_failed_start, expect_refusal

@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import STEADY, is_error, wait_for
 from harness.replication import (MixedLoad, catch_up, expect_equal, expect_key_outlives_its_time,
                                  follow, info, peer, run, syncs)

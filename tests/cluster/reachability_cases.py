@@ -5,8 +5,8 @@ import os
 import shutil
 import subprocess
 
-from harness.cases import expect
 from harness.certificates import Authority, openssl
+from harness.checks import expect
 from harness.metrics_client import get
 from harness.nodes import TESTS, fields, is_error, reserve_port, wait_for
 from harness.server_process import ServerProcess

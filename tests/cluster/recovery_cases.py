@@ -8,7 +8,7 @@ import shutil
 import time
 
 from harness import skips
-from harness.cases import expect
+from harness.checks import expect
 from harness.namespaces import NotPermitted, private_network
 from harness.nodes import STEADY, TRANSIENT, is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume

@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import TESTS
 from harness.workload import DONE, REFUSED, UNKNOWN
 

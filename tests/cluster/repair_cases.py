@@ -5,7 +5,7 @@ import glob
 import os
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
 from harness.workload import fill, value_of
 from health_cases import VALUE_SIZE, damage_tables, problem_of

@@ -7,8 +7,8 @@ import shlex
 import subprocess
 import time
 
-from harness.cases import expect
-from harness.nodes import PATIENCE_S, TESTS, wait_for
+from harness.checks import PATIENCE_S, expect
+from harness.nodes import TESTS, wait_for
 from harness.replication import peer, run, syncs
 from harness.server_process import REDIS_SERVER
 from harness.workload import Load

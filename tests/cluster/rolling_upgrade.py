@@ -12,8 +12,9 @@ import signal
 import sys
 import time
 
-from harness.cases import ONLY, cases_in, expect, option, run_campaign, run_cases
-from harness.nodes import PATIENCE_S, Cluster, run_tool, wait_for
+from harness.cases import ONLY, cases_in, option, run_campaign, run_cases
+from harness.checks import PATIENCE_S, expect
+from harness.nodes import Cluster, run_tool, wait_for
 from harness.replication import run
 from harness.sentinel_group import Group
 from harness.workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill

@@ -5,7 +5,7 @@ import socket
 import threading
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import is_error, wait_for
 from harness.replication import peer, run
 from harness.resp import encode, parse

@@ -5,7 +5,7 @@ import itertools
 import random
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
 from harness.resp import encode, parse
 from harness.server_process import ServerProcess, memory_only

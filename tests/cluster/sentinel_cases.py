@@ -2,7 +2,7 @@
 
 import os
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import is_error, wait_for
 from harness.resp import encode, parse
 from stage import without_election

@@ -4,7 +4,7 @@ import glob
 import os
 import subprocess
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, run_tool, wait_for
 from harness.resp import encode
 from harness.server_process import ServerProcess

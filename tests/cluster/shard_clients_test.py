@@ -20,9 +20,10 @@ import subprocess
 import sys
 
 from clients_test import CACHE, Program, Running, finish, install_programs, wait_for_progress
-from harness.cases import expect, option, run_campaign, run_cases
+from harness.cases import option, run_campaign, run_cases
+from harness.checks import PATIENCE_S, expect
 from harness.groups import SLOTS_PER_SHARD, ShardedCluster, slot_of
-from harness.nodes import PATIENCE_S, wait_for
+from harness.nodes import wait_for
 
 LISTS, COUNTERS = 24, 16
 SCRIPT = "return redis.call('RPUSH', KEYS[2], redis.call('LINDEX', KEYS[1], -1))"

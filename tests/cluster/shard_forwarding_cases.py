@@ -7,7 +7,7 @@ import ssl
 import threading
 
 from forward_test import fails, receive, replies, same, wait_until_blocked
-from harness.cases import expect
+from harness.checks import expect
 from harness.groups import SLOTS_PER_SHARD, slot_of
 from harness.nodes import BROKEN, fields, is_error, wait_for
 from harness.resp import Client, encode

@@ -6,7 +6,7 @@ import re
 import time
 
 from harness import skips
-from harness.cases import expect
+from harness.checks import expect
 from harness.groups import key_in, map_of
 from harness.nodes import TRANSIENT, is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume

@@ -7,10 +7,10 @@ import os
 import subprocess
 import threading
 
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import key_in, map_of, slot_of
 from harness.metrics_client import get
-from harness.nodes import PATIENCE_S, is_error, reserve_port, wait_for
+from harness.nodes import is_error, reserve_port, wait_for
 from harness.resp import Client, encode, parse
 from monitoring_cases import checked_metrics
 

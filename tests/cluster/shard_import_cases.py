@@ -16,9 +16,9 @@ import threading
 import time
 
 from harness import certificates
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import key_in, slot_of
-from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
+from harness.nodes import CRASH_REPORT, is_error, wait_for
 from harness.replication import knows, peer, run, syncs
 from harness.resp import parse
 from harness.server_process import REDIS_SERVER, ServerProcess, free_port

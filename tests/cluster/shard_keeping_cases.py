@@ -5,7 +5,7 @@ import glob
 import os
 import subprocess
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.groups import key_in, map_of, slot_of
 from harness.nodes import is_error, wait_for
 from harness.resp import encode, parse

@@ -12,9 +12,9 @@ import re
 import threading
 import time
 
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import SLOTS_PER_SHARD, key_in, map_of, slot_of
-from harness.nodes import NOTHING_RAN, PATIENCE_S, STEADY, is_error, wait_for
+from harness.nodes import NOTHING_RAN, STEADY, is_error, wait_for
 from harness.resp import parse
 from harness.server_process import ServerProcess
 

@@ -5,7 +5,7 @@ import os
 import re
 
 from bootstrap_cases import lose_volume, wait_for_status
-from harness.cases import expect
+from harness.checks import expect
 from harness.groups import key_in, map_of
 from harness.nodes import STEADY, is_error, wait_for
 from operation_cases import free_port_range, run_serve_cluster

@@ -5,9 +5,9 @@ import signal
 import subprocess
 
 from bootstrap_cases import lose_volume, wait_for_status
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import key_in
-from harness.nodes import PATIENCE_S, is_error, wait_for
+from harness.nodes import is_error, wait_for
 from harness.resp import encode
 from shard_forwarding_cases import PATIENT
 from shard_operation_cases import prints, refuses, restore

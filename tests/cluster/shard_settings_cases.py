@@ -4,8 +4,8 @@ import itertools
 import os
 import ssl
 
-from harness.cases import expect
-from harness.nodes import PATIENCE_S, TRANSIENT, is_error, wait_for
+from harness.checks import PATIENCE_S, expect
+from harness.nodes import TRANSIENT, is_error, wait_for
 from harness.resp import Client, parse
 from harness.server_process import reserve_port
 

@@ -29,9 +29,10 @@ import types
 
 from harness import skips
 from harness.campaign import Result, leave, parse_seeds, run_seeds
-from harness.cases import expect, option, run_campaign
+from harness.cases import option, run_campaign
+from harness.checks import PATIENCE_S, expect
 from harness.groups import SLOTS_PER_SHARD, ShardedCluster, map_of, slot_of
-from harness.nodes import BROKEN, PATIENCE_S, wait_for
+from harness.nodes import BROKEN, wait_for
 from harness.replication import peer
 from harness.server_process import REDIS_SERVER
 from harness.workload import DONE, Appends, Caller, Workers, value_of

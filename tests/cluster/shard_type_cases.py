@@ -1,6 +1,6 @@
 """Cases of sharding_test.py in which JSON documents and Bloom filters are imported and moved."""
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.groups import key_in
 from harness.nodes import STEADY
 from harness.replication import run

@@ -7,9 +7,9 @@ import threading
 import time
 
 from forward_test import fails, receive, same
-from harness.cases import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import SLOTS_PER_SHARD, key_in, map_of
-from harness.nodes import NOTHING_RAN, PATIENCE_S, is_error, wait_for
+from harness.nodes import NOTHING_RAN, is_error, wait_for
 from harness.resp import Client, encode
 from harness.server_process import reserve_port
 from shard_forwarding_cases import PATIENT, is_closed_by, shard_range

@@ -17,8 +17,9 @@ import threading
 
 from forward_test import (BULK, COPIES, VALUE, expect_output_to_wait_on_leader, fails, named_client,
                           receive, replies, same, setting, wait_until_blocked)
-from harness.cases import ONLY, cases_in, expect, option, run_campaign, run_cases
-from harness.nodes import PATIENCE_S, STEADY, Cluster, is_error, wait_for
+from harness.cases import ONLY, cases_in, option, run_campaign, run_cases
+from harness.checks import PATIENCE_S, expect
+from harness.nodes import STEADY, Cluster, is_error, wait_for
 from harness.resp import encode
 
 IO_THREADS = 2

@@ -1,6 +1,6 @@
 """JSON documents and Bloom filters, which need a cluster of level 2."""
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.nodes import STEADY, is_error, wait_for
 from harness.replication import catch_up, follow, info, run
 from harness.server_process import ServerProcess

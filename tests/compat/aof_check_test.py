@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.cases import Failed
+from harness.checks import Failed
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, aof_check, built
 

@@ -15,7 +15,8 @@ import sys
 import bloom_recording as recorded
 from dump_payload import seal
 from harness.bloom_filters import PAGED, add_items, chunks_of, header_of, items, load_chunks
-from harness.cases import cases_in, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import expect
 from harness.resp import ReplyError
 from harness.server_process import ServerProcess, memory_only
 

@@ -12,7 +12,8 @@ import sys
 import time
 
 from harness.advice import figures, predictions, read_through, real_hit_ratio
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.server_process import ServerProcess
 
 LIMIT = 16 << 20

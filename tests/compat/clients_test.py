@@ -14,7 +14,8 @@ import sys
 import tempfile
 
 from altering_proxy import AlteringProxy
-from harness.cases import expect, select_names
+from harness.cases import select_names
+from harness.checks import expect
 from harness.resp import Client, encode
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
                                     server_under_test)

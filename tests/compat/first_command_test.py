@@ -11,7 +11,8 @@ import signal
 import sys
 import time
 
-from harness.cases import Failed, cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import Failed, expect
 from harness.resp import Client, ConnectionLost, encode
 from harness.server_process import ServerProcess
 from loading_test import KEYS, LOADING, write_log

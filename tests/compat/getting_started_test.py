@@ -19,7 +19,8 @@ import tempfile
 import urllib.request
 from functools import partial
 
-from harness.cases import PROBLEMS, eventually, expect, run_campaign
+from harness.cases import PROBLEMS, run_campaign
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_process import REPOSITORY, aof_check, free_port, server_under_test
 
 PAGE = os.path.join(REPOSITORY, "docs", "getting-started.md")
@@ -29,7 +30,6 @@ PORT = re.compile(r"\b(?:6390|9190)\b")
 MEASURED = re.compile(r"^(used_memory_human|hot_keys|cold_keys):([\d.]+)", re.MULTILINE)
 STOPS_SERVER = re.compile(r"^kill |\bSHUTDOWN\b")
 END = re.compile(r"exit status of the command: (\d+)\r*\n")
-PATIENCE_S = 120
 
 
 def matches(shown, printed):

@@ -10,7 +10,8 @@ import re
 import subprocess
 import sys
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.server_process import ServerProcess, free_port, memory_only
 
 CONF = """# The shop's cache

@@ -17,9 +17,10 @@ import subprocess
 import sys
 import threading
 
-from harness.cases import cases_in, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, expect
 from harness.references import MODULES, redis_with_modules
-from harness.replication import PATIENCE_S, PEER_FLAGS, catch_up, follow, run, syncs
+from harness.replication import PEER_FLAGS, catch_up, follow, run, syncs
 from harness.server_process import ServerProcess, aof_check, is_redis, logged
 from json_bloom.grammar import DOCUMENTS, FILTERS, SECTION_COMMANDS, draw_section
 from json_bloom.reference import expected_replies

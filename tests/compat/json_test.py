@@ -8,7 +8,8 @@ import json
 import os
 import sys
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.resp import ReplyError, parse, reply_end
 from harness.server_process import ServerProcess, logged
 from json_recording import DUMPED, DUMPED_TEXT, EVENTS, REPLIES

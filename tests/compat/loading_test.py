@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from harness.cases import Failed
+from harness.checks import Failed
 from harness.resp import Client, ConnectionLost, encode
 from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
                                     is_redis, logged, server_under_test)

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import time
 
-from harness.cases import Failed
+from harness.checks import Failed
 from harness.resp import ConnectionLost, parse
 from harness.seeds import default_seed
 from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,

@@ -12,7 +12,8 @@ import os
 import random
 import sys
 
-from harness.cases import cases_in, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import expect
 from harness.server_process import ServerProcess
 
 FLAGS = ["--enable-debug-command", "yes", "--save", ""]

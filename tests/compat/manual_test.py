@@ -20,14 +20,13 @@ import tempfile
 import time
 
 from harness.cases import option, run_campaign
+from harness.checks import PATIENCE_S
 from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, free_port
 
 # What takes minutes or changes the machine. tools/dev/bare-debian-test runs the first two.
 LEFT_OUT = ("tools/test", "tools/install-packages", "tools/build", "cmake --install")
 ENDLESS = "redis-cli psubscribe"
 SERVES = re.compile(r"(tools/serve|holdfast-server)( --| \S+\.conf|$)")
-READY_S = 120
-COMMAND_S = 60
 
 SERVER = """#!/bin/sh
 exec '%s' "$@" --port %d
@@ -105,13 +104,13 @@ class Clone:
     def stop(self):
         if self.process and self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
-            self.process.wait(COMMAND_S)
+            self.process.wait(PATIENCE_S)
 
     def serve(self, command):
         self.stop()
         self.process = subprocess.Popen(["bash", "-c", "exec " + command], cwd=self.folder,
                                         stdout=self.log, stderr=self.log, env=self.environment)
-        deadline = time.monotonic() + READY_S
+        deadline = time.monotonic() + PATIENCE_S
         while self.run("redis-cli PING")[1] != "PONG":
             if self.process.poll() is not None or time.monotonic() > deadline:
                 self.log.seek(0)
@@ -122,7 +121,7 @@ class Clone:
     def run(self, command):
         done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=COMMAND_S, text=True, check=False)
+                              stderr=subprocess.STDOUT, timeout=PATIENCE_S, text=True, check=False)
         return done.returncode, done.stdout.strip()
 
     def failure(self, command):

@@ -20,8 +20,9 @@ import sys
 import time
 
 from harness import skips
-from harness.cases import Failed, cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
 from harness.certificates import Authority, client_context
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.metrics_client import basic, differences, get, parse_metrics, read_info
 from harness.namespaces import NotPermitted, add_address, private_network
 from harness.resp import encode
@@ -356,11 +357,12 @@ def case_replica_that_stands_still(binary, folder):
         def stalls():
             source.must("SET", "key", os.urandom(10000))
             return "cannot apply" in reason_of(server)
-        eventually("it is not ready at max-disk", stalls, 60)
+        eventually("it is not ready at max-disk", stalls, PATIENCE_S)
         client.must("CONFIG", "SET", "max-disk", 0)
-        eventually("it is ready when there is room", lambda: not reason_of(server), 60)
+        eventually("it is ready when there is room", lambda: not reason_of(server), PATIENCE_S)
         source.pipeline([("SELECT", 5), ("SET", "key", 1)])
-        eventually("a stopped link is not ready", lambda: "has stopped" in reason_of(server), 60)
+        eventually("a stopped link is not ready", lambda: "has stopped" in reason_of(server),
+                   PATIENCE_S)
         expect("the metric of its alert",
                'holdfast_master_link_state_info{value="stopped"}' in server.metrics())
 
@@ -394,7 +396,7 @@ def case_replicas_are_listed(binary, folder):
             expected = [("127.0.0.1:%d" % replica.port, "online", 0)]
             eventually("the page lists the replica", lambda: expected == [
                 (each["address"], each["state"], each["lag_bytes"])
-                for each in server.status()["replicas"]], 60)
+                for each in server.status()["replicas"]], PATIENCE_S)
             names = {series.partition("{")[0] for series in server.metrics()}
     with open(ALERTS, encoding="utf-8") as rules:
         used = set(re.findall(r"holdfast_(?:replica_|master_repl_offset)\w*", rules.read()))

@@ -5,7 +5,8 @@ import socket
 import sys
 
 from harness import certificates
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.replication import MixedLoad, attempt, contents, expect_equal, info, peer, run
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess, logged

@@ -15,8 +15,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness.cases import Failed, cases_in, expect, option, run_suite
-from harness.nodes import PATIENCE_S, TRANSIENT, Cluster, Node, reserve_port, wait_for
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, Failed, expect
+from harness.nodes import TRANSIENT, Cluster, Node, reserve_port, wait_for
 from harness.replication import attempt, info, run
 from harness.sentinel_group import NAME, NEVER_MS, Group, Member, follows, read_page
 from harness.server_process import REDIS_SERVER, REPOSITORY

@@ -21,7 +21,8 @@ import newer_server
 from command_grammar import Vocabulary, mutate, sets_past_time, without_near_expiry
 from events_test import OLDER, Side, events_of
 from harness import references
-from harness.cases import Failed, cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import Failed, expect
 from harness.resp import ReplyError, parse
 from harness.seeds import default_seed
 from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, logged, memory_only

@@ -15,7 +15,8 @@ from pathlib import Path
 from command_grammar import Vocabulary
 from events_test import Side, events_of, without
 from harness import references
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.resp import elements, encode, parse
 from harness.seeds import default_seed
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess

@@ -9,13 +9,12 @@ import itertools
 
 import family_grammars
 from command_grammar import Vocabulary
-from harness.cases import eventually
+from harness.checks import PATIENCE_S, eventually
 from harness.resp import encode, parse
 from paging_grammar import (ANY_TYPE, DEEP_ITEMS, KINDS, MANY, MEDIUM_ITEMS, SMALL_ITEMS, WHOLE,
                             Arguments, StringArguments, field)
 
 PAST_MS = 1_000_000_000_000
-TIMEOUT_S = 120
 KEYS_PER_SLOW_STEP = 48
 # The keys of a kind get their numbers of items from these ranges in turn.
 SIZES = [MEDIUM_ITEMS, *[SMALL_ITEMS] * 30, DEEP_ITEMS, *[SMALL_ITEMS] * 32]
@@ -265,7 +264,7 @@ def _served(blocking, waking, evicts=False):
     def action(peer):
         peer.waiter.send(encode(*blocking))
         eventually("the client waits", lambda: peer.info("clients", "total_blocking_keys") == [1],
-                   TIMEOUT_S)
+                   PATIENCE_S)
         if evicts:
             peer.spill()
         return [peer.client.raw_command(*waking), peer.waiter.read_reply()]

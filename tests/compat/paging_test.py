@@ -29,11 +29,12 @@ import sys
 import tempfile
 import time
 
-from harness.cases import PROBLEMS, Failed, expect, option, run_campaign, select_names
+from harness.cases import PROBLEMS, option, run_campaign, select_names
+from harness.checks import PATIENCE_S, Failed, expect
 from harness.resp import encode
 from harness.server_process import ServerProcess, server_under_test
 from paging_grammar import ELEMENT, END, KINDS, WHOLE
-from paging_scenarios import PAST_MS, TIMEOUT_S, Keys
+from paging_scenarios import PAST_MS, Keys
 from stamped_commands_test import FIRST_STAMP_MS
 
 FLAGS = ["--enable-debug-command", "yes", "--appendonly", "yes", "--appendfsync", "no",
@@ -58,8 +59,8 @@ class Peer:
 
     def __init__(self, name, server):
         self.name, self.server = name, server
-        self.client = server.connect(timeout_s=TIMEOUT_S)
-        self.waiter = server.connect(timeout_s=TIMEOUT_S)
+        self.client = server.connect(timeout_s=PATIENCE_S)
+        self.waiter = server.connect(timeout_s=PATIENCE_S)
         self.client.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
         # For each cost class and name of a step, these count the steps, pieces and faults.
         self.figures = collections.defaultdict(collections.Counter)

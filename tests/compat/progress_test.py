@@ -9,7 +9,8 @@ import subprocess
 import sys
 import time
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.resp import encode
 from harness.server_process import ServerProcess, aof_check, free_port, logged
 

@@ -13,7 +13,8 @@ import sys
 import threading
 import time
 
-from harness.cases import eventually, expect, option, run_suite
+from harness.cases import option, run_suite
+from harness.checks import eventually, expect
 from harness.resp import ConnectionLost, encode, parse
 from harness.server_process import REDIS_SERVER, ServerProcess, is_redis
 from sockets_test import STALLED_SYNC

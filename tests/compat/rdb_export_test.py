@@ -20,7 +20,8 @@ import sys
 import tarfile
 import time
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.key_contents import READERS, as_map, run_all, scan_keys
 from harness.references import redis8_server, skip_redis8, skip_valkey, valkey_server
 from harness.server_process import (REDIS_SERVER, REPOSITORY, ServerProcess, aof_check, logged,

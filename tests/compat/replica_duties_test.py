@@ -9,7 +9,8 @@ import sys
 import time
 
 from harness import metrics_client
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.replication import attempt, catch_up, follow, info, peer, run, syncs
 from harness.resp import ReplyError, parse
 from harness.server_process import REDIS_SERVER, ServerProcess, free_port, logged

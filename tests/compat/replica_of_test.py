@@ -9,8 +9,9 @@ import os
 import sys
 
 from harness import certificates
-from harness.cases import cases_in, eventually, expect, run_suite
-from harness.replication import (LIBRARY, PATIENCE_S, MixedLoad, attempt, await_error, await_link,
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
+from harness.replication import (LIBRARY, MixedLoad, attempt, await_error, await_link,
                                  await_received, catch_up, data_bytes, expect_equal,
                                  expect_key_outlives_its_time, follow, info, knows, peer, peers,
                                  run, syncs)

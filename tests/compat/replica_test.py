@@ -12,7 +12,8 @@ import sys
 import tempfile
 import time
 
-from harness.cases import Failed, eventually, expect, run_cases, run_suite
+from harness.cases import run_cases, run_suite
+from harness.checks import Failed, eventually, expect
 from harness.resp import Client, encode
 from harness.server_process import REDIS_SERVER, ServerProcess, free_port
 

@@ -12,10 +12,11 @@ import sys
 import time
 
 from harness import certificates
-from harness.cases import cases_in, eventually, expect, run_suite
-from harness.replication import (FAR_FUTURE_MS, LIBRARY, PATIENCE_S, MixedLoad, attempt, await_link,
-                                 catch_up, data_bytes, expect_equal, follow, info, knows, peer,
-                                 peers, run, syncs)
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
+from harness.replication import (FAR_FUTURE_MS, LIBRARY, MixedLoad, attempt, await_link, catch_up,
+                                 data_bytes, expect_equal, follow, info, knows, peer, peers, run,
+                                 syncs)
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 

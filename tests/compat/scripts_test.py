@@ -10,7 +10,8 @@ import sys
 import tempfile
 import threading
 
-from harness.cases import Failed, cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import Failed, eventually, expect
 from harness.resp import ConnectionLost, ReplyError, encode, parse
 from harness.server_process import ServerProcess, logged
 

@@ -4,7 +4,8 @@ says, and Sentinel's user lacks no permission for it."""
 
 import sys
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.replication import run
 from harness.sentinel_group import Group, manual_settings
 from harness.server_process import REDIS_SERVER

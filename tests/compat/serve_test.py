@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import sys
 
-from harness.cases import expect, run_cases
+from harness.cases import run_cases
+from harness.checks import expect
 from harness.server_process import REPOSITORY
 
 SERVER = "build/release/server/holdfast-server"

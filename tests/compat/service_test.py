@@ -17,7 +17,8 @@ import sys
 import tempfile
 import time
 
-from harness.cases import Failed, eventually, expect, run_cases
+from harness.cases import run_cases
+from harness.checks import Failed, eventually, expect
 from harness.resp import Client, ConnectionLost
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, free_port,
                                     is_redis, server_under_test)

@@ -7,9 +7,10 @@ import signal
 import sys
 import threading
 
-from harness.cases import cases_in, eventually, expect, run_suite
-from harness.replication import (FAR_FUTURE_MS, PATIENCE_S, MixedLoad, attempt, await_link,
-                                 catch_up, expect_equal, follow, info, peer, run, syncs)
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
+from harness.replication import (FAR_FUTURE_MS, MixedLoad, attempt, await_link, catch_up,
+                                 expect_equal, follow, info, peer, run, syncs)
 from harness.resp import ConnectionLost, ReplyError, encode
 from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 

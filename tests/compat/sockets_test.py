@@ -16,7 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-from harness.cases import Failed, eventually, expect, run_suite
+from harness.cases import run_suite
+from harness.checks import Failed, eventually, expect
 from harness.resp import Client, ConnectionLost, encode
 from harness.server_process import ServerProcess, dropping, free_port, is_redis
 

@@ -7,7 +7,8 @@ read of a page that its plan did not ask for.
 
 import sys
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.server_process import ServerProcess
 
 FLAGS = ["--enable-debug-command", "yes", "--save", ""]

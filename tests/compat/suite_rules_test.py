@@ -17,7 +17,8 @@ from unittest import mock
 
 import harnesses_test
 from harness import skips
-from harness.cases import Failed, expect, option, run_campaign, run_suite
+from harness.cases import option, run_campaign, run_suite
+from harness.checks import Failed, eventually, expect, wait_until
 from harness.server_process import REPOSITORY, SKIPPED
 
 TESTS = Path(REPOSITORY, "tests")
@@ -61,12 +62,27 @@ class Expect(unittest.TestCase):
 
     def test_no_suite_has_a_swapped_call(self):
         """The check at run time misses calls that rarely run, and conditions that are strings."""
-        for folder in ("compat", "crash", "cluster"):
+        for folder in ("compat", "crash", "cluster", "harness", "package"):
             for path in sorted(set((TESTS / folder).rglob("*.py")) - {THIS_FILE}):
                 source = path.read_text(encoding="utf-8")
                 if "expect(" in source:
                     with self.subTest(path=path):
                         self.assertEqual(swapped_calls(source), [])
+
+
+class Polling(unittest.TestCase):
+    def test_the_first_true_result_is_returned(self):
+        self.assertEqual(eventually("it holds", mock.Mock(side_effect=[0, [], "a", "b"])), "a")
+
+    def test_a_condition_that_stays_false_fails(self):
+        self.assertIsNone(wait_until(lambda: False, 0.01))
+        with self.assertRaisesRegex(Failed, "^it holds within 0 s$"):
+            eventually("it holds", lambda: False, 0)
+
+    def test_only_the_given_exceptions_are_ignored(self):
+        self.assertEqual(wait_until(mock.Mock(side_effect=[OSError, 1]), ignoring=OSError), 1)
+        with self.assertRaises(OSError):
+            eventually("it holds", mock.Mock(side_effect=[OSError, 1]))
 
 
 class MainFunctions(unittest.TestCase):

@@ -15,8 +15,9 @@ import sys
 import threading
 import time
 
-from harness.cases import eventually, expect, option, run_suite
+from harness.cases import option, run_suite
 from harness.certificates import Authority, client_context, openssl
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import Client, ConnectionLost, encode
 from harness.server_process import ServerFailed, ServerProcess, free_port, memory_only
 from proxy import Proxy
@@ -349,7 +350,7 @@ def case_half_open(setup, arguments):
         megabytes = (server.rss_bytes() - before) >> 20
         expect("%d MB for them" % megabytes, megabytes < 400)
         eventually("they are let go", lambda: b"connected_clients:2\r" in
-                   plain.must("INFO", "clients"), 60)
+                   plain.must("INFO", "clients"), PATIENCE_S)
         for connection in stalled:
             connection.close()
 

@@ -9,7 +9,8 @@ import shutil
 import sys
 from pathlib import Path
 
-from harness.cases import cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import expect
 from harness.server_process import REPOSITORY
 
 ROOT = Path(REPOSITORY)

@@ -10,8 +10,9 @@ import os
 import subprocess
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
-from harness.replication import PATIENCE_S, attempt, catch_up, follow, info, peer, run
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
+from harness.replication import attempt, catch_up, follow, info, peer, run
 from harness.resp import encode
 from harness.server_process import REDIS_SERVER, ServerProcess, aof_check, logged
 from harness.typed_keys import CAPACITIES, DOCUMENTS, create_keys, describe_key, expect_keys

@@ -10,7 +10,8 @@ import os
 import shutil
 import sys
 
-from harness.cases import expect, run_suite
+from harness.cases import run_suite
+from harness.checks import expect
 from harness.server_process import REPOSITORY, ServerProcess, memory_only
 
 FEW, MANY = 5000, 40000

@@ -11,7 +11,8 @@ import os
 import select
 import sys
 
-from harness.cases import ONLY, cases_in, eventually, expect, run_campaign, run_cases
+from harness.cases import ONLY, cases_in, run_campaign, run_cases
+from harness.checks import eventually, expect
 from harness.resp import encode
 from harness.server_process import ServerProcess
 

@@ -8,7 +8,8 @@ and after a bad stream everything up to the last whole transaction.
 import os
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.replication import attempt, await_error, await_link, follow, info, peer, run
 from harness.resp import encode
 from harness.scripted_primary import HANG, ScriptedPrimary

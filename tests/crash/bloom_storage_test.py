@@ -9,12 +9,12 @@ import subprocess
 import sys
 
 from harness.bloom_filters import add_items, chunks_of, header_of, items
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import catch_up, follow, info
 from harness.resp import encode
 from harness.server_process import ServerProcess, aof_check
 
-DEADLINE_S = 180
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes", "--warmup", "no",
          "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0, "--max-replay-time", 0,
          "--repl-diskless-sync-delay", 0]
@@ -32,11 +32,11 @@ class Fixture:
         self.binary, self.stack, self.folder = binary, stack, folder
 
     def connect(self, server):
-        return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
+        return self.stack.enter_context(server.connect(timeout_s=PATIENCE_S))
 
     def start(self, *flags, folder=None):
         server = self.stack.enter_context(
-            ServerProcess(self.binary, [*FLAGS, *flags], folder, ready_timeout_s=DEADLINE_S))
+            ServerProcess(self.binary, [*FLAGS, *flags], folder, ready_timeout_s=PATIENCE_S))
         return server, self.connect(server)
 
     def crash(self, server):
@@ -113,7 +113,7 @@ def case_rewritten_log(fixture):
     client.must("BF.RESERVE", "empty", 0.01, 10**8)
     client.must("BGREWRITEAOF")
     eventually("the rewrite ends", lambda: figure(server, "aof_rewrites") > 0
-               and figure(server, "aof_rewrite_in_progress") == 0, DEADLINE_S)
+               and figure(server, "aof_rewrite_in_progress") == 0, PATIENCE_S)
     expect("unset bits are left out", figure(server, "aof_current_size") < 10 * MB)
     add_to_shapes(client, 200, 220)
     digest = client.must("DEBUG", "DIGEST")
@@ -173,7 +173,7 @@ def case_replica_and_rdb_file(fixture):
     server.terminate()
     path = os.path.join(fixture.folder, "filters.rdb")
     run = subprocess.run([aof_check(), "--export-rdb", path, server.folder],
-                         capture_output=True, text=True, timeout=DEADLINE_S)
+                         capture_output=True, text=True, timeout=PATIENCE_S)
     expect("the export succeeds: " + run.stdout + run.stderr, run.returncode == 0)
     expect("the import has the same", contents(fixture.start("--import", path)[1]) == expected)
 

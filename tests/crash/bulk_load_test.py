@@ -8,7 +8,8 @@ import random
 import sys
 
 from harness.bulk_files import FIRST_FIELD_MS, KINDS, io_bytes, write_dump
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.resp import encode
 from harness.server_process import ServerProcess
 from harness.skips import skip

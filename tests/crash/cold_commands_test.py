@@ -20,6 +20,7 @@ import random
 import sys
 import time
 
+from harness.checks import PATIENCE_S
 from harness.resp import encode, parse
 from harness.seeds import default_seed
 from harness.server_process import ServerProcess, add_server_argument, logged, server_under_test
@@ -27,7 +28,6 @@ from textures import TEXTURES, dictionaries_with, pool
 
 FLAGS = logged("no", ["--enable-debug-command", "yes"])
 PIPELINE = 200
-PATIENCE_S = 120
 FAR_MS = 4_000_000_000_000
 STRINGS, SMALL_HASHES, ITEMS = 30_000, 3000, 4000
 COUNTERS = ("cold_reads", "cold_spill_log_flushes")

@@ -16,7 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-from harness.cases import ONLY, eventually, expect, run_campaign, run_cases
+from harness.cases import ONLY, run_campaign, run_cases
+from harness.checks import eventually, expect
 from harness.resp import ConnectionLost, encode
 from harness.server_process import REPOSITORY, ServerProcess
 

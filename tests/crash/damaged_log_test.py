@@ -18,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness.cases import Failed, expect
+from harness.checks import Failed, expect
 from harness.seeds import default_seed
 from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
                                     aof_check, dropping, logged, server_under_test)

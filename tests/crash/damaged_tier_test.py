@@ -14,7 +14,8 @@ import signal
 import subprocess
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, follow, info
 from harness.resp import ReplyError, parse
 from harness.server_process import ServerProcess, aof_check
@@ -220,7 +221,7 @@ def case_spill_log(binary, folder):
             return "records of the spill log are damaged" in store.server.output()
 
         # A file may have been read, or flushed, before the damage.
-        eventually("the spill log is damaged", damages_spill_log, 60)
+        eventually("the spill log is damaged", damages_spill_log, PATIENCE_S)
         store.expect_whole()
 
 
@@ -235,7 +236,7 @@ def case_indexes(binary, folder):
             flip(path, 0.01)
         expect("no key is damaged", store.must("DAMAGE", "SCRUB") == 0)
         store.must("DEBUG", "SET-ACTIVE-EXPIRE", 1)
-        eventually("the keys expire", lambda: store.must("DBSIZE") == len(store.reads), 60)
+        eventually("the keys expire", lambda: store.must("DBSIZE") == len(store.reads), PATIENCE_S)
         store.expect_whole()
 
 
@@ -243,7 +244,8 @@ def case_flipped_bit_stays_local(binary, folder):
     with Store(binary, folder) as store:
         flip(with_two_runs(store))
         store.run([command for command, _ in store.reads.values()])
-        eventually("the table is repaired", lambda: store.figure("cold_damaged_tables") == 1, 60)
+        eventually("the table is repaired", lambda: store.figure("cold_damaged_tables") == 1,
+                   PATIENCE_S)
         listed = store.listed_keys()
         damaged = store.damaged_keys()
         expect("a few keys are damaged: %d" % len(damaged), 0 < len(damaged) < 20)
@@ -279,7 +281,7 @@ def expect_no_whole_copy(store):
         client.must("SET", "own", 1)
         client.must("REPLICAOF", "127.0.0.1", store.server.port)
         eventually("the primary says why it sends no data",
-                   lambda: "has damaged keys" in store.server.output(), 60)
+                   lambda: "has damaged keys" in store.server.output(), PATIENCE_S)
         expect("the replica keeps its data", client.must("GET", "own") == b"1")
 
 
@@ -441,7 +443,7 @@ def case_files_are_removed_while_it_runs(binary, folder):
         with_two_runs(store)
         remove(store, "appendonlydir")
         eventually("the data is saved again", lambda: "finished successfully" in
-                   store.server.output().partition("is missing")[2], 60)
+                   store.server.output().partition("is missing")[2], PATIENCE_S)
         store.restart()
         store.expect_whole()
         store.restart(lambda: remove(store, "appendonlydir"))
@@ -474,8 +476,8 @@ def case_replica_and_scrub(binary, folder):
         table = replica.tables("rows")[0]
         replica.restart(lambda: wipe(table))
         eventually("the replica copies the data again",
-                   lambda: info(primary.server, "stats")["sync_full"] != "1", 60)
-        eventually("the damage ends", lambda: not replica.figure("cold_damaged_keys"), 60)
+                   lambda: info(primary.server, "stats")["sync_full"] != "1", PATIENCE_S)
+        eventually("the damage ends", lambda: not replica.figure("cold_damaged_keys"), PATIENCE_S)
         await_link(replica.server)
         replica.reads = primary.reads
         expect("no key is damaged", not replica.damaged_keys())

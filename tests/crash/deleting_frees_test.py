@@ -19,12 +19,12 @@ import sys
 import threading
 import time
 
-from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_process import ServerProcess
 from harness.skips import skip
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
 
-PATIENCE_S = 180
 SIZE = 2000
 
 

@@ -9,7 +9,8 @@ import os
 import sys
 import time
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.server_process import ServerProcess
 from saving import save
 

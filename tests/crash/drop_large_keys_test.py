@@ -5,7 +5,8 @@ dropped, and only as many of them as the limit calls for."""
 import os
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_process import ServerProcess
 
 FLAGS = ["--appendonly", "no", "--save", "", "--enable-debug-command", "yes",
@@ -31,9 +32,10 @@ def shrink(binary, folder, fill, touch):
             client.must("SAVE")
             expect("no key is wholly cold", figure(client, "cold_keys") == 0)
             client.must("CONFIG", "SET", "max-disk", "10mb")
-            eventually("keys are dropped", lambda: figure(client, "evicted_keys") > 0, 120)
-            eventually("the data fits", lambda: figure(client, "disk_bytes") < 10 << 20, 120)
-            eventually("writes are accepted", lambda: client.command("SET", "new", 1) == "OK", 120)
+            eventually("keys are dropped", lambda: figure(client, "evicted_keys") > 0, PATIENCE_S)
+            eventually("the data fits", lambda: figure(client, "disk_bytes") < 10 << 20, PATIENCE_S)
+            eventually("writes are accepted", lambda: client.command("SET", "new", 1) == "OK",
+                       PATIENCE_S)
             left = client.must("EXISTS", *KEYS)
             expect("%d large keys are left" % left, 0 < left < len(KEYS))
             expect("the small keys have stayed", client.must("DBSIZE") == SMALL_KEYS + 1 + left)

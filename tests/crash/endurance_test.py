@@ -25,17 +25,17 @@ import time
 
 from endurance import trend
 from endurance.container import Container
-from endurance.workload import PATIENCE_S, WAYS, Workload
+from endurance.workload import WAYS, Workload
 from harness import skips
 from harness.campaign import leave
-from harness.cases import PROBLEMS, expect, option, run_campaign
+from harness.cases import PROBLEMS, option, run_campaign
+from harness.checks import PATIENCE_S, expect
 from harness.resp import ConnectionLost
 from harness.server_process import ServerProcess
 from harness.small_volume import MEGABYTE, Skipped
 from swarm.connections import Parser, encode
 from swarm.invariants import resident_bound
 from swarm.service import await_rest
-from swarm.volumes import used_bytes
 
 DISK_FACTOR = 3
 KILLS_END_AT = 0.4
@@ -136,14 +136,14 @@ def run_cycles(options, container, server):
         way = WAYS[cycle % len(WAYS)]
         kills = cycle == 0 or (elapsed < KILLS_END_AT * options.seconds and rng.random() < 0.6)
         written = workload.fill(way, rng.uniform(0, DISK_FACTOR * limit) if kills else None)
-        full = used_bytes(container.volume.path)
+        full = container.volume.used_bytes()
         workload.ledger.verify()
         workload.drain(way)
         workload.await_service()
         await_rest(server.ask, PATIENCE_S)
         idle = server.idle_percent(min(options.seconds / 60, 2.5))
         sample = trend.Sample(server.take_peak() / MEGABYTE,
-                              used_bytes(container.volume.path) / MEGABYTE, idle)
+                              container.volume.used_bytes() / MEGABYTE, idle)
         samples = [] if kills else [*samples, sample]
         print("%5.0f s  %-6s %s wrote %4.0f MB, disk %4.0f MB; peak resident size %.0f MB, then "
               "disk %.0f MB and idle CPU %.1f%%" % (

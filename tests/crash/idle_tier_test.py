@@ -7,7 +7,8 @@ import sys
 import time
 
 from harness.bulk_files import io_bytes
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_process import ServerProcess
 
 FLAGS = ["--appendonly", "no", "--save", "", "--enable-debug-command", "yes"]
@@ -31,7 +32,7 @@ def expect_idle(server, client):
         return io_bytes(server.pid, "rchar") - before < 2000
 
     client.command("CONFIG", "SET", "cold-scrub-rate", 0)
-    eventually("the idle server stops reading", reads_nothing, 120)
+    eventually("the idle server stops reading", reads_nothing, PATIENCE_S)
 
 
 def case_expiry_and_restart(binary, folder):
@@ -46,7 +47,7 @@ def case_expiry_and_restart(binary, folder):
             client.must("DEBUG", "SPILL")
             before = io_bytes(server.pid, "rchar")
             client.must("DEBUG", "SET-ACTIVE-EXPIRE", 1)
-            eventually("the keys expire", lambda: client.must("DBSIZE") == keys, 120)
+            eventually("the keys expire", lambda: client.must("DBSIZE") == keys, PATIENCE_S)
             each = (io_bytes(server.pid, "rchar") - before) // keys
             expect("%d bytes were read for each key" % each, each < 8000)
             client.must("SAVE")
@@ -65,7 +66,7 @@ def case_long_values(binary, folder):
         expect_idle(server, client)
         full = disk_bytes(client)
         client.must("DEL", *["%s%d" % (kind, n) for kind in ("string", "list") for n in range(90)])
-        eventually("the values leave the disk", lambda: disk_bytes(client) < full / 2, 120)
+        eventually("the values leave the disk", lambda: disk_bytes(client) < full / 2, PATIENCE_S)
         expect_idle(server, client)
 
 
@@ -86,11 +87,12 @@ def case_renewed_fields(binary, folder):
                 client.must("HPEXPIRE", key, 500, "FIELDS", 1, 1)
             renew(client, "'HSETEX', key, 'PX', %d, 'FIELDS', 1, 'field', i",
                   lambda: client.must("DEBUG", "SPILL"))
-            eventually("the stale hints are removed", lambda: disk_bytes(client) < 2_400_000, 120)
+            eventually("the stale hints are removed", lambda: disk_bytes(client) < 2_400_000,
+                       PATIENCE_S)
             expect_idle(server, client)
             client.must("DEBUG", "SET-ACTIVE-EXPIRE", 1)
             eventually("the hints that are not stale have stayed",
-                       lambda: b"expired_fields:2\r" in client.must("INFO", "stats"), 120)
+                       lambda: b"expired_fields:2\r" in client.must("INFO", "stats"), PATIENCE_S)
 
 
 def case_renewed_keys_on_a_replica(binary, folder):
@@ -102,7 +104,8 @@ def case_renewed_keys_on_a_replica(binary, folder):
                 client.must("DEBUG", "SPILL")
 
             renew(writer, "'SET', key, i, 'PX', %d", spill)
-            eventually("the stale hints are removed", lambda: disk_bytes(client) < 1_800_000, 120)
+            eventually("the stale hints are removed", lambda: disk_bytes(client) < 1_800_000,
+                       PATIENCE_S)
 
 
 if __name__ == "__main__":

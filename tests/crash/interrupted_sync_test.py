@@ -8,7 +8,8 @@ import os
 import subprocess
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import eventually, expect
 from harness.replication import attempt, await_error, peer, run
 from harness.server_process import REDIS_SERVER, ServerProcess, aof_check, logged
 

@@ -11,12 +11,12 @@ import sys
 import threading
 import time
 
-from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import info
 from harness.resp import encode
 from harness.server_process import ServerProcess
 
-DEADLINE_S = 180
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes", "--warmup", "no",
          "--appendfsync", "no", "--auto-aof-rewrite-percentage", 0, "--max-replay-time", 0,
          "--repl-diskless-sync-delay", 0]
@@ -31,21 +31,21 @@ class Fixture:
         self.options, self.stack = options, stack
 
     def connect(self, server):
-        return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
+        return self.stack.enter_context(server.connect(timeout_s=PATIENCE_S))
 
     def start(self, *flags):
         server = self.stack.enter_context(
-            ServerProcess(self.options.server, [*FLAGS, *flags], ready_timeout_s=DEADLINE_S))
+            ServerProcess(self.options.server, [*FLAGS, *flags], ready_timeout_s=PATIENCE_S))
         return server, self.connect(server)
 
     def replica_of(self, server, *flags):
         replica, client = self.start(*flags, "--replicaof", "127.0.0.1", server.port)
         eventually("the replica has the data",
-                   lambda: info(replica)["master_link_status"] == "up", DEADLINE_S)
+                   lambda: info(replica)["master_link_status"] == "up", PATIENCE_S)
         return replica, client
 
     def restart(self, server):
-        server.terminate(DEADLINE_S)
+        server.terminate(PATIENCE_S)
         return self.connect(server.start())
 
 
@@ -168,7 +168,7 @@ def case_random_edits(fixture):
         if number % 10 == 9:
             expect("the document is right after edit %d" % number,
                    client.must("JSON.GET", "d").decode() == text_of(model.root))
-    eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100) == 1, DEADLINE_S)
+    eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100) == 1, PATIENCE_S)
     expect("pages were read", figure(server, "cold_pages_read") > 0)
     expect("there was no page fault",
            figure(server, "cold_page_faults") == figure(replica_server, "cold_page_faults") == 0)
@@ -198,7 +198,7 @@ def case_rewrite_and_rdb(fixture):
     digest = digest_of(client)
     client.must("BGREWRITEAOF")
     eventually("the log is rewritten", lambda: figure(server, "aof_rewrites") == 1 and
-               figure(server, "aof_rewrite_in_progress") == 0, DEADLINE_S)
+               figure(server, "aof_rewrite_in_progress") == 0, PATIENCE_S)
     expect("the rewritten log gives the same", digest_of(fixture.restart(server)) == digest)
     replica_server, replica = fixture.replica_of(server, *WINDOWS)
     expect("the replica has the same", digest_of(replica) == digest)
@@ -238,7 +238,7 @@ def case_log_that_begins_during_an_edit(fixture):
     client.must("SAVE")
     writer, started = fixture.connect(server), server.cpu_seconds()
     writer.send(encode("JSON.SET", "d", "$[*]", 1))
-    eventually("the edit has begun", lambda: server.cpu_seconds() > started, DEADLINE_S)
+    eventually("the edit has begun", lambda: server.cpu_seconds() > started, PATIENCE_S)
     client.must("CONFIG", "SET", "appendonly", "yes", "appendfsync", "always")
     expect("the edit succeeds", writer.read_reply() == b"+OK\r\n")
     client.must("SET", "later", 1)
@@ -257,11 +257,11 @@ def case_unusual_names_in_a_cold_document(fixture):
     client.must("JSON.SET", "d", "$", text_of({" a": 1, "p": filler,
                                                "n" * 140_000: {"p": filler, "v": 1}}))
     for path in ('$["\\u0020a"]', "$..v"):
-        eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), DEADLINE_S)
+        eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), PATIENCE_S)
         client.must("DEBUG", "SPILL")
         replica.must("DEBUG", "SPILL")
         expect("%s changes" % path, client.must("JSON.NUMINCRBY", "d", path, 1) == b"[2]")
-    eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), DEADLINE_S)
+    eventually("the replica has caught up", lambda: client.must("WAIT", 1, 100), PATIENCE_S)
     expect("there was no page fault",
            figure(server, "cold_page_faults") == figure(replica_server, "cold_page_faults") == 0)
     expect("the replica has the same", digest_of(replica) == digest_of(client))

@@ -3,7 +3,7 @@
 import collections
 import random
 
-from harness.cases import Failed, expect
+from harness.checks import Failed, expect
 from ledger import Workload
 
 VALUE_BYTES = 1000

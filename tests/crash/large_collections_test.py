@@ -18,7 +18,8 @@ import sys
 import threading
 import time
 
-from harness.cases import Failed, cases_in, eventually, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.resp import ConnectionLost, ReplyError, parse
 from harness.server_process import REDIS_SERVER, ServerProcess, aof_check
 from kill9_test import Load
@@ -28,7 +29,6 @@ from ledger import Counter, Reader
 from memory_limit_test import MB, figure
 from table_blocks import damage_live_tables
 
-DEADLINE_S = 180
 LIMIT = 4 * MB
 # The leeway of running pipelines, the values in use and the clients' buffers fit into this.
 MOST_USED = LIMIT + 4 * MB
@@ -62,7 +62,7 @@ class Fixture:
         """Returns a server that has not started yet."""
         os.makedirs(self.path(name), exist_ok=True)
         server = ServerProcess(binary or self.options.server, flags if binary else [*FLAGS, *flags],
-                               self.path(name), start=False, ready_timeout_s=DEADLINE_S)
+                               self.path(name), start=False, ready_timeout_s=PATIENCE_S)
         self.stack.callback(lambda: server.process and server.kill())
         return server
 
@@ -72,7 +72,7 @@ class Fixture:
             REDIS_SERVER))
 
     def connect(self, server):
-        return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
+        return self.stack.enter_context(server.connect(timeout_s=PATIENCE_S))
 
     def start(self, server):
         return self.connect(server.start())
@@ -82,7 +82,7 @@ class Fixture:
         tool = beside if os.path.exists(beside) else aof_check()
         expect("aof-check is built", tool)
         done = subprocess.run([sys.executable, "-S", "-c", PRINT_PEAK_RSS, tool, *arguments],
-                              capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+                              capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         expect("aof-check %s fails: %s" % (arguments, done.stdout + done.stderr),
                done.returncode == 0)
         return int(done.stdout.split()[-1])
@@ -101,7 +101,7 @@ def near_limit(server, what):
             # The server does not listen at first, and may not be ready to give the figure.
             with contextlib.suppress(OSError, ConnectionLost, AssertionError):
                 if server.port:
-                    with server.connect(timeout_s=DEADLINE_S) as client:
+                    with server.connect(timeout_s=PATIENCE_S) as client:
                         while not done.wait(0.03):
                             samples.append(used_memory(client))
 
@@ -112,7 +112,7 @@ def near_limit(server, what):
     finally:
         done.set()
     sampler.join()
-    with server.connect(timeout_s=DEADLINE_S) as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         used = max(samples + [used_memory(client)])
     expect("%s took used_memory to %.1f MB" % (what, used / MB), used <= MOST_USED)
 
@@ -239,7 +239,7 @@ def case_kills(fixture):
         load = Load(server, workloads, reader)
         load.await_steps()
         if kill % 4 == 0:  # The first sweep comes a second after the start.
-            eventually("the sweep runs under load", has_swept, DEADLINE_S)
+            eventually("the sweep runs under load", has_swept, PATIENCE_S)
         # The pauses only vary the moment of the kill.
         for pause_s in rng.choice(([0.15], [0.05, 0.05], [0.1, 0.1, 0.05])):
             time.sleep(pause_s)
@@ -258,7 +258,7 @@ def case_kills(fixture):
 
 def await_disk(client, what, most_bytes):
     """Old pieces go after a snapshot, a sweep and a compaction, which run in the background."""
-    deadline = time.monotonic() + DEADLINE_S
+    deadline = time.monotonic() + PATIENCE_S
     while (used := figure(client, "cold_disk_bytes")) > most_bytes:
         expect("%s, the cold tier keeps %d MB instead of at most %d MB" % (
             what, used // MB, most_bytes // MB), time.monotonic() < deadline)
@@ -425,7 +425,7 @@ def case_backlog(fixture):
                 if future.done():
                     future.result()  # This raises the failure of a worker.
             return figure(client, "total_blocking_keys") == len(queues)
-        eventually("the workers run out of jobs", all_wait, DEADLINE_S)
+        eventually("the workers run out of jobs", all_wait, PATIENCE_S)
         for key, (kind, _) in queues.items():
             kind.fill(client, key, numbers[-workers:])
             done = [future.result() for future in running[key]]

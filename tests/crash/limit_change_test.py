@@ -8,7 +8,8 @@ import itertools
 import sys
 import threading
 
-from harness.cases import eventually, expect, run_suite
+from harness.cases import run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import ConnectionLost
 from harness.server_process import ServerProcess, logged
 
@@ -49,7 +50,7 @@ def lower_to_9mb(client):
     client.must("CONFIG", "SET", "maxmemory", "9mb")
     fill(client, 1)
     eventually("used_memory within the limit",
-               lambda: figure(client, "used_memory") <= 9.1 * MB, 60)
+               lambda: figure(client, "used_memory") <= 9.1 * MB, PATIENCE_S)
 
 
 def case_down_and_up(binary, _):
@@ -137,7 +138,8 @@ def case_killed_under_writers(binary, _):
             with server.connect() as client:
                 limits = itertools.cycle(("0", "9mb", "200mb", "16mb", "33mb"))
                 eventually("3000 writes", lambda: client.must(
-                    "CONFIG", "SET", "maxmemory", next(limits)) and len(acknowledged) > 3000, 120)
+                    "CONFIG", "SET", "maxmemory", next(limits)) and len(acknowledged) > 3000,
+                           PATIENCE_S)
             server.kill()
             for writer in writers:
                 writer.join()

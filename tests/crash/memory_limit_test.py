@@ -13,7 +13,8 @@ import os
 import random
 import sys
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import encode, parse
 from harness.server_process import ServerProcess
 
@@ -412,9 +413,11 @@ def case_indexes_beyond_the_limit(start):
     with server.connect(timeout_s=300) as client:
         eventually("the indexes are counted", lambda: figure(client, "cold_memory_bytes") > 2 * MB)
         client.must("CONFIG", "SET", "maxmemory", 3 * MB)
-        eventually("the log warns", lambda: "raise maxmemory to at least" in server.output(), 60)
+        eventually("the log warns", lambda: "raise maxmemory to at least" in server.output(),
+                   PATIENCE_S)
         client.must("CONFIG", "SET", "compaction-rate-limit", 0)
-        eventually("they are paged", lambda: figure(client, "cold_memory_bytes") < 1.5 * MB, 120)
+        eventually("they are paged", lambda: figure(client, "cold_memory_bytes") < 1.5 * MB,
+                   PATIENCE_S)
         client.must("CONFIG", "SET", "maxmemory", 5 * MB)  # The hash tables need 1 MB too.
         numbers = range(0, keys, 997)
         replies, _ = run_all(client, [["GET", "key:%d" % n] for n in numbers])

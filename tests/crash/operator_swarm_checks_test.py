@@ -7,7 +7,8 @@ Each case plants faults in healthy servers, behind the ledger's back, and expect
 import contextlib
 import sys
 
-from harness.cases import Failed, cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import Failed, expect
 from harness.resp import ReplyError
 from operator_swarm.cluster import RaftCluster
 from operator_swarm.group import Group

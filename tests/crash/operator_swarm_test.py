@@ -13,7 +13,7 @@ the data must have the writes that docs/durability.md promises, and all servers 
   operator_swarm_test.py --seeds 20 --ignore counter,backup    go on after such findings
   operator_swarm_test.py --server /usr/bin/redis-server        check the test itself against Redis
 
-No check depends on the machine's speed. What must happen has $HOLDFAST_PATIENCE_S seconds (240).
+No check depends on the machine's speed. What must happen has $HOLDFAST_PATIENCE_S seconds.
 A seed makes the same choices every time, but processes race differently, so a rare finding may
 need --repeat. The parts are in the folder operator_swarm:
 
@@ -40,7 +40,7 @@ import traceback
 
 from harness import skips
 from harness.campaign import Result, leave, parse_seeds, run_seeds
-from harness.cases import Failed
+from harness.checks import Failed
 from harness.server_process import add_server_argument, is_redis, server_under_test
 from harness.small_volume import Skipped, Volume
 from operator_swarm.cluster import RaftCluster

@@ -16,7 +16,8 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "compat"))
 
-from harness.cases import Failed, expect, run_campaign  # noqa: E402
+from harness.cases import run_campaign  # noqa: E402
+from harness.checks import Failed, expect  # noqa: E402
 from harness.server_process import ServerFailed, ServerProcess, aof_check, logged  # noqa: E402
 from log_cases import listing, rewrite  # noqa: E402
 

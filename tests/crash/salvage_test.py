@@ -19,7 +19,8 @@ import subprocess
 import sys
 import time
 
-from harness.cases import cases_in, eventually, expect, option, run_suite
+from harness.cases import cases_in, option, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import parse
 from harness.server_process import ServerFailed, ServerProcess, aof_check
 from harness.skips import skip
@@ -441,7 +442,7 @@ def case_backup_and_replica(options, folder):
             with original.serve(replica, "--replicaof", "127.0.0.1", primary.port) as server, \
                     server.connect(timeout_s=120) as reader:
                 eventually("the replica is synchronized",
-                           lambda: b"master_link_status:up" in reader.must("INFO"), 120)
+                           lambda: b"master_link_status:up" in reader.must("INFO"), PATIENCE_S)
                 original.expect_all_keys("on the replica", read_state(reader))
                 save(reader)
             if not is_salvaged:

@@ -1,6 +1,6 @@
 """Takes a snapshot on a server that may also start snapshots by itself."""
 
-from harness.cases import eventually, expect
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import Client
 
 
@@ -11,4 +11,4 @@ def save(client: Client) -> None:
         expect("SAVE is answered %r" % reply, reply == "OK" or "already in progress" in reply)
         return bool(reply == "OK")
 
-    eventually("the running snapshot ends", has_saved, 120)
+    eventually("the running snapshot ends", has_saved, PATIENCE_S)

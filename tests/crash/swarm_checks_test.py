@@ -16,7 +16,8 @@ import types
 
 from endurance import ledger, trend
 from harness import skips
-from harness.cases import Failed, cases_in, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import Failed, expect
 from harness.server_process import aof_check, built
 from swarm import (command_walk, commands, directory, embedding, faults, full_disk, invariants,
                    losses, repairs, service, sharing)

@@ -66,14 +66,13 @@ from harness import skips
 from harness.campaign import Result, leave, parse_seeds, run_seeds
 from harness.resp import ConnectionLost
 from harness.server_process import add_server_argument, aof_check, built, server_under_test
-from harness.small_volume import Skipped
+from harness.small_volume import Skipped, enter_mount_namespace
 from swarm import incidents, sharing
 from swarm.cluster import ClusterLife, is_clustered
 from swarm.embedding import is_embedded
 from swarm.finding import Finding
 from swarm.life import Life
 from swarm.server import log_tail
-from swarm.volumes import enter_mount_namespace
 
 DEFAULT_SEEDS = "1-40"
 KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_factor": 1.0,

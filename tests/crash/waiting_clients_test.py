@@ -14,13 +14,13 @@ import threading
 import time
 
 from harness.cases import option, run_campaign
+from harness.checks import PATIENCE_S
 from harness.resp import ConnectionLost, encode
 from harness.server_process import REDIS_SERVER, ServerFailed, ServerProcess, is_redis, logged
 
 FLAGS = ["--enable-debug-command", "yes"]
 KEYS = [b"queue:%d" % i for i in range(4)]
 SHORT_WAIT = b"0.05"
-END_S = 60
 
 
 class Shared:
@@ -48,7 +48,7 @@ class Producer:
         self.pushed = []
 
     def run(self):
-        with self.shared.server.connect(timeout_s=END_S) as client:
+        with self.shared.server.connect(timeout_s=PATIENCE_S) as client:
             while len(self.pushed) < self.elements:
                 batch = [b"%s:%d" % (self.name, len(self.pushed) + i)
                          for i in range(self.rng.choice([1, 1, 1, 2, 5]))]
@@ -90,7 +90,7 @@ class Consumer:
         return True
 
     def run(self):
-        client = self.shared.server.connect(timeout_s=END_S)
+        client = self.shared.server.connect(timeout_s=PATIENCE_S)
         idle = 0
         while self.shared.pushing or idle < 5:
             idle = 0 if self._take(client) else idle + 1
@@ -98,13 +98,13 @@ class Consumer:
                 client.send(encode(b"BLPOP", *KEYS, b"0"))
                 client.close()
                 self.left += 1
-                client = self.shared.server.connect(timeout_s=END_S)
+                client = self.shared.server.connect(timeout_s=PATIENCE_S)
         client.close()
 
 
 def disturb(shared, rng, tiered):
     """Ends waits, and makes all keys cold."""
-    with shared.server.connect(timeout_s=END_S) as client:
+    with shared.server.connect(timeout_s=PATIENCE_S) as client:
         while shared.pushing:
             lines = client.must("CLIENT", "LIST").decode().splitlines()
             waiting = [line.split()[0][3:] for line in lines if " cmd=bl" in line]
@@ -149,7 +149,7 @@ def numbers_in_order(taken):
 
 def account(shared, producers, consumers):
     """Every element was taken once or is still there."""
-    with shared.server.connect(timeout_s=END_S) as client:
+    with shared.server.connect(timeout_s=PATIENCE_S) as client:
         there = [element for key in KEYS + [consumer.moved for consumer in consumers]
                  for element in client.must("LRANGE", key, "0", "-1")]
     found = there + [element for consumer in consumers for element in consumer.taken]
@@ -181,7 +181,7 @@ def run_round(binary, seed, arguments, plant=False):
         account(shared, producers, consumers)
         digests = []
         for _ in range(2):
-            with server.connect(timeout_s=END_S) as client:
+            with server.connect(timeout_s=PATIENCE_S) as client:
                 digests.append(client.must("DEBUG", "DIGEST"))
             server.terminate()
             server.start()
@@ -205,13 +205,13 @@ def one_producer(binary, elements):
     taken = []
 
     def take():
-        with server.connect(timeout_s=END_S) as client:
+        with server.connect(timeout_s=PATIENCE_S) as client:
             while len(taken) < elements:
                 taken.append(client.command(b"BLPOP", KEYS[0], b"0")[1])
 
     try:
         taking = started(shared, take)
-        with server.connect(timeout_s=END_S) as client:
+        with server.connect(timeout_s=PATIENCE_S) as client:
             client.pipeline([(b"RPUSH", KEYS[0], b"p:%d" % i) for i in range(elements)])
         ended(shared, taking)
         if not numbers_in_order(taken):

@@ -12,13 +12,13 @@ import sys
 import threading
 
 import whole_collections as whole
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import ReplyError
 from harness.server_process import ServerProcess
 from table_blocks import damage_live_tables
 from whole_collections import PREFIX, item
 
-DEADLINE_S = 180
 # Snapshots happen only when a case asks for them, so that it knows what a restart replays.
 FLAGS = ["--enable-debug-command", "yes", "--save", "", "--appendonly", "yes",
          "--appendfsync", "no", "--auto-aof-rewrite-percentage", 0, "--max-replay-time", 0,
@@ -41,11 +41,11 @@ class Fixture:
         self.binary, self.stack = binary, stack
 
     def connect(self, server):
-        return self.stack.enter_context(server.connect(timeout_s=DEADLINE_S))
+        return self.stack.enter_context(server.connect(timeout_s=PATIENCE_S))
 
     def start(self, *flags):
         server = self.stack.enter_context(
-            ServerProcess(self.binary, [*FLAGS, *flags], ready_timeout_s=DEADLINE_S))
+            ServerProcess(self.binary, [*FLAGS, *flags], ready_timeout_s=PATIENCE_S))
         return server, self.connect(server)
 
     def filled(self, *flags):
@@ -85,7 +85,7 @@ def case_same_as_in_memory(fixture):
     cold.must("DEBUG", "SPILL")
     _, replica = fixture.start(*WINDOWS, "--replicaof", "127.0.0.1", server.port)
     eventually("the replica has the data",
-               lambda: b"master_link_status:up" in replica.must("INFO", "replication"), DEADLINE_S)
+               lambda: b"master_link_status:up" in replica.must("INFO", "replication"), PATIENCE_S)
     replica.must("DEBUG", "SPILL")
     framings = list(whole.FRAMINGS)
     for number, (kind, form) in enumerate(windowed_forms()):
@@ -104,7 +104,7 @@ def case_same_as_in_memory(fixture):
     expect_no_faults("a window", cold)
     expected = summary(hot)
     expect("the results are the same", summary(cold) == expected)
-    eventually("the replica has caught up", lambda: cold.must("WAIT", 1, 100) == 1, DEADLINE_S)
+    eventually("the replica has caught up", lambda: cold.must("WAIT", 1, 100) == 1, PATIENCE_S)
     expect_no_faults("a window of a replica", replica)
     expect("the replica has the same", summary(replica) == expected)
     server.kill()

@@ -11,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-TIMEOUT_S = 300
+from harness.checks import LONG_PATIENCE_S
 
 
 def main():
@@ -25,7 +25,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="holdfast-example-") as folder:
         done = subprocess.run(program or [sys.executable, source], cwd=folder,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=TIMEOUT_S, check=False)
+                              timeout=LONG_PATIENCE_S, check=False)
     if done.returncode != 0 or done.stdout != expected:
         sys.exit(f"MISMATCH: {source} promises\n{expected}"
                  f"but it exited with {done.returncode} and printed\n{done.stdout}")

@@ -26,10 +26,10 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from harness.checks import PATIENCE_S  # noqa: E402
 from harness.server_process import reserve_port  # noqa: E402
 
 LIBRARY, HOSTS = Path(sys.argv.pop(1)).resolve(), Path(sys.argv.pop(1)).resolve()
-PATIENCE_S = 60
 # glibc overwrites freed memory with these settings, so that a use of it does not go unnoticed.
 POISON = {"GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.perturb=165"}
 # In these modes, the program reads all keys, sets "last" to "late" and closes the store itself.

@@ -13,14 +13,14 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from ctypes import POINTER, byref, c_char_p, c_int, c_int64, c_size_t, c_void_p
 from pathlib import Path
 
+from harness.checks import PATIENCE_S, eventually
+
 LIBRARY = os.path.abspath(sys.argv.pop(1))
 HF = ctypes.CDLL(LIBRARY)
-PATIENCE = 60  # This only bounds a test that hangs.
 
 
 class ListenOptions(ctypes.Structure):
@@ -164,7 +164,7 @@ class Case(unittest.TestCase):
     def connect(self, address, tls=False):
         is_path = isinstance(address, str)
         connection = socket.socket(socket.AF_UNIX if is_path else socket.AF_INET)
-        connection.settimeout(PATIENCE)
+        connection.settimeout(PATIENCE_S)
         connection.connect(address if is_path else ("127.0.0.1", address))
         if tls:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -174,15 +174,14 @@ class Case(unittest.TestCase):
 
     def wait_for(self, address, line, expected):
         """A node disconnects its clients when it replaces its store, so each try reconnects."""
-        deadline = time.monotonic() + PATIENCE
-        while True:
-            with contextlib.suppress(ConnectionError):
-                client = self.connect(address)
-                if expected in client(line):
-                    return client
-                client.close()
-            self.assertLess(time.monotonic(), deadline, f"{line} never returned {expected}")
-            time.sleep(0.05)
+        def attempt():
+            client = self.connect(address)
+            if expected in client(line):
+                return client
+            client.close()
+            return None
+        return eventually(f"{line} returns {expected}", attempt, PATIENCE_S,
+                          ignoring=ConnectionError, longest_pause_s=0.05)
 
     def kill(self, host, clients):
         host.kill()

@@ -15,9 +15,10 @@ import time
 import unittest
 from pathlib import Path
 
+from harness.checks import PATIENCE_S
+
 LIBRARY, SERVER, COMPILER = sys.argv[1:4]
 ROOT = Path(__file__).resolve().parents[2]
-TIMEOUT_S = 60
 CLOSED = -1
 SETTINGS = {"enable-debug-command": "local", "proto-max-bulk-len": "1mb"}
 
@@ -72,7 +73,7 @@ SCENES = {
 class SocketClient:
     def __init__(self, path):
         self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.settimeout(TIMEOUT_S)
+        self.socket.settimeout(PATIENCE_S)
         self.socket.connect(path)
         self.received = b""
         self.closed = False
@@ -116,7 +117,7 @@ class StreamClient:
         self.call(HF.hf_session_feed, data, ctypes.c_size_t(len(data)))
 
     def receive(self):
-        if not self.call(HF.hf_session_read, ctypes.c_int64(TIMEOUT_S * 1000)):
+        if not self.call(HF.hf_session_read, ctypes.c_int64(PATIENCE_S * 1000)):
             raise TimeoutError(self.received)
 
     def close(self):
@@ -156,7 +157,7 @@ class SameBytes(unittest.TestCase):
         words = [word for name, value in options.items() for word in ("--" + name, value)]
         server = self.enterContext(subprocess.Popen([SERVER, *words], stdout=subprocess.DEVNULL))
         self.addCleanup(server.kill)
-        deadline = time.monotonic() + TIMEOUT_S
+        deadline = time.monotonic() + PATIENCE_S
         while True:
             self.assertIsNone(server.poll())
             self.assertLess(time.monotonic(), deadline)
@@ -195,7 +196,7 @@ class Manual(unittest.TestCase):
                 input=source, text=True, cwd=folder, check=True,
             )  # fmt: skip
             for visit in (1, 2):
-                output = subprocess.check_output(["./app"], cwd=folder, timeout=TIMEOUT_S)
+                output = subprocess.check_output(["./app"], cwd=folder, timeout=PATIENCE_S)
                 self.assertEqual(b"visit %d\n+OK\r\n$5\r\nhello\r\n" % visit, output)
 
 

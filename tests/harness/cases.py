@@ -1,4 +1,4 @@
-"""What the suites share: checks, a runner for independent cases, and the main function."""
+"""What the suites share: a runner for independent cases, and the main function."""
 
 import argparse
 import os
@@ -6,36 +6,15 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 from harness import skips
+from harness.checks import Failed
 from harness.resp import ConnectionLost
 from harness.seeds import default_seed
 from harness.server_process import ServerFailed, add_server_argument, server_under_test
 
-
-class Failed(Exception):
-    """What was expected does not hold."""
-
-
 PROBLEMS = (Failed, ServerFailed, ConnectionLost, OSError, AssertionError,
             subprocess.TimeoutExpired)
-
-
-def expect(what, holds):
-    """Raises Failed with the message `what` unless `holds` is true."""
-    if not isinstance(what, str):  # With swapped arguments, the check would always pass.
-        raise TypeError("expect takes a message and then a condition, but the message is %.80r"
-                        % (what,))
-    if not holds:
-        raise Failed(what)
-
-
-def eventually(what, holds, seconds=20):
-    deadline = time.monotonic() + seconds
-    while not holds():
-        expect("%s within %d s" % (what, seconds), time.monotonic() < deadline)
-        time.sleep(0.01)
 
 
 def select_names(names, words):

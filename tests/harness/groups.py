@@ -14,7 +14,8 @@ import os
 import string
 import textwrap
 
-from harness.cases import PROBLEMS, Failed
+from harness.cases import PROBLEMS
+from harness.checks import Failed
 from harness.nodes import BROKEN, Cluster, run_tool, wait_for
 
 SlotMap = collections.namedtuple("SlotMap", "version groups owners wanted moves")

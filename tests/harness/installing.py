@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from xml.sax.saxutils import escape
 
 from harness.bounded import run_bounded
+from harness.checks import LONG_PATIENCE_S
 from harness.server_process import REPOSITORY
 
-BUILD_TIMEOUT_S = 600
 DONE = ".installed"  # a folder without it was left half-way
 
 
@@ -96,9 +96,9 @@ def run_go(folder: str, case: str) -> Command:
     with only_one(os.path.dirname(folder)):  # what cases share is compiled once
         # tools/dev/lint cannot vet these programs, because their modules exist only here.
         for command in (["go", "build", "-o", program, case], ["go", "vet", case]):
-            built = run_bounded(command, BUILD_TIMEOUT_S, folder)
+            built = run_bounded(command, LONG_PATIENCE_S, folder)
             if built.status != 0:
-                raise NotBuilt(built.said or "go took more than %d s" % BUILD_TIMEOUT_S)
+                raise NotBuilt(built.said or "go took more than %d s" % LONG_PATIENCE_S)
     return Command([program], {})
 
 

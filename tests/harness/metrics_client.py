@@ -5,7 +5,7 @@ import collections
 import http.client
 import re
 
-from harness.cases import expect
+from harness.checks import expect
 
 Reply = collections.namedtuple("Reply", "status headers text")
 

@@ -17,13 +17,12 @@ import signal
 import subprocess
 import time
 
-from harness.cases import Failed, expect
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.links import Links
 from harness.resp import Client, ConnectionLost, ReplyError
 from harness.server_process import REPOSITORY, ServerProcess, reserve_port
 
 TESTS = os.path.join(REPOSITORY, "tests")
-PATIENCE_S = int(os.environ.get("HOLDFAST_PATIENCE_S", 90))  # Only a failing test waits this long.
 # A case that relies on its leader uses these flags, so that a busy machine causes no election.
 STEADY = ["--cluster-election-timeout-ms", "3000"]
 RAFT_MARK, TWIN_MARK, TUNNEL_MARK = b"R", b"T", b"M"  # One of these precedes the TLS handshake.
@@ -41,17 +40,7 @@ def is_error(reply, *codes):
 
 def wait_for(what, probe, seconds=PATIENCE_S):
     """Returns the first true result of `probe`. A broken connection counts as a false one."""
-    deadline, pause = time.monotonic() + seconds, 0.005
-    while True:
-        try:
-            result = probe()
-        except BROKEN:
-            result = None
-        if result:
-            return result
-        expect("%s within %d s" % (what, seconds), time.monotonic() < deadline)
-        time.sleep(pause)
-        pause = min(pause * 1.5, 0.1)
+    return eventually(what, probe, seconds, ignoring=BROKEN, longest_pause_s=0.1)
 
 
 def fields(text):

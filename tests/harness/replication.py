@@ -8,12 +8,11 @@ import threading
 import time
 
 from harness import references
-from harness.cases import Failed, eventually, expect
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.resp import ConnectionLost, ReplyError, parse
 from harness.server_process import REDIS_SERVER, ServerProcess
 
 DATABASES = (0, 3)
-PATIENCE_S = 60
 FAR_FUTURE_MS = 4_000_000_000_000
 LIBRARY = "#!lua name=shop\nredis.register_function('stock', function() return 7 end)"
 # Redis would wait five seconds for more replicas before a full synchronization.

@@ -8,8 +8,8 @@ import os
 import re
 import subprocess
 
-from harness.cases import Failed, expect
-from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, reserve_port, wait_for
+from harness.checks import PATIENCE_S, Failed, expect
+from harness.nodes import CRASH_REPORT, is_error, reserve_port, wait_for
 from harness.replication import attempt, info, run
 from harness.server_process import REDIS_SERVER, REPOSITORY, ServerProcess, is_redis
 

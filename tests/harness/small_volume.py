@@ -1,5 +1,6 @@
 """A small file system of a test's own, and another program that fills it and makes room."""
 
+import ctypes
 import errno
 import os
 import shutil
@@ -7,24 +8,43 @@ import subprocess
 import tempfile
 
 MEGABYTE = 1 << 20
+AMPLE_BYTES = 2 << 30  # A tmpfs takes memory only for the files that it holds.
+CLONE_NEWNS = 0x00020000
+MS_REC, MS_PRIVATE = 1 << 14, 1 << 18
 
 
 class Skipped(Exception):
     """The machine cannot run this; carries why."""
 
 
-class Volume:
-    """A file system of its own, mounted in a temporary folder."""
+def enter_mount_namespace():
+    """Makes later mounts private to this process and its children, so that they vanish with them.
 
-    def __init__(self, kind, megabytes):
+    Raises Skipped if the machine does not permit it. Call it before any thread is started."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    if libc.unshare(CLONE_NEWNS) != 0 or libc.mount(
+            b"none", b"/", None, ctypes.c_ulong(MS_REC | MS_PRIVATE), None) != 0:
+        raise Skipped("no mount namespace: " + os.strerror(ctypes.get_errno()))
+
+
+def _copy_contents(source, target):
+    """Unlike shutil, cp keeps the hard links between the checkpoints and the cold tier."""
+    subprocess.run(["cp", "-a", source + "/.", target], check=True)
+
+
+class Volume:
+    """A file system of its own, mounted in a temporary folder or on the empty folder `path`."""
+
+    def __init__(self, kind, megabytes, path=None):
         if os.geteuid() != 0:
             raise Skipped("only root may mount file systems")
         self.kind = kind
         self.megabytes = megabytes
         self.name = "%s of %d MB" % (kind, megabytes)
-        self.folder = tempfile.mkdtemp(prefix="holdfast-disk-")
-        self.path = os.path.join(self.folder, "volume")
-        os.mkdir(self.path)
+        needs_folder = path is None or kind != "tmpfs"
+        self.folder = tempfile.mkdtemp(prefix="holdfast-disk-") if needs_folder else None
+        self.path = path or os.path.join(self.folder, "volume")
+        os.makedirs(self.path, exist_ok=True)
         if kind == "tmpfs":
             command = ["mount", "-t", "tmpfs", "-o", "size=%dm" % megabytes, "tmpfs", self.path]
         else:
@@ -35,6 +55,28 @@ class Volume:
             command = ["mount", "-o", "loop", image, self.path]
         self._mount = command
         self._run(command)
+
+    @classmethod
+    def holding(cls, path, room):
+        """Moves the directory of a stopped server to a tmpfs that has `room` bytes free."""
+        os.rename(path, path + ".moved")
+        volume = cls("tmpfs", AMPLE_BYTES // MEGABYTE, path)
+        _copy_contents(path + ".moved", path)
+        shutil.rmtree(path + ".moved")
+        volume.resize(volume.used_bytes() + room)
+        return volume
+
+    def used_bytes(self):
+        facts = os.statvfs(self.path)
+        return (facts.f_blocks - facts.f_bfree) * facts.f_frsize
+
+    def resize(self, size_bytes):
+        """Only a tmpfs can change its size."""
+        self.megabytes = size_bytes / MEGABYTE
+        subprocess.run(["mount", "-o", "remount,size=%d" % size_bytes, self.path], check=True)
+
+    def describe(self):
+        return "%.1f of %.1f MB are used" % (self.used_bytes() / MEGABYTE, self.megabytes)
 
     def turn_read_only(self):
         """As ext4 does by itself after an error, with files open for writing."""
@@ -52,12 +94,21 @@ class Volume:
         except OSError as error:
             problem = str(error)
         if problem:
-            shutil.rmtree(self.folder, ignore_errors=True)
+            self._remove_folder()
             raise Skipped("%s: %s" % (" ".join(command[:3]), problem))
 
-    def close(self):
-        subprocess.run(["umount", self.path], check=False)
-        shutil.rmtree(self.folder, ignore_errors=True)
+    def _remove_folder(self):
+        if self.folder:
+            shutil.rmtree(self.folder, ignore_errors=True)
+
+    def close(self, keep_files=False):
+        """With `keep_files`, a volume that was mounted on a given path leaves its files there."""
+        if keep_files:
+            _copy_contents(self.path, self.path + ".kept")
+        subprocess.run(["umount", "--lazy", self.path], check=False)
+        if keep_files:
+            os.rename(self.path + ".kept", self.path)
+        self._remove_folder()
 
 
 def allocate(file, offset, size):

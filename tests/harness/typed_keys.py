@@ -2,7 +2,7 @@
 
 import json
 
-from harness.cases import expect
+from harness.checks import expect
 
 FAR_MS = 4102444800000
 ITEMS = ["item %d" % number for number in range(40)]

@@ -7,7 +7,7 @@ import socket
 import threading
 import time
 
-from harness.cases import Failed, expect
+from harness.checks import Failed, expect
 from harness.nodes import BROKEN, NOTHING_RAN, is_error, wait_for
 from harness.resp import parse
 

@@ -16,10 +16,11 @@ import sys
 from pathlib import Path
 
 import yaml
-from harness.cases import ONLY, cases_in, expect, run_campaign, run_cases
+from harness.cases import ONLY, cases_in, run_campaign, run_cases
+from harness.checks import PATIENCE_S, expect
 from harness.metrics_client import get
 from harness.namespaces import Namespaces, private_network
-from harness.nodes import BROKEN, PATIENCE_S, fields, is_error, wait_for
+from harness.nodes import BROKEN, fields, is_error, wait_for
 from harness.resp import Client
 
 ROOT = Path(__file__).resolve().parents[2]

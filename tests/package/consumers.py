@@ -19,8 +19,9 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from harness.checks import LONG_PATIENCE_S, expect
+
 HERE = Path(__file__).resolve().parent
-TIMEOUT_S = 600
 PROGRAMS = ("c_program", "cpp_program", "server_program")
 # With these options, CMake behaves as if the development files of the dependencies were missing.
 NO_DEPENDENCIES = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("fmt", "OpenSSL")]
@@ -30,19 +31,14 @@ STRIP = "-Wl,--strip-debug"
 GENERATOR = "Ninja" if shutil.which("ninja") else "Unix Makefiles"
 
 
-def expect(condition, problem):
-    if not condition:
-        sys.exit(f"PROBLEM: {problem}")
-
-
-def run(*command, fails=False, timeout=TIMEOUT_S, **variables):
+def run(*command, fails=False, timeout=LONG_PATIENCE_S, **variables):
     """Returns the output of the command, which gets `variables` added to its environment."""
     words = [str(word) for word in command]
     done = subprocess.run(words, env={**os.environ, **variables}, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=timeout, check=False)
-    expect((done.returncode != 0) == fails,
-           f"{shlex.join(words)} exited with status {done.returncode}:\n{done.stdout[-4000:]}")
+    expect(f"{shlex.join(words)} exited with status {done.returncode}:\n{done.stdout[-4000:]}",
+           (done.returncode != 0) == fails)
     return done.stdout
 
 
@@ -52,14 +48,14 @@ def killed_afterwards(*command):
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           text=True) as process:
         try:
-            ready, _, _ = select.select([process.stdout], [], [], TIMEOUT_S)
+            ready, _, _ = select.select([process.stdout], [], [], LONG_PATIENCE_S)
             line = process.stdout.readline() if ready else ""
-            expect(line, f"{command} printed nothing")
+            expect(f"{command} printed nothing", line)
             yield line.strip()
         finally:
             process.kill()
             process.wait()
-    expect(process.returncode == -signal.SIGKILL, f"{command} ended before it was killed")
+    expect(f"{command} ended before it was killed", process.returncode == -signal.SIGKILL)
 
 
 def call_directly(program, data, *command):
@@ -69,7 +65,7 @@ def call_directly(program, data, *command):
 
 def call_over_tcp(program, data, *command):
     with killed_afterwards(program, data) as port:
-        with socket.create_connection(("127.0.0.1", int(port)), TIMEOUT_S) as client:
+        with socket.create_connection(("127.0.0.1", int(port)), LONG_PATIENCE_S) as client:
             client.sendall(" ".join(command).encode() + b"\r\n")
             with client.makefile(encoding="ascii") as replies:
                 line = replies.readline().strip()
@@ -84,7 +80,7 @@ def check_keeps_data(program, route):
         with tempfile.TemporaryDirectory(prefix="holdfast-test-") as data:
             replies = [call(program, data, "SET", "greeting", "hello"),
                        call(program, data, "GET", "greeting")]
-        expect(replies == ["OK", "hello"], f"{route}: {program.name} got the replies {replies}")
+        expect(f"{route}: {program.name} got the replies {replies}", replies == ["OK", "hello"])
     print(f"{route}: {program.name} finds its key after SIGKILL", flush=True)
 
 
@@ -96,13 +92,13 @@ def check_find_package(project, prefix):
     build = project.parent / "find-package"
     run("cmake", "-S", project, "-B", build, "-G", GENERATOR, f"-DCMAKE_PREFIX_PATH={prefix}",
         LDFLAGS=STRIP)
-    expect(f"holdfast_DIR:PATH={prefix}/" in (build / "CMakeCache.txt").read_text("utf-8"),
-           "find_package found another installation")
+    expect("find_package found another installation",
+           f"holdfast_DIR:PATH={prefix}/" in (build / "CMakeCache.txt").read_text("utf-8"))
     run("cmake", "--build", build)
     for name in PROGRAMS:
         check_keeps_data(build / name, "find_package")
     said = run("cmake", build, "-DCOMPONENTS=cpp", *NO_DEPENDENCIES, fails=True)
-    expect("libfmt-dev" in said, f"find_package does not name the missing library:\n{said}")
+    expect(f"find_package does not name the missing library:\n{said}", "libfmt-dev" in said)
 
 
 def check_c_project(project, prefix):
@@ -137,5 +133,6 @@ def check_installation(prefix):
 
 
 if __name__ == "__main__":
-    expect(len(sys.argv) == 2, __doc__)
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
     check_installation(Path(sys.argv[1]).absolute())

@@ -14,13 +14,13 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/compat"))
 import getting_started_test  # noqa: E402
-from harness.cases import cases_in, expect, run_cases  # noqa: E402
+from harness.cases import cases_in, run_cases  # noqa: E402
+from harness.checks import PATIENCE_S, eventually, expect  # noqa: E402
 from harness.resp import encode  # noqa: E402
 
 PREFIX = "holdfast-test-%d" % os.getpid()
@@ -39,13 +39,6 @@ def podman(*words, stdin=b"", status=0):
     expect("podman %s ends with %s, not %d: %s" % (words, status, done.returncode, output[-3000:]),
            status in (None, done.returncode))
     return output
-
-
-def wait_until(what, holds):
-    deadline = time.monotonic() + 120
-    while not holds():
-        expect(what, time.monotonic() < deadline)
-        time.sleep(0.5)
 
 
 def make_base(folder):
@@ -108,7 +101,7 @@ def wait_until_healthy(name):
         state = podman("inspect", "--format", "{{.State.Status}}", name)
         expect("the container runs: " + podman("logs", name), state == "running")
         return podman("healthcheck", "run", name, status=None) == ""
-    wait_until("the container becomes healthy", healthy)
+    eventually("the container becomes healthy", healthy, PATIENCE_S, longest_pause_s=0.5)
 
 
 def cli(name, *words, stdin=b""):
@@ -191,8 +184,9 @@ def case_loading(containers, folder):
     Path(folder, "appendonly.aof").write_bytes(
         encode("SETBIT", "bits", 1 << 27, 1) + encode("BITOP", "NOT", "bits", "bits") * 100_000)
     name = containers.start("loading", ["-v", f"{folder}:/data", "--user", "0"], wait=False)
-    wait_until("the check says that the server is loading", lambda: "loading" in podman(
-        "exec", name, "holdfast-server", "health", status=1))
+    eventually("the check says that the server is loading",
+               lambda: "loading" in podman("exec", name, "holdfast-server", "health", status=1),
+               PATIENCE_S, longest_pause_s=0.5)
     podman("healthcheck", "run", name, status=None)
     expect("the container counts as starting",
            podman("inspect", "--format", "{{.State.Health.Status}}", name) == "starting")
@@ -229,12 +223,14 @@ def case_cluster(containers, folder):
         verb = ["init"] if i == 1 else ["join", f"{nodes[0]}:16379"]
         containers.once(options, "cluster", *verb, f"/conf/{node}.conf")
         containers.start(f"node{i}", options, f"/conf/{node}.conf")
-    wait_until("all nodes vote",
-               lambda: "raft_voters:3" in cli(nodes[0], "-a", PASSWORD, "CLUSTER", "INFO"))
+    eventually("all nodes vote",
+               lambda: "raft_voters:3" in cli(nodes[0], "-a", PASSWORD, "CLUSTER", "INFO"),
+               PATIENCE_S, longest_pause_s=0.5)
     podman("exec", nodes[1], "holdfast-server", "cluster", "status", f"/conf/{nodes[1]}.conf")
     expect("a follower takes a write", cli(nodes[1], "-a", PASSWORD, "SET", "key", "1") == "OK")
     stop(nodes[0])
-    wait_until("the others serve", lambda: cli(nodes[2], "-a", PASSWORD, "GET", "key") == "1")
+    eventually("the others serve", lambda: cli(nodes[2], "-a", PASSWORD, "GET", "key") == "1",
+               PATIENCE_S, longest_pause_s=0.5)
     podman("start", nodes[0])
     wait_until_healthy(nodes[0])
 

@@ -9,7 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_process import ServerProcess, aof_check, free_port
 
 IS_ROOT = os.geteuid() == 0
@@ -98,7 +99,7 @@ def case_cluster_verbs(binary, folder):
     expect_owned(first)
     with server_of_owner(binary, first, flags) as server, server.connect() as client:
         eventually("the owner's node accepts a write",
-                   lambda: client.command("SET", "key", "value") == "OK", 60)
+                   lambda: client.command("SET", "key", "value") == "OK", PATIENCE_S)
         # This directory does not exist yet, so it gets the owner of its parent.
         tool(binary, "cluster", "join", f"127.0.0.1:{peer_port}", "--dir", second / "new", *flags,
              "--cluster-port", str(free_port()))

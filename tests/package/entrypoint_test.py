@@ -11,7 +11,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness.cases import cases_in, eventually, expect, run_suite
+from harness.cases import cases_in, run_suite
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import Client, encode
 from harness.server_process import aof_check
 
@@ -63,7 +64,8 @@ class Image:
     def serving(self, *words):
         with self.started(*words) as self.server:
             eventually("the server is ready or has ended",
-                       lambda: b"Ready to" in self.log() or self.server.poll() is not None, 60)
+                       lambda: b"Ready to" in self.log() or self.server.poll() is not None,
+                       PATIENCE_S)
             expect("the server runs: %r" % self.log(), self.server.poll() is None)
             with self.connect() as client:
                 yield client
@@ -182,7 +184,7 @@ def case_health_while_loading(binary, folder):
     image = Image(binary, folder, HOLDFAST_PASSWORD="s3cret")
     with image.started("holdfast-server"):
         eventually("the check says that the server is loading",
-                   lambda: image.health() == (1, "The server is loading its data.\n"), 60)
+                   lambda: image.health() == (1, "The server is loading its data.\n"), PATIENCE_S)
 
 
 if __name__ == "__main__":

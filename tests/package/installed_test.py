@@ -12,7 +12,8 @@ import tempfile
 from pathlib import Path
 
 import subproject
-from consumers import HERE, check_installation, expect, run
+from consumers import HERE, check_installation, run
+from harness.checks import expect
 
 ROOT = HERE.parents[1]
 PACKAGING = ROOT / "tools" / "packaging"
@@ -22,7 +23,7 @@ def check_relocatable(prefix, build, first_prefix):
     for file in [*prefix.rglob("*.cmake"), *prefix.rglob("*.pc")]:
         text = file.read_text("utf-8")
         for path in (ROOT, build, first_prefix, "/usr/lib"):
-            expect(f"{path}/" not in text, f"{file.name} contains the path {path}")
+            expect(f"{file.name} contains the path {path}", f"{path}/" not in text)
 
 
 def check_programs(prefix):
@@ -30,11 +31,11 @@ def check_programs(prefix):
     version = re.search(r"^Version: (.+)$", package, re.MULTILINE)[1]
     for name in ("holdfast-server", "aof-check"):
         said = run(prefix / "bin" / name, "--version")
-        expect(said.split()[-1] == version, f"{name} --version prints {said}, not {version}")
+        expect(f"{name} --version prints {said}, not {version}", said.split()[-1] == version)
         page = (PACKAGING / f"{name}.1").read_text("utf-8").replace("\\-", "-")
         usage = run(prefix / "bin" / name, "--help").partition("Examples:")[0]
         for option in set(re.findall(r"--[a-z-]+", usage)) - {"--name"}:
-            expect(option in page, f"the man page of {name} lacks {option}")
+            expect(f"the man page of {name} lacks {option}", option in page)
     print("the programs print their version, and their man pages have every option")
 
 
@@ -43,19 +44,20 @@ def check_configuration(prefix, build, folder):
                build / "tools" / "config_rows").replace("\\-", "-")
     for row in run(build / "tools" / "config_rows").splitlines():
         name = row.split("\t")[1]
-        expect(f"\\fB{name}\\fR" in page, f"holdfast.conf(5) lacks {name}")
+        expect(f"holdfast.conf(5) lacks {name}", f"\\fB{name}\\fR" in page)
     # The server reports the first wrong line. If that is the added one, it accepted all the others.
     text = (PACKAGING / "holdfast.conf").read_text("utf-8")
     examples = re.sub(r"^#(?=[a-z])", "", text, flags=re.MULTILINE)
     file = folder / "examples.conf"
     file.write_text(examples.replace("/var/lib/holdfast", str(folder)) + "last-line yes\n", "utf-8")
     said = run(prefix / "bin" / "holdfast-server", file, fails=True)
-    expect("last-line" in said, f"the server refuses an example of holdfast.conf:\n{said}")
+    expect(f"the server refuses an example of holdfast.conf:\n{said}", "last-line" in said)
     print("holdfast.conf(5) has every parameter, and the examples of holdfast.conf are valid")
 
 
 def main():
-    expect(len(sys.argv) == 2, __doc__)
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
     build = Path(sys.argv[1]).resolve()
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as name:
         folder = Path(name)

@@ -14,9 +14,10 @@ import re
 import tempfile
 from pathlib import Path
 
-from consumers import HERE, PROGRAMS, call_directly, check_keeps_data, copy_project, expect, run
+from consumers import HERE, PROGRAMS, call_directly, check_keeps_data, copy_project, run
+from harness.checks import LONG_PATIENCE_S, expect
 
-BUILD_TIMEOUT_S = 7200
+BUILD_TIMEOUT_S = 10 * LONG_PATIENCE_S
 # What a library must not look for, and what it must not set for the whole build.
 UNWANTED = re.compile(r"^(\w*(JEMALLOC|GTest|Python|CCACHE)\w*|CMAKE_PROJECT_VERSION\w*|"
                       r"CMAKE_INSTALL_\w+DIR|LUA_\w+|CMAKE_BUILD_TYPE|CMAKE_CXX_FLAGS):\w+=.+",
@@ -30,7 +31,7 @@ def configure(build, *options):
     own, ours = [], []
     for entry in json.loads((build / "compile_commands.json").read_text("utf-8")):
         (own if Path(entry["file"]).stem in PROGRAMS else ours).append(entry["command"].split())
-    expect(own and ours, "compiler commands are missing")
+    expect("compiler commands are missing", own and ours)
     return own, ours
 
 
@@ -40,19 +41,19 @@ def check_configuration(folder, *options):
     build = folder / "subproject"
     own, ours = configure(build, *options)
     for words in ours:
-        expect("-O2" in words and "-DNDEBUG" in words, f"this is not optimized: {words}")
-        expect("-Werror" not in words, f"a warning would stop the parent's build: {words}")
+        expect(f"this is not optimized: {words}", "-O2" in words and "-DNDEBUG" in words)
+        expect(f"a warning would stop the parent's build: {words}", "-Werror" not in words)
     for words in own:
         added = [word for word in words if re.match(r"-[DOWfm]|-I(?!.*/engine/include$)", word)]
-        expect(not added, f"Holdfast added {added} to the parent's options")
+        expect(f"Holdfast added {added} to the parent's options", not added)
     cache = (build / "CMakeCache.txt").read_text("utf-8")
     found = [match[0] for match in UNWANTED.finditer(cache)]
-    expect(not found, f"Holdfast put this in the parent's cache: {found}")
+    expect(f"Holdfast put this in the parent's cache: {found}", not found)
     programs = re.findall(r"^build (\S+): \w+_EXECUTABLE_LINKER",
                           (build / "build.ninja").read_text("utf-8"), re.MULTILINE)
-    expect(sorted(programs) == sorted(PROGRAMS), f"the build has the programs {programs}")
+    expect(f"the build has the programs {programs}", sorted(programs) == sorted(PROGRAMS))
     for script in (build / "_deps").rglob("cmake_install.cmake"):
-        expect("file(INSTALL" not in script.read_text("utf-8"), f"{script} installs files")
+        expect(f"{script} installs files", "file(INSTALL" not in script.read_text("utf-8"))
     print(f"subproject: all {len(ours)} compiler commands of Holdfast have -O2 -DNDEBUG, "
           "and the parent's settings are unchanged", flush=True)
     return build
@@ -65,7 +66,7 @@ def check_user_choice(folder, source):
         _, ours = configure(folder / name, *source, option)
         for words in ours:
             levels = [word for word in words if word.startswith("-O")]
-            expect(levels == expected, f"with {option}, Holdfast is compiled with {levels}")
+            expect(f"with {option}, Holdfast is compiled with {levels}", levels == expected)
         print(f"subproject: {option} is respected", flush=True)
 
 
@@ -75,9 +76,9 @@ def check_without_asio(build, prefix):
     run("cmake", "--build", build, timeout=BUILD_TIMEOUT_S)
     program, data = build / "c_program", prefix / "data"
     call_directly(program, data, "SET", "greeting", "hello")
-    expect(call_directly(program, data, "GET", "greeting") == "hello", "the key is lost")
+    expect("the key is lost", call_directly(program, data, "GET", "greeting") == "hello")
     said = run(program, data, fails=True)
-    expect("Asio" in said, f"hf_listen does not name what is missing: {said}")
+    expect(f"hf_listen does not name what is missing: {said}", "Asio" in said)
     print(f"subproject of a C project, without Asio: the store works, and hf_listen says: {said}")
 
 
@@ -101,7 +102,7 @@ def main():
         prefix = folder / "prefix"
         run("cmake", "--install", build, "--prefix", prefix)
         installed = [path.name for path in prefix.rglob("*") if not path.is_dir()]
-        expect(installed == ["c_program"], f"the parent installed {installed}")
+        expect(f"the parent installed {installed}", installed == ["c_program"])
         check_without_asio(build, prefix)
 
 

@@ -20,8 +20,9 @@ import ssl
 import tempfile
 
 from described_case import ITEM, check_contents, expect_equal, expect_planted_key, start_twice
-from harness.cases import PROBLEMS, Failed, expect
-from harness.nodes import PATIENCE_S, RAFT_MARK, Cluster, Node, run_tool, wait_for
+from harness.cases import PROBLEMS
+from harness.checks import PATIENCE_S, Failed, expect
+from harness.nodes import RAFT_MARK, Cluster, Node, run_tool, wait_for
 from replica_case import MockPrimary, check_resumed
 
 PEER_PORT_OFFSET = 10000

@@ -23,7 +23,8 @@ import json
 import os
 import tempfile
 
-from harness.cases import PROBLEMS, Failed, eventually, expect
+from harness.cases import PROBLEMS
+from harness.checks import Failed, eventually, expect
 from harness.key_contents import as_json, as_map, describe_all, describe_key, run_all
 from harness.resp import ReplyError
 from harness.server_process import ServerProcess

@@ -25,7 +25,8 @@ from pathlib import Path
 import cluster_case
 import described_case
 import replica_case
-from harness.cases import PROBLEMS, expect, select_names
+from harness.cases import PROBLEMS, select_names
+from harness.checks import expect
 from harness.resp import parse
 from harness.server_process import ServerProcess, add_server_argument, aof_check, server_under_test
 

@@ -13,7 +13,8 @@ import queue
 
 from described_case import (ITEM, answer, check_contents, expect_equal, expect_planted_key,
                             run_probes, start_twice)
-from harness.nodes import PATIENCE_S, fields, wait_for
+from harness.checks import PATIENCE_S
+from harness.nodes import fields, wait_for
 from harness.resp import encode
 from harness.scripted_primary import HANG, ScriptedPrimary
 from harness.server_process import ServerProcess

@@ -19,7 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness.cases import expect
+from harness.checks import expect
 from harness.metrics_client import get, parse_metrics
 from harness.nodes import Cluster, fields, reserve_port, run_tool, wait_for
 from harness.replication import attempt, follow, info, run

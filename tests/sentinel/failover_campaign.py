@@ -23,7 +23,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.cases import PROBLEMS, expect, option, run_campaign, select_names
+from harness.cases import PROBLEMS, option, run_campaign, select_names
+from harness.checks import expect
 from harness.nodes import is_error, wait_for
 from harness.replication import attempt, info, run
 from harness.sentinel_group import NAME, NEVER_MS, Group, follows, manual_settings

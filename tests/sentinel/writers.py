@@ -9,12 +9,11 @@ import os
 import subprocess
 import threading
 
-from harness.cases import Failed, expect
+from harness.checks import LONG_PATIENCE_S, PATIENCE_S, Failed, expect
 from harness.installing import install
-from harness.nodes import PATIENCE_S, wait_for
+from harness.nodes import wait_for
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients")
-INSTALL_TIMEOUT_S = 600
 LIBRARIES = {
     "redis-py": ("python", ("redis==8.2.1",), "redis_py_writer.py"),
     "Jedis": ("java", ("redis.clients:jedis:6.0.0", "org.slf4j:slf4j-simple:1.7.36"),
@@ -29,7 +28,7 @@ Write = collections.namedtuple("Write", "number began_ms ended_ms replicas")
 def install_library(name, cache):
     """Returns the command that runs the library's program."""
     language, packages, file = LIBRARIES[name]
-    return install(cache, INSTALL_TIMEOUT_S, language, packages, os.path.join(CLIENTS, file))
+    return install(cache, LONG_PATIENCE_S, language, packages, os.path.join(CLIENTS, file))
 
 
 class Writer:

@@ -4,8 +4,7 @@ import tempfile
 from pathlib import Path
 
 from harness.page_cache import CannotLimit, parent_cgroup
-from harness.small_volume import Skipped, Volume
-from swarm.volumes import enter_mount_namespace
+from harness.small_volume import Skipped, Volume, enter_mount_namespace
 
 
 class Cgroup:

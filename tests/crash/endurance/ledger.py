@@ -6,7 +6,7 @@ Each key is written once, and its name gives its value, so the ledger keeps only
 import collections
 import time
 
-from harness.cases import expect
+from harness.checks import expect
 from textures import POOL_BYTES, pool
 
 QUEUE = b"queue"

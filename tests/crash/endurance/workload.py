@@ -4,7 +4,7 @@ import itertools
 import time
 
 from endurance.ledger import NEVER, QUEUE, Ledger, batches, name_of, now_ms, size_of, value_of
-from harness.cases import eventually, expect
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.resp import ReplyError
 from swarm.framing import is_refusal
 from swarm.full_disk import PAUSE_S, PIPELINE_BYTES, REFUSALS, REFUSED_PIPELINES
@@ -15,7 +15,6 @@ SIZES = (2100, 3200, 4800, 7000, 4800, 3200, 2100, 1400, 900, 600, 400, 600, 900
 SIZE_SHARE, POPULAR_SHARE = 0.6, 0.2
 POPULAR_EVERY = 10
 SHORT_MS, LONG_MS = 1500, 30 * 86_400_000
-PATIENCE_S = 120
 # In these cycles, most of the data goes away by DEL, LPOP, LTRIM, expiry and FLUSHALL.
 WAYS = ("delete", "pop", "expire", "trim", "delete", "flush")
 

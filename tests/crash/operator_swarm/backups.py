@@ -6,7 +6,8 @@ import os
 import shutil
 import subprocess
 
-from harness.nodes import BROKEN, PATIENCE_S, is_error
+from harness.checks import PATIENCE_S
+from harness.nodes import BROKEN, is_error
 from harness.resp import encode, parse
 from operator_swarm.servers import Standalone
 from swarm.finding import Finding

@@ -7,8 +7,8 @@ import random
 import shutil
 import time
 
-from harness.cases import Failed
-from harness.nodes import CRASH_REPORT, PATIENCE_S, is_error, wait_for
+from harness.checks import PATIENCE_S, Failed
+from harness.nodes import CRASH_REPORT, is_error, wait_for
 from harness.resp import parse
 from harness.small_volume import Neighbour, Volume
 from operator_swarm.backups import Backups

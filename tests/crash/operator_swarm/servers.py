@@ -8,7 +8,8 @@ import subprocess
 import types
 
 from harness import metrics_client
-from harness.nodes import BROKEN, PATIENCE_S, Node, fields, is_error, reserve_port, wait_for
+from harness.checks import PATIENCE_S
+from harness.nodes import BROKEN, Node, fields, is_error, reserve_port, wait_for
 from harness.server_process import is_redis
 from swarm.finding import Finding
 

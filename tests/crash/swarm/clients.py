@@ -1,11 +1,12 @@
 """Disturbances by clients that wait, listen, stop reading or leave."""
 
+from harness.checks import wait_until
 from harness.resp import ReplyError
 from swarm.commands import SCRATCH, whole
 from swarm.connections import EVERYTHING, complete
 from swarm.datatypes import TYPES
 from swarm.disturbances import accepted, disturbance
-from swarm.finding import Finding, short, wait_until
+from swarm.finding import Finding, short
 from swarm.model import Operation
 from swarm.population import MB, log_uniform, random_bytes
 

@@ -1,7 +1,6 @@
 """What the swarm test reports when a promise of the server does not hold."""
 
 import reprlib
-import time
 
 _SHORT = reprlib.Repr()
 _SHORT.maxstring = _SHORT.maxother = 100
@@ -25,15 +24,3 @@ def short(value):
         rest = ", ... %d in all" % len(items) if len(items) > 5 else ""
         return "[%s%s]" % (", ".join(map(short, items[:5])), rest)
     return _SHORT.repr(value)
-
-
-def wait_until(holds, seconds):
-    """Polls `holds` and returns whether it became true in time."""
-    deadline = time.monotonic() + seconds
-    pause_s = 0.002
-    while not holds():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(pause_s)
-        pause_s = min(pause_s * 1.5, 0.1)
-    return True

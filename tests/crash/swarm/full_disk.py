@@ -5,14 +5,13 @@ import os
 import time
 
 from harness.resp import ReplyError
-from harness.small_volume import Neighbour
+from harness.small_volume import AMPLE_BYTES, Neighbour
 from swarm import backlogs
 from swarm.configuration import MB, NO_TIER
 from swarm.faults import files_in
 from swarm.finding import Finding, short
 from swarm.framing import is_refusal
 from swarm.service import failed, insist, require_service
-from swarm.volumes import AMPLE_BYTES
 
 ROOMS = (32 * MB, 48 * MB)
 # OOM is the answer if memory has filled up because nothing can be evicted to the full disk.

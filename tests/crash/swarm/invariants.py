@@ -4,9 +4,10 @@ import glob
 import os
 import time
 
+from harness.checks import wait_until
 from swarm.commands import SCRATCH
 from swarm.connections import Connection
-from swarm.finding import Finding, short, wait_until
+from swarm.finding import Finding, short
 from swarm.framing import is_refusal
 from swarm.population import MB
 from textures import MARKER, dictionaries_with

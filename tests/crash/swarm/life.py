@@ -7,6 +7,7 @@ import random
 import shutil
 import time
 
+from harness.small_volume import Volume
 from swarm import replicas  # noqa: F401 (It registers a disturbance.)
 from swarm import clients, directory, embedding, incidents, population
 from swarm.configuration import MB, Configuration
@@ -18,8 +19,7 @@ from swarm.invariants import MemoryCeiling, check_dictionaries_retire, memory_of
 from swarm.model import Model
 from swarm.round import Killed, Round
 from swarm.server import Server
-from swarm.traffic import PATTERNS, MODULE_FAMILIES, Traffic, subset
-from swarm.volumes import SmallDisk
+from swarm.traffic import MODULE_FAMILIES, PATTERNS, Traffic, subset
 
 SMALLEST_LIMIT = 8 * MB
 # These shares of the seeds have a giant collection. It tests most where pages can be evicted.
@@ -130,7 +130,7 @@ class Life:
 
     def move_to_small_disks(self, room):
         for path in self.directories():
-            self.disks.append(SmallDisk(path, room))
+            self.disks.append(Volume.holding(path, room))
 
     def _finish(self):
         if self.rng.random() < 0.5:

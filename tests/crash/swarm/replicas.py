@@ -3,9 +3,10 @@
 import shutil
 import tempfile
 
+from harness.checks import wait_until
 from swarm.configuration import Configuration
 from swarm.disturbances import disturbance
-from swarm.finding import Finding, wait_until
+from swarm.finding import Finding
 from swarm.server import Server
 
 # As in Redis, the bytes of a HyperLogLog depend on this parameter of the server that changes it.

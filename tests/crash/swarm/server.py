@@ -5,10 +5,11 @@ import signal
 import socket
 import subprocess
 
+from harness.checks import wait_until
 from harness.resp import ConnectionLost, ReplyError
 from harness.server_process import ServerFailed, ServerProcess
 from swarm.connections import Connection, complete
-from swarm.finding import Finding, short, wait_until
+from swarm.finding import Finding, short
 from swarm.invariants import parse_info, reply_bound_s
 
 # A start, a stop, a snapshot or a check handles all the data, so it gets more time than a reply.

@@ -5,9 +5,10 @@ import re
 import shutil
 import time
 
+from harness.checks import wait_until
 from harness.resp import ReplyError
 from swarm.commands import SCRATCH
-from swarm.finding import Finding, short, wait_until
+from swarm.finding import Finding, short
 from textures import pool
 
 PROBES, PROBE_BYTES = 60, 50_000

@@ -12,13 +12,14 @@ import runpy
 import sys
 import time
 
+from harness.checks import wait_until
 from harness.resp import ConnectionLost
 from harness.server_process import REPOSITORY
 from swarm import clients, disturbances, incidents
 from swarm.configuration import Configuration
 from swarm.connections import call_at, complete
 from swarm.disturbances import DISTURBANCES
-from swarm.finding import Finding, wait_until
+from swarm.finding import Finding
 from swarm.framing import GAVE_UP_WAITING
 from swarm.invariants import MEMORY_WAIT_S
 from swarm.life import Life

@@ -7,7 +7,8 @@ import redis
 import redis.asyncio
 
 import holdfast
-from fixtures import PATIENCE, Case, address_of, wait_for_blocked
+from fixtures import Case, address_of, wait_for_blocked
+from harness.checks import PATIENCE_S
 
 
 class AsyncResp3Test(Case, unittest.IsolatedAsyncioTestCase):
@@ -43,9 +44,9 @@ class AsyncResp3Test(Case, unittest.IsolatedAsyncioTestCase):
     async def test_pubsub(self):
         async with self.client.pubsub() as subscriber:
             await subscriber.subscribe("news")
-            await subscriber.get_message(timeout=PATIENCE)
+            await subscriber.get_message(timeout=PATIENCE_S)
             self.plain.publish("news", "hello")
-            self.assertEqual((await subscriber.get_message(timeout=PATIENCE))["data"], b"hello")
+            self.assertEqual((await subscriber.get_message(timeout=PATIENCE_S))["data"], b"hello")
 
     async def test_blocking_command_leaves_the_loop_running(self):
         task = await self.blocked_pop()

@@ -12,7 +12,8 @@ import redis
 import redis.utils
 
 import holdfast
-from fixtures import PATIENCE, Case, wait_for_blocked, wait_until
+from fixtures import Case, wait_for_blocked, wait_until
+from harness.checks import PATIENCE_S
 
 
 class Resp3Test(Case):
@@ -81,7 +82,7 @@ class Resp3Test(Case):
         replies = self.threads.submit(pipeline.execute)
         wait_for_blocked(self.client)
         self.client.rpush("jobs", "a")
-        first, popped, last = replies.result(PATIENCE)
+        first, popped, last = replies.result(PATIENCE_S)
         self.assertEqual((first, list(popped), last), (1, [b"jobs", b"a"], 2))
 
     def test_transaction_and_watch(self):
@@ -97,7 +98,7 @@ class Resp3Test(Case):
     def test_scripts_and_locks(self):
         script = self.client.register_script("return redis.call('INCRBY', KEYS[1], ARGV[1])")
         self.assertEqual(script(keys=["n"], args=[5]), 5)
-        with self.client.lock("door", timeout=PATIENCE):
+        with self.client.lock("door", timeout=PATIENCE_S):
             self.assertFalse(self.client.lock("door").acquire(blocking=False))
         self.assertTrue(self.client.lock("door").acquire(blocking=False))
 
@@ -115,16 +116,16 @@ class Resp3Test(Case):
             except redis.ResponseError:
                 return False
         wait_until(killed)
-        self.assertIsInstance(endless.exception(PATIENCE), redis.ResponseError)
+        self.assertIsInstance(endless.exception(PATIENCE_S), redis.ResponseError)
 
     def test_pubsub(self):
         with self.client.pubsub() as subscriber:
             subscriber.psubscribe("news.*")
-            self.assertEqual(subscriber.get_message(timeout=PATIENCE)["type"], "psubscribe")
+            self.assertEqual(subscriber.get_message(timeout=PATIENCE_S)["type"], "psubscribe")
             self.assertIsNone(subscriber.get_message(timeout=0.01))
             for number in range(3):
                 self.assertEqual(self.client.publish("news.a", number), 1)
-            received = [subscriber.get_message(timeout=PATIENCE)["data"] for _ in range(3)]
+            received = [subscriber.get_message(timeout=PATIENCE_S)["data"] for _ in range(3)]
             self.assertEqual(received, [b"0", b"1", b"2"])
         self.assertEqual(self.client.publish("news.a", "late"), 0)
 
@@ -137,7 +138,7 @@ class Resp3Test(Case):
             channel = "channel%d" % number
             subscriber.subscribe(**{channel: received.put})
             self.assertEqual(self.client.publish(channel, number), 1)
-            self.assertEqual(received.get(timeout=PATIENCE)["data"], b"%d" % number)
+            self.assertEqual(received.get(timeout=PATIENCE_S)["data"], b"%d" % number)
         worker.stop()
 
     def test_signal_handler_may_unsubscribe(self):
@@ -163,7 +164,7 @@ class Resp3Test(Case):
         other = self.another()
         with (mock.patch("_thread.get_ident", lambda: 1),
               mock.patch("time.sleep", lambda _: other.rpush("jobs", "a"))):
-            self.assertEqual(list(self.client.blpop("jobs", PATIENCE)), [b"jobs", b"a"])
+            self.assertEqual(list(self.client.blpop("jobs", PATIENCE_S)), [b"jobs", b"a"])
 
     def test_blocking_command_times_out(self):
         self.assertIsNone(self.client.blpop("jobs", 0.02))
@@ -173,7 +174,7 @@ class Resp3Test(Case):
         sent = self.signal_when_blocked()
         with self.assertRaises(KeyboardInterrupt):
             self.client.blpop("jobs")
-        sent.result(PATIENCE)
+        sent.result(PATIENCE_S)
         self.assertEqual(self.client.info("clients")["blocked_clients"], 0)
         self.client.rpush("jobs", "a")
         self.assertEqual(self.client.lrange("jobs", 0, -1), [b"a"])

@@ -4,14 +4,11 @@ import faulthandler
 import os
 import sys
 import tempfile
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import holdfast
-
-# This only bounds a test that hangs. No test passes because time runs out.
-PATIENCE = 60
+from harness.checks import PATIENCE_S, eventually
 
 _own_ports = set()
 
@@ -37,10 +34,7 @@ def address_of(listener):
 
 
 def wait_until(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline, "the condition never became true"
-        time.sleep(0.002)
+    eventually("the condition becomes true", condition, PATIENCE_S, longest_pause_s=0.002)
 
 
 def wait_for_exit(pid):
@@ -67,7 +61,7 @@ def hand_over(store):
 
 class Case(unittest.TestCase):
     def setUp(self):
-        faulthandler.dump_traceback_later(2 * PATIENCE, exit=True)
+        faulthandler.dump_traceback_later(2 * PATIENCE_S, exit=True)
         self.addCleanup(faulthandler.cancel_dump_traceback_later)
         self.directory = self.enterContext(tempfile.TemporaryDirectory())
         self.threads = self.enterContext(ThreadPoolExecutor(8))

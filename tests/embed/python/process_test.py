@@ -5,7 +5,8 @@ import subprocess
 import sys
 import textwrap
 
-from fixtures import PATIENCE, Case
+from fixtures import Case
+from harness.checks import PATIENCE_S
 
 PRELUDE = """
 import asyncio, os, signal, sys, threading
@@ -21,7 +22,7 @@ class ProcessTest(Case):
         ended = subprocess.run(
             [sys.executable, *flags, "-W", "ignore::DeprecationWarning", "-c",
              PRELUDE + textwrap.dedent(text), self.directory],
-            capture_output=True, text=True, timeout=PATIENCE)
+            capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual((ended.returncode, ended.stderr), (status, ""))
         return ended.stdout
 

@@ -14,7 +14,8 @@ import threading
 import redis
 
 import holdfast
-from fixtures import PATIENCE, Case, address_of, wait_for_blocked, wait_until
+from fixtures import Case, address_of, wait_for_blocked, wait_until
+from harness.checks import PATIENCE_S
 
 
 class StoreTest(Case):
@@ -109,12 +110,12 @@ class StoreTest(Case):
 
         class Handler(logging.Handler):
             def emit(self, record):
-                lines.put((record.getMessage(), opened.get(timeout=PATIENCE).ping()))
+                lines.put((record.getMessage(), opened.get(timeout=PATIENCE_S).ping()))
 
         logger = logging.Logger("test", logging.WARNING)
         logger.addHandler(Handler())
         opened.put(self.open(settings={"daemonize": True}, logger=logger))
-        line, answer = lines.get(timeout=PATIENCE)
+        line, answer = lines.get(timeout=PATIENCE_S)
         self.assertIn("daemonize", line)
         self.assertTrue(answer)
 
@@ -154,7 +155,7 @@ class StoreTest(Case):
             popped = self.threads.submit(remote.blpop, "jobs")
             wait_for_blocked(client)
             client.rpush("jobs", "a")
-            self.assertEqual(list(popped.result(PATIENCE)), [b"jobs", b"a"])
+            self.assertEqual(list(popped.result(PATIENCE_S)), [b"jobs", b"a"])
             with self.assertRaisesRegex(holdfast.StoreError, "cannot listen"):
                 self.open().listen(listener.port)
             with self.assertRaises(redis.ResponseError):
@@ -177,7 +178,7 @@ class StoreTest(Case):
         listener = client.listen(0, on_shutdown=lambda: (client.close(), closed.set()))
         with redis.Redis(**address_of(listener)) as remote:
             remote.shutdown()
-        self.assertTrue(closed.wait(PATIENCE))
+        self.assertTrue(closed.wait(PATIENCE_S))
         self.reopen()
 
     def test_close_while_other_threads_call(self):
@@ -198,5 +199,5 @@ class StoreTest(Case):
         client.close()
         with holdfast.Redis(self.directory, settings={"databases": 5}) as reopened:
             for call in calls:
-                self.assertIsInstance(call.exception(PATIENCE), holdfast.StoreClosedError)
+                self.assertIsInstance(call.exception(PATIENCE_S), holdfast.StoreClosedError)
             self.assertEqual(int(reopened.get("n")), len(acknowledged))

@@ -76,7 +76,7 @@ def options_text(program: str, scripts: dict[str, str]) -> str | None:
         path = left.pop()
         if path not in seen:
             seen.add(path)
-            imported = re.findall(r"^\s*(?:from|import) (\w+)", scripts[path], re.MULTILINE)
+            imported = re.findall(r"(?m)^\s*(?:from|import) (?:harness\.)?(\w+)", scripts[path])
             left += [modules[module] for module in imported if module in modules]
     return "\n".join(scripts[path] for path in seen)
 

@@ -12,8 +12,6 @@
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 #include "snapshot/repair/table_scrub.h"
 
 namespace holdfast {
@@ -30,37 +28,31 @@ void Scrubber::Attach() {
 
 Status Scrubber::Start() {
   HF_CHECK(scrub_ != nullptr);
-  return StartThread(thread_, [this] {
-    NameThisThread("cold-scrub");
-    while (Pause()) {
-      const int64_t bytes = core_.config().Integer("cold-scrub-rate");
-      if (bytes == 0) continue;
-      const MutexLock lock(reading_);
-      ListCheckpoints();
-      scrub_->Step(static_cast<uint64_t>(bytes));
-      ReportCheckpoints();
-    }
-  });
+  static constexpr std::chrono::seconds kPause{1};
+  const auto step = [this] {
+    Step();
+    return kPause;
+  };
+  return thread_.TryStart({.name = "cold-scrub", .step = step, .first_pause = kPause});
 }
 
-// Returns false once the thread has to stop.
-bool Scrubber::Pause() {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-  const MutexLock lock(mutex_);
-  while (!stop_ && stopped_.WaitUntil(mutex_, deadline)) continue;
-  return !stop_;
+void Scrubber::Step() {
+  const int64_t bytes = core_.config().Integer("cold-scrub-rate");
+  if (bytes == 0) return;
+  const MutexLock lock(reading_);
+  ListCheckpoints();
+  scrub_->Step(static_cast<uint64_t>(bytes));
+  ReportCheckpoints();
 }
 
 void Scrubber::Cancel() {
   if (scrub_ != nullptr) scrub_->Cancel();
-  const MutexLock lock(mutex_);
-  stop_ = true;
-  stopped_.NotifyAll();
+  thread_.RequestStop();
 }
 
 void Scrubber::Stop() {
   Cancel();
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 Status Scrubber::RunPass() {

@@ -1,16 +1,16 @@
-// Runs the scrub of the cold tier and of the kept checkpoints on the thread `cold-scrub`, at the
-// rate of `cold-scrub-rate`. What it finds in the live tier is reported as any other damage is.
+// Verifies the tables of the cold tier and of the kept checkpoints on the thread `cold-scrub`, at
+// the rate of `cold-scrub-rate`. Damage in the live tier is reported like any other damage.
 //
 // DamageRepair owns it. The thread that opens the store calls Start, and the one that closes it
-// calls Stop. Any thread may call the rest.
+// calls Stop. Any thread may call the other methods.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <thread>
 
 #include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -32,8 +32,8 @@ class Scrubber {
   void Attach();
   Status Start();
   // Makes a running pass end soon, and every later one fail.
-  void Cancel() HF_EXCLUDES(mutex_);
-  void Stop() HF_EXCLUDES(mutex_);
+  void Cancel();
+  void Stop();
   // Reads all tables now, on this thread.
   Status RunPass() HF_EXCLUDES(reading_);
 
@@ -44,7 +44,7 @@ class Scrubber {
   uint64_t passes() const;
 
  private:
-  bool Pause() HF_EXCLUDES(mutex_);
+  void Step() HF_EXCLUDES(reading_);
   void ListCheckpoints() HF_REQUIRES(reading_);
   void ReportCheckpoints() HF_REQUIRES(reading_);
 
@@ -52,11 +52,8 @@ class Scrubber {
   const DataDirectory& directory_;
   std::unique_ptr<snapshot::TableScrub> scrub_;
   Mutex reading_;  // It lets one thread at a time read.
-  Mutex mutex_;
-  CondVar stopped_;
-  bool stop_ HF_GUARDED_BY(mutex_) = false;
   std::atomic<bool> found_damaged_checkpoint_{false};
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast

@@ -122,11 +122,15 @@ void ColdTier::SetCompactionRate(int64_t bytes_per_s) {
 void ColdTier::Start() {
   writes_->Start();
   reads_->Start();
-  sweep_thread_.Start();
+  sweep_thread_.Start({.name = "cold-sweep",
+                       .step = [this] { return collector_.RunRound(); },
+                       .first_pause = snapshot::PiecePace::kLongPause});
   hint_sweep_thread_.Start();
 }
 
 void ColdTier::Stop() {
+  sweep_thread_.RequestStop();
+  collector_.Cancel();
   sweep_thread_.Stop();
   hint_sweep_thread_.Stop();
   reads_->Stop();

@@ -13,16 +13,17 @@
 
 #include "engine/commands/tier_figures.h"
 #include "engine/keyspace/cold_store.h"
+#include "engine/support/periodic_thread.h"
 #include "engine/tier/cold_reads.h"
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
 #include "engine/tier/hint_sweep_thread.h"
 #include "engine/tier/stored_types.h"
-#include "engine/tier/sweep_thread.h"
 #include "engine/tier/value_sweep_schedule.h"
 #include "eviction/spill_pace.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/piece_collector.h"
 
 namespace holdfast {
 
@@ -176,7 +177,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::unique_ptr<TierRepair> repair_;
   LiveTierRows rows_;
   snapshot::PieceCollector collector_;
-  SweepThread sweep_thread_{collector_};
+  PeriodicThread sweep_thread_;  // A sweep of pieces may take seconds, so it has its own thread.
   HintSweepThread hint_sweep_thread_{core_, *tier_};
   ValueReferences references_;
   StoredTypes stored_types_;

@@ -1,13 +1,11 @@
 #include "engine/tier/hint_sweep_thread.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "engine/core/core.h"
 #include "engine/keyspace/locked_shards.h"
-#include "holdfast/check.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 
 namespace holdfast {
 namespace {
@@ -29,20 +27,9 @@ snapshot::ExpirySweep::Keys CountExpiringKeys(keyspace::Keyspace& keyspace) {
 }  // namespace
 
 void HintSweepThread::Start() {
-  HF_CHECK(!thread_.joinable());
-  thread_ = NewThread([this] {
-    NameThisThread("cold-hints");
-    for (Duration pause = kIdleHintSweepPause; Pause(pause);) pause = Step();
-  });
-}
-
-void HintSweepThread::Stop() {
-  {
-    const MutexLock lock(mutex_);
-    stop_ = true;
-  }
-  changed_.NotifyAll();
-  if (thread_.joinable()) thread_.join();
+  thread_.Start({.name = "cold-hints",
+                 .step = [this] { return Step(); },
+                 .first_pause = kIdleHintSweepPause});
 }
 
 void HintSweepThread::NoteExpired(size_t keys) {
@@ -55,7 +42,7 @@ void HintSweepThread::NoteExpired(size_t keys) {
     return;
   }
   expiry_has_ended_ = true;
-  changed_.NotifyAll();
+  thread_.Wake();
 }
 
 void HintSweepThread::CleanUpAfterExpiry() {
@@ -80,14 +67,6 @@ HintSweepThread::Duration HintSweepThread::Step() {
   const Duration worked = std::chrono::steady_clock::now() - started;
   return std::clamp<Duration>(backlog == Backlog::kLarge ? worked : 9 * worked,
                               kShortestHintSweepPause, kIdleHintSweepPause);
-}
-
-// Returns false once the thread has to stop.
-bool HintSweepThread::Pause(Duration time) {
-  const auto deadline = std::chrono::steady_clock::now() + time;
-  const MutexLock lock(mutex_);
-  while (!stop_ && !expiry_has_ended_ && changed_.WaitUntil(mutex_, deadline)) continue;
-  return !stop_;
 }
 
 }  // namespace holdfast

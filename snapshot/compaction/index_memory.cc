@@ -7,8 +7,6 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
@@ -60,11 +58,11 @@ void IndexMemory::Attach(rocksdb::DB& database,
 
 void IndexMemory::Stop() {
   {
+    // The lock keeps RequestReview from starting the thread during or after the stop.
     const MutexLock lock(mutex_);
-    stop_ = true;
+    thread_.RequestStop();
   }
-  requested_.NotifyAll();
-  if (thread_.joinable()) thread_.join();
+  thread_.Stop();
 }
 
 // The tier calls it every second, which also repeats a rewrite that found its table busy.
@@ -144,39 +142,30 @@ void IndexMemory::RequestReview() {
     first_unfiltered_->store(kAllLevelsFiltered);
     return;
   }
-  if (database_ == nullptr || stop_) return;
-  review_wanted_ = true;
-  requested_.NotifyAll();
-  // If there is no thread to be had, the next request tries again.
-  if (!thread_.joinable())
-    static_cast<void>(StartThread(thread_, [this, database = database_] { Loop(*database); }));
-}
-
-bool IndexMemory::AwaitRequest() {
-  const MutexLock lock(mutex_);
-  while (!stop_ && !review_wanted_) requested_.Wait(mutex_);
-  review_wanted_ = false;
-  return !stop_;
+  if (database_ == nullptr || thread_.stopping()) return;
+  if (thread_.started()) return thread_.Wake();
+  const auto step = [this, database = database_] {
+    Review(*database);
+    return PeriodicThread::kUntilWoken;
+  };
+  // If no thread can be started, the next request tries again.
+  static_cast<void>(thread_.TryStart({.name = "cold-index", .step = step}));
 }
 
 // The deletion of a rewritten table requests the next review. After a failed rewrite the pauses
 // grow, so that an idle store does not keep reading a table that it cannot rewrite.
-void IndexMemory::Loop(rocksdb::DB& database) {
+void IndexMemory::Review(rocksdb::DB& database) {
   using Clock = std::chrono::steady_clock;
   constexpr std::chrono::seconds kLongestPause{3600};
-  NameThisThread("cold-index");
-  std::chrono::seconds pause{0};
-  Clock::time_point not_before;
-  while (AwaitRequest()) {
-    LiveTables live;
-    database.GetLiveFilesMetaData(&live);
-    ChooseLayout(live);
-    const rocksdb::LiveFileMetaData* file = TableToRewrite(live);
-    if (file == nullptr || Clock::now() < not_before) continue;
-    pause = Rewrite(database, *file) ? std::chrono::seconds(0)
-                                     : std::min(2 * pause + std::chrono::seconds(1), kLongestPause);
-    not_before = Clock::now() + pause;
-  }
+  LiveTables live;
+  database.GetLiveFilesMetaData(&live);
+  ChooseLayout(live);
+  const rocksdb::LiveFileMetaData* file = TableToRewrite(live);
+  if (file == nullptr || Clock::now() < retry_at_) return;
+  retry_pause_ = Rewrite(database, *file)
+                     ? std::chrono::seconds(0)
+                     : std::min(2 * retry_pause_ + std::chrono::seconds(1), kLongestPause);
+  retry_at_ = Clock::now() + retry_pause_;
 }
 
 // The upper levels keep their filters as far as these fit. They have the fewest keys, and every

@@ -1,12 +1,12 @@
-// Keeps the indexes and filters of the families that RocksDB compacts within a share of the memory
-// limit.
+// Keeps the indexes and filters of the column families that RocksDB compacts within a share of the
+// memory limit.
 //
-// While they fit, all tables have the ordinary layout and this class only counts. Beyond the share,
-// compactions write paged tables (paged_layout.h), and leave out the filters of the deepest levels,
-// which have the most keys. If the existing tables take too much, as after a restart with a lower
-// limit, a thread rewrites them one at a time.
+// While they fit, all tables have the ordinary layout, and this class only counts their sizes.
+// Beyond the share, compactions write paged tables (paged_layout.h), and omit the filters of the
+// deepest levels, which have the most keys. If the existing tables use too much memory, as after a
+// restart with a lower limit, a thread rewrites them one at a time.
 //
-// The tier's database owns it, and RocksDB tells it of each table. Any thread may call it. A
+// The tier's database owns it, and RocksDB reports each table to it. Any thread may call it. A
 // rewrite that fails is tried again later. It is private to snapshot/.
 #pragma once
 
@@ -14,15 +14,16 @@
 #include <rocksdb/listener.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <span>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "snapshot/compaction/paged_layout.h"
 
 namespace holdfast::snapshot {
@@ -69,8 +70,7 @@ class IndexMemory final : public rocksdb::EventListener {
   void Add(const std::string& path, const rocksdb::TableProperties& properties) HF_REQUIRES(mutex_);
   const Table* Find(const rocksdb::LiveFileMetaData& file) const HF_REQUIRES(mutex_);
   void RequestReview() HF_REQUIRES(mutex_);
-  void Loop(rocksdb::DB& database);
-  bool AwaitRequest();
+  void Review(rocksdb::DB& database);
   void ChooseLayout(const LiveTables& live);
   const rocksdb::LiveFileMetaData* TableToRewrite(const LiveTables& live) const;
   bool Rewrite(rocksdb::DB& database, const rocksdb::LiveFileMetaData& file) const;
@@ -80,17 +80,17 @@ class IndexMemory final : public rocksdb::EventListener {
       std::make_shared<FirstUnfilteredLevel>(kAllLevelsFiltered);
   std::atomic<uint64_t> paged_tables_{0};
   std::vector<rocksdb::ColumnFamilyHandle*> families_;  // It does not change after Attach.
+  // Only the thread uses these two.
+  std::chrono::seconds retry_pause_{0};
+  std::chrono::steady_clock::time_point retry_at_;
 
   mutable Mutex mutex_;  // RocksDB never waits for it while it holds its own mutex.
-  CondVar requested_;
   rocksdb::DB* database_ HF_GUARDED_BY(mutex_) = nullptr;
   uint64_t share_ HF_GUARDED_BY(mutex_);
   std::map<std::string, Table> tables_ HF_GUARDED_BY(mutex_);  // The key is the file's name.
   uint64_t ordinary_bytes_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t resident_bytes_ HF_GUARDED_BY(mutex_) = 0;
-  bool review_wanted_ HF_GUARDED_BY(mutex_) = false;
-  bool stop_ HF_GUARDED_BY(mutex_) = false;
-  std::thread thread_;  // It is started under the mutex when it is first needed.
+  PeriodicThread thread_;  // It is started under the mutex when it is first needed.
 };
 
 }  // namespace holdfast::snapshot

@@ -1,14 +1,13 @@
 #include "engine/execution/memory/defragmenter.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "engine/core/core.h"
 #include "engine/keyspace/breather.h"
 #include "engine/keyspace/relocation_walk.h"
 #include "eviction/sparse_pages.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 #include "memtable/tree/relocator.h"
 
 namespace holdfast {
@@ -54,7 +53,7 @@ class Defragmenter::Pass {
     Charge(urgent_ ? owner_.rule_.ExcessBytes(used, budget.limit(), progress) : 0);
     const config::Config& config = owner_.core_.config();
     const int64_t percent = urgent_ ? 100 : config.Integer("active-defrag-cycle-max");
-    const bool goes_on = owner_.Sleep(worked * (100 - percent) / percent);
+    const bool goes_on = owner_.thread_.Sleep(worked * (100 - percent) / percent);
     slice_began_ = Clock::now();
     return goes_on && (urgent_ || config.Bool("activedefrag"));
   }
@@ -97,50 +96,26 @@ class Defragmenter::Pass {
 };
 
 void Defragmenter::Start() {
-  if (eviction::SparsePages::Available()) thread_ = NewThread([this] { Loop(); });
-}
-
-void Defragmenter::Stop() {
-  {
-    const MutexLock lock(mutex_);
-    stop_ = true;
-  }
-  wake_.NotifyAll();
-  if (thread_.joinable()) thread_.join();
+  if (!eviction::SparsePages::Available()) return;
+  // The constructor of SparsePages configures the calling thread, so the first step runs it.
+  auto step = [this, pages = std::optional<eviction::SparsePages>()]() mutable {
+    return Step(pages ? *pages : pages.emplace());
+  };
+  thread_.Start({.name = "defrag", .step = step, .first_pause = PeriodicThread::kUntilWoken});
 }
 
 void Defragmenter::Wake() {
   if (wanted_.load(std::memory_order_relaxed)) return;
   if (!core_.keyspace().budget().limited() && !core_.config().Bool("activedefrag")) return;
-  const MutexLock lock(mutex_);
-  wanted_.store(true, std::memory_order_relaxed);
-  wake_.NotifyAll();
+  if (!wanted_.exchange(true, std::memory_order_relaxed)) thread_.Wake();
 }
 
-bool Defragmenter::AwaitWake() {
-  const MutexLock lock(mutex_);
-  wanted_.store(false, std::memory_order_relaxed);
-  while (!stop_ && !wanted_.load(std::memory_order_relaxed)) wake_.Wait(mutex_);
-  return !stop_;
-}
-
-bool Defragmenter::Sleep(Clock::duration time) {
-  const Clock::time_point end = Clock::now() + time;
-  const MutexLock lock(mutex_);
-  while (!stop_ && Clock::now() < end) wake_.WaitUntil(mutex_, end);
-  return !stop_;
-}
-
-void Defragmenter::Loop() {
+PeriodicThread::Duration Defragmenter::Step(eviction::SparsePages& pages) {
   // A fast writer wastes some megabytes in this time.
   constexpr auto kBusyInterval = std::chrono::milliseconds(20);
-  NameThisThread("defrag");
-  eviction::SparsePages pages;
-  while (AwaitWake()) {
-    while (Look(pages)) {
-      if (!Sleep(kBusyInterval)) return;
-    }
-  }
+  if (Look(pages)) return kBusyInterval;
+  wanted_.store(false, std::memory_order_relaxed);
+  return PeriodicThread::kUntilWoken;
 }
 
 // As in Redis, the waste must exceed both a size and a share of the allocated memory.

@@ -17,8 +17,6 @@
 #include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 
 namespace holdfast {
 namespace {
@@ -63,11 +61,10 @@ void DiskLimit::Join(Execution& execution) {
 
 void DiskLimit::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (std::exchange(stop_, true)) return;
   }
-  stopped_.notify_all();
-  if (watcher_.joinable()) watcher_.join();
+  watcher_.Stop();
   reclaim_->Stop();
 }
 
@@ -85,7 +82,7 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
 }
 
 DiskBudgets DiskLimit::Budgets() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return BudgetsLocked();
 }
 
@@ -117,7 +114,7 @@ void DiskLimit::CountSuspension(int change) {
 }
 
 void DiskLimit::Follow() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const DiskBudgets budgets = BudgetsLocked();
   const auto admission_by = [this](const DiskBudget& budget) {
     return budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
@@ -179,7 +176,7 @@ void DiskLimit::NoteSnapshot() {
   const uint64_t released = logged - std::min(logged, kEmptyLogBytes);
   reclaim_->NoteSnapshot();
   if (tier_ == nullptr) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
   outside_after_snapshots_.front() = outside - std::min(outside, released);
 }
@@ -226,10 +223,17 @@ void DiskLimit::Announce() {
 
 // Without the threads no room is made, and writes are refused at the limit. The next Look retries.
 bool DiskLimit::StartThreads() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stop_) return false;
-  if (!watcher_.joinable()) static_cast<void>(StartThread(watcher_, [this] { Watch(); }));
-  return reclaim_->Start(/*is_watched=*/watcher_.joinable());
+  const auto release_writers = [this] {
+    HoldDeletions(false);
+    Follow();
+  };
+  if (!watcher_.started()) {
+    static_cast<void>(watcher_.TryStart(
+        {.name = "disk-watch", .step = [this] { return Watch(); }, .at_end = release_writers}));
+  }
+  return reclaim_->Start(/*is_watched=*/watcher_.started());
 }
 
 Status DiskLimit::Compact() {
@@ -240,34 +244,24 @@ Status DiskLimit::Compact() {
   return reclaim_->Compact();
 }
 
-// Returns false when the store is closing.
-bool DiskLimit::Sleep(Steady::duration time) {
-  std::unique_lock lock(mutex_);
-  return !stopped_.wait_for(lock, time, [this] { return stop_; });
-}
-
-void DiskLimit::Watch() {
-  NameThisThread("disk-watch");
-  std::optional<uint64_t> seen_changes;
-  for (std::chrono::milliseconds pause{0}; Sleep(pause);) {
-    // An idle store is measured by Look, once a second.
-    const uint64_t changes = core_.statistics().Sum().changes;
-    const bool written = std::exchange(seen_changes, changes) != changes ||
-                         meter_->usage().admitted != core_.write_verdict().admitted_bytes();
-    const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
-    if (active && Budgets().Any()) meter_->Measure();
-    Follow();
-    const DiskBudgets budgets = Budgets();
-    pause = WatchPause(budgets);
-    if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
-    if (tier_ != nullptr) {
-      HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
-                    VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
-    }
-    reclaim_->Follow(budgets);
+// Returns the pause before the next call.
+PeriodicThread::Duration DiskLimit::Watch() {
+  // An idle store is measured by Look, once a second.
+  const uint64_t changes = core_.statistics().Sum().changes;
+  const bool written = std::exchange(seen_changes_, changes) != changes ||
+                       meter_->usage().admitted != core_.write_verdict().admitted_bytes();
+  const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
+  if (active && Budgets().Any()) meter_->Measure();
+  Follow();
+  const DiskBudgets budgets = Budgets();
+  std::chrono::milliseconds pause = WatchPause(budgets);
+  if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
+  if (tier_ != nullptr) {
+    HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
+                  VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
   }
-  HoldDeletions(false);
-  Follow();  // writers must not wait any longer
+  reclaim_->Follow(budgets);
+  return pause;
 }
 
 // A deletion takes space before it frees any, so deletions must not use up the room of the snapshot

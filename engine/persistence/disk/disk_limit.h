@@ -1,27 +1,26 @@
-// Keeps the files of a store within `max-disk`, and within what its volume can hold if deleting is
-// to remain a way out (volume_budget.h). Each of the two limits has a DiskBudget. Writers get the
-// stricter verdict, and space is freed when either budget asks for it.
+// Keeps the files of a store within `max-disk`, and leaves enough free space on the volume for
+// deletions to succeed (volume_budget.h). Each of the two limits has a DiskBudget. The stricter one
+// decides whether writes are admitted, and space is freed when either one asks for it.
 //
-// It starts two threads when a limit first matters. One measures often, requests snapshots, and
-// makes writers wait while room is being made. The other runs the TierReclaimer, or has the log
-// rewritten if the store has no cold tier. None of this needs a LogWriter.
+// It starts two threads when a limit first matters. One measures the disk often, requests
+// snapshots, and makes writers wait while space is being freed. The other runs the TierReclaimer,
+// or requests a rewrite of the log if the store has no cold tier. Neither needs a LogWriter.
 //
-// Owned by the DiskGuard. Join: before the store serves. Look: one background thread. Stop: the
-// thread that closes the store. Everything else: any thread. Only Compact fails: a failed round is
-// logged and tried again later.
+// The DiskGuard owns it, and calls Join before the store serves. One background thread calls Look,
+// and the thread that closes the store calls Stop. Any thread may call the other methods. Only
+// Compact returns errors. A failed attempt to free space is logged and repeated later.
 #pragma once
 
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
-#include <thread>
 
+#include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -84,12 +83,11 @@ class DiskLimit {
   static constexpr size_t kSnapshotsRemembered = 4;
 
   void CountSuspension(int change);
-  DiskBudgets BudgetsLocked() const;
-  void SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses);
+  DiskBudgets BudgetsLocked() const HF_REQUIRES(mutex_);
+  void SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses) HF_REQUIRES(mutex_);
   void Announce();
   bool StartThreads();
-  bool Sleep(Steady::duration time);
-  void Watch();
+  PeriodicThread::Duration Watch();
   void HoldDeletions(bool hold);
 
   Core& core_;
@@ -106,14 +104,17 @@ class DiskLimit {
   bool announced_full_volume_ = false;
   bool announced_lack_of_inodes_ = false;
   std::optional<int64_t> looked_ns_;
-  std::optional<Steady::time_point> deletions_held_since_;  // belongs to Watch
+  // Only the watcher's thread uses these two.
+  std::optional<uint64_t> seen_changes_;
+  std::optional<Steady::time_point> deletions_held_since_;
 
-  mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable stopped_;
-  bool stop_ = false;
-  std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_{};  // the newest first
-  std::optional<Steady::time_point> waiting_since_;                       // of writers
-  std::thread watcher_;
+  mutable Mutex mutex_;
+  bool stop_ HF_GUARDED_BY(mutex_) = false;
+  // The newest figure comes first.
+  std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_ HF_GUARDED_BY(mutex_) = {};
+  // Writers have been waiting since this time.
+  std::optional<Steady::time_point> waiting_since_ HF_GUARDED_BY(mutex_);
+  PeriodicThread watcher_;  // It is started under the mutex.
 };
 
 }  // namespace holdfast

@@ -1,5 +1,7 @@
 #include "server/cluster/groups/term_threads.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "engine/core/map_keeper.h"
@@ -40,35 +42,47 @@ TermThreads::TermThreads(Store& store, StoreRole& role, uint64_t term, GroupCall
   leader_ = GroupLeader::Create(std::move(parts));
 }
 
+// Each part returns the time of the store's clock by which it has to run again.
 Status TermThreads::Start() {
-  Clock& clock = store_.clock();
+  const auto until_due = [&clock = store_.clock()](auto step) {
+    return [&clock, step] {
+      constexpr int64_t kLongestPauseMs = 10'000;
+      const int64_t due_ms = step();
+      const int64_t now_ms = clock.MonotonicMs();
+      return std::chrono::milliseconds(std::clamp(due_ms, now_ms, now_ms + kLongestPauseMs) -
+                                       now_ms);
+    };
+  };
   if (copier_ != nullptr) {
-    HF_TRY_STATUS(copier_thread_.Start("group-copy", clock, [this] { return copier_->Step(); }));
-    HF_TRY_STATUS(relay_thread_.Start("group-relay", clock, [this] { return relay_->Step(); }));
+    const auto copy = until_due([this] { return copier_->Step(); });
+    const auto relay = until_due([this] { return relay_->Step(); });
+    HF_TRY_STATUS(copier_thread_.TryStart({.name = "group-copy", .step = copy}));
+    HF_TRY_STATUS(relay_thread_.TryStart({.name = "group-relay", .step = relay}));
   }
-  HF_TRY_STATUS(data_thread_.Start("group-data", clock, [this] { return leader_->StepData(); }));
-  const auto step_map = [this] {
+  const auto step_data = until_due([this] { return leader_->StepData(); });
+  HF_TRY_STATUS(data_thread_.TryStart({.name = "group-data", .step = step_data}));
+  const auto step_map = until_due([this] {
     if (signals_.flush_waits.exchange(false)) leader_->CancelOwnMove();
     return leader_->StepMap();
-  };
-  return map_thread_.Start("group-map", clock, step_map, [this] { End(); });
+  });
+  return map_thread_.TryStart({.name = "group-map", .step = step_map, .at_end = [this] { End(); }});
 }
 
 void TermThreads::RequestEnd() {
   if (copier_ != nullptr) copier_->Cancel();
-  for (StepThread* thread : {&map_thread_, &data_thread_, &copier_thread_, &relay_thread_})
+  for (PeriodicThread* thread : {&map_thread_, &data_thread_, &copier_thread_, &relay_thread_})
     thread->RequestStop();
 }
 
 void TermThreads::Join() {
   RequestEnd();
-  map_thread_.Join();
+  map_thread_.Stop();
   if (!has_ended()) End();  // The map's thread could not be started.
 }
 
 // The copier stays, because RequestEnd may still use it.
 void TermThreads::End() {
-  for (StepThread* thread : {&data_thread_, &copier_thread_, &relay_thread_}) thread->Join();
+  for (PeriodicThread* thread : {&data_thread_, &copier_thread_, &relay_thread_}) thread->Stop();
   signals_.relays_messages.store(false);
   relay_.reset();
   uses_.Close();
@@ -85,7 +99,7 @@ Result<std::string> TermThreads::Serve(std::span<const std::string_view> request
   if (!use) return MakeError(ErrorCode::kUnavailable, std::string(kNotLeaderSentence));
   if (request.front().starts_with("import-")) return imports_->Serve(request);
   if (request.front() != "refresh") return leader_->Serve(request);
-  copier_thread_.Waker()();
+  copier_thread_.Wake();
   return std::string();
 }
 

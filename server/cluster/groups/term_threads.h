@@ -11,12 +11,11 @@
 #include <string>
 #include <string_view>
 
-#include "aof/write/wakeup.h"
+#include "engine/support/periodic_thread.h"
 #include "holdfast/result.h"
 #include "server/cluster/groups/import_receiver.h"
 #include "server/cluster/groups/message_relay.h"
 #include "server/cluster/groups/settings_copier.h"
-#include "server/cluster/groups/step_thread.h"
 #include "server/cluster/groups/use_count.h"
 #include "server/cluster/shard/group_leader.h"
 
@@ -24,7 +23,8 @@ namespace holdfast::cluster {
 
 // Commands use these without a lock, so they outlive the terms. Only one term uses them at a time.
 struct TermSignals {
-  const std::shared_ptr<aof::Wakeup> map_wakeup = std::make_shared<aof::Wakeup>();
+  const std::shared_ptr<PeriodicThread::Wakeup> map_wakeup =
+      std::make_shared<PeriodicThread::Wakeup>();
   std::atomic<bool> flush_waits{false};
   std::atomic<bool> relays_messages{false};
 };
@@ -54,10 +54,10 @@ class TermThreads {
   TermSignals& signals_;
   UseCount uses_;
   std::atomic<bool> has_ended_{false};
-  StepThread map_thread_;  // It ends the other threads, and destroys the parts.
-  StepThread data_thread_;
-  StepThread copier_thread_;
-  StepThread relay_thread_;
+  PeriodicThread map_thread_;  // It ends the other threads, and destroys the parts.
+  PeriodicThread data_thread_;
+  PeriodicThread copier_thread_;
+  PeriodicThread relay_thread_;
   // The root has neither of these two.
   std::unique_ptr<MessageRelay> relay_;
   std::unique_ptr<SettingsCopier> copier_;

@@ -16,8 +16,6 @@
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/tier/cold_tier.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 #include "server/cluster/files/node_files.h"
 
 namespace holdfast::cluster {
@@ -77,18 +75,9 @@ HealthMonitor::HealthMonitor(const StoreParts& parts,
       log_files_(parts),
       assessed_ms_(parts.clock->MonotonicMs()) {}
 
-HealthMonitor::~HealthMonitor() {
-  {
-    const MutexLock lock(mutex_);
-    stopping_ = true;
-    stop_requested_.NotifyAll();
-  }
-  if (thread_.joinable()) thread_.join();
-}
-
 Status HealthMonitor::Start() {
   log_files_.OpenReserve();
-  return StartThread(thread_, [this] { Run(); });
+  return thread_.TryStart({.name = "raft-health", .step = [this] { return Step(); }});
 }
 
 void HealthMonitor::SetStore(Store* store) {
@@ -130,26 +119,15 @@ Health HealthMonitor::health() const {
   return assessed_;
 }
 
-// Returns false if the monitor is stopping.
-bool HealthMonitor::Pause(int64_t time_ms) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(time_ms);
-  const MutexLock lock(mutex_);
-  while (!stopping_ && time_ms > 0 && stop_requested_.WaitUntil(mutex_, deadline)) {
-  }
-  return !stopping_;
-}
-
-void HealthMonitor::Run() {
-  NameThisThread("raft-health");
+PeriodicThread::Duration HealthMonitor::Step() {
   // A verification may take minutes, and the other checks go on meanwhile.
   const auto keep_going = [this] {
     CheckIfDue();
-    return Pause(0);
+    return !thread_.stopping();
   };
-  do {
-    if (checkpoint_check_.RunIfDue(keep_going)) repair_.NoteSoundCheckpoint();
-    CheckIfDue();
-  } while (Pause(kIntervalMs));
+  if (checkpoint_check_.RunIfDue(keep_going)) repair_.NoteSoundCheckpoint();
+  CheckIfDue();
+  return std::chrono::milliseconds(kIntervalMs);
 }
 
 void HealthMonitor::CheckIfDue() {

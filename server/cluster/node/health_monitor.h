@@ -1,9 +1,9 @@
-// Finds out whether a node could serve as the leader. Every reason why it could not is detected
-// here, and Leadership and Consensus act on the result.
+// Checks whether a node could serve as the leader. This class detects every reason why it could
+// not, and Leadership and Consensus act on the result.
 //
-// Its own thread makes the checks that may wait for the disk. The raft thread calls Assess, which
-// never waits, and so notices a disk that hangs. The node owns the monitor. Any thread may call it,
-// except where noted.
+// Its own thread runs the checks that may block on the disk. The raft thread calls Assess, which
+// never blocks and can therefore report a disk that hangs. The node owns the monitor. Any thread
+// may call it, except where noted.
 #pragma once
 
 #include <atomic>
@@ -11,11 +11,11 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "engine/core/core.h"
 #include "engine/support/disk_watch.h"
 #include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "holdfast/result.h"
 #include "server/cluster/files/reserved_log_files.h"
 #include "server/cluster/node/checkpoint_check.h"
@@ -34,9 +34,6 @@ class HealthMonitor {
 
   // `certificate_problem` returns why other nodes would refuse this one, or an empty text.
   HealthMonitor(const StoreParts& parts, std::function<std::string()> certificate_problem);
-  ~HealthMonitor();
-  HealthMonitor(const HealthMonitor&) = delete;
-  HealthMonitor& operator=(const HealthMonitor&) = delete;
 
   Status Start();
   // `store` may be null. The previous store is not used after this has returned.
@@ -57,8 +54,7 @@ class HealthMonitor {
   FileSystem& log_files() { return log_files_; }
 
  private:
-  void Run();
-  bool Pause(int64_t time_ms);
+  PeriodicThread::Duration Step();
   void CheckIfDue();
   Health CheckStore();
   void CheckSpace(Store& store, Health& health);
@@ -86,11 +82,9 @@ class HealthMonitor {
   Store* store_ HF_GUARDED_BY(store_mutex_) = nullptr;
 
   mutable Mutex mutex_;
-  CondVar stop_requested_;
-  bool stopping_ HF_GUARDED_BY(mutex_) = false;
   Health checked_ HF_GUARDED_BY(mutex_);  // This is what the monitor's thread has found.
   Health assessed_ HF_GUARDED_BY(mutex_);
-  std::thread thread_;
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast::cluster

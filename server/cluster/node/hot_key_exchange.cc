@@ -9,8 +9,6 @@
 #include "engine/execution/memory/hot_key_scan.h"
 #include "engine/store.h"
 #include "holdfast/check.h"
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -25,13 +23,28 @@ size_t BytesOfRanks(const HotKeyRanks& ranks) {
 
 }  // namespace
 
+// The thread creates this state in its first step, and destroys it when it ends.
+struct HotKeyExchange::Worker {
+  explicit Worker(Store& store) : core(store.core()), loader(store.execution()) {}
+
+  Core& core;
+  HotKeyScan scan{core};
+  HotKeyLoader loader;
+  int64_t due_ms = core.clock().MonotonicMs() + kHotKeyIntervalMs;
+};
+
 void HotKeyExchange::Start(Store& store, Send send) {
-  HF_CHECK(!thread_.joinable());
+  HF_CHECK(!thread_.has_value());
   {
     const MutexLock lock(mutex_);
     running_ = true;
   }
-  thread_ = NewThread([this, &store, own_send = std::move(send)] { Run(store, own_send); });
+  auto step = [this, &store, own_send = std::move(send),
+               worker = std::shared_ptr<Worker>()]() mutable {
+    if (worker == nullptr) worker = std::make_shared<Worker>(store);
+    return Step(*worker, own_send);
+  };
+  thread_.emplace(wakeup_).Start({.name = "hot-keys", .step = std::move(step)});
 }
 
 void HotKeyExchange::Stop() {
@@ -41,8 +54,7 @@ void HotKeyExchange::Stop() {
     received_.clear();
     received_bytes_ = 0;
   }
-  wakeup_.Notify();
-  if (thread_.joinable()) thread_.join();
+  thread_.reset();
 }
 
 void HotKeyExchange::SetLeading(bool leading) {
@@ -51,7 +63,7 @@ void HotKeyExchange::SetLeading(bool leading) {
     if (std::exchange(leading_, leading) == leading) return;
     hands_over_ = !leading;
   }
-  wakeup_.Notify();
+  wakeup_->Notify();
 }
 
 void HotKeyExchange::Receive(HotKeyRanks ranks) {
@@ -61,12 +73,12 @@ void HotKeyExchange::Receive(HotKeyRanks ranks) {
     received_bytes_ += BytesOfRanks(ranks);
     received_.push_back(std::move(ranks));
   }
-  wakeup_.Notify();
+  wakeup_->Notify();
 }
 
 HotKeyExchange::Work HotKeyExchange::TakeWork() {
   const MutexLock lock(mutex_);
-  Work work{.stops = !running_, .leads = leading_, .hands_over = std::exchange(hands_over_, false)};
+  Work work{.leads = leading_, .hands_over = std::exchange(hands_over_, false)};
   if (received_.empty()) return work;
   received_bytes_ -= BytesOfRanks(received_.front());
   work.received = std::move(received_.front());
@@ -74,26 +86,18 @@ HotKeyExchange::Work HotKeyExchange::TakeWork() {
   return work;
 }
 
-void HotKeyExchange::Run(Store& store, const Send& send) {
-  NameThisThread("hot-keys");
-  Core& core = store.core();
-  HotKeyScan scan(core);
-  HotKeyLoader loader(store.execution());
-  int64_t due_ms = core.clock().MonotonicMs() + kHotKeyIntervalMs;
-  for (Work work = TakeWork(); !work.stops; work = TakeWork()) {
-    const int64_t now_ms = core.clock().MonotonicMs();
-    const bool is_due = now_ms >= due_ms;
-    if (is_due) due_ms = now_ms + kHotKeyIntervalMs;
-    if (work.hands_over || (work.leads && is_due)) {
-      for (HotKeyRanks& ranks : scan.Continue(kHotKeysPerInterval)) send(std::move(ranks));
-    }
-    if (work.received) {
-      const bool evicts = work.leads || core.eviction_rules().Get().spills;
-      loader.Load(AdoptRanks(core, *work.received, /*may_lower=*/!evicts));
-    } else {
-      wakeup_.Wait(std::chrono::milliseconds(due_ms - now_ms));
-    }
+PeriodicThread::Duration HotKeyExchange::Step(Worker& worker, const Send& send) {
+  const Work work = TakeWork();
+  const int64_t now_ms = worker.core.clock().MonotonicMs();
+  const bool is_due = now_ms >= worker.due_ms;
+  if (is_due) worker.due_ms = now_ms + kHotKeyIntervalMs;
+  if (work.hands_over || (work.leads && is_due)) {
+    for (HotKeyRanks& ranks : worker.scan.Continue(kHotKeysPerInterval)) send(std::move(ranks));
   }
+  if (!work.received) return std::chrono::milliseconds(worker.due_ms - now_ms);
+  const bool evicts = work.leads || worker.core.eviction_rules().Get().spills;
+  worker.loader.Load(AdoptRanks(worker.core, *work.received, /*may_lower=*/!evicts));
+  return PeriodicThread::kNoPause;
 }
 
 }  // namespace holdfast::cluster

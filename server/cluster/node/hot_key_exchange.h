@@ -1,19 +1,20 @@
-// Shares the leader's knowledge of hot keys with the followers, which see only writes. A thread
-// sends ranks while the store leads, and applies those that arrive (cluster-design.md, "Hot keys").
+// Tells the followers which keys are hot on the leader, because they see only writes. A thread
+// sends the ranks of keys while the store leads, and applies the ranks that arrive
+// (cluster-design.md, "Hot keys").
 //
-// The node owns this object, and its owner thread calls Start and Stop. Any thread may call the
-// other methods, which do not block. Ranks are hints, so they are dropped whenever they do not fit.
+// The node owns this object. One thread calls Start and Stop, once for each store. Any thread may
+// call the other methods, which do not block. Ranks are hints, so a full queue drops them.
 #pragma once
 
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
-#include <thread>
 
-#include "aof/write/wakeup.h"
 #include "engine/execution/memory/hot_key_ranks.h"
 #include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 
 namespace holdfast {
 class Store;
@@ -39,24 +40,25 @@ class HotKeyExchange {
   void Receive(HotKeyRanks ranks);
 
  private:
+  struct Worker;
   struct Work {
-    bool stops = false;
     bool leads = false;
     bool hands_over = false;
     std::optional<HotKeyRanks> received = std::nullopt;
   };
 
   Work TakeWork();
-  void Run(Store& store, const Send& send);
+  PeriodicThread::Duration Step(Worker& worker, const Send& send);
 
-  aof::Wakeup wakeup_;
+  const std::shared_ptr<PeriodicThread::Wakeup> wakeup_ =
+      std::make_shared<PeriodicThread::Wakeup>();
   Mutex mutex_;
   bool running_ HF_GUARDED_BY(mutex_) = false;
   bool leading_ HF_GUARDED_BY(mutex_) = false;
   bool hands_over_ HF_GUARDED_BY(mutex_) = false;
   std::deque<HotKeyRanks> received_ HF_GUARDED_BY(mutex_);
   size_t received_bytes_ HF_GUARDED_BY(mutex_) = 0;
-  std::thread thread_;
+  std::optional<PeriodicThread> thread_;
 };
 
 }  // namespace holdfast::cluster

@@ -3,22 +3,12 @@
 #include <chrono>
 #include <utility>
 
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
-
 namespace holdfast::cluster {
 
 LogFlusher::LogFlusher(std::shared_ptr<RaftLog> log, DiskWatch& disk_watch,
                        std::function<void()> flushed)
-    : log_(std::move(log)),
-      disk_watch_(disk_watch),
-      flushed_(std::move(flushed)),
-      thread_(NewThread([this] { Run(); })) {}
-
-LogFlusher::~LogFlusher() {
-  stopping_.store(true, std::memory_order_release);
-  wakeup_.Notify();
-  thread_.join();
+    : log_(std::move(log)), disk_watch_(disk_watch), flushed_(std::move(flushed)) {
+  thread_.Start({.name = "raft-log", .step = [this] { return Step(); }});
 }
 
 Status LogFlusher::status() const {
@@ -31,21 +21,15 @@ Status LogFlusher::Flush() {
   return log_->Flush();
 }
 
-void LogFlusher::Run() {
-  NameThisThread("raft-log");
-  while (!stopping_.load(std::memory_order_acquire)) {
-    if (!log_->NeedsFlush()) {
-      wakeup_.Wait(std::chrono::seconds(1));
-      continue;
-    }
-    const Status flushed = Flush();
-    if (!flushed) {
-      const MutexLock lock(mutex_);
-      status_ = flushed;
-    }
-    flushed_();
-    if (!flushed) return;
+PeriodicThread::Duration LogFlusher::Step() {
+  if (!log_->NeedsFlush()) return std::chrono::seconds(1);
+  if (const Status flushed = Flush(); !flushed) {
+    thread_.RequestStop();
+    const MutexLock lock(mutex_);
+    status_ = flushed;
   }
+  flushed_();
+  return PeriodicThread::kNoPause;
 }
 
 }  // namespace holdfast::cluster

@@ -44,11 +44,11 @@ TermThreads::TermThreads(Store& store, StoreRole& role, uint64_t term, GroupCall
 
 // Each part returns the time of the store's clock by which it has to run again.
 Status TermThreads::Start() {
-  const auto until_due = [&clock = store_.clock()](auto step) {
-    return [&clock, step] {
+  const auto until_due = [this](auto step) {
+    return [this, step] {
       constexpr int64_t kLongestPauseMs = 10'000;
       const int64_t due_ms = step();
-      const int64_t now_ms = clock.MonotonicMs();
+      const int64_t now_ms = store_.clock().MonotonicMs();
       return std::chrono::milliseconds(std::clamp(due_ms, now_ms, now_ms + kLongestPauseMs) -
                                        now_ms);
     };

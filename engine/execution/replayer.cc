@@ -4,9 +4,8 @@
 
 #include "engine/execution/damaged_replay.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/decided_call.h"
 #include "engine/execution/stages/lock_loaded.h"
-#include "engine/execution/stages/reply_sinks.h"
 #include "engine/execution/state/command_traits.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
@@ -135,25 +134,17 @@ Status Replayer::ReplayLocked(int database, const PreparedCommand& command, Unix
   HF_CHECK(command.entry->spec->handler != nullptr);
   HF_DCHECK(database >= 0 && database < thread.keyspace.databases());
   session_.SetDatabase(database);
-  keyspace::KeyAccess access(
-      thread.keyspace, {.now_ms = thread.batch.now_ms(),
-                        .replaying = true,
-                        .rule = &thread.batch.access_rule(),
-                        .random = &thread.batch.eviction_random(),
-                        .observer = following_ ? &thread.notifier : nullptr,
-                        .all_cached = following_ && !thread.core.clients().prefixes().Empty()});
-  ErrorSink reply;
-  commands::CommandContext context =
-      MakeContext(thread, session_, *command.entry, command.args, reply, keys, access, locks);
-  if (logged_ms != 0) context.now_ms = logged_ms;
-  Status read;
-  context.window_status = &read;
-  command.entry->spec->handler(context);
-  HF_TRY_STATUS(read);
+  keyspace::AccessOptions options = ReplayAccess(thread);
+  options.observer = following_ ? &thread.notifier : nullptr;
+  options.all_cached = following_ && !thread.core.clients().prefixes().Empty();
+  keyspace::KeyAccess access(thread.keyspace, options);
+  DecidedCall call(thread, session_, command, keys, access, locks, logged_ms);
+  command.entry->spec->handler(call.context);
+  HF_TRY_STATUS(call.read);
   if (following_ && command.entry->spec->locking == commands::Locking::kGate)
     thread.notifier.InvalidateAll();
-  if (reply.errors() == 0) return {};
-  return MakeError(ErrorCode::kCorruption, reply.text());
+  if (call.reply.errors() == 0) return {};
+  return MakeError(ErrorCode::kCorruption, call.reply.text());
 }
 
 }  // namespace holdfast

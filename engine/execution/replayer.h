@@ -1,5 +1,7 @@
-// Applies logged commands to the keyspace. They are not admitted, logged or counted, no key
-// expires, and their replies are discarded. Each replay thread owns one.
+// Applies logged commands to the keyspace, at startup and on the followers of a cluster. The
+// commands are not admitted or logged again, no key expires, and their replies are discarded.
+//
+// Each replay thread owns one. A command that fails returns its error.
 #pragma once
 
 #include <span>

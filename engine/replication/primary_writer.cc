@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 #include <thread>
 #include <utility>
 
@@ -13,11 +12,9 @@
 #include "engine/core/settings_keeper.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/decided_call.h"
 #include "engine/execution/stages/lock_loaded.h"
-#include "engine/execution/stages/reply_sinks.h"
 #include "engine/execution/state/command_traits.h"
-#include "engine/keyspace/cold_key_flag.h"
 #include "engine/persistence/replay/replay.h"
 #include "engine/persistence/replay/replay_failures.h"
 #include "engine/tier/cold_tier.h"
@@ -74,11 +71,7 @@ std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
 }  // namespace
 
 PrimaryWriter::PrimaryWriter(Execution& execution, std::function<bool()> is_awaited)
-    : is_awaited_(std::move(is_awaited)), writer_(execution) {
-  session_.may_block = false;
-  session_.is_applier = true;
-  thread_.EndTurn();
-}
+    : is_awaited_(std::move(is_awaited)), writer_(execution) {}
 
 bool PrimaryWriter::Begin() {
   const bool leads = thread_.role.TryLead();
@@ -106,9 +99,7 @@ Status PrimaryWriter::Apply(const aof::LogBatch& batch, const PositionAfter& aft
   do {
     slice = NextSlice(batch, slice.end, groups);
     const Status applied = ApplySlice(batch, slice, after, waiting);
-    thread_.loader.Release(session_);
-    claim_.End();
-    thread_.EndTurn();
+    writer_.EndSlice();
     slice_ended_ns_ = thread_.core.clock().MonotonicNs();
     HF_TRY_STATUS(applied);
   } while (slice.end < groups);
@@ -197,12 +188,14 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
     const aof::LogGroup& last = batch.groups[slice.end - 1];
     const size_t first_command = batch.groups[slice.begin].first_command;
     const size_t end_command = last.first_command + last.command_count;
+    const auto sliced = std::span(commands_).subspan(first_command, end_command - first_command);
     // Nothing can be evicted between the steps, so room is made for all of them first.
-    for (size_t i = first_command; i < end_command; ++i)
-      HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(commands_[i]));
-    ReadAhead(batch, first_command, end_command);
-    frees = std::ranges::all_of(
-        std::span(commands_).subspan(first_command, end_command - first_command), AddsNoData);
+    for (const PreparedCommand& command : sliced)
+      HF_TRY_STATUS(writer_.remover.MakeRoomForReplay(command));
+    // The cold keys are read before readers have to wait for the slice.
+    const auto database_of = [&](size_t i) { return batch.commands[first_command + i].database; };
+    if (!only_logs_) writer_.ReadAhead(sliced, database_of, /*skips_overwrites=*/false);
+    frees = std::ranges::all_of(sliced, AddsNoData);
   }
   HF_TRY_STATUS(Enter(slice.bytes, frees, waiting));
   const bool may_end_early =
@@ -224,23 +217,6 @@ Status PrimaryWriter::ApplySlice(const aof::LogBatch& batch, Slice& slice,
   return {};
 }
 
-// The cold keys of a slice are read together, and before readers have to wait for it.
-void PrimaryWriter::ReadAhead(const aof::LogBatch& batch, size_t first_command,
-                              size_t end_command) {
-  HF_CHECK(session_.loads == nullptr);
-  if (only_logs_ || thread_.keyspace.cold_store() == nullptr ||
-      !keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace))
-    return;
-  session_.loads = std::make_shared<keyspace::LoadSet>(nullptr);
-  const int selected = session_.database;
-  for (size_t i = first_command; i < end_command; ++i) {
-    session_.SetDatabase(static_cast<int>(batch.commands[i].database));
-    thread_.loader.LookAhead(session_, commands_[i]);
-  }
-  session_.SetDatabase(selected);
-  session_.loads->ReadInPlace(thread_.keyspace);
-}
-
 // Waits until the store takes writes, and begins the steps.
 Status PrimaryWriter::Enter(uint64_t bytes, bool frees, const Waiting& waiting) {
   while (true) {
@@ -252,7 +228,7 @@ Status PrimaryWriter::Enter(uint64_t bytes, bool frees, const Waiting& waiting) 
       thread_.script.Hold(thread_.execution.script_scheduler().TryTake());
       if (thread_.script.held()) break;
     }
-    claim_.End();
+    writer_.claim.End();
     thread_.EndTurn();
     if (!waiting(reason)) return MakeError(ErrorCode::kUnavailable, "cancelled");
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -276,23 +252,18 @@ void PrimaryWriter::LetReadersIn() {
 }
 
 // A command of the primary cannot be refused, so the writer waits where a client would get an
-// error. Deletions pass a full disk, as those of a client do.
+// error.
 bool PrimaryWriter::IsAdmitted(uint64_t bytes, bool frees, std::string& reason) {
   constexpr uint64_t kNoteBytes = 512;
-  LogHandle& log = thread_.core.log();
-  const aof::AdmissionState state = log.AdmitsAll()
-                                        ? aof::AdmissionState::kOpen
-                                        : log.Admission(frees, 2 * bytes + kNoteBytes, claim_);
-  if (state == aof::AdmissionState::kRefused) reason = log.RefusalText();
-  WriteVerdict& verdict = thread_.core.write_verdict();
-  if (reason.empty() && !frees) reason = verdict.Refusal({.writes = false, .grows = true});
+  SliceWriter::DiskAnswer disk = writer_.AskDisk(frees, 2 * bytes + kNoteBytes);
+  reason = std::move(disk.refusal);
   const ColdTier* tier = thread_.execution.cold_tier();
   if (reason.empty() && !frees && tier != nullptr && tier->Failing() &&
       thread_.batch.budget().FarAboveLimit())
     reason = "memory is full, and the cold tier cannot be written: " + tier->WriteError().message;
-  return reason.empty() && state == aof::AdmissionState::kOpen &&
+  return reason.empty() && disk.state == aof::AdmissionState::kOpen &&
          (!thread_.batch.paused() || is_awaited_()) &&
-         verdict.TryAdmit(bytes, /*adds_data=*/!frees);
+         thread_.core.write_verdict().TryAdmit(bytes, /*adds_data=*/!frees);
 }
 
 Status PrimaryWriter::RunGroup(const aof::LogBatch& batch, const aof::LogGroup& group) {
@@ -359,21 +330,17 @@ Status PrimaryWriter::RunCommand(int database, const PreparedCommand& command, U
   options.due_keys = nullptr;
   if (position_.position.incomplete) options.events = nullptr;  // Loading a file has no events.
   keyspace::KeyAccess access(thread_.keyspace, options);
-  ErrorSink reply;
-  commands::CommandContext context =
-      MakeContext(thread_, session_, *command.entry, command.args, reply, keys, access, locks);
-  context.now_ms = now_ms;
-  context.outbox = &thread_.notifier.outbox();
-  Status read;
-  context.window_status = &read;
-  Invoke(thread_, context);
-  HF_CHECK(!context.must_wait && !context.run_again && context.unknown_keys.empty());
+  DecidedCall call(thread_, session_, command, keys, access, locks);
+  call.context.now_ms = now_ms;
+  call.context.outbox = &thread_.notifier.outbox();
+  Invoke(thread_, call.context);
+  HF_CHECK(!call.IsUnfinished());
   thread_.notifier.EndNested();
-  HF_TRY_STATUS(read);
-  CountCall(command, reply);
-  if (reply.errors() == 0) return {};
-  data_differs_ = !position_.position.incomplete && !NamesUnknownSyntax(reply.text());
-  return CannotApply(command.args, reply.text());
+  HF_TRY_STATUS(call.read);
+  CountCall(command, call.reply);
+  if (call.reply.errors() == 0) return {};
+  data_differs_ = !position_.position.incomplete && !NamesUnknownSyntax(call.reply.text());
+  return CannotApply(command.args, call.reply.text());
 }
 
 // The position is set before the script lock is released, and so before a snapshot can begin.

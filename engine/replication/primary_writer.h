@@ -1,11 +1,11 @@
 // Applies a primary's commands to a store that is serving, and logs their effects.
 //
-// It is a writer like any other, so the log, the cold tier, a cluster, keyspace events and the
-// store's own replicas need to know nothing about it. But its commands run as in a replay: nothing
-// expires, and they are not refused for permissions or memory. A batch of whole groups runs like
-// one script, and is logged as one record that ends with a note of the position after it. The data
-// and the position therefore agree after any crash. As in Redis, the commands of the stream count
-// in the statistics and are shown by MONITOR, but those that stand for an RDB file are not.
+// It writes like any other writer, so the log, the cold tier, a cluster, keyspace events and the
+// store's own replicas need no special code for it. But its commands run as in a replay: no key
+// expires, and they are not refused for permissions or memory. A slice of whole groups runs
+// atomically like a script, and is logged as one record that ends with the position after it. The
+// data and the position therefore agree after any crash. As in Redis, the commands of the stream
+// count in the statistics and are shown by MONITOR, but those that load an RDB file are not.
 //
 // The link's thread owns it.
 #pragma once
@@ -21,9 +21,8 @@
 #include <vector>
 
 #include "aof/read/log_batch.h"
-#include "aof/write/place_claim.h"
 #include "engine/core/primary_position.h"
-#include "engine/execution/memory/background_writer.h"
+#include "engine/execution/slice_writer.h"
 #include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "holdfast/reply.h"
@@ -77,7 +76,6 @@ class PrimaryWriter {
   Slice NextSlice(const aof::LogBatch& batch, size_t begin, size_t groups) const;
   Status ApplySlice(const aof::LogBatch& batch, Slice& slice, const PositionAfter& after,
                     const Waiting& waiting);
-  void ReadAhead(const aof::LogBatch& batch, size_t first_command, size_t end_command);
   Status Enter(uint64_t bytes, bool frees, const Waiting& waiting);
   bool IsAdmitted(uint64_t bytes, bool frees, std::string& reason);
   void LetReadersIn();
@@ -90,10 +88,9 @@ class PrimaryWriter {
   void Commit(const PrimaryPosition& position);
 
   const std::function<bool()> is_awaited_;
-  BackgroundWriter writer_;
+  SliceWriter writer_;
   ThreadState& thread_ = writer_.thread;
-  commands::Session session_;
-  aof::PlaceClaim claim_;
+  commands::Session& session_ = writer_.session;
   std::vector<PreparedCommand> commands_;
   PositionKeeper::Versioned position_;
   PrimaryPosition noted_;  // This is the position that the log has.

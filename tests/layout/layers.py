@@ -476,6 +476,7 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
         "engine/execution/cluster/role_gate.*",
         "engine/execution/replayer.*",
         "engine/execution/script_runner.*",
+        "engine/execution/slice_writer.*",
         "engine/execution/stages/serve_overdue.*",
         "engine/execution/transaction_keys.*",
     ),

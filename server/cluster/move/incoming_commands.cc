@@ -3,16 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "engine/commands/network.h"
 #include "engine/core/map_keeper.h"
-#include "engine/execution/stages/invoke.h"
+#include "engine/execution/stages/decided_call.h"
 #include "engine/execution/stages/lock_loaded.h"
-#include "engine/execution/stages/reply_sinks.h"
 #include "engine/execution/state/command_traits.h"
-#include "engine/keyspace/cold_key_flag.h"
 #include "engine/persistence/replay/replay.h"
 #include "engine/persistence/replay/replay_failures.h"
 #include "holdfast/check.h"
@@ -46,19 +43,13 @@ bool AdmitsIncoming(const commands::Placement& placement, const IncomingShards& 
 
 IncomingCommands::IncomingCommands(Execution& execution, StoreRole& role, uint64_t term,
                                    const IncomingShards& incoming)
-    : role_(role), term_(term), incoming_(incoming), writer_(execution) {
-  session_.may_block = false;
-  session_.is_applier = true;
-  thread_.EndTurn();
-}
+    : role_(role), term_(term), incoming_(incoming), writer_(execution) {}
 
 Result<size_t> IncomingCommands::RunSome(std::span<const MovedCommand> moved) {
   HF_CHECK(!moved.empty());
   thread_.BeginTurn();
   Result<size_t> done = RunSlice(moved);
-  thread_.loader.Release(session_);
-  claim_.End();
-  thread_.EndTurn();
+  writer_.EndSlice();
   return done;
 }
 
@@ -70,7 +61,8 @@ Result<size_t> IncomingCommands::RunSlice(std::span<const MovedCommand> moved) {
   if (!may_write) return 0;
   const uint64_t bytes = HF_TRY(ResolveSlice(moved));
   if (!HF_TRY(Admit(bytes))) return 0;
-  ReadAhead(moved);
+  const auto database_of = [moved](size_t i) { return moved[i].database; };
+  writer_.ReadAhead(slice_, database_of, /*skips_overwrites=*/true);
   eviction::MemoryBudget& budget = thread_.batch.budget();
   const bool may_end_early = !budget.FarAboveLimit();
   size_t done = 0;
@@ -119,18 +111,14 @@ Result<bool> IncomingCommands::Admit(uint64_t bytes) {
   constexpr uint64_t kMostUncommittedBytes = uint64_t{1} << 20;
   // The flush of an import is what makes room on a full disk.
   const bool frees = slice_.size() == 1 && IsImported(slice_.front(), "flushall");
-  LogHandle& log = thread_.core.log();
-  const aof::AdmissionState state =
-      log.AdmitsAll() ? aof::AdmissionState::kOpen : log.Admission(frees, 2 * bytes, claim_);
-  if (state == aof::AdmissionState::kRefused) return TargetRefusesData(log.RefusalText());
-  WriteVerdict& verdict = thread_.core.write_verdict();
-  if (const std::string_view refusal = verdict.Refusal({.grows = !frees}); !refusal.empty())
-    return TargetRefusesData(refusal);
-  if (state != aof::AdmissionState::kOpen || thread_.batch.paused()) return false;
-  const uint64_t covered = log.Covered();
+  const SliceWriter::DiskAnswer disk = writer_.AskDisk(frees, 2 * bytes);
+  if (disk.state == aof::AdmissionState::kRefused) return TargetRefusesData(disk.refusal);
+  if (disk.state != aof::AdmissionState::kOpen || thread_.batch.paused()) return false;
+  const uint64_t covered = thread_.core.log().Covered();
   if (role_.log().tail() > covered + kMostUncommittedBytes) return false;
   if (frees) return true;
-  return HF_TRY(AdmitToMemory()) && verdict.TryAdmit(bytes, /*adds_data=*/true);
+  return HF_TRY(AdmitToMemory()) &&
+         thread_.core.write_verdict().TryAdmit(bytes, /*adds_data=*/true);
 }
 
 Result<bool> IncomingCommands::AdmitToMemory() {
@@ -143,18 +131,6 @@ Result<bool> IncomingCommands::AdmitToMemory() {
   return verdict == MemoryVerdict::kGranted;
 }
 
-// The cold keys of a slice are read together.
-void IncomingCommands::ReadAhead(std::span<const MovedCommand> moved) {
-  if (!keyspace::ColdKeyFlag::AnyKeyIsCold(thread_.keyspace)) return;
-  session_.loads = std::make_shared<keyspace::LoadSet>(nullptr);
-  for (size_t i = 0; i < slice_.size(); ++i) {
-    if (Overwrites(thread_.keyspace, slice_[i])) continue;
-    session_.SetDatabase(static_cast<int>(moved[i].database));
-    thread_.loader.LookAhead(session_, slice_[i]);
-  }
-  session_.loads->ReadInPlace(thread_.keyspace);
-}
-
 // Returns false if a script is using the shard.
 Result<bool> IncomingCommands::Run(const MovedCommand& moved, const PreparedCommand& command) {
   session_.SetDatabase(static_cast<int>(moved.database));
@@ -162,11 +138,9 @@ Result<bool> IncomingCommands::Run(const MovedCommand& moved, const PreparedComm
   const auto keys = HF_TRY(LockLoaded(thread_, session_.database, command, locks));
   HF_TRY_STATUS(CheckOpen(keys));
   if (!thread_.script.MayUse(locks)) return false;
-  keyspace::KeyAccess access(thread_.keyspace, {.now_ms = thread_.batch.now_ms(),
-                                                .log = thread_.log.ChangeLog(),
-                                                .replaying = true,
-                                                .rule = &thread_.batch.access_rule(),
-                                                .random = &thread_.batch.eviction_random()});
+  keyspace::AccessOptions options = ReplayAccess(thread_);
+  options.log = thread_.log.ChangeLog();
+  keyspace::KeyAccess access(thread_.keyspace, options);
   HF_CHECK(access.log() != nullptr);
   if (IsImported(command, "exists")) {
     if (access.Peek(keys.front()) == nullptr) return true;
@@ -174,18 +148,12 @@ Result<bool> IncomingCommands::Run(const MovedCommand& moved, const PreparedComm
                      fmt::format("the key '{}' of database {} is in two sources",
                                  commands::Printable(command.args[1]), moved.database));
   }
-  ErrorSink reply;
-  commands::CommandContext context =
-      MakeContext(thread_, session_, *command.entry, command.args, reply, keys, access, locks);
-  if (moved.logged_ms != 0) context.now_ms = moved.logged_ms;
-  Status read;
-  context.window_status = &read;
-  Invoke(thread_, context);
+  DecidedCall call(thread_, session_, command, keys, access, locks, moved.logged_ms);
+  Invoke(thread_, call.context);
   writer_.committer.Commit(access, locks);
-  HF_TRY_STATUS(read);
-  if (context.must_wait || context.run_again || !context.unknown_keys.empty())
-    return CannotRunMoved(command.args, "it does not belong in a log");
-  if (reply.errors() != 0) return CannotRunMoved(command.args, reply.text());
+  HF_TRY_STATUS(call.read);
+  if (call.IsUnfinished()) return CannotRunMoved(command.args, "it does not belong in a log");
+  if (call.reply.errors() != 0) return CannotRunMoved(command.args, call.reply.text());
   return true;
 }
 

@@ -1,8 +1,8 @@
 // Runs the commands of a move or an import on the target's leader, and logs them for its followers.
 //
-// They run as in a replay: nothing expires, and neither subscribers nor MONITOR hear of them. No
-// client can see the shards yet, so each command is an execution of its own, and scripts need not
-// wait. One thread at a time uses this class. An error is a sentence for the operator.
+// They run as in a replay: no key expires, and neither subscribers nor MONITOR are notified. No
+// client can see the shards yet, so each command is committed separately, and scripts need not
+// wait. One thread at a time uses this class. Its error messages are meant for the operator.
 #pragma once
 
 #include <cstddef>
@@ -11,10 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "aof/write/place_claim.h"
 #include "engine/commands/slot_map.h"
-#include "engine/execution/memory/background_writer.h"
 #include "engine/execution/memory/memory_admission.h"
+#include "engine/execution/slice_writer.h"
 #include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "holdfast/result.h"
@@ -46,18 +45,16 @@ class IncomingCommands {
   Result<uint64_t> ResolveSlice(std::span<const MovedCommand> moved);
   Result<bool> Admit(uint64_t bytes);
   Result<bool> AdmitToMemory();
-  void ReadAhead(std::span<const MovedCommand> moved);
   Result<bool> Run(const MovedCommand& moved, const PreparedCommand& command);
   Status CheckOpen(std::span<const keyspace::KeyHandle> keys);
 
   StoreRole& role_;
   const uint64_t term_;
   const IncomingShards incoming_;
-  BackgroundWriter writer_;
+  SliceWriter writer_;
   ThreadState& thread_ = writer_.thread;
   MemoryAdmission memory_{thread_, writer_.remover};
-  commands::Session session_;
-  aof::PlaceClaim claim_;
+  commands::Session& session_ = writer_.session;
   std::vector<PreparedCommand> slice_;
   uint64_t open_in_version_ =
       UINT64_MAX;  // This version of the map is known to admit the commands.

@@ -4,6 +4,9 @@
 This compiles the simulation once, with copies of the sources in which an environment variable can
 switch on each mistake. The simulation must pass without a mistake, and must report harm with each
 one. It needs no build directory. The rules that the store enforces are not covered here.
+
+An assertion that repeats one of these conditions is an HF_DCHECK, which is compiled out here. The
+simulation's own checks therefore have to find the harm.
 """
 import argparse
 import os
@@ -133,9 +136,9 @@ def build(scratch: Path) -> Path:
         paths = [path.relative_to(ROOT) for each in patterns for path in sorted(ROOT.glob(each))]
         unit = output.with_suffix(".cc")
         unit.write_text(SWITCH + "".join(f'#include "{path}"\n' for path in paths))
-        subprocess.run([*compiler, "-std=c++23", "-O1", "-w", "-DFMT_SHARED", f"-I{scratch}",
-                        f"-I{ROOT}", f"-I{ROOT}/engine/include", "-c", unit, "-o", output],
-                       check=True)
+        subprocess.run([*compiler, "-std=c++23", "-O1", "-w", "-DNDEBUG", "-DFMT_SHARED",
+                        f"-I{scratch}", f"-I{ROOT}", f"-I{ROOT}/engine/include", "-c", unit,
+                        "-o", output], check=True)
     subprocess.run([*compiler, *objects, "-lfmt", "-o", scratch / "simulation"], check=True)
     return scratch / "simulation"
 

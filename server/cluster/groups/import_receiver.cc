@@ -90,6 +90,7 @@ Result<std::string> ImportReceiver::ServeBatch(uint64_t attempt, Words words) {
 }
 
 Status ImportReceiver::Decode(Words pieces) {
+  HF_CHECK(unwritten_.empty());  // Only one batch is under way (I4), and the decoder owns it.
   std::string bytes;
   for (const std::string_view piece : pieces) bytes += piece;
   decoder_ = std::make_unique<MoveDecoder>();

@@ -86,6 +86,8 @@ int64_t ChunkPuller::Request(const commands::SlotMap& map, const Demand& demand)
   // The two kinds alternate while both are due, so that neither starves.
   const bool pulls_log =
       log_ms <= now_ms && (checkpoint_ms > now_ms || last_kind_ == PullKind::kCheckpoint);
+  // Nothing is pulled after the seal or after the end of the checkpoint (M5).
+  HF_CHECK(pulls_log ? !has_seen_seal_ : !has_checkpoint_ended_);
   const int64_t bytes = pulls_log || rate == 0
                             ? kPulledChunkBytes
                             : std::clamp(rate / 10, kSmallestPulledChunkBytes, kPulledChunkBytes);

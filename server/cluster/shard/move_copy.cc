@@ -21,6 +21,9 @@ Result<int64_t> MoveCopy::Step(const commands::SlotMap& map, const commands::Slo
     ready_position_ = term_.parts().maps->LogPosition();
   }
   if (!term_.parts().maps->IsCommitted(*ready_position_)) return term_.SoonMs();
+  // READY promises that the source's whole log up to the seal has been applied (M7).
+  HF_CHECK(queue_->IsDrained());
+  HF_DCHECK(puller_.has_seen_seal());
   stage_ = MoveStage::kReady;
   return term_.NowMs() + kIdlePollMs;
 }
@@ -49,6 +52,7 @@ int64_t MoveCopy::LogIntervalMs(const commands::SlotMove& move) const {
 
 Result<int64_t> MoveCopy::Transfer(const commands::SlotMap& map, const commands::SlotMove& move) {
   constexpr int64_t kFullStoreMs = 30'000;
+  HF_DCHECK(is_emptied_);  // No old key may remain among the copied ones (M4).
   std::optional<PullReply> chunk = HF_TRY(puller_.Receive());
   if (chunk) {
     if (chunk->kind == PullKind::kLog && queue_->IsDrained())

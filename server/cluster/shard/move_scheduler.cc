@@ -113,6 +113,9 @@ Status MoveScheduler::Begin(commands::SlotMap map, const ShardRoute& route) {
                                 .shards = ChooseShards(route),
                                 .source = route.source,
                                 .target = route.target};
+  // A move has at least one shard, and a group takes part in one move at a time (M3).
+  HF_CHECK(move.shards.any());
+  HF_CHECK(map.MoveOf(move.source) == nullptr && map.MoveOf(move.target) == nullptr);
   map.moves.push_back(move);
   HF_TRY_STATUS(term_.Decide(std::move(map)));
   term_.Log(LogLevel::kNotice, fmt::format("The {} has begun", DescribeMove(move)));

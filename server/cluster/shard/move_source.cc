@@ -37,6 +37,9 @@ Result<std::string> MoveSource::Pull(uint64_t target_id, const PullRequest& requ
     }
   }
   if (!reading.failure.empty()) return without_chunk(PullKind::kFailed, reading.failure);
+  // A new chunk and a repeated one are both the chunk that the target has asked for (M5).
+  HF_CHECK(reading.last_chunk.move_id == request.move_id);
+  HF_CHECK(reading.last_chunk.position == request.position);
   SlowWriters(request.writers_percent);
   reading.last_chunk.map_version = map.version;
   return FormatPullReply(reading.last_chunk);

@@ -2,6 +2,8 @@
 
 #include <cstddef>
 
+#include "holdfast/check.h"
+
 namespace holdfast::cluster {
 
 commands::ShardSet FindLostShards(const commands::SlotMap& own, const commands::SlotMap& newer,
@@ -37,6 +39,8 @@ int64_t Purger::Step(const commands::Placement& placement) {
   if (now_ms < due_ms_) return due_ms_;
   MapStore& store = *term_.parts().maps;
   if (!store.IsCommitted(batch_position_)) return now_ms + kBatchPauseMs;
+  // The group's own keys are never purged, even during a seal, which may be cancelled (M9).
+  HF_CHECK(!placement.is_listed() || (shards & placement.map().ShardsOf(placement.name())).none());
   const Result<bool> is_empty = store.DeleteSomeKeys(shards, placement.map().version);
   batch_position_ = store.LogPosition();
   due_ms_ = term_.NowMs() + (is_empty ? kBatchPauseMs : kIdlePollMs);

@@ -134,6 +134,7 @@ Result<std::string> Replacement::ReplaceOther(const commands::Placement& own,
   commands::SlotMap map = own.map();
   std::string lines = HF_TRY(AdmitReplacement(map, group.map, request));
   if (request.is_dry_run) return lines;
+  HF_DCHECK(map.moves.empty());  // M11
   HF_TRY_STATUS(term_.Decide(std::move(map)));
   term_.Log(LogLevel::kWarning, fmt::format("The group '{}' has been replaced", name));
   return lines;
@@ -215,6 +216,7 @@ Result<std::string> Replacement::ReplaceRoot(const commands::Placement& own,
   if (!purger_.EmptyLostShards(FindLostShards(own.map(), map, own.name())))
     return AskToRepeat("the root is emptying the slots that it has lost");
   map.version = ((highest_version >> kVersionBitsPerRoot) + 1) << kVersionBitsPerRoot;
+  HF_DCHECK(map.moves.empty());  // M11
   HF_TRY_STATUS(term_.Decide(std::move(map)));
   waiting_.clear();
   term_.Log(LogLevel::kWarning, "This group has replaced the root");

@@ -229,6 +229,11 @@ def check_marks(sources: list[Source]):
             yield f"{place(source, match)}: {match.group(0)}"
 
 
+def words_of(name: str) -> list[str]:
+    """The words of an identifier or of a path, in lower case."""
+    return [word.lower() for word in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])", name)]
+
+
 def check_names(sources: list[Source]):
     """No file, folder or type is called after nothing in particular."""
     declared = re.compile(
@@ -243,10 +248,7 @@ def check_names(sources: list[Source]):
         if not has_any(source.code.lower(), layers.EMPTY_TAILS):
             continue
         for match in declared.finditer(source.code):
-            words = [
-                word.lower()
-                for word in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])", match.group(1))
-            ]
+            words = words_of(match.group(1))
             if words and (
                 any(w in layers.EMPTY_WORDS for w in words) or words[-1] in layers.EMPTY_TAILS
             ):

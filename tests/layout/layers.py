@@ -93,7 +93,7 @@ LAYERS = (
             "engine/commands/*",
         ),
     ),
-    # What the wings below share: none of them includes one that stands below it here.
+    # What the subsystems below share. None of them includes one that comes later in this table.
     Layer(
         "engine/core",
         (
@@ -345,6 +345,47 @@ LAYERS = (
 
 CHECKING = ("tests", "bench")
 
+# A header in one of these folders may not include a folder that comes later in the same row. A .cc
+# file may. Each of the folders has a README.md.
+FOLDER_ORDERS = (
+    ("memtable", "memtable/tree", "memtable/types", "memtable/stream"),
+    (
+        "snapshot/format",
+        "snapshot/env",
+        "snapshot/compression",
+        "snapshot/pieces",
+        "snapshot/sstable",
+        "snapshot/rows",
+        "snapshot/compaction",
+        "snapshot/rocks",
+        "snapshot/repair",
+    ),
+    (
+        "engine/execution/state",
+        "engine/execution/stages",
+        "engine/execution/memory",
+        "engine/execution/cluster",
+        "engine/execution",
+    ),
+    (
+        "engine/persistence/directory",
+        "engine/persistence/replay",
+        "engine/persistence/save",
+        "engine/persistence/disk",
+        "engine/persistence",
+    ),
+    ("server/net/peer", "server/net/forward"),
+)
+# Each pair is a header and a file that it includes against that order.
+ORDER_EXCEPTIONS = (
+    # The inline constructor of ThreadState builds its parts from those of the Execution.
+    ("engine/execution/state/thread_state.h", "engine/execution/execution.h"),
+)
+# The most .h and .cc files in an ordered folder, without its subfolders.
+FOLDER_FILES_MAX = 40
+# These folders are older than that limit, and may not grow.
+LARGER_FOLDERS = {"server/net/forward": 49}
+
 
 @dataclass(frozen=True)
 class ThirdParty:
@@ -500,3 +541,11 @@ ASSERTED_GROUPS: dict[str, tuple[str, ...]] = {
 # as the tail of a type's or file's name.
 EMPTY_WORDS = ("manager", "util", "utils", "helper", "helpers", "common", "misc")
 EMPTY_TAILS = (*EMPTY_WORDS, "base")
+
+# The names of new classes and files may not have these words, or their plurals.
+# docs/development/terms.md gives the usual terms. "Right" and "new" are ordinary words.
+PRIVATE_WORDS = (
+    "authority", "authorities", "cut", "dealer", "door", "figure", "gate", "hear", "hearing",
+    "land", "landed", "landing", "letter", "news", "owe", "patience", "rights", "room", "seat",
+    "shed", "tell", "turn", "twin", "wing", "wish", "wishes",
+)  # fmt: skip

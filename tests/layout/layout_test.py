@@ -8,7 +8,9 @@ import sys
 from pathlib import Path
 
 import checks
+import folders
 import layers
+import mutations
 import page_checks
 import shrinking_lists
 from source_tree import Source, read_pages, read_sources
@@ -44,6 +46,8 @@ def main() -> int:
     violations = [line for check in checks.ALL for line in check(sources)]
     violations += shrinking_lists.check(root, sources)
     pages = read_pages(root)
+    violations += folders.check(sources, pages)
+    violations += mutations.check(root)
     violations += checks.check_documented(pages["ARCHITECTURE.md"])
     violations += checks.check_cited_pages(sources, pages)
     violations += checks.check_cited_sources(sources, pages)

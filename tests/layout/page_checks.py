@@ -53,6 +53,21 @@ def at(name: str, page: str, place: int) -> str:
     return f"{name}:{page.count(chr(10), 0, place) + 1}"
 
 
+def is_installed(path: str) -> bool:
+    """Whether tools/package copies the file into the manual."""
+    return path.startswith("docs/") or path == "LICENSE" or bool(re.fullmatch(r"\w+\.md", path))
+
+
+def check_page_links(pages: Pages, files: set[str]) -> Iterator[str]:
+    """All links work in the repository, and those of the manual also work in its installed copy."""
+    broken = list(check_links(pages, files))
+    yield from broken
+    manual = {name: text for name, text in pages.items() if is_installed(name)}
+    for line in check_links(manual, set(filter(is_installed, files))):
+        if line not in broken:
+            yield f"{line} in the installed manual; name the file without a link"
+
+
 def check_paths(pages: Pages, files: set[str]) -> Iterator[str]:
     """Files and folders of the repository; what begins with none of its folders is the reader's."""
     folders = {str(parent) for name in files for parent in PurePosixPath(name).parents}
@@ -133,7 +148,7 @@ def parameters_of(sources: list[Source]) -> set[str]:
 
 def check(root: Path, sources: list[Source], pages: Pages) -> Iterator[str]:
     files = set(tracked_files(root))
-    yield from check_links(pages, files)
+    yield from check_page_links(pages, files)
     yield from check_paths(pages, files)
     yield from check_options(pages, read_scripts(root, files), parameters_of(sources))
     yield from check_names(pages, sources, files)

@@ -9,8 +9,10 @@ import unittest
 from pathlib import Path
 
 import checks
+import folders
 import layers
 import links
+import mutations
 import page_checks
 import shrinking_lists
 import units_test
@@ -94,12 +96,12 @@ class Layers(unittest.TestCase):
                 upward = ("engine/support/a.cc", f'#include "{path}"\n')
                 self.assertTrue(found(checks.check_layers, (path, ""), upward))
 
-    def test_wings_know_no_store(self):
+    def test_subsystems_know_no_store(self):
         store = ("engine/store.h", "")
         user = '#include "engine/store.h"\n'
-        for wing in ("core", "tier", "execution", "persistence", "commands/string"):
-            with self.subTest(wing):
-                self.assertTrue(found(checks.check_layers, store, (f"engine/{wing}/a.cc", user)))
+        for name in ("core", "tier", "execution", "persistence", "commands/string"):
+            with self.subTest(name):
+                self.assertTrue(found(checks.check_layers, store, (f"engine/{name}/a.cc", user)))
         self.assertFalse(found(checks.check_layers, store, ("engine/db.cc", user)))
 
     def test_a_family_of_commands_needs_no_row(self):
@@ -113,6 +115,84 @@ class Layers(unittest.TestCase):
         other = ("server/tls/b.h", '#include "server/net/a.h"\n')
         self.assertTrue(found(checks.check_folder_pairs, one, other))
         self.assertFalse(found(checks.check_folder_pairs, one, ("server/tls/b.h", "")))
+
+
+class Folders(unittest.TestCase):
+    ORDERED = [folder for order in layers.FOLDER_ORDERS for folder in order]
+
+    def against_order(self, path: str, include: str, *exceptions: tuple[str, str]) -> list[str]:
+        sources = sources_of((path, f'#include "{include}"\n'))
+        return list(folders.check_order(sources, exceptions))
+
+    def test_a_header_includes_a_later_folder(self):
+        for earlier, later in (
+            ("snapshot/format", "snapshot/env"),
+            ("snapshot/rows", "snapshot/rocks"),
+            ("engine/execution/state", "engine/execution"),
+            ("engine/persistence/save", "engine/persistence/disk"),
+            ("memtable", "memtable/stream"),
+            ("server/net/peer", "server/net/forward"),
+        ):
+            with self.subTest(earlier):
+                self.assertEqual(1, len(self.against_order(f"{earlier}/a.h", f"{later}/b.h")))
+                self.assertEqual([], self.against_order(f"{earlier}/a.cc", f"{later}/b.h"))
+                self.assertEqual([], self.against_order(f"{later}/b.h", f"{earlier}/a.h"))
+                self.assertEqual([], self.against_order(f"{later}/b.h", f"{later}/a.h"))
+
+    def test_the_orders_are_independent(self):
+        self.assertEqual([], self.against_order("snapshot/format/a.h", "memtable/stream/b.h"))
+
+    def test_an_exception_covers_one_include(self):
+        pair = ("memtable/a.h", "memtable/tree/b.h")
+        self.assertEqual([], self.against_order(*pair, pair))
+        said = self.against_order("memtable/a.h", "memtable/tree/c.h", pair)
+        self.assertEqual(2, len(said))
+        self.assertIn("no longer needed", said[1])
+
+    def test_a_folder_without_a_readme(self):
+        pages = {f"{folder}/README.md": "# A folder\n" for folder in self.ORDERED}
+        self.assertEqual([], list(folders.check_readmes(pages)))
+        del pages["memtable/tree/README.md"]
+        self.assertEqual(1, len(list(folders.check_readmes(pages))))
+
+    def test_the_number_of_files(self):
+        def violations(changed: str, files: int) -> int:
+            counts = dict.fromkeys(self.ORDERED, 1) | {changed: files}
+            paths = [f"{folder}/a{n}.h" for folder, count in counts.items() for n in range(count)]
+            return len(list(folders.check_sizes([Source(path, "") for path in paths])))
+
+        for folder, limit in (("memtable", 40), ("snapshot/rocks", 40), ("server/net/forward", 49)):
+            with self.subTest(folder):
+                self.assertEqual(0, violations(folder, limit))
+                self.assertEqual(1, violations(folder, limit + 1))
+                self.assertEqual(1, violations(folder, 0))
+
+
+class Mutations(unittest.TestCase):
+    def violations(self, text: str, *changes: tuple[str, str, str]) -> int:
+        with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
+            Path(folder, "a.cc").write_text(text)
+            return len(list(mutations.check_changes(Path(folder), "omit.py", list(changes))))
+
+    def test_a_text_occurs_exactly_once(self):
+        change = ("a.cc", "a < b", "false")
+        self.assertEqual(0, self.violations("if (a < b)", change))
+        self.assertEqual(1, self.violations("if (b > a)", change))
+        self.assertEqual(1, self.violations("if (a < b) HF_CHECK(a < b);", change))
+        self.assertEqual(1, self.violations("if (a < b)", ("moved.cc", "a < b", "false")))
+
+    def test_a_change_applies_to_the_result_of_the_previous_one(self):
+        self.assertEqual(1, self.violations("x + y", ("a.cc", "x", "y"), ("a.cc", "y", "0")))
+
+    def test_every_script_is_read(self):
+        """Without the sources, no mutation of any script matches."""
+        repository = Path(__file__).resolve().parents[2]
+        scripts = sorted(repository.glob("tests/cluster/omit_*rules.py"))
+        self.assertTrue(scripts)
+        with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
+            Path(folder, "tests").symlink_to(repository / "tests")
+            said = {line.split(":")[0] for line in mutations.check(Path(folder))}
+        self.assertEqual({str(script.relative_to(repository)) for script in scripts}, said)
 
 
 class Libraries(unittest.TestCase):
@@ -378,7 +458,7 @@ class Classes(unittest.TestCase):
 
     def violations(self, *files: tuple[str, str], listed=()) -> list[str]:
         sources = sources_of(self.HEADER, self.FIRST, *files)
-        return list(shrinking_lists.check_split_classes(sources, list(listed)))
+        return list(shrinking_lists.check_split_classes(find_classes(sources), list(listed)))
 
     def test_a_second_file_in_every_form(self):
         self.assertEqual([], self.violations())
@@ -462,6 +542,35 @@ class Mutexes(unittest.TestCase):
             with self.subTest(text):
                 self.assertEqual(0, self.violations(text))
                 self.assertEqual(1, self.violations(text, "aof/a.h"))
+
+
+class PrivateWords(unittest.TestCase):
+    def violations(self, path: str, text: str, *listed: str) -> int:
+        sources = sources_of((path, in_namespace("hf", text)))
+        classes = find_classes(sources)
+        return len(list(shrinking_lists.check_private_words(sources, classes, list(listed))))
+
+    def test_a_name_needs_an_entry(self):
+        for path, text, entry in (
+            ("aof/log_door.h", "", "aof/log_door"),
+            ("aof/seats/a.cc", "", "aof/seats/a"),
+            ("aof/a.h", "class HF_API TLSDoor final : public Sink {};", "hf::TLSDoor"),
+            ("aof/a.cc", "namespace { struct LogFigures { int n; }; }", "hf::LogFigures"),
+            ("aof/a.h", "class Log { struct Turn {}; };", "hf::Log::Turn"),
+        ):
+            with self.subTest(entry):
+                self.assertEqual(1, self.violations(path, text))
+                self.assertEqual(0, self.violations(path, text, entry))
+                self.assertEqual(1, self.violations("aof/a.h", "", entry))
+
+    def test_what_needs_no_entry(self):
+        for path, text in (
+            ("aof/executor.h", "class Returned {}; struct NewRightEdge {}; class Aggregate {};"),
+            ("aof/a.h", "class SessionDoor;  // class Turn {};"),
+            ("tests/unit/cut_walk_test.cc", "class CutWalkTest {};"),
+        ):
+            with self.subTest(text):
+                self.assertEqual(0, self.violations(path, text))
 
 
 def local(text: str, namespace: str = "hf") -> str:
@@ -648,6 +757,20 @@ class Pages(unittest.TestCase):
             self.assertIn("docs/a.md:2: there is no CHANGELOG.md\n", done.stdout)
             Path(folder, "CHANGELOG.md").write_text("# News\n")
             self.assertEqual(0, run(folder).returncode)
+
+    def test_the_readme_of_a_folder(self):
+        files = {*self.FILES, "aof/read/README.md", "aof/read/a.h", "aof/write/b.h"}
+        for name, text, wrong in (
+            ("aof/read/README.md", "[`a.h`](a.h) [x](../../docs/a.md)", 0),
+            ("aof/read/README.md", "[`b.h`](b.h)", 1),
+            ("docs/a.md", "[x](../README.md) `aof/read/README.md`", 0),
+            ("docs/a.md", "[x](../aof/read/README.md)", 1),
+            ("README.md", "[x](aof/read/README.md)", 1),
+            ("README.md", "[x](aof/README.md)", 1),
+        ):
+            with self.subTest(name=name, text=text):
+                said = list(page_checks.check_page_links({name: text}, files))
+                self.assertEqual(wrong, len(said))
 
     def test_paths(self):
         for text, wrong in (

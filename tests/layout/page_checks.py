@@ -18,6 +18,10 @@ COMMAND = re.compile(r"(?<![\w./-])((?:[\w.]+/)*[\w.-]+)((?:[ \t]+(?!\|)[^\s`]+)
 OPTION = re.compile(r"(?<=\s)--([a-z][\w-]*)")
 CODE = re.compile(r"^```.*?^```|`[^`\n]+`", re.MULTILINE | re.DOTALL)
 NAME = re.compile(r"(?<![\w./*<:$~-])[a-z][a-z0-9]*(?:[-_][a-z0-9]+)+(?![\w./*>(-])")
+# The modules that a line imports, also from the package `harness`.
+IMPORTED = re.compile(
+    r"^\s*(?:from harness import |from harness\.|from |import )(\w+(?:, \w+)*)", re.MULTILINE
+)
 CONFIG_ROWS = "engine/config/config_rows.h"
 VERB_OPTIONS = {"abort", "accept-loss", "at", "dry-run", "finish", "force-single", "from", "node",
                 "replacement", "settings-from", "stale", "wait", "weight"}
@@ -91,7 +95,7 @@ def options_text(program: str, scripts: dict[str, str]) -> str | None:
         path = left.pop()
         if path not in seen:
             seen.add(path)
-            imported = re.findall(r"(?m)^\s*(?:from|import) (?:harness\.)?(\w+)", scripts[path])
+            imported = re.findall(r"\w+", " ".join(IMPORTED.findall(scripts[path])))
             left += [modules[module] for module in imported if module in modules]
     return "\n".join(scripts[path] for path in seen)
 

@@ -799,6 +799,17 @@ class Pages(unittest.TestCase):
                     wrong, self.said(page_checks.check_options, text, scripts, {"port"})
                 )
 
+    def test_options_of_a_module_in_a_package(self):
+        for line, wrong in (
+            ("from harness.flags import add", 0),
+            ("from harness import other, flags", 0),
+            ("from harness.other import flags", 1),
+        ):
+            with self.subTest(line):
+                scripts = {"bench/load.py": line, "tests/harness/flags.py": 'add("--server")\n'}
+                text = "`bench/load.py --server x`"
+                self.assertEqual(wrong, self.said(page_checks.check_options, text, scripts, set()))
+
     def test_names(self):
         sources = [Source("engine/a.cc", 'Row("max-disk"), Field("hot_keys")'),
                    Source("tests/released/a.cc", '"min-disk"')]  # fmt: skip

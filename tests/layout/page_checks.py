@@ -140,7 +140,7 @@ def check_names(pages: Pages, sources: list[Source], files: set[str]) -> Iterato
 
 def read_scripts(root: Path, files: set[str]) -> dict[str, str]:
     """What has options: the scripts, and the sources of built programs."""
-    chosen = [name for name in files if name.endswith(".py") or re.match(r"tools/|\.ci/run$", name)]
+    chosen = [name for name in files if name.endswith(".py") or re.match(r"tools/|\.ci/", name)]
     return {name: (root / name).read_text(encoding="utf-8") for name in [*chosen, *BUILT.values()]}
 
 

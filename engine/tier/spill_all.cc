@@ -17,7 +17,7 @@
 #include "memtable/tree/tree_residency.h"
 #include "snapshot/format/piece_format.h"
 #include "snapshot/pieces/chunk_tree.h"
-#include "snapshot/rocks/damage_ledger.h"
+#include "snapshot/rows/damage_ledger.h"
 
 namespace holdfast {
 

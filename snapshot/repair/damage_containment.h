@@ -18,8 +18,8 @@
 #include "holdfast/result.h"
 #include "memtable/key.h"
 #include "snapshot/repair/hint_restoration.h"
-#include "snapshot/rocks/damage_ledger.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rows/damage_ledger.h"
 
 namespace holdfast::snapshot {
 

@@ -9,10 +9,10 @@
 #include "holdfast/check.h"
 #include "snapshot/env/tier_files.h"
 #include "snapshot/pieces/piece_family.h"
-#include "snapshot/repair/table_counters.h"
 #include "snapshot/repair/table_losses.h"
 #include "snapshot/repair/table_source.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/table_counters.h"
 #include "snapshot/sstable/table_pauses.h"
 #include "snapshot/sstable/table_switch.h"
 

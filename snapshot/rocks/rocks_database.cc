@@ -24,8 +24,8 @@
 #include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
-#include "snapshot/repair/table_counters.h"
 #include "snapshot/repair/table_repairs.h"
+#include "snapshot/rocks/table_counters.h"
 #include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {

@@ -24,16 +24,16 @@
 #include "snapshot/compaction/table_cuts.h"
 #include "snapshot/compression/row_codec.h"
 #include "snapshot/compression/row_compression.h"
+#include "snapshot/env/background_errors.h"
 #include "snapshot/env/low_priority.h"
 #include "snapshot/env/memory_files.h"
 #include "snapshot/env/own_threads.h"
 #include "snapshot/env/timer_thread.h"
 #include "snapshot/pieces/rocks_pieces.h"
-#include "snapshot/rocks/background_errors.h"
-#include "snapshot/rocks/damage_ledger.h"
 #include "snapshot/rocks/expiry_tracker.h"
 #include "snapshot/rocks/known_references.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rows/damage_ledger.h"
 
 namespace holdfast::snapshot {
 

@@ -31,7 +31,7 @@
 #include "snapshot/checkpoint/damage_file.h"
 #include "snapshot/checkpoint/table_twins.h"
 #include "snapshot/env/borrowing_disk.h"
-#include "snapshot/rocks/damage_ledger.h"
+#include "snapshot/rows/damage_ledger.h"
 
 namespace holdfast {
 namespace {

@@ -1,4 +1,4 @@
-#include "snapshot/repair/table_counters.h"
+#include "snapshot/rocks/table_counters.h"
 
 #include <rocksdb/sst_file_writer.h>
 

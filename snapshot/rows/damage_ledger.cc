@@ -1,4 +1,4 @@
-#include "snapshot/rocks/damage_ledger.h"
+#include "snapshot/rows/damage_ledger.h"
 
 #include <algorithm>
 #include <utility>

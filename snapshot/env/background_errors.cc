@@ -1,4 +1,4 @@
-#include "snapshot/rocks/background_errors.h"
+#include "snapshot/env/background_errors.h"
 
 #include <utility>
 #include <vector>

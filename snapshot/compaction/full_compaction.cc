@@ -8,7 +8,7 @@
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 

@@ -9,8 +9,8 @@
 
 #include "holdfast/check.h"
 #include "memtable/run.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/format/row_form.h"
-#include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -8,7 +8,8 @@
 
 #include "holdfast/check.h"
 #include "snapshot/compression/row_packer.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {

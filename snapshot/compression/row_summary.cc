@@ -8,8 +8,8 @@
 #include "snapshot/compression/row_table.h"
 #include "snapshot/format/byte_coding.h"
 #include "snapshot/format/cold_row.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/format/row_form.h"
-#include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
 namespace {

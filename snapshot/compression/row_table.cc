@@ -7,14 +7,16 @@
 
 #include "holdfast/check.h"
 #include "snapshot/compression/row_compression.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/env/rocks_handles.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {
 
-rocksdb::Options OptionsForNextRowTable(TierDatabase& database) {
-  database.row_compression->Review();
-  return database.row_compression->Configured(OptionsForRows(database.landing));
+rocksdb::Options OptionsForNextRowTable(const RocksHandles& rocks, RowCompression& compression) {
+  compression.Review();
+  return compression.Configured(OptionsForRows(rocks.landing));
 }
 
 }  // namespace
@@ -28,12 +30,13 @@ rocksdb::Options OptionsForRows(rocksdb::Options options) {
   return options;
 }
 
-RowTableWriter::RowTableWriter(TierDatabase& database, std::string path)
+RowTableWriter::RowTableWriter(const RocksHandles& rocks, RowCompression& compression,
+                               RowCodec& codec, std::string path)
     : path_(std::move(path)),
-      compression_(*database.row_compression),
-      file_(rocksdb::EnvOptions(database.options), OptionsForNextRowTable(database),
-            database.family(kRows), false),
-      packer_(*database.codec) {}
+      compression_(compression),
+      file_(rocksdb::EnvOptions(rocks.options), OptionsForNextRowTable(rocks, compression),
+            rocks.family(kRows), false),
+      packer_(codec) {}
 
 Status RowTableWriter::Checked(const rocksdb::Status& status) const {
   return status.ok() ? Status() : FromRocks(status, "writing " + path_);

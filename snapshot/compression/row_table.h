@@ -17,7 +17,7 @@
 namespace holdfast::snapshot {
 
 class RowCompression;
-struct TierDatabase;
+struct RocksHandles;
 
 // A read copies a whole block and verifies its checksum. Smaller blocks need a larger index.
 inline constexpr size_t kRowBlockBytes = size_t{2} << 10;
@@ -28,7 +28,8 @@ rocksdb::Options OptionsForRows(rocksdb::Options options);
 
 class RowTableWriter {
  public:
-  RowTableWriter(TierDatabase& database, std::string path);
+  RowTableWriter(const RocksHandles& rocks, RowCompression& compression, RowCodec& codec,
+                 std::string path);
 
   Status Open();
   // The places ascend.

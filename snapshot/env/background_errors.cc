@@ -3,8 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "snapshot/rocks/rocks_database.h"
-#include "snapshot/sstable/table_layout.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 

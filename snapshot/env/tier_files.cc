@@ -15,7 +15,7 @@
 #include "snapshot/env/landing_files.h"
 #include "snapshot/env/memory_files.h"
 #include "snapshot/env/unwritten_tables.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {

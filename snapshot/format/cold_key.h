@@ -5,7 +5,7 @@
 //
 // RocksDB notes the first and the last key of each file and has these notes in memory: of a name
 // longer than kMostNameBytes the key has the beginning, the length and a checksum. Its row has it
-// whole (ColdRow::name). Version 0.1.0 wrote such names whole, see TierDatabase::PlaceOf.
+// whole (ColdRow::name). Version 0.1.0 wrote such names whole, see RocksHandles::PlaceOf.
 //
 // Plain values; any thread.
 #pragma once

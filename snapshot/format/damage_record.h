@@ -17,6 +17,9 @@
 
 namespace holdfast::snapshot {
 
+// Stored on disk: never rename. This property of a table counts its repairs.
+inline constexpr char kRepairsProperty[] = "holdfast.repairs";
+
 using Places = std::set<std::string, std::less<>>;
 
 // The positions of one space from `from` to before `end`.

@@ -9,8 +9,9 @@
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
+#include "snapshot/env/low_priority.h"
+#include "snapshot/env/rocks_handles.h"
 #include "snapshot/pieces/piece_family.h"
-#include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -61,9 +62,13 @@ void PieceCleaner::Backoff::Extend(Clock::time_point now, std::chrono::seconds l
   until = now + pause;
 }
 
-PieceCleaner::PieceCleaner(TierDatabase& database, uint64_t table_bytes, bool zstd)
-    : database_(database),
-      tables_(database.piece_family->tables()),
+PieceCleaner::PieceCleaner(RocksHandles& rocks, PieceFamily& family,
+                           const std::atomic<uint64_t>& bytes_landed, uint64_t table_bytes,
+                           bool zstd)
+    : rocks_(rocks),
+      family_(family),
+      bytes_landed_(bytes_landed),
+      tables_(family.tables()),
       table_bytes_(std::min(table_bytes, kLargestPieceTableBytes)),
       zstd_(zstd),
       tables_after_merges_(tables_.Sum().tables) {
@@ -111,8 +116,7 @@ Result<bool> PieceCleaner::DropDead() {
   size_t done = 0;
   while (const std::optional<CleaningJob> job = PlanDrop(std::span(facts).subspan(done))) {
     HF_CHECK(job->count > 0 && done + job->first + job->count <= all->size());
-    HF_TRY_STATUS(
-        database_.piece_family->Drop(Tables(*all).subspan(done + job->first, job->count)));
+    HF_TRY_STATUS(family_.Drop(Tables(*all).subspan(done + job->first, job->count)));
     done += job->first + job->count;
   }
   return done > 0;
@@ -121,7 +125,7 @@ Result<bool> PieceCleaner::DropDead() {
 Result<bool> PieceCleaner::Step(Effort effort, Clock::time_point now) {
   const MutexLock lock(mutex_);
   idle_and_clean_.store(false);
-  if (database_.piece_family->cancelled()) return false;
+  if (family_.cancelled()) return false;
   if (HF_TRY(DropDead())) return true;
   if (now < backoff_.until) return false;
   const auto all = tables_.All();
@@ -143,7 +147,7 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
   for (bool worked = true; worked;) {
     {
       const MutexLock lock(mutex_);
-      if (database_.piece_family->cancelled())
+      if (family_.cancelled())
         return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
       worked = HF_TRY(DropDead());
       const auto all = tables_.All();
@@ -170,7 +174,7 @@ Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTable
     if (!PlanRewrite(facts, rules)) return false;
   }
   uint64_t room = UINT64_MAX;
-  if (!database_.env->GetFreeSpace(database_.directory, &room).ok()) room = UINT64_MAX;
+  if (!rocks_.env->GetFreeSpace(rocks_.directory, &room).ok()) room = UINT64_MAX;
   rules.table_bytes = std::min(rules.table_bytes, room / 2);
   std::optional<CleaningJob> job = PlanRewrite(facts, rules);
   if (!job) job = PlanMerge(facts, rules);
@@ -193,8 +197,8 @@ Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   HF_CHECK(!tables.empty() && (zstd_ || !recompress));
   const auto work = [&] {
     const int64_t before_ns = ThreadCpuNs();
-    written = database_.piece_family->Rewrite(tables, recompress);
-    database_.cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
+    written = family_.Rewrite(tables, recompress);
+    rocks_.cpu_ns.fetch_add(ThreadCpuNs() - before_ns);
   };
   if (effort == Effort::kIdle) {
     RunAtLowPriority(work);
@@ -211,9 +215,9 @@ Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
 // One bad table must not keep the others from being cleaned. A damaged one waits for its repair.
 void PieceCleaner::SetAsideUnreadable(Tables tables, Clock::time_point now) {
   for (const PieceTables::Table& table : tables) {
-    const Status verified = database_.VerifyTable(table->path());
+    const Status verified = rocks_.VerifyTable(table->path());
     if (verified) continue;
-    database_.errors->Note(verified.error());
+    rocks_.errors->Note(verified.error());
     Backoff& backoff = unreadable_[table->path()];
     backoff.pause = std::max(backoff.pause, backoff_.pause);
     backoff.Extend(now, kLongestUnreadablePause);
@@ -242,16 +246,14 @@ void PieceCleaner::ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> f
 bool PieceCleaner::ExcludeLinked(Tables tables, std::span<PieceTableFacts> facts) const {
   HF_CHECK(tables.size() == facts.size());
   uint64_t room = 0;
-  if (!database_.env->GetFreeSpace(database_.directory, &room).ok() ||
+  if (!rocks_.env->GetFreeSpace(rocks_.directory, &room).ok() ||
       room >= tables_.released_bytes() + kTablesOfSpareRoom * table_bytes_)
     return false;
   for (size_t i = 0; i < tables.size(); ++i) facts[i].excluded |= tables[i]->linked();
   return true;
 }
 
-void PieceCleaner::NoteSweepBegun() {
-  landed_before_sweep_.store(database_.piece_bytes_landed.load());
-}
+void PieceCleaner::NoteSweepBegun() { landed_before_sweep_.store(bytes_landed_.load()); }
 
 bool PieceCleaner::Congested() const {
   const PieceTables::Totals totals = tables_.Sum();
@@ -260,8 +262,8 @@ bool PieceCleaner::Congested() const {
       std::max(kCongestingDeadBytes, totals.live_bytes) + stuck_bytes_.load();
   if (totals.bytes - totals.live_bytes > tolerated) return true;
   const uint64_t before = landed_before_sweep_.load();
-  return before != kNoSweep && database_.piece_bytes_landed.load() - before >
-                                   std::max(kCongestingUnsweptBytes, totals.live_bytes);
+  return before != kNoSweep &&
+         bytes_landed_.load() - before > std::max(kCongestingUnsweptBytes, totals.live_bytes);
 }
 
 bool PieceCleaner::CheckpointIsStale() const {

@@ -23,7 +23,8 @@
 
 namespace holdfast::snapshot {
 
-struct TierDatabase;
+class PieceFamily;
+struct RocksHandles;
 
 class PieceCleaner {
  public:
@@ -35,8 +36,9 @@ class PieceCleaner {
     kAll,
   };
 
-  // Without `zstd` it never recompresses.
-  PieceCleaner(TierDatabase& database, uint64_t table_bytes, bool zstd);
+  // The landings add to `bytes_landed`. Without `zstd` it never recompresses.
+  PieceCleaner(RocksHandles& rocks, PieceFamily& family, const std::atomic<uint64_t>& bytes_landed,
+               uint64_t table_bytes, bool zstd);
 
   // Runs one job of the background work, and returns false if there is none. After a failure it
   // rewrites nothing for a while.
@@ -82,7 +84,9 @@ class PieceCleaner {
       HF_REQUIRES(mutex_);
   bool ExcludeLinked(Tables tables, std::span<PieceTableFacts> facts) const;
 
-  TierDatabase& database_;
+  RocksHandles& rocks_;
+  PieceFamily& family_;
+  const std::atomic<uint64_t>& bytes_landed_;
   PieceTables& tables_;
   const uint64_t table_bytes_;
   const bool zstd_;

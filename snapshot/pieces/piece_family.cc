@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
-#include "snapshot/sstable/table_layout.h"
+#include "snapshot/format/damage_record.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {

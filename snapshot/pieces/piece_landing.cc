@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/piece_family.h"
-#include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
 namespace {

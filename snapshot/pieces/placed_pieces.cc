@@ -5,7 +5,9 @@
 #include "aof/format/crc32c.h"
 #include "memtable/run.h"
 #include "memtable/tree/paged_items.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/env/rocks_handles.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 
@@ -17,12 +19,12 @@ uint64_t ChecksumOfPiece(std::string_view key, std::string_view page) {
   return aof::Crc32c(aof::Crc32c(0, key), page);
 }
 
-Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
+Status ReadPlacedPieces(const RocksHandles& rocks, const ColdHeader& header,
                         const TakePlacedPage& take, const rocksdb::Snapshot* moment) {
   HF_CHECK(header.value_id != 0 && !IsPlainBytes(header.type));
   const std::string behind = BigEndianKey(header.value_id, std::string(1, kPagePiece + 1));
   const rocksdb::Slice bound = ToSlice(behind);
-  const auto piece = database.Iterate(kChunks, &bound, moment);
+  const auto piece = rocks.Iterate(kChunks, &bound, moment);
   ColdHeader found = header;
   found.size = found.payload_bytes = found.pieces_sum = 0;
   for (piece->Seek(ToSlice(BigEndianKey(header.value_id))); piece->Valid(); piece->Next()) {
@@ -39,7 +41,7 @@ Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
   }
   HF_TRY_STATUS(FromRocks(piece->status(), "reading a large cold collection"));
   if (found == header && !piece->Valid()) return {};
-  return database.NotTheValue(header, fmt::format("the collection of {} items", header.size));
+  return rocks.NotTheValue(header, fmt::format("the collection of {} items", header.size));
 }
 
 void AppendPiece(memtable::PageTree& pages, memtable::ValueType type, uint64_t place,

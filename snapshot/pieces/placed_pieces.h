@@ -13,9 +13,15 @@
 #include "holdfast/result.h"
 #include "memtable/tree/page_tree.h"
 #include "memtable/value_type.h"
-#include "snapshot/rocks/live_tier.h"
+#include "snapshot/format/live_tier_types.h"
+
+namespace rocksdb {
+class Snapshot;
+}  // namespace rocksdb
 
 namespace holdfast::snapshot {
+
+struct RocksHandles;
 
 // Stored on disk: never renumber. The byte behind the value id; of a string's chunks it is 0. What
 // else a later version adds is none of the value's.
@@ -28,7 +34,7 @@ uint64_t ChecksumOfPiece(std::string_view key, std::string_view page);
 // Calls `take` with the place and the bytes of each page. It fails with kCorruption if they are not
 // the pages that the header describes. Without a `moment`, it reads the current state.
 using TakePlacedPage = std::function<Status(uint64_t place, std::string_view page)>;
-Status ReadPlacedPieces(const TierDatabase& database, const ColdHeader& header,
+Status ReadPlacedPieces(const RocksHandles& rocks, const ColdHeader& header,
                         const TakePlacedPage& take, const rocksdb::Snapshot* moment = nullptr);
 // Of pieces that are read, in the order of their places, a tree is made again.
 void AppendPiece(memtable::PageTree& pages, memtable::ValueType type, uint64_t place,

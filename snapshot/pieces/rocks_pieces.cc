@@ -7,8 +7,9 @@
 #include <vector>
 
 #include "holdfast/check.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/piece_reader.h"
-#include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/repair/repair_landing.h"
 #include "snapshot/repair/stored_parts.h"
@@ -35,7 +35,7 @@ class StoredValueCopy {
   Status Land() {
     Landing landing(target_);
     for (const auto& [key, bytes] : parts_) landing.Put(kChunks, key, bytes);
-    const std::lock_guard lock(target_.landing_mutex);
+    const MutexLock lock(target_.landing_lock.mutex());
     landing.PutPieceCounter();
     HF_TRY_STATUS(landing.Write());
     HF_TRY_STATUS(landing.Ingest());

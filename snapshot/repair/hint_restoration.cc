@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <limits>
-#include <mutex>
 #include <string>
 #include <utility>
 
+#include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/repair/stored_parts.h"
 #include "snapshot/rocks/landing.h"
@@ -63,8 +63,8 @@ class HintRestoration {
     Landing landing(database_);
     for (const auto& [family, key] : pending_) landing.Put(family, key);
     pending_.clear();
-    const std::lock_guard lock(database_.landing_mutex);
-    HF_CHECK(!database_.MayDelete());
+    const MutexLock lock(database_.landing_lock.mutex());
+    HF_CHECK(!database_.landing_lock.MayDelete());
     landing.PutPieceCounter();
     HF_TRY_STATUS(landing.Write());
     return landing.Ingest();

@@ -1,8 +1,8 @@
 #include "snapshot/repair/repair_landing.h"
 
-#include <mutex>
 #include <utility>
 
+#include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -45,7 +45,7 @@ Status RepairLanding::Finish() {
   HF_TRY_STATUS(database_.spill->AwaitRoom());
   Landing landing(database_);
   std::vector<ColdWrite> puts;
-  const std::lock_guard lock(database_.landing_mutex);
+  const MutexLock lock(database_.landing_lock.mutex());
   for (const Pending& row : rows) {
     if (!HF_TRY(condition_(row.place))) continue;
     if (row.write.erase) {

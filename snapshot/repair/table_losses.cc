@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/env/rocks_handles.h"
+#include "snapshot/format/column_families.h"
 #include "snapshot/format/key_filter.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/sstable/table_block_search.h"
 #include "snapshot/sstable/table_switch.h"
 
@@ -78,10 +80,10 @@ uint64_t ValueIdOfBound(std::string bound) {
   return FromBigEndian(bound);
 }
 
-Status AddReferencedValues(const TierDatabase& database, uint64_t first, uint64_t last,
+Status AddReferencedValues(const RocksHandles& rocks, uint64_t first, uint64_t last,
                            std::vector<uint64_t>& ids) {
   HF_CHECK(first != 0 && first <= last);
-  const auto hint = database.IterateAll(kReferences, nullptr);
+  const auto hint = rocks.IterateAll(kReferences, nullptr);
   for (hint->Seek(BigEndianKey(first)); hint->Valid(); hint->Next()) {
     const uint64_t id = FromBigEndian(ToView(hint->key()));
     if (id > last) break;
@@ -144,12 +146,12 @@ Result<std::vector<std::string>> FindNewerKeys(const TableSwitch& files,
 }
 
 // The key of a piece does not begin with its value id, so any value may be affected.
-Result<std::vector<uint64_t>> FindValuesInSpans(const TierDatabase& database,
+Result<std::vector<uint64_t>> FindValuesInSpans(const RocksHandles& rocks,
                                                 const TableRepair& repair) {
   constexpr uint64_t kMostIdsWithoutReference = 4096;
   std::vector<uint64_t> ids;
   if (!repair.family) {
-    HF_TRY_STATUS(AddReferencedValues(database, 1, UINT64_MAX, ids));
+    HF_TRY_STATUS(AddReferencedValues(rocks, 1, UINT64_MAX, ids));
     return ids;
   }
   HF_CHECK(repair.family == kChunks);
@@ -157,7 +159,7 @@ Result<std::vector<uint64_t>> FindValuesInSpans(const TierDatabase& database,
     const uint64_t first = std::max<uint64_t>(ValueIdOfBound(span.first), 1);
     const uint64_t last = std::max(first, ValueIdOfBound(span.last));
     if (last - first >= kMostIdsWithoutReference) {
-      HF_TRY_STATUS(AddReferencedValues(database, first, last, ids));
+      HF_TRY_STATUS(AddReferencedValues(rocks, first, last, ids));
     } else {
       for (uint64_t i = 0; i <= last - first; ++i) ids.push_back(first + i);
     }

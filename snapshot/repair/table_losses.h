@@ -28,7 +28,7 @@ Result<std::vector<std::string>> FindNewerKeys(const TableSwitch& files,
                                                const TableRepair& repair);
 
 // Returns the values that may have had an entry in the spans of a table of chunks or pieces.
-Result<std::vector<uint64_t>> FindValuesInSpans(const TierDatabase& database,
+Result<std::vector<uint64_t>> FindValuesInSpans(const RocksHandles& rocks,
                                                 const TableRepair& repair);
 
 }  // namespace holdfast::snapshot

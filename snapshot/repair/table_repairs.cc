@@ -7,12 +7,18 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/compaction/merge_mode.h"
+#include "snapshot/env/rocks_handles.h"
 #include "snapshot/env/tier_files.h"
+#include "snapshot/env/timer_thread.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/live_tier_types.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/piece_family.h"
+#include "snapshot/pieces/rocks_pieces.h"
 #include "snapshot/repair/table_losses.h"
 #include "snapshot/repair/table_source.h"
-#include "snapshot/rocks/rocks_database.h"
-#include "snapshot/rocks/table_counters.h"
+#include "snapshot/rocks/known_references.h"
 #include "snapshot/sstable/table_pauses.h"
 #include "snapshot/sstable/table_switch.h"
 
@@ -29,15 +35,16 @@ void ResumeFileDeletions(Database& database) {
   }
 }
 
-rocksdb::ColumnFamilyHandle* HandleOfTable(const TierDatabase& database, const TableFacts& table) {
-  return table.family ? database.family(*table.family) : database.piece_family->handle();
+rocksdb::ColumnFamilyHandle* HandleOfTable(const TableRepairs::Tier& tier,
+                                           const TableFacts& table) {
+  return table.family ? tier.rocks.family(*table.family) : tier.piece_family->handle();
 }
 
 // An open reader has the table's properties in memory. The result is empty if none does.
-TablePropertyMap PropertiesInMemory(const TierDatabase& database, const TableFacts& table) {
+TablePropertyMap PropertiesInMemory(const TableRepairs::Tier& tier, const TableFacts& table) {
   const rocksdb::Range range(table.smallest_key, table.smallest_key);
   rocksdb::TablePropertiesCollection found;
-  database.db->GetPropertiesOfTablesInRange(HandleOfTable(database, table), &range, 1, &found)
+  tier.rocks.db->GetPropertiesOfTablesInRange(HandleOfTable(tier, table), &range, 1, &found)
       .PermitUncheckedError();
   TablePropertyMap map;
   for (const auto& [path, properties] : found) {
@@ -65,18 +72,18 @@ void LocateIndexOfPieces(const TablePropertyMap& in_memory, TableLayout& layout)
 }
 
 // Without `paranoid_checks`, RocksDB reads its manifest even if it can open no table.
-Result<std::vector<TableFacts>> ListClosedTables(const TierDatabase& database) {
+Result<std::vector<TableFacts>> ListClosedTables(const TableRepairs::Tier& tier) {
   rocksdb::DBOptions options;
-  options.env = database.env.get();
+  options.env = tier.rocks.env.get();
   options.info_log = LogOfNothing();
   options.paranoid_checks = false;
   options.skip_stats_update_on_db_open = true;
   options.max_file_opening_threads = 1;
-  const std::string doing = fmt::format("listing the tables in {}", database.directory);
+  const std::string doing = fmt::format("listing the tables in {}", tier.rocks.directory);
   std::vector<std::string> names;
   HF_TRY_STATUS(
-      FromRocks(rocksdb::DB::ListColumnFamilies(options, database.directory, &names), doing));
-  std::vector<rocksdb::ColumnFamilyDescriptor> families = database.Descriptors();
+      FromRocks(rocksdb::DB::ListColumnFamilies(options, tier.rocks.directory, &names), doing));
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = tier.descriptors();
   std::erase_if(families, [&](const auto& family) {
     return std::ranges::find(names, family.name) == names.end();
   });
@@ -84,7 +91,7 @@ Result<std::vector<TableFacts>> ListClosedTables(const TierDatabase& database) {
   rocksdb::DB* opened = nullptr;
   TimerThread timer;
   const rocksdb::Status status = timer.Open([&] {
-    return rocksdb::DB::OpenForReadOnly(options, database.directory, families, &handles, &opened);
+    return rocksdb::DB::OpenForReadOnly(options, tier.rocks.directory, families, &handles, &opened);
   });
   HF_TRY_STATUS(FromRocks(status, doing));
   const std::unique_ptr<rocksdb::DB> listed(opened);
@@ -105,9 +112,9 @@ bool AllFootersAreIntact(const TableSwitch& files) {
 
 }  // namespace
 
-TableRepairs::TableRepairs(TierDatabase& database, const LiveTierOptions& options,
+TableRepairs::TableRepairs(Tier tier, const LiveTierOptions& options,
                            const std::shared_ptr<rocksdb::FileSystem>& disk)
-    : database_(database),
+    : tier_(std::move(tier)),
       checkpoint_(options.checkpoint),
       patience_(options.probe_patience),
       files_(std::make_shared<TableSwitch>(disk, options.directory)),
@@ -123,16 +130,16 @@ std::shared_ptr<rocksdb::FileSystem> TableRepairs::FileSystemForRocks() const {
 
 std::shared_ptr<rocksdb::EventListener> TableRepairs::Listener() const { return pauses_; }
 
-void TableRepairs::Suspect(const Error& error) { database_.errors->Suspect(error); }
+void TableRepairs::Suspect(const Error& error) { tier_.rocks.errors->Suspect(error); }
 
 // A table leaves the set only while `is_busy_` is set, and returns to it before that is cleared.
 bool TableRepairs::HasSuspects() const {
-  return database_.errors->HasSuspects() || is_busy_.load() || database_.errors->HasSuspects();
+  return tier_.rocks.errors->HasSuspects() || is_busy_.load() || tier_.rocks.errors->HasSuspects();
 }
 
 bool TableRepairs::ForgetDamage() {
-  if (HasSuspects() || !database_.errors->ForgetDamage()) return false;
-  database_.MergeAsUsual();
+  if (HasSuspects() || !tier_.rocks.errors->ForgetDamage()) return false;
+  tier_.merge_mode.MergeAsUsual();
   return true;
 }
 
@@ -149,14 +156,14 @@ Result<std::optional<TableRepair>> TableRepairs::Prepare() {
   if (prepared_ && prepared_->is_set_aside) return prepared_->repair;
   is_busy_.store(true);
   if (prepared_) {
-    database_.errors->SuspectTable(prepared_->repair.name, /*checks_disk=*/true);
+    tier_.rocks.errors->SuspectTable(prepared_->repair.name, /*checks_disk=*/true);
     RemoveCopy(std::exchange(prepared_, std::nullopt)->repair.name);
   }
   Status completed;
   if (!from_opening_.empty()) {
     completed = Complete(from_opening_.front());
     if (completed) return from_opening_.front().repair;
-    database_.errors->Note(completed.error());
+    tier_.rocks.errors->Note(completed.error());
   }
   Result<std::optional<TableRepair>> next = PrepareNext();
   is_busy_.store(prepared_ || !from_opening_.empty());
@@ -167,12 +174,12 @@ Result<std::optional<TableRepair>> TableRepairs::Prepare() {
 // A table that cannot be repaired now does not hold up the others.
 Result<std::optional<TableRepair>> TableRepairs::PrepareNext() {
   HF_CHECK(is_busy_.load() && !prepared_);
-  BackgroundErrors& errors = *database_.errors;
+  BackgroundErrors& errors = *tier_.rocks.errors;
   if (!errors.HasSuspects()) return std::nullopt;
   std::map<std::string, bool> suspects = errors.TakeSuspects();
   const bool all = suspects.erase(BackgroundErrors::kAllTables) != 0;
   Status failure;
-  for (const TableFacts& table : ListTables(*database_.db)) {
+  for (const TableFacts& table : ListTables(*tier_.rocks.db)) {
     const auto found = suspects.find(table.name);
     if (!all && found == suspects.end()) continue;
     const bool checks_disk = found != suspects.end() && found->second;
@@ -199,12 +206,12 @@ TableRepairs::Outcome TableRepairs::Examine(const TableFacts& table, bool checks
   if (waiting_[table.name].needs_room) HF_TRY_STATUS(CheckRoom(table));
   files_->Watch(table.name);
   TablePropertyMap known;
-  if (files_->OpenFileOf(table.name) != nullptr) known = PropertiesInMemory(database_, table);
+  if (files_->OpenFileOf(table.name) != nullptr) known = PropertiesInMemory(tier_, table);
   TableSource source =
       HF_TRY(FindTableSource(*files_, table, checks_disk, known.Number(kDataBytesProperty)));
   if (source.damage.empty()) return std::nullopt;
   // A table that RocksDB has removed meanwhile is missing, but not damaged.
-  const std::vector<TableFacts> live = ListTables(*database_.db);
+  const std::vector<TableFacts> live = ListTables(*tier_.rocks.db);
   if (std::ranges::find(live, table.name, &TableFacts::name) == live.end()) return std::nullopt;
   HF_TRY_STATUS(WaitForBadSectors(table, source));
   HF_TRY_STATUS(CheckRoom(table));
@@ -229,7 +236,7 @@ TableRepairs::Outcome TableRepairs::Examine(const TableFacts& table, bool checks
 Status TableRepairs::CheckRoom(const TableFacts& table) {
   uint64_t room = 0;
   const bool lacks_room =
-      database_.env->GetFreeSpace(database_.directory, &room).ok() && room < table.bytes;
+      tier_.rocks.env->GetFreeSpace(tier_.rocks.directory, &room).ok() && room < table.bytes;
   waiting_[table.name].needs_room = lacks_room;
   if (!lacks_room) return {};
   return MakeError(ErrorCode::kNoSpace,
@@ -256,7 +263,7 @@ void TableRepairs::LearnGaps(const TableFacts& table, TableSurvey& survey) {
       options.ignore_range_deletions = true;
       options.max_skippable_internal_keys = 1;
       const std::unique_ptr<rocksdb::Iterator> entry(
-          database_.db->NewIterator(options, HandleOfTable(database_, table)));
+          tier_.rocks.db->NewIterator(options, HandleOfTable(tier_, table)));
       entry->Seek(gap.span.first);
     });
   }
@@ -295,8 +302,8 @@ Result<TableRepairs::Prepared> TableRepairs::WriteCopy(const TableFacts& table,
 
 Result<std::vector<std::string>> TableRepairs::NewerKeys(const TableRepair& repair) {
   if (repair.family != kRows || repair.spans.empty()) return {};
-  HF_TRY_STATUS(FromRocks(database_.db->DisableFileDeletions(), "keeping the newer tables"));
-  const std::vector<TableFacts> tables = ListTables(*database_.db);
+  HF_TRY_STATUS(FromRocks(tier_.rocks.db->DisableFileDeletions(), "keeping the newer tables"));
+  const std::vector<TableFacts> tables = ListTables(*tier_.rocks.db);
   const auto table = std::ranges::find(tables, repair.name, &TableFacts::name);
   Result<std::vector<std::string>> keys;
   if (table != tables.end()) {
@@ -304,21 +311,21 @@ Result<std::vector<std::string>> TableRepairs::NewerKeys(const TableRepair& repa
   } else if (!from_opening_.empty() && from_opening_.front().repair.name == repair.name) {
     keys = from_opening_.front().newer_keys;
   }
-  ResumeFileDeletions(*database_.db);
+  ResumeFileDeletions(*tier_.rocks.db);
   return keys;
 }
 
 // These steps need the open database.
 Status TableRepairs::Complete(Prepared& prepared) {
-  HF_CHECK(database_.db != nullptr);
+  HF_CHECK(tier_.rocks.db != nullptr);
   TableRepair& repair = prepared.repair;
-  if (prepared.lacks_value_ids) repair.value_ids = HF_TRY(FindValuesInSpans(database_, repair));
+  if (prepared.lacks_value_ids) repair.value_ids = HF_TRY(FindValuesInSpans(tier_.rocks, repair));
   prepared.lacks_value_ids = false;
   if (repair.family != kReferences || repair.spans.empty()) return {};
-  database_.known_references.Clear();
+  tier_.known_references.Clear();
   if (repair.spans.front().first > PieceCounterKey()) return {};
   // RocksDB 9 may have to read a damaged table for this. RestoreHints stores the counter again.
-  Status stored = StorePieceCounter(database_);
+  Status stored = tier_.store_piece_counter();
   const bool has_met_damage = !stored && stored.error().code != ErrorCode::kNoSpace &&
                               !TablesNamedIn(stored.error().message).empty();
   return has_met_damage ? Status() : stored;
@@ -332,7 +339,7 @@ Status TableRepairs::Install(const TableRepair& repair, const std::string& aside
     HF_CHECK(is_busy_.load() && prepared_->repair.family == repair.family);
     prepared_->is_set_aside = true;
     // The cleaner must expect missing pieces before it can read the copy.
-    if (!repair.family) database_.piece_family->NoteRepaired(name);
+    if (!repair.family) tier_.piece_family->NoteRepaired(name);
     HF_TRY_STATUS(files_->Replace(name, CopyPath(name), prepared_->redirection));
     prepared_.reset();
     ++repairs_since_opening_[name];
@@ -350,7 +357,7 @@ Status TableRepairs::Install(const TableRepair& repair, const std::string& aside
 // A file that can be neither linked nor copied is given up, so that the repair can go on.
 Status TableRepairs::SetAside(const std::string& path, const std::string& name,
                               const std::string& directory) {
-  rocksdb::Env& env = *database_.env;
+  rocksdb::Env& env = *tier_.rocks.env;
   if (directory.empty() || !env.FileExists(path).ok()) return {};
   rocksdb::Status status = env.CreateDirIfMissing(directory);
   std::string to = fmt::format("{}/{}", directory, name);
@@ -363,10 +370,10 @@ Status TableRepairs::SetAside(const std::string& path, const std::string& name,
 }
 
 Status TableRepairs::RepairBeforeOpening(bool has_failed) {
-  HF_CHECK(database_.db == nullptr && from_opening_.empty());
+  HF_CHECK(tier_.rocks.db == nullptr && from_opening_.empty());
   if (checkpoint_.empty() || (!has_failed && AllFootersAreIntact(*files_))) return {};
   files_->SetRefusesTables(true);
-  const Result<std::vector<TableFacts>> tables = ListClosedTables(database_);
+  const Result<std::vector<TableFacts>> tables = ListClosedTables(tier_);
   files_->SetRefusesTables(false);
   if (!tables) return std::unexpected(tables.error());
   for (const TableFacts& table : *tables) {

@@ -6,12 +6,14 @@
 // may take the landing mutex. Errors are those of LiveTier. It is private to snapshot/.
 #pragma once
 
+#include <rocksdb/db.h>
 #include <rocksdb/file_system.h>
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,11 +27,14 @@
 
 namespace holdfast::snapshot {
 
+class KnownReferences;
+class MergeMode;
+class PieceFamily;
 class TablePauses;
 class TableSwitch;
 struct LiveTierOptions;
+struct RocksHandles;
 struct TableSource;
-struct TierDatabase;
 
 struct TableRepair {
   std::string name;              // An example is "000123.sst".
@@ -54,7 +59,19 @@ struct TableRepair {
 
 class TableRepairs {
  public:
-  TableRepairs(TierDatabase& database, const LiveTierOptions& options,
+  // The parts of the tier that a repair uses. They outlive the calls of this class.
+  struct Tier {
+    RocksHandles& rocks;
+    MergeMode& merge_mode;
+    KnownReferences& known_references;
+    // It is set only after the constructor, because its options need FileSystemForRocks.
+    const std::unique_ptr<PieceFamily>& piece_family;
+    // Returns the column families with which RocksDB is opened.
+    std::function<std::vector<rocksdb::ColumnFamilyDescriptor>()> descriptors;
+    std::function<Status()> store_piece_counter;  // It takes the landing mutex.
+  };
+
+  TableRepairs(Tier tier, const LiveTierOptions& options,
                const std::shared_ptr<rocksdb::FileSystem>& disk);
   ~TableRepairs();
   TableRepairs(const TableRepairs&) = delete;
@@ -119,7 +136,7 @@ class TableRepairs {
   std::string CopyPath(const std::string& name) const;
   void RemoveCopy(const std::string& name);
 
-  TierDatabase& database_;
+  const Tier tier_;
   const std::string checkpoint_;
   const std::chrono::milliseconds patience_;
   const std::shared_ptr<TableSwitch> files_;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
 
 namespace holdfast::snapshot {
 namespace {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <mutex>
 #include <numeric>
 #include <utility>
 
@@ -91,8 +90,8 @@ Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
                   database_.PlaceOf(kExpiries, *key, when).value_or(when + EncodeColdKey(*key)));
   }
   HF_TRY_STATUS(landing.Write());
-  const std::lock_guard lock(database_.landing_mutex);
-  if (!database_.MayDelete()) return SnapshotIsLinking();
+  const MutexLock lock(database_.landing_lock.mutex());
+  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
   return landing.Ingest();
 }
 
@@ -161,13 +160,13 @@ Result<ExpiryIndex::Swept> ExpiryIndex::Sweep(const std::string& from, size_t at
   const ExpiryTracker::Watch watch(database_.expiry, hints);
   {
     // N7: once the mutex was free, the rows of all hints that landed before the watch are visible.
-    const std::lock_guard lock(database_.landing_mutex);
-    if (!database_.MayDelete()) return SnapshotIsLinking();
+    const MutexLock lock(database_.landing_lock.mutex());
+    if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
   }
   const std::vector<size_t> stale = StaleAmong(hints);
   Landing landing(database_);
-  const std::lock_guard lock(database_.landing_mutex);
-  if (!database_.MayDelete()) return SnapshotIsLinking();
+  const MutexLock lock(database_.landing_lock.mutex());
+  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
   for (const size_t index : stale) {
     if (watch.HasLanded(index)) continue;
     landing.Erase(kExpiries, hints[index]);

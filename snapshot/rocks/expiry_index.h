@@ -13,6 +13,7 @@
 
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {

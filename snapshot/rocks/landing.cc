@@ -5,6 +5,7 @@
 
 #include <mutex>
 
+#include "engine/support/mutex.h"
 #include "engine/support/thread_cpu.h"
 #include "holdfast/check.h"
 #include "snapshot/pieces/piece_family.h"
@@ -35,7 +36,7 @@ Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>&
   HF_TRY_STATUS(written);
   if (!has_pieces && !landing.rows_.changes().empty()) HF_TRY_STATUS(database.spill->AwaitRoom());
   {
-    const std::lock_guard lock(database.landing_mutex);
+    const MutexLock lock(database.landing_lock.mutex());
     HF_TRY_STATUS(landing.Ingest());
   }
   if (has_pieces) numbering.unlock();

@@ -7,8 +7,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <mutex>
 
+#include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
 #include "snapshot/compaction/table_cuts.h"
@@ -138,7 +138,7 @@ bool LiveTier::CheckpointIsStale() const {
 bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
   const uint64_t files = database_->NewestFiles();
-  if (database_->merges_little.load()) return files > kMostUnmergedFiles;
+  if (database_->merge_mode.merges_little()) return files > kMostUnmergedFiles;
   if (files <= CompactionBacklog::kMostLargeFiles) return false;  // Listing the tables is slow.
   return files > CompactionBacklog::kMostFiles || BacklogOfRows(*database_).IsTooLong();
 }
@@ -188,9 +188,9 @@ Status LiveTier::DropSpace(SpaceId space) {
   const std::string end = ColdKeyBound(space, memtable::kOrderEnd);
   const rocksdb::Slice first = ToSlice(from);
   const rocksdb::Slice behind = ToSlice(end);
-  HF_TRY_STATUS(FromRocks(rocksdb::DeleteFilesInRange(database_->db.get(), database_->family(kRows),
-                                                      &first, &behind, false),
-                          "removing the files of a flushed database"));
+  HF_TRY_STATUS(FromRocks(
+      rocksdb::DeleteFilesInRange(database_->db, database_->family(kRows), &first, &behind, false),
+      "removing the files of a flushed database"));
   // RocksDB 7.8 gives a file that overlaps nothing the sequence number 0, and an assertion of its
   // compaction fails at a range tombstone with that number: no tombstone where there is no row.
   const auto row = database_->Iterate(kRows, &behind);
@@ -215,14 +215,14 @@ void LiveTier::SetMemoryLimit(uint64_t bytes) {
 }
 
 void LiveTier::Freeze() {
-  const std::lock_guard lock(database_->landing_mutex);
-  database_->frozen = true;
+  const MutexLock lock(database_->landing_lock.mutex());
+  database_->landing_lock.SetFrozen(true);
   database_->spill->Freeze();
 }
 
 void LiveTier::Thaw() {
-  const std::lock_guard lock(database_->landing_mutex);
-  database_->frozen = false;
+  const MutexLock lock(database_->landing_lock.mutex());
+  database_->landing_lock.SetFrozen(false);
   database_->spill->Thaw();
 }
 
@@ -239,7 +239,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
   database_->replaced_rows.NoteCheckpoint(database_->RowTables());
   rocksdb::Checkpoint* made = nullptr;
   HF_TRY_STATUS(
-      FromRocks(rocksdb::Checkpoint::Create(database_->db.get(), &made), "creating a checkpoint"));
+      FromRocks(rocksdb::Checkpoint::Create(database_->db, &made), "creating a checkpoint"));
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   // No flush: it would begin by waiting until compactions have merged most new files.
   HF_TRY_STATUS(FromRocks(checkpoint->CreateCheckpoint(path, UINT64_MAX),
@@ -249,7 +249,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
 
 std::optional<Error> LiveTier::Damage() {
   std::optional<Error> damage = database_->errors->Damage();
-  if (damage) database_->MergeLittle();
+  if (damage) database_->merge_mode.MergeLittle();
   return damage;
 }
 

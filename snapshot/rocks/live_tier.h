@@ -19,7 +19,6 @@
 // nothing has changed then.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -35,9 +34,9 @@
 #include "memtable/tree/stored_value.h"
 #include "snapshot/format/cold_key.h"
 #include "snapshot/format/cold_row.h"
+#include "snapshot/format/live_tier_types.h"
 
 namespace rocksdb {
-class FileSystem;
 class Snapshot;
 }  // namespace rocksdb
 
@@ -46,102 +45,6 @@ namespace holdfast::snapshot {
 class DamageLedger;
 class TableScrub;
 struct TierDatabase;
-
-// So many probes with this tag got the same answer.
-struct ProbeAnswers {
-  SpaceId space = 0;
-  uint32_t tag = 0;
-  bool existed = false;  // The key had a row before the write.
-  bool expires = false;  // That row had an expiry.
-  uint32_t count = 0;
-};
-
-struct LiveTierOptions {
-  std::string directory;    // the tier's own: the files that lie there go. Its parent exists
-  std::string checkpoint;   // to begin with; empty: an empty tier
-  int background_jobs = 4;  // three compactions: a long one does not hold up the short ones
-  uint64_t table_bytes = uint64_t{32} << 20;  // of those that compactions write
-  int open_tables = -1;  // at a time, about: others are opened when they are read; -1: all
-  bool zstd = true;      // The last level is compressed with zstd. All others use LZ4.
-  std::shared_ptr<rocksdb::FileSystem> disk = nullptr;  // null: the machine's
-  uint64_t memory_limit = 0;  // The store's limit in bytes at the start, or 0 if it has none.
-  // The spill log is flushed after this time without a landing.
-  std::chrono::milliseconds spill_idle_time{1000};
-  // It is called by Land, by AnswerProbes and by a thread of the tier. It may take shard locks.
-  using Probed = std::function<void(std::span<const ProbeAnswers>)>;
-  Probed probed = nullptr;
-  // Returns a tag for a probe of this position whose own tag was lost with a damaged record.
-  std::function<uint32_t(memtable::KeyOrder)> lost_probe_tag = nullptr;
-  // If a probe cannot read a row for so long, the row counts as damaged.
-  std::chrono::milliseconds probe_patience{20'000};
-  // If it is set, tables of the checkpoint that cannot be opened are replaced with repaired copies.
-  // The caller must then ask TableRepairs what they have lost, before it reads anything.
-  bool repairs_tables = false;
-};
-
-// One change of a row. Refers to the caller's bytes.
-struct ColdWrite {
-  ColdKey key;
-  bool erase = false;
-  // Of a put. With a value id of a value that is there: another row of it. A payload over
-  // kInlineBytes without one gets one.
-  ColdHeader header = {};
-  std::string_view payload = {};
-  // Instead of a payload: a large collection, of which only the parts that have not landed are
-  // written. They are marked as landed afterwards.
-  const memtable::CollectionImage* collection = nullptr;
-  // Of a hash: the key is to be found when the first of its fields expires.
-  UnixMs first_field_expiry_ms = memtable::kNoExpiry;
-  // Memory is freed when it has landed, so writers may be waiting for it.
-  bool frees_memory = false;
-  // If it is set, the tier reports with this tag whether the key had a row before this write.
-  std::optional<uint32_t> probe_tag = std::nullopt;
-};
-
-struct ColdValue {
-  ColdHeader header;
-  std::string payload;            // if it stands in the row
-  BlockRef block = {};            // if it was long
-  memtable::PageTree pages = {};  // or this, of a collection in pieces of version 2
-  std::shared_ptr<memtable::Collection> collection = {};  // or this, of a paged row
-};
-
-// Of a paged collection, both kRow and kValue read the roots. All else stays cold.
-enum class ReadDepth {
-  kHeader,
-  kRow,    // the value, unless it is long: then its header names it, see ReadLong
-  kValue,  // wherever it lies
-};
-
-struct SpillLogFigures {
-  uint64_t rows = 0;
-  uint64_t disk_bytes = 0;
-  uint64_t memory_bytes = 0;
-  uint64_t flushes = 0;
-  uint64_t failed_flushes = 0;
-};
-
-struct LiveTierFigures {
-  SpillLogFigures spill_log;  // The next two include its bytes.
-  uint64_t memory_bytes = 0;  // filters, indexes, memtables
-  uint64_t disk_bytes = 0;
-  uint64_t newest_files = 0;        // not compacted yet: each may cost a read a look
-  uint64_t compacted_bytes = 0;     // written by compactions, all told
-  uint64_t filter_passes = 0;       // looks that a filter let through
-  uint64_t filter_true_passes = 0;  // of these, found
-  uint64_t filter_stops = 0;        // looks that ended at a filter
-  uint64_t pieces_read = 0;
-  uint64_t piece_bytes_read = 0;
-  uint64_t piece_bytes_landed = 0;
-  uint64_t faults = 0;  // See memtable/tree/page_tree.h.
-};
-
-// The sizes of the tables that the tier uses, and of its spill log.
-struct LiveTierLayout {
-  uint64_t bytes = 0;
-  uint64_t unmerged_bytes = 0;  // the part that has not reached the bottom level
-  uint64_t hint_bytes = 0;      // the part that holds expiry hints
-};
 
 class LiveTier {
  public:
@@ -192,7 +95,7 @@ class LiveTier {
 
   // Calls `take` for the rows of [from, end) of a space in order, for `enough` or a few more: rows
   // of one order come together. Returns where to go on; `end`: all were seen.
-  using TakeRow = std::function<void(const ColdKey& key, const ColdHeader& header)>;
+  using TakeRow = TakeColdHeader;
   Result<memtable::KeyOrder> List(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
                                   size_t enough, const TakeRow& take);
 
@@ -202,7 +105,7 @@ class LiveTier {
   // Calls `take` for the rows of a space that stand at `orders` (ascending), in order, until it
   // says no. What it is shown is gone when it returns; of a long value only the header is shown.
   // Places that are at most `near` apart are taken for close to each other.
-  using TakeOrdered = std::function<bool(const ColdKey& key, const ColdRow& row)>;
+  using TakeOrdered = TakeColdRow;
   Status ReadOrders(SpaceId space, std::span<const memtable::KeyOrder> orders,
                     memtable::KeyOrder near, const TakeOrdered& take);
   // The same for all rows of [from, end).

@@ -5,21 +5,18 @@
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/metadata.h>
-#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_manager.h>
-#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/compaction/compaction_backlog.h"
 #include "snapshot/compression/row_table.h"
 #include "snapshot/env/cached_reads.h"
-#include "snapshot/env/landing_files.h"
+#include "snapshot/env/own_threads.h"
 #include "snapshot/env/tier_files.h"
 #include "snapshot/pieces/chunk_tree.h"
 #include "snapshot/pieces/piece_cleaner.h"
@@ -46,7 +43,6 @@ constexpr int kIndexRestartInterval = 8;
 // kept in memory, and each checkpoint has two copies, which must fit into the reserve of a full
 // disk. A tier with hundreds of tables exceeds this size, and rewrites it with each change.
 constexpr uint64_t kManifestBytes = uint64_t{64} << 10;
-constexpr int kValueIdBytes = 8;
 constexpr size_t kReadingAheadBytes = size_t{2} << 20;
 // Without it, a compaction makes a system call for each block.
 constexpr size_t kCompactionAheadBytes = size_t{64} << 10;
@@ -158,88 +154,25 @@ std::shared_ptr<rocksdb::SstFileManager> FileManagerFor(const TierDatabase& data
 
 }  // namespace
 
-Status FromRocks(const rocksdb::Status& status, std::string_view doing) {
-  if (status.ok()) return {};
-  ErrorCode code = ErrorCode::kIoError;
-  if (status.IsCorruption()) code = ErrorCode::kCorruption;
-  if (status.IsNoSpace()) code = ErrorCode::kNoSpace;
-  return MakeError(code, fmt::format("{}: {}", doing, status.ToString()));
-}
-
-std::string BigEndianKey(uint64_t value, std::string_view rest) {
-  std::string out;
-  out.reserve(sizeof(value) + rest.size());
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
-  out += rest;
-  return out;
-}
-
-uint64_t FromBigEndian(std::string_view bytes) {
-  HF_CHECK(bytes.size() >= kValueIdBytes);
-  uint64_t value = 0;
-  for (const char byte : bytes.substr(0, kValueIdBytes))
-    value = value << 8 | static_cast<uint8_t>(byte);
-  return value;
-}
-
-rocksdb::IngestExternalFileArg FileToIngest(rocksdb::ColumnFamilyHandle* family, std::string path) {
-  rocksdb::IngestExternalFileArg file;
-  file.column_family = family;
-  file.external_files = {std::move(path)};
-  file.options.move_files = true;
-  // Or the number would be written into a file that checkpoints share.
-  file.options.write_global_seqno = false;
-  return file;
-}
-
 uint64_t TierDatabase::NewValueId() {
   const uint64_t value_id = next_value_id.fetch_add(1);
   HF_CHECK(value_id != 0);
   return value_id;
 }
 
-std::string TierDatabase::NewLandingPath() {
-  return fmt::format("{}/{}{}", directory, kLandingName, next_file.fetch_add(1));
-}
-
-Status TierDatabase::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& files) {
-  // RocksDB puts a file as far down as nothing lies in its way, and gives it the sequence number of
-  // the level where it ends up. That of an upper level may be lower than those of the rows below it
-  // that the file replaces (a file that lands beside a compaction into the level below leaves such
-  // a level): they would come back. While there is a snapshot every file gets a number above all
-  // others. RocksDB 7 then puts it into level 0. RocksDB 9 still reads tables to find a lower
-  // level, and can meet damage there.
-  rocksdb::ManagedSnapshot newest(db.get());
-  HF_CHECK(newest.snapshot() != nullptr);
-  Status ingested = FromRocks(db->IngestExternalFiles(files), "ingesting files into the cold tier");
-  if (!ingested) errors->Note(ingested.error());
-  return ingested;
-}
-
-void TierDatabase::MergeLittle() {
-  if (merges_little.load()) return;
-  const std::lock_guard lock(merging_mutex);
-  if (merges_little.exchange(true)) return;
-  // Runs that are much smaller than those below them go on being merged.
-  for (rocksdb::ColumnFamilyHandle* family : families) {
-    db->SetOptions(family, {{"compaction_options_universal",
-                             "{max_size_amplification_percent=4294967295;}"}})
-        .PermitUncheckedError();
-  }
-}
-
-void TierDatabase::MergeAsUsual() {
-  const std::lock_guard lock(merging_mutex);
-  if (!merges_little.exchange(false)) return;
-  const std::string usual = fmt::format("{{max_size_amplification_percent={};}}", kStalePercent);
-  for (rocksdb::ColumnFamilyHandle* family : families)
-    db->SetOptions(family, {{"compaction_options_universal", usual}}).PermitUncheckedError();
-}
-
-Status TierDatabase::VerifyTable(const std::string& path) const {
-  rocksdb::SstFileReader table(options);
-  HF_TRY_STATUS(FromRocks(table.Open(path), path));
-  return FromRocks(table.VerifyChecksum(), path);
+std::unique_ptr<TableRepairs> TierDatabase::NewRepairs(
+    const LiveTierOptions& tier_options, const std::shared_ptr<rocksdb::FileSystem>& disk) {
+  TableRepairs::Tier tier{.rocks = *this,
+                          .merge_mode = merge_mode,
+                          .known_references = known_references,
+                          .piece_family = piece_family,
+                          .descriptors = [this] { return Descriptors(); },
+                          .store_piece_counter =
+                              [this] {
+                                HF_CHECK(pieces != nullptr);
+                                return StorePieceCounter(*this, *pieces, landing_lock);
+                              }};
+  return std::make_unique<TableRepairs>(std::move(tier), tier_options, disk);
 }
 
 std::vector<rocksdb::ColumnFamilyDescriptor> TierDatabase::Descriptors() const {
@@ -270,7 +203,8 @@ Status TierDatabase::Opened(const rocksdb::Status& status, rocksdb::DB* opened,
   HF_TRY_STATUS(FromRocks(status, fmt::format("opening the cold tier in {}", directory)));
   HF_CHECK(opened != nullptr && handles.size() >= kFamilies);
   for (size_t i = 0; i < kFamilies; ++i) HF_CHECK(handles[i]->GetName() == kFamilyNames[i]);
-  db.reset(opened);
+  owned_db.reset(opened);
+  db = opened;
   std::copy_n(handles.begin(), kFamilies, families.begin());
   return handles.size() == kFamilies ? Status() : piece_family->Attach(*db, handles.back());
 }
@@ -290,7 +224,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->notes = std::make_shared<MemoryFiles>(options.directory);
   const auto disk = options.disk != nullptr ? options.disk : DiskWithCachedReads();
   HF_TRY_STATUS(EmptyTierDirectory(*disk, options.directory));
-  database->repairs = std::make_unique<TableRepairs>(*database, options, disk);
+  database->repairs = database->NewRepairs(options, disk);
   database->env = WithOwnThreads(TierEnv(database->repairs->FileSystemForRocks(), database->notes),
                                  &database->cpu_ns);
   if (!options.checkpoint.empty())
@@ -335,8 +269,9 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->FindNextValueId();
   database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
   HF_TRY_STATUS(database->OpenPieces());
-  database->piece_cleaner =
-      std::make_unique<PieceCleaner>(*database, options.table_bytes, options.zstd);
+  database->piece_cleaner = std::make_unique<PieceCleaner>(*database, *database->piece_family,
+                                                           database->piece_bytes_landed,
+                                                           options.table_bytes, options.zstd);
   database->replaced_rows.NoteCheckpoint(database->RowTables());
   database->spill = std::make_unique<SpillLog>(*database, options);
   database->index_memory->Attach(*database->db, database->families);
@@ -425,48 +360,15 @@ TierDatabase::~TierDatabase() {
   spill.reset();
   if (pieces != nullptr) pieces->Close();
   if (limiter != nullptr) limiter->LetGo();
-  rocksdb::CancelAllBackgroundWork(db.get(), false);
+  rocksdb::CancelAllBackgroundWork(db, false);
   full_compaction.reset();
   if (index_memory != nullptr) index_memory->Stop();
   // No job of RocksDB's still has what goes now.
-  rocksdb::CancelAllBackgroundWork(db.get(), true);
+  rocksdb::CancelAllBackgroundWork(db, true);
   if (env != nullptr) env->WaitForJoin();
   for (rocksdb::ColumnFamilyHandle* handle : families) db->DestroyColumnFamilyHandle(handle);
   if (piece_family->handle() != nullptr) db->DestroyColumnFamilyHandle(piece_family->handle());
   static_cast<void>(db->Close());
-}
-
-// Where ranges were deleted, an iterator of RocksDB 7.8 may end, or go on, behind a table that it
-// could not read, and say that all is well. So it takes no notice of them where nobody can meet
-// what they hide: of rows they hide dropped spaces, and only rows and chunks have any.
-std::unique_ptr<rocksdb::Iterator> TierDatabase::Iterate(Family which, const rocksdb::Slice* end,
-                                                         const rocksdb::Snapshot* moment) const {
-  HF_CHECK(which == kChunks || moment == nullptr);
-  if (which != kChunks) return IterateAll(which, end);
-  rocksdb::ReadOptions bounded = read;
-  bounded.snapshot = moment;
-  bounded.iterate_upper_bound = end;
-  return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(bounded, family(which)));
-}
-
-std::unique_ptr<rocksdb::Iterator> TierDatabase::IterateAll(Family which,
-                                                            const rocksdb::Slice* end) const {
-  rocksdb::ReadOptions all = read;
-  all.iterate_upper_bound = end;
-  all.ignore_range_deletions = true;
-  return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(all, family(which)));
-}
-
-Result<std::string> TierDatabase::PlaceOf(Family which, const ColdKey& key,
-                                          std::string prefix) const {
-  if (!IsCut(key.name)) [[likely]]
-    return std::move(prefix) + EncodeColdKey(key);
-  std::string whole = prefix + EncodeWholeKey(key);
-  rocksdb::PinnableSlice found;
-  const rocksdb::Status status = db->Get(read, family(which), ToSlice(whole), &found);
-  if (status.IsNotFound()) return prefix + EncodeColdKey(key);
-  HF_TRY_STATUS(FromRocks(status, "looking up a long key name"));
-  return whole;
 }
 
 Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
@@ -490,38 +392,6 @@ Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take)
   return NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
 }
 
-// Are they not there, or could they not be read?
-std::unexpected<Error> TierDatabase::NotTheValue(const ColdHeader& header,
-                                                 std::string_view wanted) const {
-  const std::string end = BigEndianKey(header.value_id + 1);
-  const rocksdb::Slice bound = ToSlice(end);
-  const auto all = IterateAll(kChunks, &bound);
-  for (all->Seek(ToSlice(BigEndianKey(header.value_id))); all->Valid();) all->Next();
-  if (Status all_read = FromRocks(all->status(), "reading a long cold value"); !all_read)
-    return std::unexpected(std::move(all_read).error());
-  return MakeError(ErrorCode::kCorruption,
-                   fmt::format("the long cold value {} does not match {} that its header describes",
-                               header.value_id, wanted));
-}
-
-uint64_t TierDatabase::DiskBytes(Family which) const {
-  uint64_t bytes = 0;
-  HF_CHECK(db->GetIntProperty(family(which), "rocksdb.live-sst-files-size", &bytes));
-  return bytes;
-}
-
-uint64_t TierDatabase::BytesBetween(Family which, std::string_view from,
-                                    std::string_view end) const {
-  HF_CHECK(from < end);
-  const rocksdb::Range range(ToSlice(from), ToSlice(end));
-  rocksdb::SizeApproximationOptions files;
-  files.include_files = true;
-  uint64_t bytes = 0;
-  // What cannot be read is not counted.
-  db->GetApproximateSizes(files, family(which), &range, 1, &bytes).PermitUncheckedError();
-  return bytes;
-}
-
 ReplacedTables::Tables TierDatabase::RowTables() const {
   rocksdb::ColumnFamilyMetaData metadata;
   db->GetColumnFamilyMetaData(family(kRows), &metadata);
@@ -531,20 +401,6 @@ ReplacedTables::Tables TierDatabase::RowTables() const {
       tables[table.file_number] = table.size;
   }
   return tables;
-}
-
-// RocksDB has this figure as text only.
-uint64_t TierDatabase::NewestFiles() const {
-  uint64_t most = 0;
-  for (const Family which : {kRows, kChunks}) {
-    std::string text;
-    HF_CHECK(db->GetProperty(family(which), "rocksdb.num-files-at-level0", &text));
-    uint64_t files = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), files);
-    HF_CHECK(parsed.ec == std::errc{});
-    most = std::max(most, files);
-  }
-  return most;
 }
 
 }  // namespace holdfast::snapshot

@@ -4,18 +4,21 @@
 
 #include <algorithm>
 #include <chrono>
-#include <mutex>
 #include <string>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/env/rocks_handles.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
+#include "snapshot/pieces/rocks_pieces.h"
+#include "snapshot/rocks/landing_lock.h"
 #include "snapshot/sstable/table_layout.h"
 
 namespace holdfast::snapshot {
 
-uint64_t ValueIdAboveTables(const TierDatabase& database) {
+uint64_t ValueIdAboveTables(const RocksHandles& rocks) {
   uint64_t next = 1;
-  for (const TableFacts& table : ListTables(*database.db)) {
+  for (const TableFacts& table : ListTables(*rocks.db)) {
     if (table.family == kChunks || table.family == kReferences)
       next = std::max(next, FromBigEndian(table.largest_key) + 1);
   }
@@ -24,9 +27,9 @@ uint64_t ValueIdAboveTables(const TierDatabase& database) {
 
 // It reads the last entry of each value. If `chunks` is damaged too, the time in microseconds is
 // above any number that a store can have reached.
-uint64_t PieceNumberAboveChunks(const TierDatabase& database) {
+uint64_t PieceNumberAboveChunks(const RocksHandles& rocks) {
   uint64_t next = 1;
-  const auto entry = database.IterateAll(kChunks, nullptr);
+  const auto entry = rocks.IterateAll(kChunks, nullptr);
   for (entry->SeekToLast(); entry->Valid();) {
     const std::string_view key = ToView(entry->key());
     const uint64_t value_id = FromBigEndian(key);
@@ -38,25 +41,24 @@ uint64_t PieceNumberAboveChunks(const TierDatabase& database) {
   }
   const Status read = FromRocks(entry->status(), "looking for the highest piece number");
   if (read) return next;
-  database.errors->Note(read.error());
+  rocks.errors->Note(read.error());
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return std::max(next, static_cast<uint64_t>(now / std::chrono::microseconds(1)));
 }
 
-Status StorePieceCounter(TierDatabase& database) {
-  HF_CHECK(database.pieces != nullptr);
-  const std::string path = database.NewLandingPath();
+Status StorePieceCounter(RocksHandles& rocks, const RocksPieces& pieces,
+                         LandingLock& landing_lock) {
+  const std::string path = rocks.NewLandingPath();
   // With the lock, no landing can store a higher counter that this one would replace.
-  const std::lock_guard lock(database.landing_mutex);
-  rocksdb::SstFileWriter file(rocksdb::EnvOptions(database.options), database.landing,
-                              database.family(kReferences), false);
+  const MutexLock lock(landing_lock.mutex());
+  rocksdb::SstFileWriter file(rocksdb::EnvOptions(rocks.options), rocks.landing,
+                              rocks.family(kReferences), false);
   rocksdb::Status status = file.Open(path);
-  if (status.ok())
-    status = file.Put(PieceCounterKey(), BigEndianKey(database.pieces->NextNumber()));
+  if (status.ok()) status = file.Put(PieceCounterKey(), BigEndianKey(pieces.NextNumber()));
   if (status.ok()) status = file.Finish();
   Status stored = FromRocks(status, "storing the number of the next piece");
-  if (stored) stored = database.Ingest({FileToIngest(database.family(kReferences), path)});
-  if (!stored) database.env->DeleteFile(path).PermitUncheckedError();
+  if (stored) stored = rocks.Ingest({FileToIngest(rocks.family(kReferences), path)});
+  if (!stored) rocks.env->DeleteFile(path).PermitUncheckedError();
   return stored;
 }
 

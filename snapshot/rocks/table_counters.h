@@ -10,13 +10,15 @@
 
 namespace holdfast::snapshot {
 
-struct TierDatabase;
+class LandingLock;
+class RocksPieces;
+struct RocksHandles;
 
 // Returns an id above all those in the tables of chunks and references. It reads no table.
-uint64_t ValueIdAboveTables(const TierDatabase& database);
+uint64_t ValueIdAboveTables(const RocksHandles& rocks);
 // Returns a number above those of the pieces in `chunks`, which takes the place of a lost counter.
-uint64_t PieceNumberAboveChunks(const TierDatabase& database);
+uint64_t PieceNumberAboveChunks(const RocksHandles& rocks);
 // Stores the counter again, so that the next start does not depend on a damaged table for it.
-Status StorePieceCounter(TierDatabase& database);
+Status StorePieceCounter(RocksHandles& rocks, const RocksPieces& pieces, LandingLock& landing_lock);
 
 }  // namespace holdfast::snapshot

@@ -66,7 +66,7 @@ Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
 // Pieces of version 2 are only ever removed. So if a row names them after the snapshot was taken,
 // the snapshot has them.
 Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key) {
-  rocksdb::ManagedSnapshot moment(database_.db.get());
+  rocksdb::ManagedSnapshot moment(database_.db);
   std::optional<ColdValue> value = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
   if (!value || value->header.value_id == 0) return value;
   if (value->header.paged || IsPlainBytes(value->header.type)) return ReadLong(key, value->header);

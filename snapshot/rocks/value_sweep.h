@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
+#include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
@@ -41,7 +43,8 @@ class ValueSweep {
   };
 
   Found NextValue(rocksdb::Iterator& chunks, uint64_t from);
-  Status Free(std::span<const Found> values, Landing& landing);
+  Status Free(std::span<const Found> values, Landing& landing)
+      HF_REQUIRES(database_.landing_lock.mutex());
   Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
   Status LookForLostRows(uint64_t value_id);
   uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,

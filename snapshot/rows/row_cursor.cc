@@ -1,7 +1,9 @@
 #include "snapshot/rows/row_cursor.h"
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
+#include "snapshot/rows/row_database.h"
 
 namespace holdfast::snapshot {
 

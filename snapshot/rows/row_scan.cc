@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rows/row_cursor.h"
+#include "snapshot/rows/row_database.h"
 
 namespace holdfast::snapshot {
 
@@ -47,7 +47,7 @@ Result<KeyOrder> UnlessNamesAreLost(const RowStore& rows, SpaceId space, KeyOrde
 }  // namespace
 
 Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
-                          size_t enough, const LiveTier::TakeRow& take) {
+                          size_t enough, const TakeColdHeader& take) {
   HF_CHECK(from <= end && end <= memtable::kOrderEnd);
   RowCursor cursor(rows, space, end);
   KeyOrder last = from;
@@ -80,7 +80,7 @@ Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId 
 // A step to the next row costs a small part of a seek, which asks every file. So where the orders
 // lie close to each other, the cursor steps over the rows in between.
 Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const KeyOrder> orders,
-                  KeyOrder near, const LiveTier::TakeOrdered& take) {
+                  KeyOrder near, const TakeColdRow& take) {
   if (orders.empty()) return {};
   const TrustedRows trusted(rows.database().damage);
   RowCursor cursor(rows, space, orders.back() + 1);
@@ -113,7 +113,7 @@ Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const KeyOrder>
 }
 
 Status ReadRowsBetween(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
-                       const LiveTier::TakeOrdered& take) {
+                       const TakeColdRow& take) {
   HF_CHECK(from < end);
   const TrustedRows trusted(rows.database().damage);
   RowCursor cursor(rows, space, end);

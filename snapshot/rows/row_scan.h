@@ -9,18 +9,18 @@
 #include <span>
 
 #include "holdfast/result.h"
-#include "snapshot/rocks/live_tier.h"
+#include "snapshot/format/live_tier_types.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
 
 Result<memtable::KeyOrder> ListRows(const RowStore& rows, SpaceId space, memtable::KeyOrder from,
                                     memtable::KeyOrder end, size_t enough,
-                                    const LiveTier::TakeRow& take);
+                                    const TakeColdHeader& take);
 Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId from);
 Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const memtable::KeyOrder> orders,
-                  memtable::KeyOrder near, const LiveTier::TakeOrdered& take);
+                  memtable::KeyOrder near, const TakeColdRow& take);
 Status ReadRowsBetween(const RowStore& rows, SpaceId space, memtable::KeyOrder from,
-                       memtable::KeyOrder end, const LiveTier::TakeOrdered& take);
+                       memtable::KeyOrder end, const TakeColdRow& take);
 
 }  // namespace holdfast::snapshot

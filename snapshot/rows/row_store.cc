@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "snapshot/compaction/index_memory.h"
 #include "snapshot/env/cached_reads.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
+#include "snapshot/rows/row_database.h"
 #include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {

@@ -13,10 +13,11 @@
 #include <vector>
 
 #include "holdfast/result.h"
-#include "snapshot/rocks/live_tier.h"
+#include "snapshot/format/live_tier_types.h"
 
 namespace holdfast::snapshot {
 
+struct RowDatabase;
 struct SpillView;
 
 Result<ColdKey> KeyAtPlace(std::string_view place);
@@ -25,8 +26,8 @@ Error WithKey(Error error, const ColdKey& key);
 
 class RowStore {
  public:
-  explicit RowStore(const TierDatabase& database) : database_(database) {}
-  const TierDatabase& database() const { return database_; }
+  explicit RowStore(const RowDatabase& database) : database_(database) {}
+  const RowDatabase& database() const { return database_; }
 
   // Returns null if RocksDB has all rows.
   std::shared_ptr<const SpillView> Spilled() const;
@@ -60,7 +61,7 @@ class RowStore {
   Result<std::optional<ColdValue>> ValueOf(const ColdKey& key, std::string_view stored,
                                            bool with_payload, std::string& scratch) const;
 
-  const TierDatabase& database_;
+  const RowDatabase& database_;
 };
 
 }  // namespace holdfast::snapshot

@@ -7,7 +7,7 @@
 #include "aof/format/crc32c.h"
 #include "holdfast/check.h"
 #include "snapshot/env/cached_reads.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {

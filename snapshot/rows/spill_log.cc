@@ -11,7 +11,8 @@
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 #include "snapshot/compression/row_table.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/rows/row_database.h"
 #include "snapshot/rows/spill_merge.h"
 
 namespace holdfast::snapshot {
@@ -35,7 +36,7 @@ std::unexpected<Error> LogIsClosing() {
 
 }  // namespace
 
-SpillLog::SpillLog(TierDatabase& database, const LiveTierOptions& options)
+SpillLog::SpillLog(RowDatabase& database, const LiveTierOptions& options)
     : database_(database),
       idle_time_(options.spill_idle_time),
       sizes_(options.memory_limit),
@@ -344,7 +345,7 @@ Result<bool> SpillLog::WriteTable(const SpillView::Entry& entry, const std::stri
   merge.Seek(0, 0);
   HF_TRY_STATUS(merge.status());
   if (!merge.Valid()) return false;
-  RowTableWriter table(database_, path);
+  RowTableWriter table(database_, *database_.row_compression, *database_.codec, path);
   HF_TRY_STATUS(table.Open());
   const auto all_rows = static_cast<double>(entry.generation->rows());
   for (size_t written = 0; merge.Valid(); merge.Next()) {

@@ -23,7 +23,7 @@
 #include "holdfast/result.h"
 #include "snapshot/env/low_priority.h"
 #include "snapshot/format/key_batch.h"
-#include "snapshot/rocks/live_tier.h"
+#include "snapshot/format/live_tier_types.h"
 #include "snapshot/rows/spill_probes.h"
 #include "snapshot/rows/spill_sizes.h"
 #include "snapshot/rows/spill_view.h"
@@ -32,7 +32,7 @@ namespace holdfast::snapshot {
 
 class SpillLog {
  public:
-  SpillLog(TierDatabase& database, const LiveTierOptions& options);
+  SpillLog(RowDatabase& database, const LiveTierOptions& options);
   ~SpillLog();
   SpillLog(const SpillLog&) = delete;
   SpillLog& operator=(const SpillLog&) = delete;
@@ -100,7 +100,7 @@ class SpillLog {
   Status Ingest(const SpillView::Entry& entry, const std::string* table);
   void NoteOutcome(const Status& flushed);
 
-  TierDatabase& database_;
+  RowDatabase& database_;
   const std::chrono::milliseconds idle_time_;
   SpillSizes sizes_;
   SpillProbes probes_;

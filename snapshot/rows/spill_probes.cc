@@ -4,7 +4,9 @@
 
 #include "holdfast/check.h"
 #include "snapshot/env/cached_reads.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
+#include "snapshot/rows/row_database.h"
 #include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_merge.h"
 

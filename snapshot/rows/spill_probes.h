@@ -21,10 +21,12 @@
 #include "engine/support/mutex.h"
 #include "holdfast/result.h"
 #include "snapshot/format/key_batch.h"
-#include "snapshot/rocks/live_tier.h"
+#include "snapshot/format/live_tier_types.h"
 #include "snapshot/rows/spill_view.h"
 
 namespace holdfast::snapshot {
+
+struct RowDatabase;
 
 // Counts equal answers.
 class ProbeTally {
@@ -38,7 +40,7 @@ class ProbeTally {
 
 class SpillProbes {
  public:
-  SpillProbes(TierDatabase& database, const LiveTierOptions& options)
+  SpillProbes(RowDatabase& database, const LiveTierOptions& options)
       : database_(database),
         report_(options.probed),
         lost_probe_tag_(options.lost_probe_tag),
@@ -59,7 +61,7 @@ class SpillProbes {
       HF_REQUIRES(mutex_);
   bool GivesUp(const Error& error) HF_REQUIRES(mutex_);
 
-  TierDatabase& database_;
+  RowDatabase& database_;
   const LiveTierOptions::Probed report_;
   const std::function<uint32_t(memtable::KeyOrder)> lost_probe_tag_;
   const std::chrono::milliseconds patience_;

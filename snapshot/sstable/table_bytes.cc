@@ -9,7 +9,7 @@
 
 #include "aof/posix_file_system.h"
 #include "holdfast/check.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/rocks_conversions.h"
 
 namespace holdfast::snapshot {
 namespace {

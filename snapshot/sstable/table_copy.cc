@@ -10,8 +10,9 @@
 #include "aof/posix_file_system.h"
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/piece_index.h"
-#include "snapshot/rocks/rocks_database.h"
 #include "snapshot/sstable/table_pieces.h"
 
 namespace holdfast::snapshot {

@@ -1,6 +1,7 @@
 #include "snapshot/sstable/table_layout.h"
 
 #include <fmt/core.h>
+#include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
@@ -8,7 +9,7 @@
 
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"
-#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/format/column_families.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -210,17 +211,6 @@ std::vector<TableFacts> ListTables(rocksdb::DB& database) {
                       .level = file.level});
   }
   return tables;
-}
-
-std::vector<std::string> TablesNamedIn(std::string_view message) {
-  constexpr std::string_view kSuffix = ".sst";
-  std::vector<std::string> names;
-  for (size_t at = 0; (at = message.find(kSuffix)) != std::string_view::npos;) {
-    const size_t from = message.substr(0, at).find_last_not_of("0123456789") + 1;
-    if (from < at) names.emplace_back(message.substr(from, at - from + kSuffix.size()));
-    message.remove_prefix(at + kSuffix.size());
-  }
-  return names;
 }
 
 std::optional<uint64_t> TablePropertyMap::Number(std::string_view name) const {

@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "snapshot/format/column_families.h"
+#include "snapshot/format/damage_record.h"
 #include "snapshot/sstable/table_block.h"
 #include "snapshot/sstable/table_bytes.h"
 
@@ -21,8 +23,6 @@ class DB;
 }
 
 namespace holdfast::snapshot {
-
-enum Family : size_t;
 
 // Stored on disk by RocksDB.
 inline constexpr uint64_t kTableFooterBytes = 53;
@@ -37,8 +37,6 @@ inline constexpr char kFilterBytesProperty[] = "rocksdb.filter.size";
 inline constexpr char kCompressionProperty[] = "rocksdb.compression";
 inline constexpr char kIndexTypeProperty[] = "rocksdb.block.based.table.index.type";
 inline constexpr char kPlainIndexKeysProperty[] = "rocksdb.index.key.is.user.key";
-// Stored on disk: never rename. Its value counts the repairs of the table.
-inline constexpr char kRepairsProperty[] = "holdfast.repairs";
 
 struct TableFacts {
   std::string name;
@@ -53,8 +51,6 @@ struct TableFacts {
 };
 
 std::vector<TableFacts> ListTables(rocksdb::DB& database);
-// Returns the names of the tables that an error message mentions, such as "000123.sst".
-std::vector<std::string> TablesNamedIn(std::string_view message);
 
 class TablePropertyMap : public std::map<std::string, std::string, std::less<>> {
  public:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "snapshot/format/rocks_conversions.h"
 #include "snapshot/sstable/table_layout.h"
 
 namespace holdfast::snapshot {

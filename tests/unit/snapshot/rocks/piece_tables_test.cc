@@ -14,11 +14,11 @@
 #include <fstream>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "engine/support/mutex.h"
 #include "holdfast/random.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/pieces/piece_family.h"
@@ -62,7 +62,7 @@ class PieceTablesTest : public testing::Test {
   std::string Checkpoint() {
     std::string path = fmt::format("{}/checkpoint-{}", folder_, ++checkpoints_);
     rocksdb::Checkpoint* made = nullptr;
-    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db.get(), &made).ok());
+    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db, &made).ok());
     EXPECT_TRUE(
         std::unique_ptr<rocksdb::Checkpoint>(made)->CreateCheckpoint(path, UINT64_MAX).ok());
     EXPECT_TRUE(database_->codec->WriteDictionaries(*database_->env, path));
@@ -92,7 +92,7 @@ class PieceTablesTest : public testing::Test {
     }
     const std::string path = database_->NewLandingPath();
     HF_TRY_STATUS(landing.Write(path));
-    const std::lock_guard lock(database_->landing_mutex);
+    const MutexLock lock(database_->landing_lock.mutex());
     HF_TRY_STATUS(database_->Ingest({FileToIngest(database_->piece_family->handle(), path)}));
     landing.NoteIngested();
     for (const auto& [number, piece] : added) EXPECT_TRUE(live_.emplace(number, piece).second);

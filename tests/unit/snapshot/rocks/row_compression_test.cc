@@ -19,6 +19,7 @@
 #include "snapshot/checkpoint/checkpoint_reader.h"
 #include "snapshot/compression/row_table.h"
 #include "snapshot/format/row_form.h"
+#include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "tests/sim/eventually.h"
 #include "tests/unit/snapshot/rocks/sample_values.h"
@@ -62,7 +63,7 @@ class RowCompressionTest : public testing::Test {
   }
   void IngestTable(int rows, const MakeValue& make_value, bool hurried = false) {
     const std::string path = database_->NewLandingPath();
-    RowTableWriter table(*database_, path);
+    RowTableWriter table(*database_, *database_->row_compression, *database_->codec, path);
     table.SetHurried(hurried);
     ASSERT_TRUE(table.Open());
     for (int i = 0; i < rows; ++i) {

@@ -13,11 +13,11 @@
 #include <fstream>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include "engine/support/mutex.h"
 #include "holdfast/random.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/pieces/piece_landing.h"
@@ -52,7 +52,7 @@ class TableDamageTest : public testing::Test {
   std::string Checkpoint() {
     std::string path = fmt::format("{}/checkpoint-{}", folder_, ++checkpoints_);
     rocksdb::Checkpoint* made = nullptr;
-    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db.get(), &made).ok());
+    EXPECT_TRUE(rocksdb::Checkpoint::Create(database_->db, &made).ok());
     EXPECT_TRUE(
         std::unique_ptr<rocksdb::Checkpoint>(made)->CreateCheckpoint(path, UINT64_MAX).ok());
     EXPECT_TRUE(database_->codec->WriteDictionaries(*database_->env, path));
@@ -126,7 +126,7 @@ class TableDamageTest : public testing::Test {
     }
     const std::string path = database_->NewLandingPath();
     EXPECT_TRUE(landing.Write(path));
-    const std::lock_guard lock(database_->landing_mutex);
+    const MutexLock lock(database_->landing_lock.mutex());
     EXPECT_TRUE(database_->Ingest({FileToIngest(database_->piece_family->handle(), path)}));
     landing.NoteIngested();
     return NewestTable();

@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <atomic>
 #include <functional>
-#include <mutex>
 #include <set>
 
+#include "engine/support/mutex.h"
 #include "snapshot/format/key_filter.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/repair/hint_restoration.h"
@@ -399,7 +399,7 @@ TEST_F(TableRepairsTest, TheDamagedFileIsSetAsideAndCheckpointsKeepTheirs) {
   Flip(PathOf(table_), 100);
   const std::string damaged = ReadFile(PathOf(table_));
   database_->errors->Note(database_->VerifyTable(PathOf(table_)).error());
-  database_->MergeLittle();
+  database_->merge_mode.MergeLittle();
   ASSERT_TRUE(repairs().Prepare().value());
   const TableRepair repair = repairs().Prepare().value().value();
   EXPECT_EQ(ReadFile(PathOf(table_)), damaged);
@@ -409,7 +409,7 @@ TEST_F(TableRepairsTest, TheDamagedFileIsSetAsideAndCheckpointsKeepTheirs) {
   EXPECT_EQ(ReadFile(intact_checkpoint_ + '/' + table_.name), damaged);
   EXPECT_TRUE(repairs().ForgetDamage());
   EXPECT_FALSE(database_->errors->Damage());
-  EXPECT_FALSE(database_->merges_little.load());
+  EXPECT_FALSE(database_->merge_mode.merges_little());
 }
 
 TEST_F(TableRepairsTest, ATableThatGoesBeforeItsRepairDoesNotComeBack) {
@@ -524,8 +524,8 @@ TEST_F(TableRepairsTest, NoIdOrPieceNumberIsUsedAgainAfterDamage) {
   ASSERT_TRUE(repairs().Install(repair, {}));
   const PlaceRange lost{.first = repair.spans.at(0).first, .last = repair.spans.at(0).last};
   {
-    const std::lock_guard lock(database_->landing_mutex);
-    database_->contains_damage = true;
+    const MutexLock lock(database_->landing_lock.mutex());
+    database_->landing_lock.SetContainsDamage(true);
   }
   ASSERT_TRUE(RestoreHints(*database_, {.expiries = {}, .references = {lost}}));
   Restart();

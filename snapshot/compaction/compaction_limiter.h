@@ -1,9 +1,10 @@
-// How fast compactions may write. RocksDB 7.8 has a limiter of its own, but that one ends the
-// process if its limit is lowered at the wrong moment (an assertion in Debian's build), may stop
-// granting requests for good, and cannot be told to let go of who waits when the tier is closed.
+// Limits how fast compactions write. RocksDB 7.8 has a limiter of its own, with three faults. An
+// assertion in Debian's build ends the process if the limit is lowered at the wrong moment. The
+// limiter may stop granting requests permanently. And it cannot release the waiting threads when
+// the tier is closed.
 //
-// Shared by the tier's Database and its rocksdb::DB. Any thread; Request waits. No errors. Private
-// to snapshot/.
+// The tier's database and its rocksdb::DB share it. Any thread may call it, and Request blocks.
+// Nothing here fails. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/rate_limiter.h>

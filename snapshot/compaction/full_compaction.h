@@ -1,10 +1,10 @@
-// Merges all rows of a family, or of every one, on a thread of its own: RocksDB 7.8 does not give
-// up while it waits for a compaction that is under way, which may take as long as to write all
-// rows. So who has it cancelled goes on at once, and RocksDB gives up when it can, at the latest
-// when it is closed.
+// Merges all rows of one column family, or of all families, on a thread of its own. RocksDB 7.8
+// does not cancel such a request while it waits for a running compaction, which may take as long as
+// writing all rows. With this thread, the caller of a cancelled request returns at once. RocksDB
+// stops when it can, at the latest when it is closed.
 //
-// Owned by the tier's Database, which cancels all of RocksDB's background work before this goes.
-// Any thread. Private to snapshot/.
+// The tier's database owns it, and cancels all of RocksDB's background work before destroying it.
+// Any thread may call it. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/db.h>

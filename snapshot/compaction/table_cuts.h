@@ -1,8 +1,9 @@
-// Decides where compactions end one table and begin the next in the sorted levels of the live
-// tier. Small tables that line up with each other can be merged a few at a time
+// Decides where compactions end one table and begin the next in the sorted levels of the live tier.
+// Small tables that line up with each other can be merged a few at a time
 // (snapshot/rocks/piecewise_compaction.h). Until a size is set, it does not affect any compaction.
 //
-// Shared by the tier's Database and its rocksdb::DB. Any thread. No errors. Private to snapshot/.
+// The tier's database and its rocksdb::DB share it. Any thread may call it. Nothing here fails. It
+// is private to snapshot/.
 #pragma once
 
 #include <rocksdb/sst_partitioner.h>

@@ -1,13 +1,14 @@
-// What becomes of errors that nobody waits for. RocksDB would close the database for good after
-// most errors of a compaction, even after a single read that failed. But a compaction that failed
-// has changed nothing, and is tried again after a second: so nothing is closed, and who needs to
-// know of damage can ask. Only a full disk is RocksDB's own matter: it goes on taking files in, and
-// waits with compactions until there is room.
+// Handles the errors for which no caller waits. RocksDB would close the database permanently after
+// most errors of a compaction, even after a single failed read. But a failed compaction has changed
+// nothing, and is tried again after a second. So the database stays open, and callers can ask this
+// class whether there is damage. Only a full disk is left to RocksDB, which goes on ingesting files
+// and delays compactions until there is free space.
 //
 // It also collects the suspects, which are the tables that TableRepairs has to examine, and the
 // values in which a read of a page has met damage.
 //
-// Shared by the tier's Database and its rocksdb::DB. Any thread; short. Private to snapshot/.
+// The tier's database and its rocksdb::DB share it. Any thread may call it, and all calls are
+// short. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/listener.h>

@@ -1,11 +1,12 @@
-// The files that land in the live tier, while RocksDB takes them in. It reads the first and the
-// last row of each, and 7.8 does not ask whether that worked: a file whose first row could not be
-// read would be taken for one without rows, and what lies in it be answered as absent; at the last
-// row the process would end (an assertion in Debian's build). So the ends of such a file stay in
-// memory from when it is written, and a file of which anything else could not be read is not taken
-// in.
+// Protects the files that land in the live tier from read errors while RocksDB ingests them.
+// RocksDB reads the first and the last row of each file, and version 7.8 does not check whether
+// these reads succeeded. If the first row is unreadable, it takes the file for empty and reports
+// its keys as absent. If the last row is unreadable, an assertion in Debian's build ends the
+// process. So both ends of such a file stay in memory from the time it is written, and a file is
+// not ingested if the read of any other part has failed.
 //
-// Owned by the tier's file system. Any thread. Errors are the disk's. Private to snapshot/.
+// The tier's file system owns it. Any thread may call it. Errors are the disk's. It is private to
+// snapshot/.
 #pragma once
 
 #include <rocksdb/file_system.h>

@@ -1,10 +1,11 @@
-// RocksDB's notes of the live tier, in memory: which tables there are (its manifest), which options
-// hold, an empty log of writes. The tier is made again at each start, so nothing of them is needed
-// on the disk but in checkpoints, which get copies. And a note that cannot be written is what
-// RocksDB 7.8 recovers from by halves: it may end the process when the disk has room again.
+// Keeps RocksDB's metadata files of the live tier in memory: the manifest, which lists the tables,
+// the options, and the empty write-ahead log. The tier is rebuilt at each start, so only
+// checkpoints need these files on the disk, and they get copies. Moreover, RocksDB 7.8 recovers
+// only partly from a failed write to such a file, and may end the process when the disk has free
+// space again.
 //
-// Owned by the tier's Database together with its Env, outlives its rocksdb::DB. Any thread. Errors:
-// of files that are not there. Private to snapshot/.
+// The tier's database owns it together with its Env, and it outlives the rocksdb::DB. Any thread
+// may call it. A call fails only if a file does not exist. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/file_system.h>

@@ -1,8 +1,10 @@
-// RocksDB's background jobs on threads of the tier's own. Those of its default environment are the
-// process's: they would stay when the store is closed, be shared with whatever else in the program
-// uses RocksDB, and be missing in a forked child that opens a store of its own.
+// Runs RocksDB's background jobs on threads that belong to the tier. The threads of RocksDB's
+// default environment belong to the process. They would remain after the store is closed, would be
+// shared with every other user of RocksDB in the program, and would be missing in a forked child
+// that opens a store of its own.
 //
-// Owned by the tier's Database, outlives its rocksdb::DB. Any thread. Private to snapshot/.
+// The tier's database owns the environment, which outlives the rocksdb::DB. Any thread may use it.
+// It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/env.h>

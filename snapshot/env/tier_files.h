@@ -1,10 +1,11 @@
-// The live tier's files as RocksDB gets them. Tables lie on the disk and are never synced: the tier
-// is made again after a crash (R14), so whoever makes a checkpoint of it syncs that. What RocksDB
-// notes about them lies in memory (snapshot/env/memory_files.h). And where there can be no hard
-// link a copy takes its place. Nothing is locked: the data directory is.
+// The file system that RocksDB gets for the live tier. Tables are stored on the disk and are never
+// synced, because the tier is rebuilt after a crash (R14). The code that makes a checkpoint syncs
+// the checkpoint's files. RocksDB's metadata files are kept in memory
+// (snapshot/env/memory_files.h). Where a hard link is impossible, the file is copied instead. No
+// file is locked, because the data directory has a lock already.
 //
-// Owned by the tier's Database, outlives its rocksdb::DB. Any thread. Errors of the disk are passed
-// on. Private to snapshot/.
+// The tier's database owns it, and it outlives the rocksdb::DB. Any thread may use it. Errors of
+// the disk are passed on. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/env.h>

@@ -1,11 +1,14 @@
-// RocksDB keeps one thread for all databases of the process, its timer. fork() leaves it behind,
-// and two things in the child would wait for ever: for its lock, if it had that at the moment of
-// the fork, whoever opens a database; and for its end, at exit(), RocksDB's own exit handler. So a
-// fork waits until the thread sleeps, which takes microseconds. And a child that ends by exit()
-// while a database was open writes what its streams hold and is gone before that handler; those
-// that were registered before the first database was opened would come later still.
+// Makes fork() safe for the timer thread that RocksDB shares among all databases of the process. A
+// forked child lacks that thread, so it could hang in two ways. If the thread held its lock at the
+// moment of the fork, opening a database would wait for that lock. And at exit(), RocksDB's exit
+// handler would wait for the thread to end.
 //
-// One for each open database, owned by it. Any thread. Private to snapshot/.
+// So a fork waits until the thread sleeps, which takes microseconds. If a database was open at the
+// fork, a child that calls exit() flushes its streams and ends before RocksDB's handler runs. This
+// also skips the handlers that were registered before the first database was opened, because they
+// would run even later.
+//
+// Each open database owns one object. Any thread may use it. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/status.h>

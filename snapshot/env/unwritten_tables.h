@@ -1,9 +1,11 @@
-// Tables that could not be written, or not closed. A compaction of which no row is left writes an
-// empty table and removes it at once. If RocksDB 7.8 is told that this failed it ends the process
-// (an assertion in Debian's build). So what the first write of a table meets, or its end, is told
-// to the next write, or to who opens the table: RocksDB does so before it relies on it.
+// Remembers the tables that could not be written or closed. A compaction that leaves no row writes
+// an empty table and removes it at once. If RocksDB 7.8 learns that this write has failed, an
+// assertion in Debian's build ends the process. So an error of a table's first write, or of closing
+// it, is reported later: to the next write, or to the caller that opens the table. RocksDB opens
+// each table before it relies on it.
 //
-// Owned by the tier's file system. Any thread. Errors are the disk's. Private to snapshot/.
+// The tier's file system owns it. Any thread may call it. Errors are the disk's. It is private to
+// snapshot/.
 #pragma once
 
 #include <rocksdb/file_system.h>

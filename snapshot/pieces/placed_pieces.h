@@ -2,7 +2,7 @@
 // value id and the page's place (formats.md, "Pieces of version 2"). They are still read, but
 // no longer written.
 //
-// Plain functions; any thread. Private to snapshot/.
+// These are plain functions for any thread. They are private to snapshot/.
 #pragma once
 
 #include <cstdint>

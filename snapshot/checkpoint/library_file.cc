@@ -2,9 +2,8 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "memtable/rdb/payload.h"
+#include "snapshot/checkpoint/text_file.h"
 
 namespace holdfast::snapshot {
 
@@ -13,24 +12,16 @@ Status PutLibraries(FileSystem& files, const std::string& checkpoint,
   if (codes.empty()) return {};
   std::vector<std::string_view> views;
   for (const auto& code : codes) views.push_back(*code);
-  const std::string payload = memtable::EncodeLibraries(views);
-  const std::string path = aof::JoinPath(checkpoint, kLibraryFile);
-  const auto file = HF_TRY(files.Open(path, {.write = true, .create = true}));
-  HF_TRY_STATUS(file->Truncate(0));
-  const std::string_view part = payload;
-  return file->WriteAt(0, {&part, 1});
+  return PutTextFile(files, checkpoint, kLibraryFile, memtable::EncodeLibraries(views));
 }
 
 Result<std::vector<std::string>> ReadLibraries(FileSystem& files, const std::string& checkpoint,
                                                const CheckpointMetadata& metadata) {
-  const auto entry = std::ranges::find(metadata.files, kLibraryFile, &CheckpointFileEntry::name);
-  if (entry == metadata.files.end()) return std::vector<std::string>();
-  const std::string path = aof::JoinPath(checkpoint, kLibraryFile);
-  const auto file = HF_TRY(files.Open(path, {}));
-  std::string payload(entry->bytes, '\0');
-  payload.resize(HF_TRY(file->ReadAt(0, payload)));
+  if (!ListsTextFile(metadata, kLibraryFile)) return std::vector<std::string>();
+  const std::string payload = HF_TRY(ReadTextFile(files, checkpoint, metadata, kLibraryFile));
   auto codes = memtable::DecodeLibraries(payload);
   if (codes) return codes;
+  const std::string path = aof::JoinPath(checkpoint, kLibraryFile);
   return MakeError(ErrorCode::kCorruption, fmt::format("{}: {}", path, codes.error().message));
 }
 

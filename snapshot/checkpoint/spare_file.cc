@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/hot_list.h"
@@ -69,13 +70,6 @@ std::string BeginSpareFile(std::string_view metadata_bytes) {
   return spares;
 }
 
-Status WriteCheckpointBytes(FileSystem& files, const std::string& name, std::string_view bytes) {
-  const auto file = HF_TRY(files.Open(name, {.write = true, .create = true}));
-  HF_TRY_STATUS(file->Truncate(0));
-  if (!bytes.empty()) HF_TRY_STATUS(file->WriteAt(0, {&bytes, 1}));
-  return file->Sync();
-}
-
 // Adds the listed files that need it to `plan`. Returns the content that SPARES should have, which
 // is meaningful only if the plan is complete.
 std::string PlanListedFiles(FileSystem& files, const std::string& path,
@@ -124,7 +118,7 @@ Status WriteSpareFile(FileSystem& files, const std::string& path) {
     if (HasSpareCopy(entry.name))
       spares += HF_TRY(ReadVerifiedCopy(files, path, entry.name, 0, entry));
   }
-  return WriteCheckpointBytes(files, aof::JoinPath(path, kSpareFile), spares);
+  return WriteWholeFile(files, aof::JoinPath(path, kSpareFile), spares);
 }
 
 Restoration PlanRestoration(FileSystem& files, const std::string& path) {
@@ -155,12 +149,9 @@ Status RestoreFiles(FileSystem& files, const std::string& path,
   for (const RestorableFile& file : restorable) {
     HF_CHECK(!file.name.ends_with(".sst") && file.name != kUnfinishedRestoration);
     static_cast<void>(files.Unlink(unfinished));  // It may be a link to a table.
-    if (Status written = WriteCheckpointBytes(files, unfinished, file.bytes); !written) {
-      static_cast<void>(files.Unlink(unfinished));
-      return written;
-    }
-    HF_TRY_STATUS(files.Rename(unfinished, aof::JoinPath(path, file.name)));
-    HF_TRY_STATUS(files.SyncDirectory(path));
+    const std::string target = aof::JoinPath(path, file.name);
+    HF_TRY_STATUS(ReplaceFile(files, {.directory = path, .temporary = unfinished, .target = target},
+                              file.bytes));
   }
   return {};
 }

@@ -1,5 +1,5 @@
-// A small file of a checkpoint that has no checksum of its own. SealCheckpoint lists its size and
-// checksum.
+// Writes and reads a small file of a checkpoint. SealCheckpoint lists its size and checksum, and
+// ReadTextFile verifies them.
 //
 // Any thread may call these functions, one for each directory. Errors name the file.
 #pragma once

@@ -7,6 +7,7 @@
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
 #include "engine/commands/cluster_node.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/logger.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/cluster/log/log_salvage.h"

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "aof/format/manifest.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 #include "server/cluster/log/raft_log.h"
 
@@ -108,10 +109,9 @@ Status WriteNodeFile(FileSystem& files, const config::Config& config, const Node
   const std::string text = FormatNodeFile(node);
   // A file that cannot be read back must never replace one that can.
   HF_CHECK(text.size() <= kMostNodeFileBytes && ParseNodeFile(text, path).has_value());
-  const std::string temporary = path + ".tmp";
-  HF_TRY_STATUS(WriteWholeFile(files, temporary, text));
-  HF_TRY_STATUS(files.Rename(temporary, path));
-  return files.SyncDirectory(RaftDirectory(config));
+  return ReplaceFile(
+      files, {.directory = RaftDirectory(config), .temporary = path + ".tmp", .target = path},
+      text);
 }
 
 std::string RaftDirectory(const config::Config& config) {
@@ -189,13 +189,6 @@ Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, ui
   std::string bytes(size, '\0');
   bytes.resize(HF_TRY(file->ReadAt(0, bytes)));
   return bytes;
-}
-
-Status WriteWholeFile(FileSystem& files, const std::string& path, std::string_view bytes) {
-  const auto file = HF_TRY(files.Open(path, {.write = true, .create = true}));
-  HF_TRY_STATUS(file->Truncate(0));
-  HF_TRY_STATUS(file->WriteAt(0, {&bytes, 1}));
-  return file->Sync();
 }
 
 }  // namespace holdfast::cluster

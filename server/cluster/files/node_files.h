@@ -78,7 +78,5 @@ std::optional<uint64_t> ReadOldestSnapshotIndex(FileSystem& files, const config:
 
 // A longer file is kCorruption.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t most_bytes);
-// Creates or overwrites the file and syncs it, but not its directory.
-Status WriteWholeFile(FileSystem& files, const std::string& path, std::string_view bytes);
 
 }  // namespace holdfast::cluster

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 
 namespace holdfast::cluster {
@@ -63,15 +64,9 @@ Status WriteVoteSlots(File& file, const VoteSlot& slot, size_t first) {
 
 Status VoteFile::Create(FileSystem& files, const std::string& directory, const Vote& vote) {
   const std::string path = directory + std::string(kVoteFileName);
-  const std::string temporary = path + ".tmp";
-  const auto file = HF_TRY(files.Open(temporary, {.write = true, .create = true}));
-  HF_TRY_STATUS(file->Truncate(0));
   const std::string text = FormatVoteSlot({1, vote});
-  const std::string_view parts[] = {text, text};
-  HF_TRY_STATUS(file->WriteAt(0, parts));
-  HF_TRY_STATUS(file->Sync());
-  HF_TRY_STATUS(files.Rename(temporary, path));
-  return files.SyncDirectory(directory);
+  return ReplaceFile(files, {.directory = directory, .temporary = path + ".tmp", .target = path},
+                     text + text);
 }
 
 Result<VoteFile> VoteFile::Open(FileSystem& files, const std::string& directory) {

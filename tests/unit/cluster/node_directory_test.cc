@@ -29,6 +29,7 @@
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
 #include "engine/store.h"
+#include "engine/support/whole_file.h"
 #include "engine/system_clock.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"

@@ -16,6 +16,7 @@
 #include "engine/scratch/command_trial.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/rdb_file_export.h"
+#include "engine/support/printable.h"
 #include "server/cluster/files/node_inspection.h"
 #include "server/process/data_owner.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
@@ -77,9 +78,9 @@ int main(int argc, char** argv) {
   if (const auto options = holdfast::aof::ParseCheckArguments(args);
       options && options->changes_files()) {
     if (const auto warning = holdfast::server::WarningOfRootFiles(options->path))
-      terminal.PrintError("aof-check: " + holdfast::aof::Printable(*warning));
+      terminal.PrintError("aof-check: " + holdfast::Printable(*warning));
     if (const auto kept = holdfast::server::KeepOwnerOfData(options->path); !kept) {
-      terminal.PrintError("aof-check: " + holdfast::aof::Printable(kept.error().message));
+      terminal.PrintError("aof-check: " + holdfast::Printable(kept.error().message));
       return holdfast::aof::kCheckFailed;
     }
   }

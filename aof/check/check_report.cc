@@ -107,18 +107,6 @@ std::optional<std::string> ContentsLine(const std::vector<CheckedCheckpoint>& ch
 
 }  // namespace
 
-std::string Printable(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c >= ' ' && c <= '~') {
-      out += c;
-    } else {
-      out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-    }
-  }
-  return out;
-}
-
 LogSummary SummaryOf(const LogReader& reader) {
   return {reader.sources(), reader.states(), reader.verdict(), reader.next_frame()};
 }

@@ -15,11 +15,9 @@
 #include "aof/check/cut_cost.h"
 #include "aof/check/start_forecast.h"
 #include "aof/read/log_reader.h"
+#include "engine/support/printable.h"
 
 namespace holdfast::aof {
-
-// Text from a file, safe on a terminal: bytes that are not printable ASCII as \xHH.
-std::string Printable(std::string_view text);
 
 // What was found in the files of a log.
 struct LogSummary {

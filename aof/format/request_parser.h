@@ -22,6 +22,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/support/request_text.h"
+
 namespace holdfast::aof {
 
 struct RequestLimits {
@@ -116,12 +118,9 @@ size_t AppendWholeRequest(std::string_view input, const RequestLimits& limits,
 // into `line` or into request.unquoted. False: quotes are not balanced.
 bool SplitQuoted(std::string_view line, Request& request);
 
-// Appends the request in RESP: *<n> CR LF, then $<bytes> CR LF <argument> CR LF for each.
-void AppendRequest(std::string& out, std::span<const std::string_view> args);
-
-// The same for writers that make the room themselves: the bytes it takes, and the writing, which
-// returns the end.
-size_t RequestBytes(std::span<const std::string_view> args);
-char* WriteRequest(char* out, std::span<const std::string_view> args);
+// The log stores commands in the form of requests.
+using holdfast::AppendRequest;
+using holdfast::RequestBytes;
+using holdfast::WriteRequest;
 
 }  // namespace holdfast::aof

@@ -4,11 +4,11 @@
 #include <yaml.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
 #include "engine/config/plain_text.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
@@ -23,9 +23,7 @@ constexpr char32_t kAfterSurrogates = 0xe000;
 char32_t Escaped(std::string_view text) {
   constexpr size_t kDigits = 4;
   if (!text.starts_with("\\u") || text.size() < 2 + kDigits) return 0;
-  uint32_t code = 0;
-  const char* end = text.data() + 2 + kDigits;
-  return std::from_chars(text.data() + 2, end, code, 16).ptr == end ? code : 0;
+  return ParseNumber<uint32_t>(text.substr(2, kDigits), 16).value_or(0);
 }
 
 void AppendLong(char32_t code, std::string& text) {

@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "engine/support/printable.h"
+
 namespace holdfast::commands {
 
 bool IsHostName(std::string_view text) {
@@ -22,7 +24,7 @@ Result<std::string> LineReader::Next(const IoTimeout& io_timeout) {
   while (end == std::string::npos) {
     if (buffer_.size() > kMostLineBytes) {
       return MakeError(ErrorCode::kCorruption,
-                       fmt::format("a reply does not end: '{}'", Printable(buffer_)));
+                       fmt::format("a reply does not end: '{}'", PrintableExcerpt(buffer_)));
     }
     if (!io_timeout.keep_going()) return MakeError(ErrorCode::kUnavailable, "cancelled");
     if (std::chrono::steady_clock::now() >= deadline)
@@ -40,24 +42,5 @@ Result<std::string> LineReader::Next(const IoTimeout& io_timeout) {
 }
 
 std::string LineReader::TakeRest() { return std::exchange(buffer_, {}); }
-
-void AppendCommand(std::string& out, std::span<const std::string_view> args) {
-  out += fmt::format("*{}\r\n", args.size());
-  for (const std::string_view arg : args)
-    out.append(fmt::format("${}\r\n", arg.size())).append(arg).append("\r\n");
-}
-
-std::string Printable(std::string_view text) {
-  constexpr size_t kMostBytes = 400;
-  std::string shown;
-  for (const char c : text.substr(0, kMostBytes)) {
-    if (c >= ' ' && c <= '~') {
-      shown += c;
-    } else {
-      shown += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-    }
-  }
-  return text.size() > kMostBytes ? shown + "..." : shown;
-}
 
 }  // namespace holdfast::commands

@@ -69,9 +69,4 @@ class LineReader {
   std::string buffer_;
 };
 
-// Appends a command in RESP.
-void AppendCommand(std::string& out, std::span<const std::string_view> args);
-// Shortens another server's text and escapes what is not printable, for logs and INFO.
-std::string Printable(std::string_view text);
-
 }  // namespace holdfast::commands

@@ -3,12 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <set>
 #include <span>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 
 namespace holdfast::commands {
@@ -31,12 +31,6 @@ std::vector<std::string_view> SplitMapText(std::string_view text, char separator
     parts.push_back(text.substr(0, end));
   }
   return parts;
-}
-
-template <typename Number>
-bool ReadMapNumber(std::string_view word, Number& number, int base = 10) {
-  const auto [end, error] = std::from_chars(word.begin(), word.end(), number, base);
-  return error == std::errc{} && end == word.end();
 }
 
 bool HasOnlyNameCharacters(std::string_view word, std::string_view punctuation) {
@@ -87,7 +81,7 @@ Status CheckMapMoves(const SlotMap& map) {
 bool ReadMapGroup(MapWords words, SlotMap& map) {
   MapGroup& group = map.groups.emplace_back();
   group.name = words[1];
-  return ReadMapNumber(words[2], group.cluster_id, 16) && ReadMapNumber(words[3], group.weight);
+  return ParseNumberInto(words[2], group.cluster_id, 16) && ParseNumberInto(words[3], group.weight);
 }
 
 bool ReadMapMember(MapWords words, SlotMap& map) {
@@ -95,15 +89,16 @@ bool ReadMapMember(MapWords words, SlotMap& map) {
   if (group == nullptr) return false;
   MapMember& member = group->members.emplace_back();
   member.address.host = words[3];
-  return ReadMapNumber(words[2], member.id, 16) && ReadMapNumber(words[4], member.address.port) &&
-         ReadMapNumber(words[5], member.address.peer_port);
+  return ParseNumberInto(words[2], member.id, 16) &&
+         ParseNumberInto(words[4], member.address.port) &&
+         ParseNumberInto(words[5], member.address.peer_port);
 }
 
 bool ReadMapSlots(MapWords words, SlotMap& map) {
   const Result<ShardSet> shards = ParseSlotRanges(words[1]);
   if (!shards || !IsValidGroupName(words[2]) || !IsValidGroupName(words[4])) return false;
   ShardOwner owner{.group = std::string(words[2]), .since = 0, .wanted = std::string(words[4])};
-  if (!ReadMapNumber(words[3], owner.since)) return false;
+  if (!ParseNumberInto(words[3], owner.since)) return false;
   for (size_t shard = 0; shard < kMapShards; ++shard) {
     if (shards->test(shard) && !std::exchange(map.owners[shard], owner).group.empty()) return false;
   }
@@ -116,7 +111,7 @@ bool ReadMapMove(MapWords words, SlotMap& map) {
   move.source = words[3];
   move.target = words[4];
   move.sealed = words[5] == "sealed";
-  return ReadMapNumber(words[1], move.id) && (move.sealed || words[5] == "copying");
+  return ParseNumberInto(words[1], move.id) && (move.sealed || words[5] == "copying");
 }
 
 bool ReadMapImport(MapWords words, SlotMap& map) {
@@ -125,8 +120,8 @@ bool ReadMapImport(MapWords words, SlotMap& map) {
       phase == std::ssize(kImportPhaseNames))
     return false;
   map.import.phase = static_cast<ImportPhase>(phase);
-  return ReadMapNumber(words[1], map.import.owner, 16) &&
-         ReadMapNumber(words[2], map.import.attempt);
+  return ParseNumberInto(words[1], map.import.owner, 16) &&
+         ParseNumberInto(words[2], map.import.attempt);
 }
 
 bool ReadMapLine(MapWords words, SlotMap& map) {
@@ -234,7 +229,7 @@ Result<SlotMap> ParseSlotMap(std::string_view text) {
   const std::vector<std::string_view> lines = SplitMapText(text, '\n');
   const std::vector<std::string_view> header = SplitMapText(lines[0], ' ');
   uint32_t format = 0;
-  if (header.size() < 2 || header[0] != "holdfast-map" || !ReadMapNumber(header[1], format))
+  if (header.size() < 2 || header[0] != "holdfast-map" || !ParseNumberInto(header[1], format))
     return InvalidMap("no header");
   if (format > 1) {
     return MakeError(ErrorCode::kUnsupported,
@@ -242,7 +237,7 @@ Result<SlotMap> ParseSlotMap(std::string_view text) {
                      "newer version");
   }
   SlotMap map;
-  if (format != 1 || header.size() != 3 || !ReadMapNumber(header[2], map.version))
+  if (format != 1 || header.size() != 3 || !ParseNumberInto(header[2], map.version))
     return InvalidMap("an invalid header");
   for (size_t i = 1; i < lines.size(); ++i) {
     if (!ReadMapLine(SplitMapText(lines[i], ' '), map))
@@ -267,8 +262,9 @@ Result<ShardSet> ParseSlotRanges(std::string_view text) {
     const std::vector<std::string_view> ends = SplitMapText(range, '-');
     size_t first = 0;
     size_t last = 0;
-    if (ends.size() > 2 || !ReadMapNumber(ends.front(), first) ||
-        !ReadMapNumber(ends.back(), last) || first > last || last >= kMapShards * kSlotsPerShard) {
+    if (ends.size() > 2 || !ParseNumberInto(ends.front(), first) ||
+        !ParseNumberInto(ends.back(), last) || first > last ||
+        last >= kMapShards * kSlotsPerShard) {
       return MakeError(ErrorCode::kInvalidArgument,
                        "slots must be ranges between 0 and 16383, such as 0-63,1024-2047");
     }

@@ -3,10 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <fstream>
 #include <functional>
 #include <string_view>
+
+#include "engine/support/parse_text.h"
 
 namespace holdfast {
 namespace {
@@ -18,10 +19,9 @@ using LimitOf = std::function<uint64_t(const std::string& group)>;
 uint64_t LimitIn(const std::string& path) {
   std::ifstream file(path);
   std::string text;
-  uint64_t bytes = 0;
   if (!std::getline(file, text)) return UINT64_MAX;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), bytes);
-  return error == std::errc{} && bytes > 0 ? bytes : UINT64_MAX;
+  const uint64_t bytes = ParseNumber<uint64_t>(text).value_or(0);
+  return bytes > 0 ? bytes : UINT64_MAX;
 }
 
 // Of two numbers, microseconds and the period that they are of; "max" and -1 are no limit.

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <utility>
 
@@ -13,6 +12,7 @@
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/persistence/directory/data_directory.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -41,7 +41,7 @@ std::optional<SyncLabel> ParseLabel(std::string_view text) {
   size_t at = kLabelStart.size() + kLabelIdBytes + 1;
   const auto read = [&](auto& number) {
     const std::string_view digits = text.substr(at, 2 * sizeof(number));
-    std::from_chars(digits.begin(), digits.end(), number, 16);
+    ParseNumberInto(digits, number, 16);
     at += digits.size() + 1;
   };
   read(label.offset);

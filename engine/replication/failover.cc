@@ -8,6 +8,7 @@
 #include "engine/core/change_feed.h"
 #include "engine/core/core.h"
 #include "engine/replication/replica_set.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
@@ -102,7 +103,7 @@ void Failover::NoteAnswer(std::string_view reply) {
     core_.Report(LogLevel::kNotice, "FAILOVER has succeeded, and this store is a replica.");
     End();
   } else {
-    GiveUp("Failover target rejected psync request: " + commands::Printable(reply));
+    GiveUp("Failover target rejected psync request: " + PrintableExcerpt(reply));
   }
 }
 

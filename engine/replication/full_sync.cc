@@ -10,6 +10,7 @@
 #include "engine/core/settings_keeper.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/sync_load.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
@@ -21,7 +22,7 @@ using commands::LinkState;
 
 std::unexpected<Error> AboutRdb(std::string_view what, const Error& error) {
   return MakeError(error.code, fmt::format("the primary's RDB file {}: {}", what,
-                                           commands::Printable(error.message)));
+                                           PrintableExcerpt(error.message)));
 }
 
 std::unexpected<Error> SyncCancelled() { return MakeError(ErrorCode::kUnavailable, "cancelled"); }
@@ -31,7 +32,7 @@ std::unexpected<Error> SyncCancelled() { return MakeError(ErrorCode::kUnavailabl
 bool KeepWaiting(const LinkParts& parts, std::string_view reason) {
   if (!reason.empty()) {
     parts.control.UpdateFigures([reason](LinkFigures& figures) {
-      figures.error = "the store takes no writes: " + commands::Printable(reason);
+      figures.error = "the store takes no writes: " + PrintableExcerpt(reason);
     });
   }
   return reason.empty() ? !parts.control.closing() : parts.control.IsCurrent(parts.job);

@@ -9,6 +9,7 @@
 #include "engine/core/core.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/sync_load.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
@@ -63,7 +64,7 @@ Status InterruptedSync::Load(const LinkControl::Job& job, PrimaryWriter& writer,
     core_.Report(LogLevel::kNotice, "Replication: the data is complete again");
   } else if (loaded.error().code != ErrorCode::kUnavailable) {
     Warn(job,
-         fmt::format("{} cannot be loaded: {}{}", path, commands::Printable(loaded.error().message),
+         fmt::format("{} cannot be loaded: {}{}", path, PrintableExcerpt(loaded.error().message),
                      IsFaultOfTheFile(loaded.error())
                          ? ""
                          : ". The load will be retried, unless you delete the file"));
@@ -100,7 +101,7 @@ Status InterruptedSync::LoadForPromotion(const LinkControl::Job& job, PrimaryWri
     if (reason.empty()) return !control_.closing();
     Warn(job, fmt::format("the load of {} waits, because the store takes no writes: {}. Remove the "
                           "cause, or delete that file to give up its data",
-                          path, commands::Printable(reason)));
+                          path, PrintableExcerpt(reason)));
     return control_.IsCurrent(job) && core_.file_system().Exists(path).value_or(true);
   });
 }

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "engine/core/change_feed.h"
+#include "engine/support/printable.h"
+#include "engine/support/request_text.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -17,7 +19,7 @@ constexpr size_t kEndMarkBytes = 40;
 
 std::unexpected<Error> UnexpectedReply(std::string_view request, std::string_view reply) {
   return MakeError(ErrorCode::kUnavailable, fmt::format("the primary answered {} with '{}'",
-                                                        request, commands::Printable(reply)));
+                                                        request, PrintableExcerpt(reply)));
 }
 
 bool AsksForLogin(std::string_view reply) {
@@ -212,7 +214,7 @@ void PrimaryConnection::Fail(Error error) {
 void PrimaryConnection::Send(std::initializer_list<std::string_view> command) {
   if (failure_ || sends_nothing_) return;
   std::string bytes;
-  commands::AppendCommand(bytes, {command.begin(), command.size()});
+  AppendRequest(bytes, {command.begin(), command.size()});
   const Status sent = link_->Write(bytes, MakeIoTimeout());
   if (sent) return;
   Drain();  // The primary may have sent more before it went away.

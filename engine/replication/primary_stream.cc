@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "aof/read/group_parser.h"
-#include "engine/commands/network.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/memory.h"
 
@@ -63,8 +63,8 @@ Result<bool> PrimaryStream::Next(aof::LogBatch& batch) {
         ErrorCode::kCorruption,
         fmt::format(
             "the stream is damaged at offset {}: {}: '{}'", offset_ + scan.stop_at + 1,
-            scan.stop == Stop::kBad ? commands::Printable(scan.reason) : "no command begins there",
-            commands::Printable(text.substr(scan.stop_at, kShownBytes))));
+            scan.stop == Stop::kBad ? PrintableExcerpt(scan.reason) : "no command begins there",
+            PrintableExcerpt(text.substr(scan.stop_at, kShownBytes))));
   }
   // A failed allocation would end the process. Until the next check the group may double, and the
   // buffer may take twice that.

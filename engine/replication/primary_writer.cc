@@ -17,6 +17,7 @@
 #include "engine/execution/state/command_traits.h"
 #include "engine/persistence/replay/replay.h"
 #include "engine/persistence/replay/replay_failures.h"
+#include "engine/support/printable.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -65,7 +66,7 @@ std::unexpected<Error> CannotApply(std::span<const std::string_view> args,
                                    std::string_view reason) {
   return MakeError(
       ErrorCode::kUnsupported,
-      commands::Printable(fmt::format("cannot apply {}: {}", DescribeLogged(args), reason)));
+      PrintableExcerpt(fmt::format("cannot apply {}: {}", DescribeLogged(args), reason)));
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "engine/persistence/save/rdb_image.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/replication/stream_history.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -165,8 +166,7 @@ Status ReplicaSender::SendSnapshot() {
   attached_ = image && !plan_.offer.only_rdb;
   std::string refusal;
   if (!image) {
-    refusal =
-        "ERR the RDB file could not be written: " + commands::Printable(image.error().message);
+    refusal = "ERR the RDB file could not be written: " + PrintableExcerpt(image.error().message);
   } else if (incomplete) {
     refusal = commands::kLoadingText;
   } else if (const uint8_t lacking = LackingFeature(*image, plan_.features); lacking != 0) {

@@ -4,6 +4,7 @@
 
 #include "engine/core/change_feed.h"
 #include "engine/replication/sync_applier.h"
+#include "engine/support/printable.h"
 #include "snapshot/rdb/rdb_preamble.h"
 
 namespace holdfast {
@@ -35,7 +36,7 @@ Status SyncLoad::Run(File& file, const SyncLabel& label, const PrimaryWriter::Wa
     progress_.Tick();
     if (!reason.empty()) {
       control_.UpdateFigures([reason](commands::LinkFigures& figures) {
-        figures.error = "the store takes no writes: " + commands::Printable(reason);
+        figures.error = "the store takes no writes: " + PrintableExcerpt(reason);
       });
     }
     return waiting(reason);

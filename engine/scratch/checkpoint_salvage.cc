@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "aof/check/check_report.h"
 #include "aof/read/log_reader.h"
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/scratch/position_tracker.h"
 #include "engine/scratch/scratch_store.h"
 #include "engine/store.h"
+#include "engine/support/printable.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
@@ -36,7 +36,7 @@ std::string DescribeLostKey(const commands::DamageList::Key& key) {
     if (c == '"' || c == '\\') name += '\\';
     name += c;
   }
-  return fmt::format("database {}: key \"{}\"", key.database, aof::Printable(name));
+  return fmt::format("database {}: key \"{}\"", key.database, Printable(name));
 }
 
 std::vector<std::string> DescribeLosses(const commands::DamageList& list) {

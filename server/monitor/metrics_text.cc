@@ -8,8 +8,8 @@
 #include <numeric>
 #include <utility>
 
+#include "engine/support/printable.h"
 #include "server/monitor/metric_name.h"
-#include "server/monitor/printable.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -43,7 +43,7 @@ class Exposition {
 
 std::string WithLabel(std::string labels, std::string_view name, std::string_view value) {
   labels += fmt::format("{}{}=\"", labels.empty() ? "" : ",", name);
-  for (const char c : Printable(value)) {
+  for (const char c : PrintableUtf8(value)) {
     if (c == '\\' || c == '"') labels += '\\';
     labels += c;
   }

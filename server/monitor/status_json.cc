@@ -4,7 +4,7 @@
 #include <span>
 #include <utility>
 
-#include "server/monitor/printable.h"
+#include "engine/support/printable.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -13,8 +13,9 @@ using Json = nlohmann::json;
 
 void AddJsonFields(std::span<const commands::InfoField> fields, Json& object) {
   for (const commands::InfoField& field : fields) {
-    object[field.name()] = field.is_text() ? Json(Printable(std::get<std::string>(field.value())))
-                                           : Json(field.number());
+    object[field.name()] = field.is_text()
+                               ? Json(PrintableUtf8(std::get<std::string>(field.value())))
+                               : Json(field.number());
   }
 }
 
@@ -40,13 +41,13 @@ Json SlowLogJson(const Reading& reading) {
   Json entries = Json::array();
   for (const commands::SlowlogEntry& entry : reading.slow_log) {
     Json args = Json::array();
-    for (const std::string& arg : entry.args) args.push_back(Printable(arg));
+    for (const std::string& arg : entry.args) args.push_back(PrintableUtf8(arg));
     entries.push_back({{"id", entry.id},
                        {"unix_ms", entry.unix_ms},
                        {"microseconds", entry.microseconds},
                        {"args", std::move(args)},
-                       {"client_address", Printable(entry.client_address)},
-                       {"client_name", Printable(entry.client_name)}});
+                       {"client_address", PrintableUtf8(entry.client_address)},
+                       {"client_name", PrintableUtf8(entry.client_name)}});
   }
   return entries;
 }
@@ -55,7 +56,7 @@ Json MembersJson(const Reading& reading) {
   Json members = Json::array();
   for (const Member& member : reading.members) {
     members.push_back({{"id", member.id},
-                       {"address", Printable(member.address)},
+                       {"address", PrintableUtf8(member.address)},
                        {"role", member.role},
                        {"is_self", member.is_self},
                        {"connected", member.connected},
@@ -70,7 +71,7 @@ Json NamedRecordsJson(const Reading& reading, std::string_view prefix) {
     for (const commands::InfoRecord& record : section.records) {
       if (record.prefix != prefix) continue;
       Json& object = records.emplace_back();
-      object["name"] = Printable(record.id);
+      object["name"] = PrintableUtf8(record.id);
       AddJsonFields(record.fields, object);
     }
   }
@@ -80,7 +81,7 @@ Json NamedRecordsJson(const Reading& reading, std::string_view prefix) {
 Json ReplicasJson(const Reading& reading) {
   Json replicas = Json::array();
   for (const Replica& replica : reading.replicas) {
-    replicas.push_back({{"address", Printable(replica.address)},
+    replicas.push_back({{"address", PrintableUtf8(replica.address)},
                         {"state", replica.state},
                         {"lag_bytes", replica.lag_bytes ? Json(*replica.lag_bytes) : Json()},
                         {"silent_seconds", replica.silent_seconds}});

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "aof/check/check_report.h"
+#include "engine/support/printable.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -51,7 +51,7 @@ std::unexpected<Error> Unsupported(std::string what) {
 
 std::string Shown(std::string_view name) {
   const bool whole = name.size() <= kShownBytes;
-  return fmt::format("'{}'{}", aof::Printable(name.substr(0, kShownBytes)), whole ? "" : "...");
+  return fmt::format("'{}'{}", Printable(name.substr(0, kShownBytes)), whole ? "" : "...");
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "engine/commands/json/selection.h"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <optional>
 #include <span>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 
 namespace holdfast::commands::documents {
@@ -16,10 +16,7 @@ namespace {
 
 std::optional<uint64_t> NumberInName(std::string_view name) {
   if (name.starts_with('+')) name.remove_prefix(1);
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
-  return number;
+  return ParseNumber<uint64_t>(name);
 }
 
 using StepNames = std::vector<std::string>;

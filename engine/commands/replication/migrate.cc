@@ -13,6 +13,7 @@
 #include "engine/commands/replication.h"
 #include "engine/commands/replication/handlers.h"
 #include "engine/commands/scripts.h"
+#include "engine/support/request_text.h"
 #include "holdfast/number.h"
 
 namespace holdfast::commands {
@@ -117,7 +118,7 @@ class Migration {
     if (sent_.empty()) AddPreface();
     const IntegerText ttl(ttl_ms < 0 ? 0 : std::max<int64_t>(ttl_ms, 1));
     const std::string_view restore[] = {"RESTORE", key, ttl.view(), *payload, "REPLACE"};
-    AppendCommand(output_, std::span(restore).first(request_.replace ? 5 : 4));
+    AppendRequest(output_, std::span(restore).first(request_.replace ? 5 : 4));
     sent_.push_back(key);
     return {};
   }
@@ -126,11 +127,11 @@ class Migration {
     if (!request_.login.empty()) {
       std::vector<std::string_view> auth = {"AUTH"};
       auth.insert(auth.end(), request_.login.begin(), request_.login.end());
-      AppendCommand(output_, auth);
+      AppendRequest(output_, auth);
     }
     const IntegerText database(request_.database);
     const std::string_view select[] = {"SELECT", database.view()};
-    AppendCommand(output_, select);
+    AppendRequest(output_, select);
   }
 
   // The target must not get a value that a crash of this store could still take back.

@@ -1,8 +1,7 @@
 #include "engine/commands/shared/scan_arguments.h"
 
-#include <charconv>
-
 #include "engine/commands/arguments.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/glob.h"
 #include "holdfast/number.h"
 
@@ -15,8 +14,7 @@ std::optional<uint64_t> ParseCursor(std::string_view argument) {
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
   uint64_t cursor = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  if (!ParseNumberInto(text, cursor)) return std::nullopt;
   return negative ? 0 - cursor : cursor;
 }
 

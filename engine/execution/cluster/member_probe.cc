@@ -12,6 +12,7 @@
 
 #include "engine/core/core.h"
 #include "engine/support/host_addresses.h"
+#include "engine/support/request_text.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/text.h"
 #include "holdfast/thread_name.h"
@@ -84,7 +85,7 @@ Result<bool> MemberProbe::ReportsOwnCluster() const {
   commands::LineReader lines(*link);
   const auto ask = [&](const std::vector<std::string_view>& command) -> Result<std::string> {
     std::string request;
-    commands::AppendCommand(request, command);
+    AppendRequest(request, command);
     HF_TRY_STATUS(link->Write(request, io_timeout));
     return lines.Next(io_timeout);
   };

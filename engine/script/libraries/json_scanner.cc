@@ -1,9 +1,9 @@
 #include "engine/script/libraries/json_scanner.h"
 
-#include <charconv>
 #include <clocale>
 #include <cstdlib>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/text.h"
 
 namespace holdfast::script {
@@ -176,10 +176,8 @@ bool JsonScanner::UnescapeCodePoint() {
 // The value of four digits; -1 if they are none.
 int JsonScanner::HexDigits(size_t distance) const {
   const std::string_view digits = text_.substr(std::min(position_ + distance, text_.size()), 4);
-  int value = 0;
-  const char* end = digits.data() + digits.size();
   if (digits.size() < 4 || digits[0] == '-') return -1;
-  return std::from_chars(digits.data(), end, value, 16).ptr == end ? value : -1;
+  return ParseNumber<int>(digits, 16).value_or(-1);
 }
 
 }  // namespace holdfast::script

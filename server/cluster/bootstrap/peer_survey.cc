@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <asio/executor_work_guard.hpp>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -14,6 +13,8 @@
 #include <utility>
 
 #include "aof/format/request_parser.h"
+#include "engine/support/parse_text.h"
+#include "engine/support/printable.h"
 #include "server/cluster/peers/hello_check.h"
 #include "server/net/peer/peer_stream.h"
 
@@ -25,8 +26,9 @@ constexpr std::chrono::milliseconds kSurveyStopInterval{50};
 constexpr size_t kMostSurveyReplyBytes = 64 << 10;
 constexpr size_t kMostPeerReplyBytes = size_t{64} << 20;  // The longest reply has all users.
 
-// The text of another node ends up in this node's log.
-std::string PrintableSurveyText(std::string_view text) {
+// The names from another node end up in this node's log. They are also compared with the configured
+// ones, which need not be ASCII, so they cannot be escaped.
+std::string WithoutControlCharacters(std::string_view text) {
   std::string shown(text.substr(0, 1200));
   std::ranges::replace_if(shown, [](char c) { return static_cast<unsigned char>(c) < ' '; }, '?');
   return shown;
@@ -71,8 +73,8 @@ class ClusterQuestion {
       line = rest.substr(0, line_end);
       rest.remove_prefix(line_end + 2);
     }
-    const auto size = line.starts_with('$') ? SurveyNumber(line.substr(1), 10) : std::nullopt;
-    if (!size) return Fail("it has replied " + PrintableSurveyText(line));
+    const auto size = line.starts_with('$') ? ParseNumber<uint64_t>(line.substr(1)) : std::nullopt;
+    if (!size) return Fail("it has replied " + PrintableExcerpt(line));
     if (rest.size() < *size) return;
     reply_ = std::string(rest.substr(0, *size));
     stream_.reset();
@@ -103,17 +105,17 @@ void RunSurveyUntil(asio::io_context& context, const Condition& is_over) {
 PeerAnswer ReadPeerAnswer(const ClusterQuestion& question) {
   if (!question.reply()) return {.problem = question.reply().error().message};
   const std::string_view info = *question.reply();
-  PeerAnswer answer{.certificate_name = PrintableSurveyText(question.certificate_name())};
-  answer.cluster_id = SurveyNumber(SurveyField(info, "cluster_id"), 16).value_or(0);
-  const auto incarnation = SurveyNumber(SurveyField(info, "bootstrap_incarnation"), 16);
+  PeerAnswer answer{.certificate_name = WithoutControlCharacters(question.certificate_name())};
+  answer.cluster_id = ParseNumber<uint64_t>(FindInfoField(info, "cluster_id"), 16).value_or(0);
+  const auto incarnation = ParseNumber<uint64_t>(FindInfoField(info, "bootstrap_incarnation"), 16);
   if (answer.cluster_id != 0) {
     answer.kind = PeerAnswer::Kind::kMember;
-    answer.knows_leader = !SurveyField(info, "raft_leader_id").empty();
-    answer.voters = SurveyNumber(SurveyField(info, "raft_voters"), 10).value_or(0);
+    answer.knows_leader = !FindInfoField(info, "raft_leader_id").empty();
+    answer.voters = ParseNumber<uint64_t>(FindInfoField(info, "raft_voters")).value_or(0);
   } else if (incarnation) {
     answer.kind = PeerAnswer::Kind::kEmpty;
     answer.incarnation = *incarnation;
-    answer.group_names = PrintableSurveyText(SurveyField(info, "bootstrap_group"));
+    answer.group_names = WithoutControlCharacters(FindInfoField(info, "bootstrap_group"));
   } else {
     answer.problem = "its reply to CLUSTER INFO is not valid";
   }
@@ -127,7 +129,7 @@ std::optional<Member> ReadListedMember(std::string_view line) {
   const size_t at = line.find('@');
   const size_t colon = line.rfind(':', at);
   if (at == line.npos || colon == line.npos || colon < space) return std::nullopt;
-  const auto id = SurveyNumber(line.substr(0, kIdDigits), 16);
+  const auto id = ParseNumber<uint64_t>(line.substr(0, kIdDigits), 16);
   auto address =
       ParsePeerAddress(fmt::format("{}:{}", line.substr(space + 1, colon - space - 1),
                                    line.substr(at + 1, line.find_first_of(" ,", at) - at - 1)));
@@ -136,23 +138,6 @@ std::optional<Member> ReadListedMember(std::string_view line) {
 }
 
 }  // namespace
-
-std::optional<uint64_t> SurveyNumber(std::string_view text, int base) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-std::string_view SurveyField(std::string_view info, std::string_view name) {
-  for (const auto part : std::views::split(info, '\n')) {
-    const std::string_view line(part.begin(), part.end());
-    const size_t colon = line.find(':');
-    if (colon != std::string_view::npos && line.substr(0, colon) == name)
-      return line.substr(colon + 1, line.find('\r', colon) - colon - 1);
-  }
-  return {};
-}
 
 // The digits 16 to 31 of a node's ID are the cluster ID of its group.
 std::vector<std::string_view> LinesOfOwnGroup(std::string_view nodes) {

@@ -33,9 +33,6 @@ struct PeerCaller {
                           std::initializer_list<std::string_view> command) const;
 };
 
-// Returns the value of a field of CLUSTER INFO, or an empty text.
-std::string_view SurveyField(std::string_view info, std::string_view name);
-std::optional<uint64_t> SurveyNumber(std::string_view text, int base);
 // Returns the lines of CLUSTER NODES that describe the members of the answering node's own group.
 std::vector<std::string_view> LinesOfOwnGroup(std::string_view nodes);
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/commands/cluster_node.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/node/node_setup.h"
 
@@ -31,22 +32,23 @@ Result<SeedSource> FindSeedSource(const PeerCaller& caller, const NodeAddress& m
   SeedSource source{.leader = member, .members = {}};
   source.members = HF_TRY(AskForMembers(caller, member));
   std::string info = HF_TRY(caller.Ask(member, {"CLUSTER", "INFO"}));
-  if (SurveyField(info, "raft_role") != "leader") {
-    const auto id = SurveyNumber(SurveyField(info, "raft_leader_id").substr(0, 16), 16);
+  if (FindInfoField(info, "raft_role") != "leader") {
+    const auto id = ParseNumber<uint64_t>(FindInfoField(info, "raft_leader_id").substr(0, 16), 16);
     const auto leader = std::ranges::find(source.members.list, id.value_or(0), &Member::id);
     if (leader == source.members.list.end())
       return MakeError(ErrorCode::kUnavailable, "the root has no leader");
     source.leader = leader->address;
     info = HF_TRY(caller.Ask(source.leader, {"CLUSTER", "INFO"}));
   }
-  if (SurveyField(info, "raft_role") != "leader" || SurveyField(info, "cluster_state") != "ok")
+  if (FindInfoField(info, "raft_role") != "leader" || FindInfoField(info, "cluster_state") != "ok")
     return MakeError(ErrorCode::kUnavailable, "the root does not serve yet");
-  if (SurveyNumber(SurveyField(info, "cluster_level"), 10) < commands::kSharedSettingsLevel) {
+  if (ParseNumber<uint64_t>(FindInfoField(info, "cluster_level")) <
+      commands::kSharedSettingsLevel) {
     return NoSeed(
         "the cluster is at level 1, but a second group needs level 2. Run 'holdfast-server cluster "
         "upgrade' first");
   }
-  source.cluster_id = SurveyNumber(SurveyField(info, "cluster_id"), 16).value_or(0);
+  source.cluster_id = ParseNumber<uint64_t>(FindInfoField(info, "cluster_id"), 16).value_or(0);
   if (source.cluster_id == 0) return NoSeed("the reply to CLUSTER INFO is not valid");
   return source;
 }
@@ -72,8 +74,9 @@ Result<commands::SlotMap> AskForCommittedMap(const PeerCaller& caller, const See
 
 Result<aof::HashKey> AskForHashKey(const PeerCaller& caller, const NodeAddress& leader) {
   const std::string digits = HF_TRY(caller.Ask(leader, {"CLUSTER", "GROUP", "seed"}));
-  const auto first = SurveyNumber(digits.substr(0, 16), 16);
-  const auto second = digits.size() == 32 ? SurveyNumber(digits.substr(16), 16) : std::nullopt;
+  const auto first = ParseNumber<uint64_t>(digits.substr(0, 16), 16);
+  const auto second =
+      digits.size() == 32 ? ParseNumber<uint64_t>(digits.substr(16), 16) : std::nullopt;
   if (!first || !second)
     return MakeError(ErrorCode::kCorruption, "the root's hash key is not valid");
   const uint64_t halves[] = {*first, *second};

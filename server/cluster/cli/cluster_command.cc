@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <exception>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "engine/commands/slot_map.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/logger.h"
 #include "server/cluster/cli/directory_verbs.h"
 #include "server/cluster/cli/group_verbs.h"
@@ -220,8 +220,7 @@ Result<std::string> ParseWeightOption(std::string_view text) {
   const size_t equals = text.find('=');
   const std::string_view digits = equals == text.npos ? "" : text.substr(equals + 1);
   uint32_t weight = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), weight);
-  if (error != std::errc() || end != digits.end() || weight > commands::kMostGroupWeight) {
+  if (!ParseNumberInto(digits, weight) || weight > commands::kMostGroupWeight) {
     return UsageError(fmt::format("--weight needs NAME=N with N from 0 to {}, but has '{}'",
                                   commands::kMostGroupWeight, text));
   }
@@ -279,8 +278,7 @@ Status TakeOwnOptions(const VerbSyntax& syntax, std::vector<std::string_view>& r
     command.if_empty = std::erase(rest, "--if-empty") != 0;
     if (const auto text = HF_TRY(TakeOptionValue(rest, "--wait", "SECONDS"))) {
       uint32_t seconds = 0;
-      const auto [end, error] = std::from_chars(text->begin(), text->end(), seconds);
-      if (error != std::errc() || end != text->end())
+      if (!ParseNumberInto(*text, seconds))
         return UsageError(fmt::format("'{}' is not a number of seconds", *text));
       command.wait = std::chrono::seconds(seconds);
     }

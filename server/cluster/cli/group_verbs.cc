@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/bootstrap/peer_survey.h"
 #include "server/cluster/cli/remote_groups.h"
 #include "server/cluster/cli/terminal_text.h"
@@ -97,7 +98,7 @@ void PrintOwnMap(const commands::SlotMap& map) {
 
 void PrintWhetherClosed(const RemoteGroups& groups) {
   const std::string info = groups.contact().Ask({"CLUSTER", "INFO"}).value_or("");
-  const auto own_id = SurveyNumber(ClusterInfoField(info, "cluster_id"), 16);
+  const auto own_id = ParseNumber<uint64_t>(FindInfoField(info, "cluster_id"), 16);
   const commands::MapGroup* listed = groups.map()->FindGroup(groups.contact_group());
   if (listed == nullptr || listed->cluster_id == 0) {
     fmt::print("This group serves nothing, because the root does not list it.\n");

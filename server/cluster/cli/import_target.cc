@@ -7,6 +7,7 @@
 #include <future>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/shard/message_text.h"
 
 namespace holdfast::cluster {
@@ -81,8 +82,8 @@ Result<ImportOutput> ImportTarget::StartOver() {
   const std::string_view request[] = {"seed"};
   const std::string seed = HF_TRY(feeders_.front()->Ask(request));
   if (seed.size() != 2 * kHalfDigits) return InvalidGroupMessage("hash key");
-  output.seed = {ParseMessageNumber<uint64_t>(seed.substr(0, kHalfDigits), 16).value_or(0),
-                 ParseMessageNumber<uint64_t>(seed.substr(kHalfDigits), 16).value_or(0)};
+  output.seed = {ParseNumber<uint64_t>(seed.substr(0, kHalfDigits), 16).value_or(0),
+                 ParseNumber<uint64_t>(seed.substr(kHalfDigits), 16).value_or(0)};
   return output;
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/cli/import_follower.h"
 #include "server/cluster/cli/terminal_text.h"
 #include "server/cluster/import/file_sources.h"
@@ -143,13 +144,13 @@ Status DescribeMasters(const std::vector<RedisMaster>& masters, uint32_t databas
     const std::string name = master.node.endpoint.Text();
     PrintLines(fmt::format("The master {} has {} slots, and uses {} of memory.", name,
                            master.node.slots.count(),
-                           RedisInfoField(master.info, "used_memory_human")));
+                           FindInfoField(master.info, "used_memory_human")));
     // The databases are listed in ascending order.
     const size_t end = master.info.rfind(":keys=");
     const size_t last = master.info.rfind("\ndb", end);
     if (end == std::string::npos || last == std::string::npos) continue;
     const std::string digits = master.info.substr(last + 3, end - last - 3);
-    if (ParseMessageNumber<uint32_t>(digits).value_or(0) < databases) continue;
+    if (ParseNumber<uint32_t>(digits).value_or(0) < databases) continue;
     return MakeError(
         ErrorCode::kUnsupported,
         fmt::format("{} has keys in database {}, so raise 'databases' on all nodes", name, digits));

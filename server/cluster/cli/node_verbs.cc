@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/cli/group_verbs.h"
 #include "server/cluster/cli/remote_cluster.h"
 #include "server/cluster/cli/remote_groups.h"
@@ -72,7 +73,7 @@ Status RunTransfer(const ClusterCommand& command, const config::Config& config) 
   const RemoteCluster cluster = HF_TRY(RemoteCluster::For(command, config));
   const std::vector<ListedNode> members = HF_TRY(cluster.Members());
   const std::string info = HF_TRY(cluster.Ask({"CLUSTER", "INFO"}));
-  const std::optional<NodeId> previous = ReadNodeId(ClusterInfoField(info, "raft_leader_id"));
+  const std::optional<NodeId> previous = ReadNodeId(FindInfoField(info, "raft_leader_id"));
   if (command.id == 0) {
     HF_TRY(cluster.Ask({"CLUSTER", "TRANSFER"}));
   } else if (previous != command.id) {

@@ -3,12 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <ranges>
 #include <thread>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/bootstrap/peer_survey.h"
 #include "server/cluster/cli/node_client.h"
 #include "server/cluster/cli/terminal_text.h"
@@ -35,7 +35,7 @@ std::optional<ListedNode> ParseNodesLine(std::string_view line) {
   const std::optional<NodeId> id = ReadNodeId(name);
   auto address = ParsePeerAddress(fmt::format("{}:{}", host, port));
   if (!id || !address) return std::nullopt;
-  std::from_chars(line.data() + colon + 1, line.data() + at, address->port);
+  ParseNumberInto(line.substr(colon + 1, at - colon - 1), address->port);
   return ListedNode{.id = *id, .name = std::string(name), .address = std::move(*address)};
 }
 
@@ -60,16 +60,6 @@ Result<std::string> NameOfMember(const std::vector<ListedNode>& members, NodeId 
   if (const ListedNode* member = FindListed(members, id)) return member->name;
   return MakeError(ErrorCode::kNotFound,
                    fmt::format("the node {:016x} is not a member; see 'cluster status'", id));
-}
-
-std::string_view ClusterInfoField(std::string_view info, std::string_view name) {
-  for (const auto part : std::views::split(info, '\n')) {
-    const std::string_view line(part.begin(), part.end());
-    const size_t colon = line.find(':');
-    if (colon != line.npos && line.substr(0, colon) == name)
-      return line.substr(colon + 1, line.find('\r') - colon - 1);
-  }
-  return {};
 }
 
 Result<RemoteCluster> RemoteCluster::For(const ClusterCommand& command,
@@ -151,14 +141,14 @@ Result<std::vector<ListedNode>> RemoteCluster::MembersAt(const NodeAddress& node
 
 bool RemoteCluster::Leads(const ListedNode& node) const {
   const auto info = AskNode(tls_, node.address, {"CLUSTER", "INFO"}, kPollTimeout);
-  return info && ClusterInfoField(*info, "raft_role") == "leader" &&
-         ReadNodeId(ClusterInfoField(*info, "raft_leader_id")) == node.id;
+  return info && FindInfoField(*info, "raft_role") == "leader" &&
+         ReadNodeId(FindInfoField(*info, "raft_leader_id")) == node.id;
 }
 
 std::string RemoteCluster::ProblemOfContact() const {
   const auto info = AskNode(tls_, contact_, {"CLUSTER", "INFO"}, kPollTimeout);
   if (!info) return fmt::format(" ({})", info.error().message);
-  const std::string_view problem = ClusterInfoField(*info, "raft_problem");
+  const std::string_view problem = FindInfoField(*info, "raft_problem");
   return problem.empty() ? "" : fmt::format(" (the node reports: {})", problem);
 }
 

@@ -25,8 +25,6 @@ struct ListedNode {
 
 const ListedNode* FindListed(const std::vector<ListedNode>& nodes, NodeId id);
 Result<std::string> NameOfMember(const std::vector<ListedNode>& members, NodeId id);
-// Returns the value of a field of CLUSTER INFO, or an empty text.
-std::string_view ClusterInfoField(std::string_view info, std::string_view name);
 
 class RemoteCluster {
  public:

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <thread>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/bootstrap/peer_survey.h"
 #include "server/cluster/cli/node_client.h"
 #include "server/cluster/cli/terminal_text.h"
@@ -80,13 +81,13 @@ std::optional<RemoteLeader> RemoteGroups::LookForLeader(const std::string& group
       AddCandidate(candidates, member.address);
       if (group == contact_group_) AddCandidate(contact_peers_, member.address);
     }
-    const auto id = ReadNodeId(ClusterInfoField(*info, "raft_leader_id"));
-    if (!id || ClusterInfoField(*info, "raft_role") != "leader") continue;
+    const auto id = ReadNodeId(FindInfoField(*info, "raft_leader_id"));
+    if (!id || FindInfoField(*info, "raft_role") != "leader") continue;
     return RemoteLeader{
         .address = node.address(),
         .id = *id,
-        .cluster_id = SurveyNumber(ClusterInfoField(*info, "cluster_id"), 16).value_or(0),
-        .term = std::string(ClusterInfoField(*info, "raft_term"))};
+        .cluster_id = ParseNumber<uint64_t>(FindInfoField(*info, "cluster_id"), 16).value_or(0),
+        .term = std::string(FindInfoField(*info, "raft_term"))};
   }
   return std::nullopt;
 }

@@ -13,6 +13,7 @@
 #include "engine/acl/user_file.h"
 #include "engine/core/live_settings.h"
 #include "engine/store.h"
+#include "engine/support/parse_text.h"
 #include "server/cluster/cli/remote_cluster.h"
 #include "server/cluster/cli/remote_groups.h"
 #include "server/cluster/cli/terminal_text.h"
@@ -86,7 +87,7 @@ Status RunUpgrade(const ClusterCommand& command, const config::Config& config) {
   const RemoteCluster cluster = HF_TRY(ReachRoot(groups));
   const ListedNode leader = HF_TRY(cluster.FindLeader());
   const std::string info = HF_TRY(cluster.Ask(leader, {"CLUSTER", "INFO"}));
-  if (ClusterInfoField(info, "cluster_level") == std::to_string(commands::kNewestLevel)) {
+  if (FindInfoField(info, "cluster_level") == std::to_string(commands::kNewestLevel)) {
     fmt::print("The cluster is at level {} already, and nothing was changed.\n",
                commands::kNewestLevel);
     return {};

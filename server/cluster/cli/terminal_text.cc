@@ -2,9 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <cstddef>
 #include <cstdio>
+
+#include "engine/support/parse_text.h"
 
 namespace holdfast::cluster {
 
@@ -13,8 +14,7 @@ std::optional<NodeId> ReadNodeId(std::string_view text) {
   constexpr size_t kLongDigits = 40;
   if (text.size() != kShortDigits && text.size() != kLongDigits) return std::nullopt;
   if (text.find_first_not_of("0123456789abcdefABCDEF") != text.npos) return std::nullopt;
-  NodeId id = 0;
-  std::from_chars(text.data(), text.data() + kShortDigits, id, 16);
+  const NodeId id = ParseNumber<NodeId>(text.substr(0, kShortDigits), 16).value_or(0);
   return id == 0 ? std::nullopt : std::optional(id);
 }
 

@@ -3,11 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
-#include <system_error>
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/parse_text.h"
 #include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 #include "server/cluster/log/raft_log.h"
@@ -37,8 +36,7 @@ class NodeFileWords {
 
   template <typename T>
   bool Number(T& number, int base) {
-    const std::string_view word = Next();
-    return std::from_chars(word.data(), word.data() + word.size(), number, base).ec == std::errc();
+    return ParseNumberInto(Next(), number, base);
   }
 
   template <typename T>

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "aof/check/check_report.h"
+#include "engine/support/printable.h"
 #include "holdfast/clock.h"
 #include "holdfast/logger.h"
 
@@ -27,7 +27,7 @@ class TransferReport {
       lines_ = 0;
     }
     if (lines_ == kLinesPerMinute) return;
-    std::string text = aof::Printable(line);
+    std::string text = Printable(line);
     if (++lines_ == kLinesPerMinute) text += " (further lines of this kind are omitted for now)";
     logger_->Write(level, text);
   }

@@ -2,12 +2,12 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <system_error>
 #include <utility>
 
 #include "aof/format/request_parser.h"
 #include "engine/acl/words.h"
+#include "engine/support/parse_text.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -17,13 +17,6 @@ constexpr size_t kStampWords = 3;
 
 std::unexpected<Error> InvalidGroupText(std::string_view what) {
   return MakeError(ErrorCode::kCorruption, fmt::format("{} is not valid", what));
-}
-
-template <typename Number>
-bool ReadGroupNumber(std::string_view word, int base, Number& number) {
-  const char* const end = word.data() + word.size();
-  const auto [stop, error] = std::from_chars(word.data(), end, number, base);
-  return error == std::errc() && stop == end;
 }
 
 std::string_view WordOrUnknown(std::string_view word) { return word.empty() ? kUnknownWord : word; }
@@ -45,12 +38,12 @@ std::string FormatLeaderNotice(const LeaderNotice& notice) {
 Result<LeaderNotice> ParseLeaderNotice(std::string_view text) {
   const std::vector<std::string_view> words = acl::SplitAtEach(text, " ");
   LeaderNotice notice;
-  const bool is_valid = words.size() >= 8 && ReadGroupNumber(words[0], 16, notice.cluster_id) &&
-                        ReadGroupNumber(words[2], 16, notice.sender_id) &&
-                        ReadGroupNumber(words[3], 10, notice.term) &&
-                        ReadGroupNumber(words[4], 16, notice.leader_id) &&
-                        ReadGroupNumber(words[6], 10, notice.address.port) &&
-                        ReadGroupNumber(words[7], 10, notice.address.peer_port);
+  const bool is_valid = words.size() >= 8 && ParseNumberInto(words[0], notice.cluster_id, 16) &&
+                        ParseNumberInto(words[2], notice.sender_id, 16) &&
+                        ParseNumberInto(words[3], notice.term) &&
+                        ParseNumberInto(words[4], notice.leader_id, 16) &&
+                        ParseNumberInto(words[6], notice.address.port) &&
+                        ParseNumberInto(words[7], notice.address.peer_port);
   // The host is shown to clients, inside lines of replies.
   if (!is_valid || acl::HasSpaces(words[5])) return InvalidGroupText("the notice of the leader");
   notice.group = KnownWord(words[1]);
@@ -66,8 +59,8 @@ void AppendSettingsStamp(const SettingsStamp& stamp, std::vector<std::string>& w
 
 Result<SettingsStamp> ParseSettingsStamp(std::span<const std::string_view> words) {
   SettingsStamp stamp;
-  if (words.size() != kStampWords || !ReadGroupNumber(words[0], 16, stamp.cluster_id) ||
-      !ReadGroupNumber(words[1], 10, stamp.term) || !ReadGroupNumber(words[2], 10, stamp.changes))
+  if (words.size() != kStampWords || !ParseNumberInto(words[0], stamp.cluster_id, 16) ||
+      !ParseNumberInto(words[1], stamp.term) || !ParseNumberInto(words[2], stamp.changes))
     return InvalidGroupText("the stamp of the shared settings");
   return stamp;
 }
@@ -90,7 +83,7 @@ Result<SettingsBundle> ParseSettingsBundle(std::string_view text) {
   SettingsBundle bundle;
   if (parser.Parse(text, parsed) != aof::RequestParser::Outcome::kComplete ||
       parser.consumed() != text.size() || parsed.args.size() < kStampWords + 2 ||
-      !ReadGroupNumber(parsed.args[kStampWords], 10, bundle.last_revocation))
+      !ParseNumberInto(parsed.args[kStampWords], bundle.last_revocation))
     return InvalidGroupText("the root's reply with the shared settings");
   const std::span<const std::string_view> items = parsed.args;
   bundle.stamp = HF_TRY(ParseSettingsStamp(items.first(kStampWords)));
@@ -114,8 +107,7 @@ std::optional<Result<std::string>> GroupReplyReader::Read(std::string_view bytes
     if (text_[0] == '-' && text_.size() == end + kLineEnd.size())
       return Result<std::string>(MakeError(ErrorCode::kDenied, std::string(line)));
     uint64_t length = 0;
-    if (text_[0] != '$' || !ReadGroupNumber(line, 10, length) || length > most_bytes_)
-      return invalid();
+    if (text_[0] != '$' || !ParseNumberInto(line, length) || length > most_bytes_) return invalid();
     length_ = length;
     text_.erase(0, end + kLineEnd.size());
   }

@@ -10,6 +10,7 @@
 #include "engine/core/map_keeper.h"
 #include "engine/execution/library_keeper.h"
 #include "engine/store.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/groups/group_texts.h"
 #include "server/cluster/groups/settings_writer.h"
@@ -29,7 +30,7 @@ ImportReceiver::~ImportReceiver() = default;
 Result<std::string> ImportReceiver::Serve(std::span<const std::string_view> request) {
   const std::string_view verb = request[0];
   const std::optional<uint64_t> attempt =
-      request.size() > 1 ? ParseMessageNumber<uint64_t>(request[1]) : std::nullopt;
+      request.size() > 1 ? ParseNumber<uint64_t>(request[1]) : std::nullopt;
   if (attempt && verb == "import-count") return Count(*attempt);
   if (attempt && verb == "import-functions") {
     const std::vector<std::string> codes(request.begin() + 2, request.end());
@@ -62,8 +63,8 @@ Result<std::string> ImportReceiver::Count(uint64_t attempt) {
 }
 
 Result<std::string> ImportReceiver::ServeBatch(uint64_t attempt, Words words) {
-  const std::optional<uint64_t> term = ParseMessageNumber<uint64_t>(words[0]);
-  const uint64_t batch = ParseMessageNumber<uint64_t>(words[1]).value_or(0);
+  const std::optional<uint64_t> term = ParseNumber<uint64_t>(words[0]);
+  const uint64_t batch = ParseNumber<uint64_t>(words[1]).value_or(0);
   if (!term || batch == 0) return InvalidGroupMessage("import request");
   if (*term != term_ || !role_.LeadsIn(term_))
     return MakeError(ErrorCode::kUnavailable, std::string(kNotLeaderSentence));

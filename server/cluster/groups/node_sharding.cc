@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/support/mutex.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/groups/group_network.h"
 #include "server/cluster/groups/group_texts.h"
@@ -84,7 +85,7 @@ class RunningNodeSharding final : public NodeSharding {
 
   // A group that has not been founded has the cluster ID 0.
   void NoteExpectedGroup(std::string_view name, std::string_view cluster_id) const {
-    const uint64_t id = ParseMessageNumber<uint64_t>(cluster_id, 16).value_or(0);
+    const uint64_t id = ParseNumber<uint64_t>(cluster_id, 16).value_or(0);
     if (id == 0 || id == parts_.node->cluster_id() || !commands::IsValidGroupName(name)) return;
     if (const auto attached = store()) attached->NoteForeignSearch(name);
   }

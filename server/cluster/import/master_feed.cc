@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/support/printable.h"
 #include "holdfast/number.h"
 
 namespace holdfast::cluster {
@@ -16,7 +17,7 @@ constexpr size_t kFeedBufferBytes = size_t{256} << 10;
 
 std::unexpected<Error> UnexpectedSyncReply(std::string_view reply) {
   return MakeError(ErrorCode::kUnsupported,
-                   fmt::format("it has answered PSYNC with '{}'", commands::Printable(reply)));
+                   fmt::format("it has answered PSYNC with '{}'", PrintableExcerpt(reply)));
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "engine/support/printable.h"
+#include "engine/support/request_text.h"
 #include "holdfast/number.h"
 
 namespace holdfast::cluster {
@@ -25,7 +27,7 @@ std::unexpected<Error> RefusedByRedis(std::string_view request, std::string_view
       passes ? ErrorCode::kUnavailable : ErrorCode::kDenied,
       fmt::format(
           "it has answered {} with '{}'{}", request,
-          commands::Printable(reply.substr(0, reply.find(", with args"))),
+          PrintableExcerpt(reply.substr(0, reply.find(", with args"))),
           needs_login ? "; set HOLDFAST_SOURCE_PASSWORD, and --masteruser for a user" : ""));
 }
 
@@ -48,7 +50,7 @@ Result<std::unique_ptr<RedisConnection>> RedisConnection::Open(const RedisAccess
 
 Status RedisConnection::Send(std::initializer_list<std::string_view> command) {
   std::string bytes;
-  commands::AppendCommand(bytes, {command.begin(), command.size()});
+  AppendRequest(bytes, {command.begin(), command.size()});
   const Status sent = link_->Write(bytes, io_timeout_);
   if (!sent) return BrokenRedisLink(sent.error());
   return {};

@@ -70,12 +70,4 @@ Result<std::vector<RedisNode>> ParseRedisNodes(std::string_view text) {
   return nodes;
 }
 
-std::string_view RedisInfoField(std::string_view info, std::string_view name) {
-  while (!info.empty()) {
-    std::string_view line = TakeRedisPart(info, '\n');
-    if (TakeRedisPart(line, ':') == name) return line.substr(0, line.find('\r'));
-  }
-  return {};
-}
-
 }  // namespace holdfast::cluster

@@ -22,7 +22,5 @@ struct RedisNode {
 
 // Returns the nodes in the order of their IDs. It fails with kCorruption.
 Result<std::vector<RedisNode>> ParseRedisNodes(std::string_view text);
-// Returns an empty text if INFO has no such field.
-std::string_view RedisInfoField(std::string_view info, std::string_view name);
 
 }  // namespace holdfast::cluster

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/support/parse_text.h"
+#include "engine/support/printable.h"
 #include "holdfast/number.h"
 
 namespace holdfast::cluster {
@@ -52,16 +54,16 @@ Result<std::vector<RedisMaster>> RedisSurvey::Take() {
 
 Result<std::vector<RedisMaster>> RedisSurvey::TakeThrough(const commands::Endpoint& contact) {
   const std::string info = HF_TRY(Ask(contact, {"INFO"}));
-  if (!RedisInfoField(info, "cluster_groups").empty()) {
+  if (!FindInfoField(info, "cluster_groups").empty()) {
     return AboutRedis(contact, ErrorCode::kUnsupported,
                       "it belongs to a cluster of Holdfast; import a backup of that cluster");
   }
-  if (RedisInfoField(info, "redis_mode") == "sentinel" ||
-      RedisInfoField(info, "server_mode") == "sentinel") {
+  if (FindInfoField(info, "redis_mode") == "sentinel" ||
+      FindInfoField(info, "server_mode") == "sentinel") {
     return AboutRedis(contact, ErrorCode::kUnsupported,
                       "it is a Sentinel; SENTINEL GET-MASTER-ADDR-BY-NAME names the primary");
   }
-  if (RedisInfoField(info, "cluster_enabled") != "1") {
+  if (FindInfoField(info, "cluster_enabled") != "1") {
     std::vector<RedisMaster> one = {{.node = {.id = {}, .endpoint = contact, .slots = ~SlotSet()}}};
     HF_TRY_STATUS(ReadPosition(one.front()));
     return one;
@@ -105,24 +107,24 @@ Result<std::vector<RedisMaster>> RedisSurvey::ListMasters(const commands::Endpoi
 Status RedisSurvey::ReadPosition(RedisMaster& master) {
   const commands::Endpoint& endpoint = master.node.endpoint;
   master.info = HF_TRY(Ask(endpoint, {"INFO"}));
-  if (RedisInfoField(master.info, "role") != "master") {
+  if (FindInfoField(master.info, "role") != "master") {
     const std::string primary =
-        commands::Printable(fmt::format("{}:{}", RedisInfoField(master.info, "master_host"),
-                                        RedisInfoField(master.info, "master_port")));
+        PrintableExcerpt(fmt::format("{}:{}", FindInfoField(master.info, "master_host"),
+                                     FindInfoField(master.info, "master_port")));
     const std::string_view advice =
         master.node.id.empty() ? "; abort any open import, and import from that primary" : "";
     return AboutRedis(endpoint, ErrorCode::kBusy,
                       fmt::format("it is a replica of {}{}", primary, advice));
   }
-  master.stream_id = RedisInfoField(master.info, "master_replid");
+  master.stream_id = FindInfoField(master.info, "master_replid");
   const int64_t offset =
-      ParseInteger(RedisInfoField(master.info, "master_repl_offset")).value_or(-1);
+      ParseInteger(FindInfoField(master.info, "master_repl_offset")).value_or(-1);
   if (offset < 0 || master.stream_id.empty())
     return AboutRedis(endpoint, ErrorCode::kUnsupported, "its INFO has no replication offset");
   master.offset = static_cast<uint64_t>(offset);
   for (const char* name : {"expired_keys", "evicted_keys", "expired_subkeys", "expired_fields"})
     master.own_deletions +=
-        static_cast<uint64_t>(ParseInteger(RedisInfoField(master.info, name)).value_or(0));
+        static_cast<uint64_t>(ParseInteger(FindInfoField(master.info, name)).value_or(0));
   return {};
 }
 

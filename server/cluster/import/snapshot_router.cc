@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/commands/network.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 #include "server/cluster/move/checkpoint_commands.h"
@@ -36,7 +36,7 @@ class BackupKeySink final : public MovedKeySink {
 
 std::unexpected<Error> UnreadableRdb(const ImportOrigin& origin, const Error& error) {
   return MakeError(error.code, fmt::format("the RDB file of {} cannot be imported: {}", origin.name,
-                                           commands::Printable(error.message)));
+                                           PrintableExcerpt(error.message)));
 }
 
 }  // namespace
@@ -134,7 +134,7 @@ Status SnapshotRouter::BeginKey(const ImportOrigin& origin, uint32_t database,
                      fmt::format("{} has the key '{}' in the slot {}, which it does not own; "
                                  "repair the Redis Cluster with 'redis-cli --cluster fix HOST:PORT "
                                  "--cluster-search-multiple-owners'",
-                                 origin.name, commands::Printable(key), slot));
+                                 origin.name, PrintableExcerpt(key), slot));
   }
   ++keys_;
   slots_.set(slot);

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "engine/commands/network.h"
+#include "engine/support/printable.h"
 #include "holdfast/text.h"
 #include "memtable/rdb/payload.h"
 
@@ -56,7 +56,7 @@ Result<std::vector<std::string>> SourceLibraries::Merge() const {
       if (known->second.second == code) continue;
       return MakeError(ErrorCode::kInvalidArgument,
                        fmt::format("the library '{}' has different code in {} and {}",
-                                   commands::Printable(name), known->second.first, source));
+                                   PrintableExcerpt(name), known->second.first, source));
     }
   }
   return merged;

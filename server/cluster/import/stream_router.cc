@@ -6,8 +6,8 @@
 #include <initializer_list>
 #include <string>
 
-#include "engine/commands/network.h"
 #include "engine/commands/sort/handlers.h"
+#include "engine/support/printable.h"
 #include "holdfast/text.h"
 
 namespace holdfast::cluster {
@@ -19,8 +19,8 @@ bool IsCommandAmong(std::string_view name, std::initializer_list<std::string_vie
 
 std::unexpected<Error> CannotRoute(ErrorCode code, const ImportOrigin& origin,
                                    std::string_view name, std::string_view remark) {
-  return MakeError(
-      code, fmt::format("{} has run '{}'{}", origin.name, commands::Printable(name), remark));
+  return MakeError(code,
+                   fmt::format("{} has run '{}'{}", origin.name, PrintableExcerpt(name), remark));
 }
 
 }  // namespace
@@ -72,7 +72,7 @@ Status StreamRouter::RouteByKeys(const ImportOrigin& origin, const commands::Com
       ErrorCode::kUnsupported, origin, args[0],
       fmt::format(" on '{}' and on a key of another group; give such keys one hash tag, or stop "
                   "the writers and import an RDB file",
-                  commands::Printable(first)));
+                  PrintableExcerpt(first)));
 }
 
 // A primary sends MSETNX and SMOVE only if they have taken effect.

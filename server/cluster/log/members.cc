@@ -3,10 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/parse_text.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -29,9 +29,7 @@ std::string_view TakeNoteField(std::string_view& rest, std::string_view separato
 // Returns 0 for text that is not a number. The comparison with the formatted note rejects it later.
 template <typename Number>
 Number NoteNumber(std::string_view text, int base = 10) {
-  Number number = 0;
-  const auto result = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return result.ec == std::errc() ? number : Number{0};
+  return ParseNumber<Number>(text, base).value_or(0);
 }
 
 void ReadNoteLine(std::string_view line, Members& members) {

@@ -2,12 +2,12 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "aof/format/crc32c.h"
+#include "engine/support/parse_text.h"
 #include "engine/support/whole_file.h"
 #include "holdfast/check.h"
 
@@ -36,12 +36,10 @@ Result<std::optional<VoteSlot>> ReadVoteSlot(File& file, size_t number) {
   HF_TRY(file.ReadAt(number * kVoteSlotBytes, text));
   // A field that cannot be read is 0, and the comparison below then rejects the slot.
   const auto field = [&text](std::string_view name) {
-    uint64_t value = 0;
+    constexpr size_t kDigits = 16;
     const size_t at = text.find(name);
-    if (at == std::string::npos) return value;
-    const auto result =
-        std::from_chars(text.data() + at + name.size(), text.data() + text.size(), value, 16);
-    return result.ec == std::errc() ? value : 0;
+    if (at == std::string::npos) return uint64_t{0};
+    return ParseNumber<uint64_t>(text.substr(at + name.size(), kDigits), 16).value_or(0);
   };
   const VoteSlot slot{field(",n="), {field(",t="), field(",for=")}};
   if (FormatVoteSlot(slot) != text) return std::nullopt;

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/commands/network.h"
 #include "engine/core/map_keeper.h"
 #include "engine/execution/stages/decided_call.h"
 #include "engine/execution/stages/lock_loaded.h"
 #include "engine/execution/state/command_traits.h"
 #include "engine/persistence/replay/replay.h"
 #include "engine/persistence/replay/replay_failures.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "server/cluster/raft/store_role.h"
 
@@ -146,7 +146,7 @@ Result<bool> IncomingCommands::Run(const MovedCommand& moved, const PreparedComm
     if (access.Peek(keys.front()) == nullptr) return true;
     return MakeError(ErrorCode::kInvalidArgument,
                      fmt::format("the key '{}' of database {} is in two sources",
-                                 commands::Printable(command.args[1]), moved.database));
+                                 PrintableExcerpt(command.args[1]), moved.database));
   }
   DecidedCall call(thread_, session_, command, keys, access, locks, moved.logged_ms);
   Invoke(thread_, call.context);

@@ -3,12 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <utility>
 
 #include "aof/format/crc32c.h"
 #include "engine/commands/slot_map.h"
+#include "engine/support/parse_text.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -108,9 +108,8 @@ Result<NodeAddress> ParsePeerAddress(std::string_view text) {
   const std::string_view digits = colon == text.npos ? "" : text.substr(colon + 1);
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  uint16_t port = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), port);
-  if (error != std::errc{} || end != digits.end() || port == 0 || !IsValidHost(host)) {
+  const uint16_t port = ParseNumber<uint16_t>(digits).value_or(0);
+  if (port == 0 || !IsValidHost(host)) {
     return MakeError(ErrorCode::kInvalidArgument,
                      fmt::format("'{}' is not an address of the form HOST:PORT", text));
   }

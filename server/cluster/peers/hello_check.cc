@@ -2,18 +2,9 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
+#include "engine/support/printable.h"
 
 namespace holdfast::cluster {
-namespace {
-
-std::string PrintableCertificateName(std::string_view name) {
-  std::string shown(name.substr(0, 128));
-  std::ranges::replace_if(shown, [](char c) { return c < ' ' || c > '~'; }, '?');
-  return shown;
-}
-
-}  // namespace
 
 std::string CheckHello(const Hello& own, const Hello& peer, std::string_view certificate_name) {
   const auto differs = [&](std::string_view what, const auto& theirs, const auto& ours) {
@@ -22,7 +13,7 @@ std::string CheckHello(const Hello& own, const Hello& peer, std::string_view cer
   };
   if (certificate_name.empty() || !IdFitsName(peer.id, certificate_name)) {
     return fmt::format("the id of node {} does not belong to the name '{}' in its certificate",
-                       NodeIdText(peer.id), PrintableCertificateName(certificate_name));
+                       NodeIdText(peer.id), PrintableExcerpt(certificate_name, 128));
   }
   if (own.cluster_id != 0 && peer.cluster_id != 0) {
     if (peer.cluster_id != own.cluster_id) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/config/config_values.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/shard/group_messages.h"
 #include "server/cluster/shard/message_text.h"
@@ -18,15 +19,14 @@ Result<commands::MapGroup> ParseNewGroup(std::string_view name, std::string_view
                                          std::span<const std::string_view> member) {
   HF_CHECK(member.size() == 4);
   HF_TRY_STATUS(CheckGroupName(name));
-  const uint64_t group_id = ParseMessageNumber<uint64_t>(cluster_id, 16).value_or(0);
-  const auto node_id = ParseMessageNumber<uint64_t>(member[0], 16);
+  const uint64_t group_id = ParseNumber<uint64_t>(cluster_id, 16).value_or(0);
+  const auto node_id = ParseNumber<uint64_t>(member[0], 16);
   if (group_id == 0 || !node_id)
     return RefuseRequest("IDs must be hexadecimal numbers, and a cluster ID must not be 0");
-  const auto port = ParseMessageNumber<uint16_t>(member[2]);
-  const commands::NodeAddress address{
-      .host = std::string(member[1]),
-      .port = port.value_or(0),
-      .peer_port = ParseMessageNumber<uint16_t>(member[3]).value_or(0)};
+  const auto port = ParseNumber<uint16_t>(member[2]);
+  const commands::NodeAddress address{.host = std::string(member[1]),
+                                      .port = port.value_or(0),
+                                      .peer_port = ParseNumber<uint16_t>(member[3]).value_or(0)};
   if (!port || !IsValidMapAddress(address))
     return RefuseRequest("the member needs a valid host, port and peer port");
   return commands::MapGroup{.name = std::string(name),

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/shard/group_messages.h"
 #include "server/cluster/shard/group_reporter.h"
 #include "server/cluster/shard/leader_term.h"
@@ -102,8 +103,8 @@ Result<std::string> TermLeader::Serve(std::span<const std::string_view> request)
 Result<std::string> TermLeader::ServeGroup(const commands::Placement& own,
                                            std::span<const std::string_view> request) {
   const std::string_view verb = request[0];
-  const std::optional<uint64_t> receiver_id = ParseMessageNumber<uint64_t>(request[1], 16);
-  const std::optional<uint64_t> sender_id = ParseMessageNumber<uint64_t>(request[2], 16);
+  const std::optional<uint64_t> receiver_id = ParseNumber<uint64_t>(request[1], 16);
+  const std::optional<uint64_t> sender_id = ParseNumber<uint64_t>(request[2], 16);
   if (!receiver_id || !sender_id) return InvalidGroupMessage("cluster ID");
   const bool is_addressed =
       verb == "inspect" ? request[3] == own.name() : *receiver_id == term_.cluster_id();

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/shard/message_text.h"
 #include "server/cluster/shard/planner.h"
 
@@ -47,8 +48,8 @@ std::string InvalidateImport(commands::SlotMap& map) {
 Result<std::string> ImportCoordinator::Serve(commands::SlotMap map,
                                              std::span<const std::string_view> request) {
   const std::string_view step = request[1];
-  const std::optional<uint64_t> owner = ParseMessageNumber<uint64_t>(request[2], 16);
-  const std::optional<uint64_t> attempt = ParseMessageNumber<uint64_t>(request[3]);
+  const std::optional<uint64_t> owner = ParseNumber<uint64_t>(request[2], 16);
+  const std::optional<uint64_t> attempt = ParseNumber<uint64_t>(request[3]);
   if (!owner || !attempt) return InvalidGroupMessage("import request");
   if (step == "begin") return Begin(map, *owner, request[4] == "1");
   if (step == "abort") return Abort(map, *owner);

@@ -2,23 +2,15 @@
 // groups"). These are values and plain functions for any thread. The readers trust no byte.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/result.h"
 
 namespace holdfast::cluster {
-
-template <typename Number>
-std::optional<Number> ParseMessageNumber(std::string_view word, int base = 10) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(word.begin(), word.end(), number, base);
-  if (error != std::errc{} || end != word.end()) return std::nullopt;
-  return number;
-}
 
 // Reads the words of one line. After a missing or invalid word, IsComplete is false.
 class WordReader {
@@ -28,7 +20,7 @@ class WordReader {
   std::string_view Word();
   template <typename Number>
   void Read(Number& number, int base = 10) {
-    const std::optional<Number> parsed = ParseMessageNumber<Number>(Word(), base);
+    const std::optional<Number> parsed = ParseNumber<Number>(Word(), base);
     is_valid_ = is_valid_ && parsed.has_value();
     number = parsed.value_or(0);
   }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/shard/message_text.h"
 
@@ -84,7 +85,7 @@ void WantQuotas(commands::SlotMap& map, const ShardHomes& homes, ShardCounts quo
 Status SetGroupWeight(commands::SlotMap& map, std::string_view word) {
   const size_t equals = word.find('=');
   const std::optional<uint32_t> weight =
-      ParseMessageNumber<uint32_t>(equals == word.npos ? "" : word.substr(equals + 1));
+      ParseNumber<uint32_t>(equals == word.npos ? "" : word.substr(equals + 1));
   if (!weight || *weight > commands::kMostGroupWeight) {
     return RefuseRequest(fmt::format("a weight must have the form NAME=N, with N from 0 to {}",
                                      commands::kMostGroupWeight));

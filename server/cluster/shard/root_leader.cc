@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/shard/groups_view.h"
 #include "server/cluster/shard/message_text.h"
@@ -164,7 +165,7 @@ Result<std::string> RootLeader::Add(Words request) {
   const commands::MapGroup group =
       HF_TRY(ParseNewGroup(request[1], request[2], request.subspan(3, 4)));
   if (request.size() > 7) {
-    const std::optional<uint64_t> root_id = ParseMessageNumber<uint64_t>(request[7], 16);
+    const std::optional<uint64_t> root_id = ParseNumber<uint64_t>(request[7], 16);
     if (root_id != uint64_t{0} && root_id != term_.cluster_id())
       return RefuseRequest("the group was prepared for a root with another cluster ID");
   }
@@ -174,7 +175,7 @@ Result<std::string> RootLeader::Add(Words request) {
 
 Result<std::string> RootLeader::Hold(const commands::SlotMap& map, std::string_view word) {
   constexpr uint32_t kMostHoldSeconds = 86'400;
-  const std::optional<uint32_t> seconds = ParseMessageNumber<uint32_t>(word);
+  const std::optional<uint32_t> seconds = ParseNumber<uint32_t>(word);
   if (!seconds || *seconds > kMostHoldSeconds)
     return RefuseRequest(fmt::format("moves can be held for 0 to {} seconds", kMostHoldSeconds));
   scheduler_.HoldUntil(term_.NowMs() + int64_t{*seconds} * 1000);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <charconv>
 #include <utility>
 
 #include "aof/format/request_parser.h"
@@ -14,6 +13,7 @@
 #include "engine/execution/cluster/command_route.h"
 #include "engine/execution/state/command_traits.h"
 #include "engine/mail/mailbox.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/net/connection.h"
 #include "server/net/forward/client_links.h"
@@ -46,9 +46,7 @@ std::optional<NamedClient> FindNamedClient(const commands::CommandEntry& entry,
   if (named.argument == 0 || named.argument >= args.size()) return std::nullopt;
   // An argument that is not a valid id is passed on unchanged, and the leader rejects it.
   const std::string_view digits = args[named.argument];
-  const char* end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, named.id);
-  if (error != std::errc() || stop != end || digits.front() == '0' || named.id > INT64_MAX)
+  if (!ParseNumberInto(digits, named.id) || digits.front() == '0' || named.id > INT64_MAX)
     return std::nullopt;
   return named;
 }
@@ -191,13 +189,8 @@ bool BatchBuilder::AddFollower(const PreparedCommand& command) {
 bool BatchBuilder::AddSelect(const PreparedCommand& select) {
   if (!MayMatchReplies() || connection_.session().reply_mode != commands::ReplyMode::kOn)
     return false;
-  const std::string_view digits = select.args[1];
-  const char* end = digits.data() + digits.size();
-  int database = 0;
-  const auto [stop, error] = std::from_chars(digits.data(), end, database);
-  if (error != std::errc() || stop != end || database < 0 ||
-      database >= store_.config().Integer("databases"))
-    return false;
+  const int database = ParseNumber<int>(select.args[1]).value_or(-1);
+  if (database < 0 || database >= store_.config().Integer("databases")) return false;
   Add(*select.entry, select.args);
   EndStep({.database = database});
   return true;

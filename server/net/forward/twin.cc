@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "engine/commands/network.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "server/net/peer/tunnel_client.h"
 
@@ -81,7 +81,7 @@ void Twin::Dispatch(ReplyScanner::Found found, std::string_view frame) {
     // Before the greeting, a reply can only be the refusal of the opening.
     if (!open_)
       return listener_.OnBroken("the connection was refused: " +
-                                commands::Printable(frame.substr(0, frame.find('\r'))));
+                                PrintableExcerpt(frame.substr(0, frame.find('\r'))));
     return listener_.OnFrame(frame, found == ReplyScanner::Found::kPush);
   }
   const std::optional<TwinNotice> notice = DecodeTwinNotice(frame);

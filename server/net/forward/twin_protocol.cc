@@ -2,7 +2,6 @@
 
 #include <array>
 #include <atomic>
-#include <charconv>
 #include <limits>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "engine/execution/cluster/command_route.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/session/client_state.h"
+#include "engine/support/parse_text.h"
 #include "server/net/forward/reply_scanner.h"
 
 namespace holdfast::server {
@@ -73,11 +73,8 @@ class TwinFieldReader {
   }
   template <typename T>
   T Number(T most = std::numeric_limits<T>::max()) {
-    const std::string_view digits = Text();
-    const char* end = digits.data() + digits.size();
     uint64_t value = 0;
-    const auto [stop, error] = std::from_chars(digits.data(), end, value);
-    ok_ = ok_ && error == std::errc() && stop == end && value <= static_cast<uint64_t>(most);
+    ok_ = ParseNumberInto(Text(), value) && ok_ && value <= static_cast<uint64_t>(most);
     return static_cast<T>(ok_ ? value : 0);
   }
   SessionSettings Settings() {

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/support/parse_text.h"
 #include "server/cluster/shard/message_text.h"
 #include "tests/cluster/shard_simulation/runs.h"
 
@@ -37,8 +38,8 @@ std::string RunSeeds(uint64_t first, uint64_t last, bool prints_log) {
 
 int Main(std::string_view option, std::string_view value) {
   const size_t dash = value.find('-');
-  const uint64_t first = ParseMessageNumber<uint64_t>(value.substr(0, dash)).value_or(0);
-  const uint64_t last = ParseMessageNumber<uint64_t>(value.substr(dash + 1)).value_or(0);
+  const uint64_t first = ParseNumber<uint64_t>(value.substr(0, dash)).value_or(0);
+  const uint64_t last = ParseNumber<uint64_t>(value.substr(dash + 1)).value_or(0);
   if (option == "--seeds" && first > 0 && first <= last) {
     const std::string failure = RunSituations();
     return Conclude(failure.empty() ? RunSeeds(first, last, false) : failure);

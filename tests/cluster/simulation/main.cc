@@ -5,7 +5,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -17,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/cluster/raft/libraft.h"
 #include "tests/cluster/simulation/scenario.h"
@@ -47,12 +47,6 @@ struct Progress {
   Counts counts;
 };
 
-std::optional<uint64_t> ParseNumber(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
 std::optional<Arguments> ParseArguments(std::span<char*> words) {
   Arguments arguments;
   for (size_t i = 0; i < words.size(); ++i) {
@@ -62,11 +56,12 @@ std::optional<Arguments> ParseArguments(std::span<char*> words) {
       continue;
     }
     const std::string_view value = ++i < words.size() ? words[i] : "";
-    const std::optional<uint64_t> number = ParseNumber(value);
+    const std::optional<uint64_t> number = ParseNumber<uint64_t>(value);
     if (name == "--seeds") {
       const size_t dash = value.find('-');
-      const std::optional<uint64_t> first = ParseNumber(value.substr(0, dash));
-      arguments.last_seed = dash == value.npos ? first : ParseNumber(value.substr(dash + 1));
+      const std::optional<uint64_t> first = ParseNumber<uint64_t>(value.substr(0, dash));
+      arguments.last_seed =
+          dash == value.npos ? first : ParseNumber<uint64_t>(value.substr(dash + 1));
       if (!first || arguments.last_seed < first) return std::nullopt;
       arguments.first_seed = *first;
     } else if (name == "--seconds" && number && *number > 0) {

@@ -12,7 +12,6 @@
 #include "server/monitor/http_message.h"
 #include "server/monitor/metric_name.h"
 #include "server/monitor/metrics_text.h"
-#include "server/monitor/printable.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -101,15 +100,6 @@ TEST(MetricsTextTest, RecordsHaveLabels) {
                               R"(memory_factor="0.5"} 0.25)"));
   EXPECT_THAT(text, Not(HasSubstr("holdfast_advice_memory_factor")));
   EXPECT_THAT(text, HasSubstr(R"(holdfast_new_size_bytes{id="a\"\\x0a"} 7)"));
-}
-
-TEST(PrintableTest, KeepsOnlyValidAndVisibleCharacters) {
-  EXPECT_EQ(Printable("aé€😀<"), "aé€😀<");
-  EXPECT_EQ(Printable(std::string_view("\0\x7f\\x00", 6)), R"(\x00\x7f\\x00)");
-  EXPECT_EQ(Printable("\xc0\xaf"), R"(\xc0\xaf)");                  // an overlong form
-  EXPECT_EQ(Printable("\xed\xa0\x80"), R"(\xed\xa0\x80)");          // a surrogate
-  EXPECT_EQ(Printable("\xf4\x90\x80\x80"), R"(\xf4\x90\x80\x80)");  // above U+10FFFF
-  EXPECT_EQ(Printable("\xe2\x82"), R"(\xe2\x82)");                  // a truncated character
 }
 
 TEST(HttpMessageTest, RequestMayBeSplitAtAnyByte) {

@@ -11,6 +11,7 @@
 
 #include "aof/read/log_batch.h"
 #include "engine/execution/state/group_buffer.h"
+#include "engine/support/request_text.h"
 #include "engine/system_clock.h"
 
 namespace holdfast {
@@ -20,7 +21,7 @@ using CommandWords = std::vector<std::string_view>;
 
 std::string Encoded(std::initializer_list<CommandWords> commands) {
   std::string bytes;
-  for (const CommandWords& command : commands) commands::AppendCommand(bytes, command);
+  for (const CommandWords& command : commands) AppendRequest(bytes, command);
   return bytes;
 }
 

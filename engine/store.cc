@@ -96,7 +96,7 @@ Result<std::unique_ptr<Store>> Store::Open(const StoreParts& parts) {
   auto store = Create(parts);
   const Status recovered = store ? (*store)->Recover() : Status{};
   if (store && recovered) return store;
-  return std::unexpected(WithAdvice(store ? recovered.error() : store.error(), *parts.config));
+  return std::unexpected(WithAdvice(store ? recovered.error() : store.error(), parts));
 }
 
 Result<std::unique_ptr<Store>> Store::Create(const StoreParts& parts) {

@@ -157,8 +157,8 @@ holdfast::Status Announce(Config& config, holdfast::FileSystem& files, ServerLog
   return {};
 }
 
-int Fail(ServerLog& log, const Config& config, const holdfast::Error& error) {
-  log.Write(LogLevel::kWarning, holdfast::WithAdvice(error, config).message);
+int Fail(ServerLog& log, const holdfast::StoreParts& parts, const holdfast::Error& error) {
+  log.Write(LogLevel::kWarning, holdfast::WithAdvice(error, parts).message);
   return 1;
 }
 
@@ -220,9 +220,7 @@ class Service {
     try {
       return StartParts();
     } catch (const std::exception& error) {
-      // Asio and std::thread throw where the system has no more files, threads or memory for them.
-      return holdfast::MakeError(holdfast::ErrorCode::kIoError,
-                                 fmt::format("could not start: {}", error.what()));
+      return holdfast::CouldNotStart(error);
     }
   }
 
@@ -238,7 +236,7 @@ class Service {
     const holdfast::Status recovered = recovery_->Finish();
     const holdfast::Status closed = store_->Close();
     if (!pid_file_.empty()) holdfast::server::RemovePidFile(pid_file_);
-    if (!recovered) return Fail(log_, config_, recovered.error());
+    if (!recovered) return Fail(log_, parts_, recovered.error());
     if (!closed) {
       log_.Write(LogLevel::kWarning, closed.error().message);
       return 1;
@@ -296,15 +294,15 @@ int Serve(const holdfast::StoreParts& parts, Supervisor& supervisor, ServerLog& 
   Config& config = *parts.config;
   if (holdfast::cluster::HasInitialGroup(config))
     return holdfast::server::RunNodeService(parts, std::nullopt, supervisor);
-  auto identity = holdfast::cluster::ReadNodeIdentity(*parts.file_system, config);
+  auto identity = holdfast::cluster::ReadNodeIdentity(parts);
   if (!identity) {
-    log.Write(LogLevel::kWarning, holdfast::server::NodeAdvice(identity.error(), config));
+    log.Write(LogLevel::kWarning, holdfast::server::NodeAdvice(identity.error(), parts));
     return 1;
   }
   if (identity->has_value()) return holdfast::server::RunNodeService(parts, *identity, supervisor);
   // A node whose volume is missing must not serve an empty store at the cluster's address.
   if (!config.Text("cluster-tls-cert-file").empty()) {
-    return Fail(log, config,
+    return Fail(log, parts,
                 {holdfast::ErrorCode::kInvalidArgument,
                  "cluster-tls-cert-file is set, but the data directory does not belong to a "
                  "cluster. Run 'holdfast-server cluster init', 'join' or 'replace' with this "
@@ -318,7 +316,7 @@ int Serve(const holdfast::StoreParts& parts, Supervisor& supervisor, ServerLog& 
               "'holdfast-server cluster join' with this configuration to make it a node.");
   }
   Service service(parts, supervisor, log);
-  if (auto started = service.Start(); !started) return Fail(log, config, started.error());
+  if (auto started = service.Start(); !started) return Fail(log, parts, started.error());
   return service.Run();
 }
 
@@ -348,9 +346,10 @@ int main(int argc, char** argv) {
   log.SetLevel(LevelOf(config));
   if (holdfast::server::RunsInContainerImage()) {
     if (auto usable = holdfast::server::PrepareContainerVolume(config); !usable)
-      return Fail(log, config, usable.error());
+      return Fail(log, {.config = &config}, usable.error());
   }
-  if (auto opened = OpenLog(config, files, log); !opened) return Fail(log, config, opened.error());
+  if (auto opened = OpenLog(config, files, log); !opened)
+    return Fail(log, {.config = &config}, opened.error());
   const holdfast::server::CrashReport crash_report(config, log);
   const auto level =
       config.AfterChange({"loglevel"}, [&log](const Config& now) { log.SetLevel(LevelOf(now)); });
@@ -361,7 +360,8 @@ int main(int argc, char** argv) {
   holdfast::server::FollowMemoryLimit(static_cast<uint64_t>(config.Integer("maxmemory")));
   Supervisor supervisor(config, log);
   if (config.Bool("daemonize") && !supervisor.present()) Daemonize();
-  if (auto fit = Announce(config, files, log); !fit) return Fail(log, config, fit.error());
+  if (auto fit = Announce(config, files, log); !fit)
+    return Fail(log, {.config = &config}, fit.error());
   holdfast::server::TlsDialer dialer(config);
   parts.dialer = &dialer;
   parts.logger = &log;

@@ -1,7 +1,5 @@
 #include "server/node_service.h"
 
-#include <fmt/core.h>
-
 #include <asio/io_context.hpp>
 #include <csignal>
 #include <cstdlib>
@@ -28,10 +26,9 @@
 namespace holdfast::server {
 
 // The node has not been able to repair itself.
-std::string NodeAdvice(const Error& error, const config::Config& config) {
-  if (error.code != ErrorCode::kCorruption) return WithAdvice(error, config).message;
-  if (error.message.contains("cluster replace") || error.message.contains("--skip-damaged"))
-    return error.message;
+std::string NodeAdvice(const Error& error, const StoreParts& parts) {
+  if (error.code != ErrorCode::kCorruption) return WithAdvice(error, parts).message;
+  if (parts.failures->Of(error) == FailureCause::kDamageWithAdvice) return error.message;
   return error.message +
          "; if a majority of the members is intact, empty the data directory and use "
          "'holdfast-server cluster replace'";
@@ -49,7 +46,7 @@ class NodeService {
         pid_file_(PidFilePath(config_, supervisor.present())) {}
 
   Status Start(const std::optional<cluster::NodeIdentity>& identity) {
-    HF_TRY_STATUS(cluster::CheckLibraft());
+    HF_TRY_STATUS(parts_.failures->Note(cluster::CheckLibraft(), FailureCause::kRefusalWithAdvice));
     HF_TRY_STATUS(PrepareProcess());
     HF_TRY_STATUS(monitor_.Start(config_, log_));
     cluster::ServedNodeOptions options{
@@ -82,7 +79,7 @@ class NodeService {
     monitor_.StopListening();
     const Status stopped = node_->Stop();
     if (!stopped) {
-      log_.Write(LogLevel::kWarning, NodeAdvice(stopped.error(), config_));
+      log_.Write(LogLevel::kWarning, NodeAdvice(stopped.error(), parts_));
       Exit(1);  // A script may still be running in the store.
     }
     signals_.reset();
@@ -102,8 +99,7 @@ class NodeService {
                        [this](const commands::ShutdownRequest& request) { OnSignal(request); });
       return {};
     } catch (const std::exception& error) {
-      // Asio and std::thread throw if the system has no descriptors, threads or memory left.
-      return MakeError(ErrorCode::kIoError, fmt::format("could not start: {}", error.what()));
+      return CouldNotStart(error);
     }
   }
 
@@ -151,7 +147,7 @@ int RunNodeService(const StoreParts& parts, const std::optional<cluster::NodeIde
   NodeService service(parts, supervisor);
   const Status started = service.Start(identity);
   if (started) return service.Run();
-  parts.logger->Write(LogLevel::kWarning, NodeAdvice(started.error(), *parts.config));
+  parts.logger->Write(LogLevel::kWarning, NodeAdvice(started.error(), parts));
   return 1;
 }
 

@@ -14,7 +14,7 @@
 namespace holdfast::server {
 
 // Returns the message of a node's error, followed by what the operator can do.
-std::string NodeAdvice(const Error& error, const config::Config& config);
+std::string NodeAdvice(const Error& error, const StoreParts& parts);
 
 // `parts.logger` must not be null. If the store cannot be closed, this ends the process itself.
 // Without an identity, the node has `cluster-initial-group` and reads its directory itself.

@@ -232,7 +232,7 @@ std::vector<std::string> CheckReport::CheckpointLines(bool of_node) const {
   for (const CheckedCheckpoint& checkpoint : checkpoints_) {
     if (!checkpoint.damage.empty()) {
       lines.push_back(Printable(checkpoint.damage));
-      if (!of_node && checkpoint.damage.ends_with(kRestorableRemark)) {
+      if (!of_node && checkpoint.restorable) {
         lines.back() += " (--fix restores it)";
       } else if (checkpoint.older) {
         lines.back() += not_needed;

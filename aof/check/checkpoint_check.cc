@@ -101,7 +101,15 @@ Result<std::unique_ptr<CheckpointSource>> CheckpointCheck::Open(const std::strin
     return MakeError(ErrorCode::kUnsupported,
                      fmt::format("{} is a checkpoint, which this program cannot read", path));
   }
-  return opener_(files_, path);
+  OpenedCheckpoint opened = opener_(files_, path);
+  last_damage_is_restorable_ = !opened && opened.error().restorable;
+  return opened;
+}
+
+Status CheckpointCheck::ReadSource(CheckpointSource& source, CheckpointVisitor& visitor) {
+  Status read = source.Read(visitor, progress_);
+  last_damage_is_restorable_ = !read && source.damage_is_restorable();
+  return read;
 }
 
 Result<std::unique_ptr<CheckpointSource>> CheckpointCheck::OpenListed(
@@ -187,7 +195,7 @@ Result<CheckedCheckpoint> CheckpointCheck::ReadListed(const LogLocation& locatio
                                                       const CheckpointEntry& entry,
                                                       CheckpointVisitor& visitor) {
   const auto source = HF_TRY(OpenListed(location, entry));
-  HF_TRY_STATUS(source->Read(visitor, progress_));
+  HF_TRY_STATUS(ReadSource(*source, visitor));
   return Describe(JoinPath(location.directory, entry.name), *source);
 }
 
@@ -198,6 +206,7 @@ void CheckpointCheck::NoteDamage(const LogLocation& location, const CheckpointEn
   damaged.path = JoinPath(location.directory, entry.name);
   damaged.id = entry.id;
   damaged.damage = error.message;
+  damaged.restorable = last_damage_is_restorable_;
   checked_.insert(checked_.begin(), std::move(damaged));
 }
 
@@ -217,10 +226,11 @@ Status CheckpointCheck::Read(const LogLocation& location, CheckpointVisitor& vis
 Status CheckpointCheck::ReadAlone(const std::string& path, CheckpointVisitor& visitor) {
   HF_CHECK(checked_.empty());
   const auto source = HF_TRY(Open(path));
-  Status read = source->Read(visitor, progress_);
+  Status read = ReadSource(*source, visitor);
   if (!read && read.error().code != ErrorCode::kCorruption) return read;
   checked_.push_back(HF_TRY(Describe(path, *source)));
   if (!read) checked_.back().damage = read.error().message;
+  checked_.back().restorable = last_damage_is_restorable_;
   return read;
 }
 

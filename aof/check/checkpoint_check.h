@@ -71,6 +71,7 @@ struct CheckedCheckpoint {
   std::string damage;
   std::string damaged_log;        // what is wrong with the log from it to the next sound one
   bool has_damaged_keys = false;  // Its files are sound all the same.
+  bool restorable = false;        // The damaged files have a sound second copy.
   bool older = false;             // than the one that the data set begins at
 
   bool sound() const {
@@ -121,6 +122,9 @@ class CheckpointCheck {
   // The manifest is changed: what it does not name any more is forgotten.
   void KeepListed(const Manifest& manifest);
 
+  // Returns whether the latest attempt to open or read a checkpoint has failed only because of
+  // files that have a sound second copy.
+  bool last_damage_is_restorable() const { return last_damage_is_restorable_; }
   // Returns what was noted about a checkpoint, which must have been read.
   const CheckedCheckpoint& Of(const std::string& path) const;
   // All that were read, or could not be, oldest first.
@@ -131,6 +135,7 @@ class CheckpointCheck {
  private:
   Status KeepAside(const std::string& directory, std::span<const LogFileEntry> files);
   Result<std::unique_ptr<CheckpointSource>> Open(const std::string& path);
+  Status ReadSource(CheckpointSource& source, CheckpointVisitor& visitor);
   Result<CheckedCheckpoint> ReadListed(const LogLocation& location, const CheckpointEntry& entry,
                                        CheckpointVisitor& visitor);
   void NoteDamage(const LogLocation& location, const CheckpointEntry& entry, const Error& error);
@@ -145,6 +150,7 @@ class CheckpointCheck {
   std::vector<CheckedCheckpoint> checked_;
   std::vector<std::string> side_files_;
   uint64_t first_frame_ = 1;
+  bool last_damage_is_restorable_ = false;
 };
 
 }  // namespace holdfast::aof

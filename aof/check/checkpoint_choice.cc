@@ -13,17 +13,14 @@
 namespace holdfast::aof {
 namespace {
 
-bool IsRestorableDamage(const Error& error) { return error.message.ends_with(kRestorableRemark); }
-
 std::unexpected<Error> WithRestoreAdvice(Error error) {
-  HF_CHECK(IsRestorableDamage(error));
+  HF_CHECK(error.code == ErrorCode::kCorruption);
   error.message +=
       "; --fix restores it, and a server that starts does so for its newest checkpoint";
   return std::unexpected(std::move(error));
 }
 
 std::unexpected<Error> NoWayBack(Error error, const LogLocation& location) {
-  if (IsRestorableDamage(error)) return WithRestoreAdvice(std::move(error));
   const std::vector<CheckpointEntry>& all = location.manifest.checkpoints;
   const auto tried = std::ranges::find(all, *location.checkpoint);
   HF_CHECK(tried != all.end());
@@ -59,10 +56,12 @@ Result<CheckpointChoice> CheckpointChooser::ReadListed(LogLocation& location) {
 // Returns an error if the search ends at this checkpoint.
 Status CheckpointChooser::NoteDamaged(const LogLocation& location, const Error& error) {
   if (error.code != ErrorCode::kCorruption) return std::unexpected(error);
-  if (IsRestorableDamage(error) && !options_.exports()) return WithRestoreAdvice(error);
+  const bool restorable = checkpoints_.last_damage_is_restorable();
+  if (restorable && !options_.exports()) return WithRestoreAdvice(error);
   const bool is_first = !first_error_;
   if (is_first) {
     first_error_ = error;
+    first_is_restorable_ = restorable;
     newest_ = StartFindings::Checkpoint::kUnusable;
   }
   if (salvageable_ || tools_.store.checkpoint_repair == nullptr) return {};
@@ -95,7 +94,9 @@ CheckpointChoice CheckpointChooser::ChooseSound(const std::string& path) {
 
 Result<CheckpointChoice> CheckpointChooser::ChooseSalvageable(LogLocation& location) {
   HF_CHECK(first_error_.has_value());
-  if (!salvageable_) return NoWayBack(*first_error_, location);
+  if (!salvageable_)
+    return first_is_restorable_ ? WithRestoreAdvice(*first_error_)
+                                : NoWayBack(*first_error_, location);
   if (options_.truncate_to_timestamp && !options_.exports()) {
     return MakeError(ErrorCode::kCorruption,
                      first_error_->message +
@@ -108,7 +109,7 @@ Result<CheckpointChoice> CheckpointChooser::ChooseSalvageable(LogLocation& locat
 
 Result<CheckpointChoice> CheckpointChooser::ReadAlone(const std::string& path) {
   const Status read = checkpoints_.ReadAlone(path, sink_);
-  if (!read && IsRestorableDamage(read.error())) return WithRestoreAdvice(read.error());
+  if (!read && checkpoints_.last_damage_is_restorable()) return WithRestoreAdvice(read.error());
   // A checkpoint is noted if its metadata is sound.
   if (!read && (checkpoints_.checked().empty() || tools_.store.checkpoint_repair == nullptr))
     return std::unexpected(read.error());

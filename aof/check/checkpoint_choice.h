@@ -55,6 +55,7 @@ class CheckpointChooser {
   CheckpointCheck& checkpoints_;
   DataSink& sink_;
   std::optional<Error> first_error_;
+  bool first_is_restorable_ = false;
   std::optional<Salvageable> salvageable_;  // This is the newest one whose metadata is sound.
   StartFindings::Checkpoint newest_ = StartFindings::Checkpoint::kSound;
 };

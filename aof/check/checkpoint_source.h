@@ -20,10 +20,6 @@
 
 namespace holdfast::aof {
 
-// The error of a CheckpointOpener ends with this if the damaged file has a sound second copy.
-inline constexpr std::string_view kRestorableRemark =
-    "; no data is lost, because the file has a sound copy";
-
 // One key. The views hold until Piece or Row is called again.
 struct CheckpointRow {
   uint32_t database = 0;
@@ -66,6 +62,8 @@ class CheckpointSource {
   virtual uint32_t highest_database() const { return 0; }
   // Returns whether a server opens it, if only its tables are damaged.
   virtual bool OpensInServer() { return false; }
+  // Returns whether Read has failed only because of files that have a sound second copy.
+  virtual bool damage_is_restorable() const { return false; }
   // Says what is wrong with one copy of what the checkpoint holds twice. No data is lost by that.
   virtual Status CheckCopies() const { return {}; }
 
@@ -76,8 +74,15 @@ class CheckpointSource {
   virtual Status Read(CheckpointVisitor& visitor, const Progress& progress) = 0;
 };
 
+struct CheckpointOpenError : Error {
+  // NOLINTNEXTLINE(google-explicit-constructor): an opener may return a plain Result.
+  CheckpointOpenError(Error error) : Error(std::move(error)) {}
+  bool restorable = false;  // The damaged files have a sound second copy.
+};
+using OpenedCheckpoint = std::expected<std::unique_ptr<CheckpointSource>, CheckpointOpenError>;
+
 // Opens the checkpoint in a directory: verifies its metadata and its list of files.
-using CheckpointOpener = std::function<Result<std::unique_ptr<CheckpointSource>>(
-    FileSystem& files, const std::string& path)>;
+using CheckpointOpener =
+    std::function<OpenedCheckpoint(FileSystem& files, const std::string& path)>;
 
 }  // namespace holdfast::aof

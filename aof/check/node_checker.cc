@@ -23,13 +23,6 @@ constexpr std::string_view kNodeTableAdvice =
     "directory; if no node has an intact copy, export this one with --skip-damaged and create a "
     "new cluster from that file";
 
-// `damage` is about a file of a checkpoint that is not a table.
-std::string WithNodeFileAdvice(const std::string& damage) {
-  return fmt::format("{}{}", damage,
-                     damage.ends_with(kRestorableRemark) ? "; the node restores it when it starts"
-                                                         : kNodeRepairAdvice);
-}
-
 }  // namespace
 
 NodeChecker::NodeChecker(FileSystem& fs, const CheckOptions& options, CheckConsole& console,
@@ -103,7 +96,10 @@ Result<std::vector<NodeChecker::Listed>> NodeChecker::ListCheckpoints() {
     }
     if (source.error().code != ErrorCode::kCorruption) return std::unexpected(source.error());
     if (i + 1 < all.size()) continue;  // The node does not need an older checkpoint.
-    const std::string problem = WithNodeFileAdvice(source.error().message);
+    const std::string problem = fmt::format("{}{}", source.error().message,
+                                            checkpoints_.last_damage_is_restorable()
+                                                ? "; the node restores it when it starts"
+                                                : kNodeRepairAdvice);
     if (listed.empty()) return MakeError(ErrorCode::kCorruption, problem);
     HF_TRY_STATUS(NoteProblem(problem));
   }

@@ -13,6 +13,7 @@
 #include "engine/commands/spec/command_table.h"
 #include "engine/config/config.h"
 #include "engine/core/eviction_rules.h"
+#include "engine/core/failure_causes.h"
 #include "engine/core/log_handle.h"
 #include "engine/core/write_verdict.h"
 #include "engine/keyspace/keyspace.h"
@@ -55,6 +56,8 @@ struct StoreParts {
   commands::Dialer* dialer = nullptr;
   // A standalone store keeps a cluster's shared settings in its snapshots, without using them.
   bool keeps_shared_settings = false;
+  // It is never null. Code that fails notes the cause here, for the advice after a failed start.
+  std::shared_ptr<FailureCauses> failures = std::make_shared<FailureCauses>();
 };
 
 class Core {
@@ -69,6 +72,7 @@ class Core {
   commands::CommandTable& changing_table() { return table_; }  // for who adds commands
   acl::Users& users() { return users_; }
   config::Config& config() { return *parts_.config; }
+  FailureCauses& failures() const { return *parts_.failures; }
   commands::Clients& clients() { return clients_; }
   commands::Statistics& statistics() { return statistics_; }
   Clock& clock() { return *parts_.clock; }

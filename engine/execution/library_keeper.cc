@@ -85,8 +85,10 @@ Status LibraryKeeper::TakeOver(std::span<const std::string> codes) {
   if (codes.empty()) return {};
   const ScriptScheduler::Turn turn = scheduler_.Take();
   if (const auto restored = Restore(codes, Policy::kFlush, Patience::kEndless); !restored) {
-    return MakeError(ErrorCode::kUnsupported,
-                     fmt::format("a library of functions cannot be loaded: {}", restored.error()));
+    return core_.failures().Refuse(
+        ErrorCode::kUnsupported,
+        fmt::format("a library of functions cannot be loaded: {}", restored.error()),
+        FailureCause::kLibrary);
   }
   core_.keyspace().budget().Add(scheduler_.NoteFigures());
   return {};

@@ -86,7 +86,9 @@ Status Recovery::FindImport() {
   if (core_.in_memory() && core_.config().Text("import").empty()) return {};
   const aof::LogLocation* location = directory_.location();
   const bool has_log = location != nullptr && (location->checkpoint || !location->sources.empty());
-  import_ = HF_TRY(FindInitialData(core_.file_system(), core_.config(), has_log));
+  if (!has_log && !core_.config().Text("import").empty())
+    core_.failures().set_source(DataSource::kImport);
+  import_ = HF_TRY(FindInitialData(core_.file_system(), core_.config(), has_log, core_.failures()));
   HF_CHECK(!import_ || !has_log);
   if (import_ && import_->checkpoint) HF_TRY_STATUS(UseImportedCheckpoint());
   const std::string name = core_.config().Text("dbfilename");
@@ -108,11 +110,12 @@ Status Recovery::FindImport() {
 // The store opens the checkpoint in place, as it would open its own.
 Status Recovery::UseImportedCheckpoint() {
   if (directory_.catalog() == nullptr) {
-    return MakeError(
+    return core_.failures().Refuse(
         ErrorCode::kUnsupported,
         fmt::format("import {}: a checkpoint can only be imported by a store that keeps its data: "
                     "it needs a data directory, and a log, a cold tier or 'save' rules",
-                    import_->path));
+                    import_->path),
+        FailureCause::kRefusalWithAdvice);
   }
   if (directory_.Contains(import_->checkpoint->checkpoint)) {
     return MakeError(ErrorCode::kInvalidArgument,
@@ -234,8 +237,11 @@ Status Recovery::ReplaceCheckpointOfGroup() {
 Status Recovery::Replay(aof::LogReader& reader, std::string task_name) {
   const ProgressMeter::Task task(read_meter_, std::move(task_name), ProgressUnit::kBytes,
                                  total_bytes_.load(std::memory_order_relaxed));
-  return ReplayLog(*execution_, reader,
-                   {.workers = core_.parts().replay_workers, .progress = &progress_});
+  const Status replayed = ReplayLog(
+      *execution_, reader, {.workers = core_.parts().replay_workers, .progress = &progress_});
+  if (replayed) return {};
+  return std::unexpected(
+      RefusalOfReplay(core_, replayed.error(), reader, directory_.recovery_point().has_value()));
 }
 
 Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
@@ -251,8 +257,7 @@ Status Recovery::ReplayAndTruncate(aof::LogEnd& end) {
     core_.Report(LogLevel::kNotice,
                  fmt::format("Replaying {} MiB of log from {}", bytes >> 20, location.directory));
   }
-  const Status replayed = Replay(reader, "Replaying the log");
-  if (!replayed) return std::unexpected(WithCheckpointAdvice(replayed.error(), location));
+  HF_TRY_STATUS(Replay(reader, "Replaying the log"));
   scheduler_.RecordReplay(progress_.commands.load(std::memory_order_relaxed),
                           progress_.bytes.load(std::memory_order_relaxed),
                           core_.clock().MonotonicNs() - started_ns);
@@ -279,8 +284,7 @@ Status Recovery::CheckVerdict(const aof::LogReader& reader, std::string_view tor
   }
   const aof::LogVerdict& verdict = reader.verdict();
   if (verdict.kind == aof::LogVerdict::Kind::kDamage) {
-    return std::unexpected(
-        RefusalOfDamage(core_.file_system(), reader, directory_.recovery_point().has_value()));
+    return std::unexpected(RefusalOfDamage(core_, reader, directory_.recovery_point().has_value()));
   }
   if (verdict.kind == aof::LogVerdict::Kind::kSound) return {};
   if (!core_.config().Bool("aof-load-truncated")) {
@@ -328,7 +332,10 @@ Status Recovery::Import(aof::LogEnd& end) {
 Status Recovery::LoadImport() {
   core_.Report(LogLevel::kNotice, fmt::format("Loading the initial data from {}", import_->path));
   const int64_t started_ns = core_.clock().MonotonicNs();
-  if (directory_.recovery_point()) HF_TRY_STATUS(VerifyImportedCheckpoint());
+  if (directory_.recovery_point()) {
+    HF_TRY_STATUS(
+        core_.failures().Note(VerifyImportedCheckpoint(), FailureCause::kDamagedCheckpoint));
+  }
   if (!import_->sources.empty()) HF_TRY_STATUS(ReplayImportedLog());
   if (core_.position().Get().position.incomplete) {
     return MakeError(ErrorCode::kInvalidArgument,

@@ -2,6 +2,7 @@
 
 #include <isa-l/crc64.h>
 
+#include "engine/support/no_memory.h"
 #include "holdfast/check.h"
 #include "memtable/codec/lzf_pieces.h"
 #include "memtable/codec/rdb_encoding.h"
@@ -64,8 +65,7 @@ class ModulePayloadWriter final : public ModuleWriter {
     constexpr uint64_t kCopies = 4;  // Both strings may double, and the reply is another copy.
     const bool is_short = size <= kShortBytes;
     const bool compresses = !is_short && compress_ && size <= kLongestCompressedBytes;
-    if (!is_short && !CanAllocate(kCopies * size + payload_.size()))
-      return MakeError(ErrorCode::kNoSpace, "the system has no memory for a value of this size");
+    if (!is_short && !CanAllocate(kCopies * size + payload_.size())) return NoMemoryForValue();
     std::string bytes;
     uint64_t taken = 0;
     HF_TRY_STATUS(each([&](std::string_view part) {

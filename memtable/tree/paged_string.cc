@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "engine/support/no_memory.h"
 #include "holdfast/check.h"
 #include "memtable/tree/paged_items.h"
 #include "memtable/tree/tree_residency.h"
@@ -71,8 +72,7 @@ void GrowPages(PageTree& pages, uint64_t length) {
 
 Result<BlockRef> ReadWholeString(const PageTree& pages) {
   BlockRef block = BlockRef::Adopt(CountedBlock::TryCreate(pages.items()));
-  if (!block)
-    return MakeError(ErrorCode::kNoSpace, "the system has no memory for a value of this size");
+  if (!block) return NoMemoryForValue();
   HF_TRY_STATUS(ForEachPage(pages, [&block](std::string_view run) {
     const std::string_view bytes = BytesOfStringPage(run);
     HF_CHECK(block->size + bytes.size() <= block->capacity);

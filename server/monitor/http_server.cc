@@ -62,7 +62,8 @@ Status HttpServer::Bind() {
       "metrics-port",
       listener_.ListenTcp({.names = config_.Words("bind"),
                            .port = static_cast<uint16_t>(config_.Integer("metrics-port")),
-                           .backlog = static_cast<int>(config_.Integer("tcp-backlog"))}));
+                           .backlog = static_cast<int>(config_.Integer("tcp-backlog")),
+                           .port_parameter = "metrics-port"}));
 }
 
 // CONFIG SET replies as it does for the other ports, and the cause goes to the log.

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "engine/persistence/directory/start_advice.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
 #include "server/monitor/health_socket.h"
@@ -91,8 +92,7 @@ Status Monitor::Start(config::Config& config, Logger& logger) {
     HF_TRY_STATUS(running->Start());
     running_ = std::move(running);
   } catch (const std::exception& error) {
-    // Asio and std::thread throw if the system has no descriptors, threads or memory left.
-    return MakeError(ErrorCode::kIoError, fmt::format("could not start: {}", error.what()));
+    return CouldNotStart(error);
   }
   logger.Write(LogLevel::kNotice,
                fmt::format("The metrics and the status page are served over {} on port {}",

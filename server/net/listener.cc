@@ -52,6 +52,23 @@ Status Refuse(const std::string& what, const std::string& why) {
   return MakeError(ErrorCode::kIoError, fmt::format("could not listen on {}: {}", what, why));
 }
 
+// Returns the end of an error message. `error` is an errno, or 0 if no system call has failed.
+std::string AdviceToListen(const TcpAddresses& addresses, int error) {
+  const std::string_view port = addresses.port_parameter;
+  // A lack of descriptors has nothing to do with the addresses.
+  if (port.empty() || error == EMFILE || error == ENFILE) return {};
+  if (error == EADDRINUSE) {
+    return fmt::format(
+        "; the port is in use by another process: stop that process, or choose another port ('{}')",
+        port);
+  }
+  if (error == EADDRNOTAVAIL) return "; 'bind' must list only addresses that this machine has";
+  if (error == EACCES)
+    return fmt::format("; ports below 1024 require root privileges: choose another port ('{}')",
+                       port);
+  return fmt::format("; check the parameters 'bind' and '{}'", port);
+}
+
 std::string Text(const Endpoint& endpoint) {
   const std::string address = endpoint.address().to_string();
   return fmt::format(fmt::runtime(endpoint.address().is_v6() ? "[{}]:{}" : "{}:{}"), address,
@@ -164,11 +181,11 @@ struct Listener::Socket {
   bool is_unix = false;
 };
 
-Result<std::vector<Listener::Wanted>> Listener::Resolve(const std::vector<std::string>& names,
+Result<std::vector<Listener::Wanted>> Listener::Resolve(const TcpAddresses& addresses,
                                                         uint16_t port) {
   std::vector<Wanted> wanted;
   if (port == 0) return wanted;
-  for (const std::string& name : names) {
+  for (const std::string& name : addresses.names) {
     const bool optional = name.starts_with('-');
     std::string host = optional ? name.substr(1) : name;
     if (host == "*") host = "0.0.0.0";
@@ -184,18 +201,17 @@ Result<std::vector<Listener::Wanted>> Listener::Resolve(const std::vector<std::s
       wanted.push_back({Endpoint(*found, port), optional});
     } else if (!optional) {
       return MakeError(ErrorCode::kIoError,
-                       fmt::format("could not listen on {}: {}", host, found.error().message));
+                       fmt::format("could not listen on {}: {}{}", host, found.error().message,
+                                   AdviceToListen(addresses, 0)));
     }
   }
   return wanted;
 }
 
 Status Listener::ListenTcp(const TcpAddresses& addresses) {
-  std::vector<Wanted> missing = HF_TRY(Resolve(addresses.names, addresses.port));
-  std::ranges::move(HF_TRY(Resolve(addresses.names, addresses.tls_port)),
-                    std::back_inserter(missing));
-  std::ranges::move(HF_TRY(Resolve(addresses.names, addresses.plain_port)),
-                    std::back_inserter(missing));
+  std::vector<Wanted> missing = HF_TRY(Resolve(addresses, addresses.port));
+  std::ranges::move(HF_TRY(Resolve(addresses, addresses.tls_port)), std::back_inserter(missing));
+  std::ranges::move(HF_TRY(Resolve(addresses, addresses.plain_port)), std::back_inserter(missing));
   const std::lock_guard lock(mutex_);
   Sockets staying;
   Sockets leaving = tcp_;
@@ -208,7 +224,7 @@ Status Listener::ListenTcp(const TcpAddresses& addresses) {
     return true;
   });
   Sockets opened;
-  if (Status status = OpenMissing(missing, addresses.backlog, leaving, opened); !status) {
+  if (Status status = OpenMissing(missing, addresses, leaving, opened); !status) {
     for (const auto& socket : opened) socket->Close();
     OpenAgain(addresses.backlog);
     return status;
@@ -240,12 +256,12 @@ Status Listener::ListenOnFreePort(TcpAddresses addresses) {
 // process can take the port.
 Result<uint16_t> Listener::OpenFreePort(const TcpAddresses& addresses) {
   constexpr uint16_t kPlaceholder = 1;  // Resolve returns nothing for port 0.
-  std::vector<Wanted> candidates = HF_TRY(Resolve(addresses.names, kPlaceholder));
+  std::vector<Wanted> candidates = HF_TRY(Resolve(addresses, kPlaceholder));
   const std::lock_guard lock(mutex_);
   HF_CHECK(tcp_.empty() && unix_ == nullptr);
   for (Wanted& wanted : candidates) {
     wanted.endpoint.port(0);
-    HF_TRY_STATUS(OpenMissing({wanted}, addresses.backlog, {}, tcp_));
+    HF_TRY_STATUS(OpenMissing({wanted}, addresses, {}, tcp_));
     if (tcp_.empty()) continue;
     Socket& socket = *tcp_.front();
     auto size = static_cast<socklen_t>(socket.endpoint.capacity());
@@ -253,7 +269,8 @@ Result<uint16_t> Listener::OpenFreePort(const TcpAddresses& addresses) {
     Await(tcp_.front());
     return socket.endpoint.port();
   }
-  return MakeError(ErrorCode::kIoError, "could not listen: the machine has none of the addresses");
+  return MakeError(ErrorCode::kIoError, "could not listen: the machine has none of the addresses" +
+                                            AdviceToListen(addresses, 0));
 }
 
 uint16_t Listener::port() {
@@ -266,16 +283,17 @@ uint16_t Listener::port() {
 }
 
 // Who leaves is closed before only if it is in the way.
-Status Listener::OpenMissing(const std::vector<Wanted>& missing, int backlog,
+Status Listener::OpenMissing(const std::vector<Wanted>& missing, const TcpAddresses& addresses,
                              const Sockets& leaving, Sockets& opened) {
   for (const Wanted& wanted : missing) {
     for (const auto& socket : leaving) {
       if (InTheWay(socket->endpoint, wanted.endpoint)) socket->Close();
     }
-    auto socket = Adopt(OpenTcp(wanted.endpoint, backlog));
+    auto socket = Adopt(OpenTcp(wanted.endpoint, addresses.backlog));
     const int error = errno;  // Text() resets it.
     if (socket == nullptr && MayBeMissing(error, wanted.optional)) continue;
-    if (socket == nullptr) return Refuse(Text(wanted.endpoint), std::strerror(error));
+    if (socket == nullptr)
+      return Refuse(Text(wanted.endpoint), std::strerror(error) + AdviceToListen(addresses, error));
     socket->endpoint = wanted.endpoint;
     opened.push_back(std::move(socket));
   }

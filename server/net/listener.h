@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "holdfast/logger.h"
@@ -29,6 +30,8 @@ struct TcpAddresses {
   uint16_t tls_port = 0;           // the same, of clients that are marked so
   int backlog = 511;
   uint16_t plain_port = 0;  // This is `cluster-plain-port`, or 0.
+  // This parameter sets `port`. Unless it is empty, an error ends with advice for the operator.
+  std::string_view port_parameter = {};
 };
 
 struct UnixAddress {
@@ -80,11 +83,11 @@ class Listener {
     ConnectionAddresses addresses;
   };
 
-  static Result<std::vector<Wanted>> Resolve(const std::vector<std::string>& names, uint16_t port);
+  static Result<std::vector<Wanted>> Resolve(const TcpAddresses& addresses, uint16_t port);
   Result<uint16_t> OpenFreePort(const TcpAddresses& addresses);
   // These are called under the lock.
-  Status OpenMissing(const std::vector<Wanted>& missing, int backlog, const Sockets& leaving,
-                     Sockets& opened);
+  Status OpenMissing(const std::vector<Wanted>& missing, const TcpAddresses& addresses,
+                     const Sockets& leaving, Sockets& opened);
   void OpenAgain(int backlog);
   std::shared_ptr<Socket> Adopt(int fd);
   void Await(const std::shared_ptr<Socket>& socket);

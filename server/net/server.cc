@@ -76,7 +76,8 @@ TcpAddresses Server::Addresses() const {
           .tls_port = static_cast<uint16_t>(config_.Integer("tls-port")),
           .backlog = static_cast<int>(config_.Integer("tcp-backlog")),
           .plain_port =
-              static_cast<uint16_t>(options_.peer_tls ? config_.Integer("cluster-plain-port") : 0)};
+              static_cast<uint16_t>(options_.peer_tls ? config_.Integer("cluster-plain-port") : 0),
+          .port_parameter = options_.host == nullptr ? "port" : ""};
 }
 
 void Server::HoldClients(std::chrono::milliseconds longest) {
@@ -92,11 +93,12 @@ void Server::ReleaseClients() { listener_->StartAccepting(); }
 Status Server::Listen() {
   if (options_.tcp) HF_TRY_STATUS(ListenTcp());
   if (const std::string path = config_.Path("unixsocket"); options_.unix_socket && !path.empty()) {
-    HF_TRY_STATUS(listener_->ListenUnix(
+    const Status listening = listener_->ListenUnix(
         {.path = path,
          .permissions = static_cast<uint32_t>(config_.Integer("unixsocketperm")),
          .group = config_.Text("unixsocketgroup"),
-         .backlog = static_cast<int>(config_.Integer("tcp-backlog"))}));
+         .backlog = static_cast<int>(config_.Integer("tcp-backlog"))});
+    HF_TRY_STATUS(store_.core().failures().Note(listening, FailureCause::kUnixSocket));
   }
   if (options_.host != nullptr && !options_.host->SharedSocket().empty()) {
     return listener_->ListenUnix({.path = std::string(options_.host->SharedSocket()),

@@ -92,6 +92,16 @@ uint64_t KeysIn(const CheckpointDatabase& database) {
   return keys;
 }
 
+constexpr std::string_view kRestorableRemark =
+    "; no data is lost, because the file has a sound copy";
+
+// `error` comes from reading the checkpoint's metadata and its small files.
+bool HasSoundCopies(FileSystem& files, const std::string& path, const Error& error) {
+  if (error.code != ErrorCode::kCorruption) return false;
+  const Restoration plan = PlanRestoration(files, path);
+  return plan.complete && std::ranges::any_of(plan.files, &RestorableFile::damaged);
+}
+
 }  // namespace
 
 struct CheckpointReader::Rows {
@@ -119,10 +129,7 @@ Result<std::unique_ptr<CheckpointReader>> CheckpointReader::Open(FileSystem& fil
   Result<CheckpointMetadata> metadata = ReadCheckpoint(files, path, TableChecks::kNone);
   if (!metadata) {
     Error error = std::move(metadata).error();
-    if (error.code != ErrorCode::kCorruption) return std::unexpected(std::move(error));
-    const Restoration plan = PlanRestoration(files, path);
-    if (plan.complete && std::ranges::any_of(plan.files, &RestorableFile::damaged))
-      error.message += aof::kRestorableRemark;
+    if (HasSoundCopies(files, path, error)) error.message += kRestorableRemark;
     return std::unexpected(std::move(error));
   }
   return std::unique_ptr<CheckpointReader>(new CheckpointReader(files, path, *std::move(metadata)));
@@ -157,7 +164,7 @@ uint32_t CheckpointReader::highest_database() const {
 }
 
 // A table that cannot be restored is reported before one that can.
-Status CheckpointReader::CheckTableEnds() const {
+Status CheckpointReader::CheckTableEnds() {
   std::optional<std::vector<RestorableTable>> restorable;
   Status outcome;
   for (const CheckpointFileEntry& entry : metadata_.files) {
@@ -168,9 +175,10 @@ Status CheckpointReader::CheckTableEnds() const {
     if (checked.error().code != ErrorCode::kCorruption ||
         std::ranges::find(*restorable, entry.name, &RestorableTable::name) == restorable->end())
       return checked;
-    checked.error().message += aof::kRestorableRemark;
+    checked.error().message += kRestorableRemark;
     outcome = std::move(checked);
   }
+  damage_is_restorable_ = !outcome;
   return outcome;
 }
 
@@ -401,11 +409,15 @@ Status VerifyCheckpoint(FileSystem& files, const std::string& path,
 }
 
 aof::CheckpointOpener Checkpoints() {
-  return [](FileSystem& files,
-            const std::string& path) -> Result<std::unique_ptr<aof::CheckpointSource>> {
-    std::unique_ptr<CheckpointReader> reader = HF_TRY(CheckpointReader::Open(files, path));
-    reader->SkipDamagedKeys();
-    return reader;
+  return [](FileSystem& files, const std::string& path) -> aof::OpenedCheckpoint {
+    auto reader = CheckpointReader::Open(files, path);
+    if (!reader) {
+      aof::CheckpointOpenError error(reader.error());
+      error.restorable = HasSoundCopies(files, path, error);
+      return std::unexpected(std::move(error));
+    }
+    (*reader)->SkipDamagedKeys();
+    return *std::move(reader);
   };
 }
 

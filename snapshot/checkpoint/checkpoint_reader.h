@@ -49,6 +49,7 @@ class CheckpointReader final : public aof::CheckpointSource {
   bool has_damaged_keys() const override { return HasDamagedKeys(metadata_); }
   uint32_t highest_database() const override;
   bool OpensInServer() override { return OpenRows().has_value(); }
+  bool damage_is_restorable() const override { return damage_is_restorable_; }
   Status CheckCopies() const override;
   Status Read(aof::CheckpointVisitor& visitor, const Progress& progress) override;
 
@@ -73,7 +74,7 @@ class CheckpointReader final : public aof::CheckpointSource {
   using TakeRow = std::function<Status(const ColdKey& key, const ColdRow& row)>;
   CheckpointReader(FileSystem& files, std::string path, CheckpointMetadata metadata);
 
-  Status CheckTableEnds() const;
+  Status CheckTableEnds();
   Status OpenRows();
   Status VerifyTables(const Progress& progress);
   Status ReadDatabase(const CheckpointDatabase& database, ShardRange shards, const TakeRow& take,
@@ -93,6 +94,7 @@ class CheckpointReader final : public aof::CheckpointSource {
   uint64_t table_bytes_ = 0;
   uint64_t rows_read_ = 0;
   bool skips_damaged_keys_ = false;
+  bool damage_is_restorable_ = false;
   std::unique_ptr<Rows> rows_;
 };
 

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "engine/support/no_memory.h"
 #include "holdfast/check.h"
 #include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -84,8 +85,7 @@ Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header) {
         ErrorCode::kCorruption,
         fmt::format("a cold value has an invalid length of {} bytes", header.payload_bytes));
   BlockRef block = BlockRef::Adopt(CountedBlock::TryCreate(header.payload_bytes));
-  if (!block)
-    return MakeError(ErrorCode::kNoSpace, "the system has no memory for a value of this size");
+  if (!block) return NoMemoryForValue();
   uint64_t& size = block->size;
   HF_TRY_STATUS(database_.ReadPieces(header, [&](std::string_view piece) -> Status {
     HF_CHECK(size + piece.size() <= block->capacity);

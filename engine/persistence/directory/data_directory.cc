@@ -184,17 +184,24 @@ Result<aof::LogLocation> DataDirectory::Locate() const {
 Status DataDirectory::ReadLocation() {
   HF_CHECK(lock_ != nullptr);
   FileSystem& files = core_.file_system();
-  location_ = std::make_unique<aof::LogLocation>(HF_TRY(Locate()));
+  FailureCauses& failures = core_.failures();
+  failures.set_source(DataSource::kManifest);
+  location_ = std::make_unique<aof::LogLocation>(
+      HF_TRY(failures.Note(Locate(), FailureCause::kLogVersion)));
+  failures.set_source(SourceOf(*location_, core_.config()));
   if (location_->manifest.cluster.has_value() != (core_.role() != nullptr)) {
-    return MakeError(ErrorCode::kUnsupported,
-                     fmt::format("{} belongs to a node of a cluster, and cannot be opened as a "
-                                 "standalone store: open a backup of the node instead",
-                                 location_->manifest_path));
+    return core_.failures().Refuse(
+        ErrorCode::kUnsupported,
+        fmt::format("{} belongs to a node of a cluster, and cannot be opened as a "
+                    "standalone store: open a backup of the node instead",
+                    location_->manifest_path),
+        FailureCause::kRefusalWithAdvice);
   }
   HF_TRY_STATUS(RestoreCheckpointFiles(core_, *location_));
   CheckForRemovedDataSet(core_, *location_, TierDirectory());
   auto point = snapshot::FindRecoveryPoint(files, *location_);
-  if (!point) return std::unexpected(WithCheckpointAdvice(std::move(point).error(), *location_));
+  if (!point)
+    return std::unexpected(RefusalOfCheckpoint(core_, std::move(point).error(), *location_));
   recovery_point_ = *std::move(point);
   HF_TRY_STATUS(files.CreateDirectory(LogDirectory()));
   HF_TRY_STATUS(files.SyncDirectory(core_.config().Text("dir")));
@@ -267,14 +274,16 @@ Result<std::unique_ptr<ColdTier>> DataDirectory::OpenTier() {
   HF_CHECK(lock_ != nullptr);
   const auto codec = core_.config().Enum<config::ColdCompression>("cold-compression");
   const int64_t memory_limit = core_.config().Integer("maxmemory");  // A percentage is negative.
-  std::unique_ptr<ColdTier> tier = HF_TRY(ColdTier::Open(
+  auto opened = ColdTier::Open(
       core_, {.directory = TierDirectory(),
               .checkpoint = recovery_point_ ? recovery_point_->checkpoint : std::string(),
               .open_tables = MaxOpenTables(core_.config()),
               .zstd = codec == config::ColdCompression::kZstd,
               .disk = snapshot::DiskThatBorrowsFrom(reserve_),
               .memory_limit = static_cast<uint64_t>(std::max<int64_t>(memory_limit, 0)),
-              .repairs_tables = borrows_checkpoint_}));
+              .repairs_tables = borrows_checkpoint_});
+  std::unique_ptr<ColdTier> tier =
+      HF_TRY(core_.failures().Note(std::move(opened), FailureCause::kDamagedCheckpoint));
   core_.keyspace().AttachColdStore(*tier);
   if (recovery_point_) {
     HF_TRY_STATUS(RestoreKeyCounts());
@@ -294,20 +303,22 @@ Status DataDirectory::RestoreKeyCounts() {
   const snapshot::CheckpointMetadata& metadata = recovery_point_->metadata;
   keyspace::Keyspace& keyspace = core_.keyspace();
   if (metadata.shards != keyspace.shards().size())
-    return MakeError(
+    return core_.failures().Refuse(
         ErrorCode::kUnsupported,
         fmt::format("{} was written with {} shards, but this store has {}",
-                    recovery_point_->checkpoint, metadata.shards, keyspace.shards().size()));
+                    recovery_point_->checkpoint, metadata.shards, keyspace.shards().size()),
+        FailureCause::kRefusalWithAdvice);
   for (const snapshot::CheckpointDatabase& database : metadata.databases) {
     const bool in_use = std::ranges::any_of(
         database.shards, [](const snapshot::CheckpointCounts& count) { return count.keys > 0; });
     if (database.database >= static_cast<uint32_t>(keyspace.databases())) {
       if (!in_use) continue;
-      return MakeError(
+      return core_.failures().Refuse(
           ErrorCode::kUnsupported,
           fmt::format("{} holds keys of database {}, but the store has only {} databases: raise "
                       "'databases'",
-                      recovery_point_->checkpoint, database.database, keyspace.databases()));
+                      recovery_point_->checkpoint, database.database, keyspace.databases()),
+          FailureCause::kRefusalWithAdvice);
     }
     std::vector<keyspace::ColdCount> counts;
     for (const snapshot::CheckpointCounts& count : database.shards)

@@ -50,13 +50,16 @@ Result<std::optional<snapshot::RecoveryPoint>> FindCheckpoint(FileSystem& files,
       .metadata = HF_TRY(snapshot::ReadCheckpoint(files, found.checkpoint))};
 }
 
-Result<InitialData> FindImport(FileSystem& files, const std::string& path) {
+Result<InitialData> FindImport(FileSystem& files, const std::string& path,
+                               FailureCauses& failures) {
   if (!HF_TRY(files.Exists(path)))
     return MakeError(ErrorCode::kNotFound, fmt::format("import {}: there is no such file", path));
-  aof::LogTarget found = HF_TRY(aof::FindLog(files, path));
+  aof::LogTarget found =
+      HF_TRY(failures.Note(aof::FindLog(files, path), FailureCause::kLogVersion));
   HF_TRY_STATUS(RefuseNode(files, found.location, path));
   HF_TRY_STATUS(CheckOneDataSet(files, found, path));
-  std::optional<snapshot::RecoveryPoint> checkpoint = HF_TRY(FindCheckpoint(files, found));
+  std::optional<snapshot::RecoveryPoint> checkpoint =
+      HF_TRY(failures.Note(FindCheckpoint(files, found), FailureCause::kDamagedCheckpoint));
   const std::vector<aof::LogSource>& sources = found.location.sources;
   uint64_t bytes = 0;
   for (const aof::LogSource& source : sources) {
@@ -70,16 +73,18 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path) {
 }
 
 // As a Redis that was pointed at the directory would take it.
-Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string& path) {
+Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string& path,
+                                            FailureCauses& failures) {
   if (!HF_TRY(IsFile(files, path))) return std::nullopt;
   std::array<char, aof::kPreambleStartBytes> head;
   const auto file = HF_TRY(files.Open(path, {}));
   if (!aof::BeginsPreamble({head.data(), HF_TRY(file->ReadAt(0, head))})) {
-    return MakeError(
+    return failures.Refuse(
         ErrorCode::kCorruption,
         fmt::format("{} is not an RDB file; to start without its data, move it away, or "
                     "set dbfilename to another name",
-                    path));
+                    path),
+        FailureCause::kDamageWithAdvice);
   }
   return InitialData{.path = path,
                      .sources = {{.path = path, .base = false, .listed = true, .id = std::nullopt}},
@@ -89,7 +94,7 @@ Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string
 }  // namespace
 
 Result<std::optional<InitialData>> FindInitialData(FileSystem& files, const config::Config& config,
-                                                   bool has_log) {
+                                                   bool has_log, FailureCauses& failures) {
   const std::string directory = config.Text("dir");
   const std::string import = config.Text("import");
   if (!import.empty() && has_log) {
@@ -101,10 +106,10 @@ Result<std::optional<InitialData>> FindInitialData(FileSystem& files, const conf
             "'import-when-empty yes'; to import, use an empty dir",
             import, aof::JoinPath(directory, config.Text("appenddirname"))));
   }
-  if (!import.empty()) return HF_TRY(FindImport(files, import));
+  if (!import.empty()) return HF_TRY(FindImport(files, import, failures));
   const std::string dump = config.Text("dbfilename");
   if (has_log || dump.empty()) return std::nullopt;
-  return FindDump(files, aof::JoinPath(directory, dump));
+  return FindDump(files, aof::JoinPath(directory, dump), failures);
 }
 
 }  // namespace holdfast

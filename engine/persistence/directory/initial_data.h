@@ -13,6 +13,7 @@
 
 #include "aof/read/log_reader.h"
 #include "engine/config/config.h"
+#include "engine/core/failure_causes.h"
 #include "holdfast/file_system.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
@@ -28,6 +29,6 @@ struct InitialData {
 // words for an operator: kInvalidArgument if `import` is set although there is a data set, or names
 // two of them, kCorruption if the file is no RDB file, kNotFound, kIoError.
 Result<std::optional<InitialData>> FindInitialData(FileSystem& files, const config::Config& config,
-                                                   bool has_log);
+                                                   bool has_log, FailureCauses& failures);
 
 }  // namespace holdfast

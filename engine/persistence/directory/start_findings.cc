@@ -14,6 +14,7 @@
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "holdfast/check.h"
+#include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/checkpoint/table_twins.h"
 
@@ -65,6 +66,15 @@ Status CheckForMovedFile(Core& core, const aof::LogLocation& location, bool empt
   return {};
 }
 
+// aof-check can salvage such a checkpoint.
+bool IsSoundApartFromTables(FileSystem& files, const aof::LogLocation& location) {
+  const auto metadata =
+      snapshot::ReadCheckpoint(files, aof::JoinPath(location.directory, location.checkpoint->name),
+                               snapshot::TableChecks::kNone);
+  return metadata && metadata->id == location.checkpoint->id &&
+         metadata->hash_key == location.manifest.hash_key;
+}
+
 }  // namespace
 
 Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty) {
@@ -84,19 +94,22 @@ Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool emp
   return {};
 }
 
-Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_checkpoint) {
+Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpoint) {
   const aof::LogVerdict& verdict = reader.verdict();
   HF_CHECK(verdict.kind == aof::LogVerdict::Kind::kDamage);
   Error refusal{ErrorCode::kCorruption, verdict.Text()};
   if (const Status cuttable = aof::CheckCuttable(reader); !cuttable) {
     refusal.message += "; " + cuttable.error().message;
   } else if (!has_checkpoint && verdict.source == 0 && reader.states().front().end == 0 &&
-             !aof::HasRestorableHeader(files, reader.sources().front()).value_or(true)) {
+             !aof::HasRestorableHeader(core.file_system(), reader.sources().front())
+                  .value_or(true)) {
     refusal.message +=
         "; the damage is at the start of the log, so no repair can keep any of it: restore a copy, "
         "or move the log away to start without its data";
+  } else {
+    return refusal;
   }
-  return refusal;
+  return core.failures().Note(std::move(refusal), FailureCause::kDamageWithAdvice);
 }
 
 Status RestoreCheckpointFiles(Core& core, const aof::LogLocation& location) {
@@ -143,16 +156,35 @@ void CheckForRemovedDataSet(Core& core, const aof::LogLocation& location,
                   tier_directory, location.directory));
 }
 
-Error WithCheckpointAdvice(Error error, const aof::LogLocation& location) {
+Error RefusalOfCheckpoint(Core& core, Error error, const aof::LogLocation& location) {
   if (error.code != ErrorCode::kCorruption || !location.checkpoint) return error;
-  // aof-check salvages damaged tables, which are also what makes a replay fail.
-  if (!error.message.starts_with("checkpoint ") || error.message.contains(".sst")) return error;
   const std::vector<aof::CheckpointEntry>& kept = location.manifest.checkpoints;
-  if (kept.size() > 1 && kept[kept.size() - 2].log_sequence) return error;
+  const bool has_older = kept.size() > 1 && kept[kept.size() - 2].log_sequence;
+  if (has_older || IsSoundApartFromTables(core.file_system(), location))
+    return core.failures().Note(std::move(error), FailureCause::kDamagedCheckpoint);
   error.message +=
       "; no older checkpoint with a log is kept (snapshot-keep), so the checkpoint cannot be "
       "repaired: restore a copy";
-  return error;
+  return core.failures().Note(std::move(error), FailureCause::kDamageWithAdvice);
+}
+
+Error RefusalOfReplay(Core& core, Error error, const aof::LogReader& reader, bool has_checkpoint) {
+  if (core.failures().Of(error) != FailureCause::kUnknown) return error;
+  // Damage in the log is a verdict of the reader, so an error about damage comes from a table.
+  if (error.code == ErrorCode::kCorruption && has_checkpoint)
+    return core.failures().Note(std::move(error), FailureCause::kDamagedCheckpoint);
+  const bool in_rdb = std::ranges::any_of(reader.states(), [](const aof::LogSourceState& state) {
+    return !state.preamble.empty() && state.end == 0;
+  });
+  return core.failures().Note(std::move(error),
+                              in_rdb ? FailureCause::kRdbContents : FailureCause::kLogVersion);
+}
+
+DataSource SourceOf(const aof::LogLocation& location, const config::Config& config) {
+  if (location.sources.empty()) return DataSource::kManifest;
+  const std::string single = aof::JoinPath(config.Text("dir"), config.Text("appendfilename"));
+  if (location.sources.front().path == single) return DataSource::kSingleFile;
+  return location.has_manifest ? DataSource::kManifest : DataSource::kMovedSingleFile;
 }
 
 }  // namespace holdfast

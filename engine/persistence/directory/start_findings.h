@@ -7,6 +7,8 @@
 
 #include "aof/read/log_reader.h"
 #include "aof/read/log_recovery.h"
+#include "engine/config/config.h"
+#include "engine/core/failure_causes.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
 
@@ -20,7 +22,7 @@ class Core;
 Status CheckForUnreadData(Core& core, const aof::LogLocation* location, bool empty);
 
 // The error for the damage that `reader` has found. If no repair can keep anything, it says so.
-Error RefusalOfDamage(FileSystem& files, const aof::LogReader& reader, bool has_checkpoint);
+Error RefusalOfDamage(Core& core, const aof::LogReader& reader, bool has_checkpoint);
 
 // Restores the damaged files of the location's checkpoint that have a sound second copy, and logs
 // that. The caller holds the lock of the data directory. It fails if the start would go on to
@@ -31,8 +33,13 @@ Status RestoreCheckpointFiles(Core& core, const aof::LogLocation& location);
 void CheckForRemovedDataSet(Core& core, const aof::LogLocation& location,
                             const std::string& tier_directory);
 
-// If `error` is damage in the location's checkpoint, but not in a table, and there is no older one
-// to go back to, this adds that only a backup helps.
-Error WithCheckpointAdvice(Error error, const aof::LogLocation& location);
+// Takes the error from opening the location's checkpoint. If that is damage, but not in a table,
+// and there is no older checkpoint to go back to, this adds that only a backup helps.
+Error RefusalOfCheckpoint(Core& core, Error error, const aof::LogLocation& location);
+
+// Notes the cause of an error from the replay of `reader`, unless a command has noted its own.
+Error RefusalOfReplay(Core& core, Error error, const aof::LogReader& reader, bool has_checkpoint);
+
+DataSource SourceOf(const aof::LogLocation& location, const config::Config& config);
 
 }  // namespace holdfast

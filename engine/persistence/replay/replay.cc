@@ -213,11 +213,13 @@ Status ResolveLogged(Core& core, PreparedCommand& command, int database, const s
   const bool usable = command.entry != nullptr && command.entry->spec->handler != nullptr &&
                       !RunsScript(*command.entry) && command.entry->ArityFits(command.args.size());
   if (!usable || database >= core.keyspace().databases()) {
-    return MakeError(ErrorCode::kUnsupported,
-                     fmt::format("{}: the group at offset {} holds '{}' (database {}), which this "
-                                 "server cannot apply{}",
-                                 file, offset, command.args[0].substr(0, 64), database,
-                                 usable ? ": start with a higher value of 'databases'" : ""));
+    return core.failures().Refuse(
+        ErrorCode::kUnsupported,
+        fmt::format("{}: the group at offset {} holds '{}' (database {}), which this "
+                    "server cannot apply{}",
+                    file, offset, command.args[0].substr(0, 64), database,
+                    usable ? ": start with a higher value of 'databases'" : ""),
+        usable ? FailureCause::kRefusalWithAdvice : FailureCause::kCommand);
   }
   if (command.entry->one_key) command.key = core.keyspace().Handle(database, command.args[1]);
   return {};

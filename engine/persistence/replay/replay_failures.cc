@@ -79,6 +79,11 @@ bool IsDataError(std::string_view text) {
                              [text](std::string_view start) { return text.starts_with(start); });
 }
 
+bool LoadsFunctionLibrary(std::span<const std::string_view> args) {
+  return args.size() >= 3 && EqualIgnoringCase(args[0], "function") &&
+         EqualIgnoringCase(args[1], "load");
+}
+
 }  // namespace
 
 ReplayFailure ClassifyReplayFailure(const Error& error) {
@@ -92,9 +97,7 @@ ReplayFailure ClassifyReplayFailure(const Error& error) {
 
 std::string DescribeLogged(std::span<const std::string_view> args) {
   HF_CHECK(!args.empty());
-  if (args.size() < 3 || !EqualIgnoringCase(args[0], "function") ||
-      !EqualIgnoringCase(args[1], "load"))
-    return fmt::format("'{}'", args[0].substr(0, kMostNameBytes));
+  if (!LoadsFunctionLibrary(args)) return fmt::format("'{}'", args[0].substr(0, kMostNameBytes));
   const std::string_view head = args.back().substr(0, 2 * kMostNameBytes);
   return fmt::format("the library of functions '{}'", head.substr(0, head.find_first_of("\r\n")));
 }
@@ -107,17 +110,22 @@ Status ReplayFailures::Judge(const Error& error, std::span<const std::string_vie
     case ReplayFailure::kDoesNotFitData:
       break;
     case ReplayFailure::kNeedsDatabase:
-      return MakeError(ErrorCode::kUnsupported,
-                       fmt::format("{}, which names a database that this server does not have: "
-                                   "start with a higher value of 'databases'",
-                                   place));
+      return core_.failures().Refuse(
+          ErrorCode::kUnsupported,
+          fmt::format("{}, which names a database that this server does not have: "
+                      "start with a higher value of 'databases'",
+                      place),
+          FailureCause::kRefusalWithAdvice);
     case ReplayFailure::kNotSupported:
       if (LoadsValidFilterHeader(args)) break;
-      return MakeError(ErrorCode::kUnsupported,
-                       fmt::format("{}, which this server cannot apply: {}", place, error.message));
-    case ReplayFailure::kOfTheStore:
-      return MakeError(error.code,
-                       fmt::format("{}, which cannot be applied: {}", place, error.message));
+      return core_.failures().Refuse(
+          ErrorCode::kUnsupported,
+          fmt::format("{}, which this server cannot apply: {}", place, error.message),
+          LoadsFunctionLibrary(args) ? FailureCause::kLibrary : FailureCause::kCommand);
+    case ReplayFailure::kOfTheStore:  // If this is damage, it is in a table.
+      return core_.failures().Refuse(
+          error.code, fmt::format("{}, which cannot be applied: {}", place, error.message),
+          FailureCause::kDamagedCheckpoint);
   }
   if (skipped_.fetch_add(1, std::memory_order_relaxed) < kMostWarnings) {
     core_.Report(LogLevel::kWarning,

@@ -48,7 +48,7 @@ Result<std::string> MoveNodeFilesAway(const StoreParts& parts) {
 
 // The node has never run, so its log has only a base.
 Status RecordInitialVoters(const StoreParts& parts, const InitialGroup& group) {
-  const uint64_t index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  const uint64_t index = HF_TRY(ReadSnapshotIndex(parts));
   LogPoint base{.index = index, .term = 0, .members = {}};
   {
     const auto log = HF_TRY(RaftLog::Open(LogOfGroupNode(parts), index));
@@ -76,7 +76,7 @@ Result<std::optional<NodeIdentity>> ReadIdentityOfGroupNode(const StoreParts& pa
       HF_TRY_STATUS(RemoveFoundingMark(parts));
     }
   }
-  return ReadNodeIdentity(files, *parts.config);
+  return ReadNodeIdentity(parts);
 }
 
 Status RefuseUnfinishedFounding(const StoreParts& parts) {
@@ -93,7 +93,7 @@ Status RequireEmptyDirectory(const StoreParts& parts) {
   FileSystem& files = *parts.file_system;
   const config::Config& config = *parts.config;
   const std::string directory = config.Text("dir");
-  if (HF_TRY(ReadNodeIdentity(files, config))) {
+  if (HF_TRY(ReadNodeIdentity(parts))) {
     return MakeError(ErrorCode::kBusy,
                      fmt::format("another process has made {} a node's meanwhile", directory));
   }
@@ -129,7 +129,7 @@ Result<std::optional<std::string>> DiscardUnusedNode(const StoreParts& parts) {
   const auto lock = HF_TRY(LockNode(parts));
   if (HF_TRY(ReadLostEnd(LogOfGroupNode(parts)))) return std::nullopt;
   // A node takes no entries before it has a snapshot.
-  if (const uint64_t index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config))) {
+  if (const uint64_t index = HF_TRY(ReadSnapshotIndex(parts))) {
     const auto log = HF_TRY(RaftLog::Open(LogOfGroupNode(parts), index));
     if (CountMissingVoters(log->MembersAt(log->last_index()).members) == 0) return std::nullopt;
   }

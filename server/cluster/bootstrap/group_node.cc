@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/config/config_values.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "engine/support/mutex.h"
 #include "holdfast/logger.h"
 #include "holdfast/start_thread.h"
@@ -46,7 +47,7 @@ Status CatchBootstrapExceptions(const Step& step) {
   try {
     return step();
   } catch (const std::exception& error) {
-    return MakeError(ErrorCode::kIoError, fmt::format("could not start: {}", error.what()));
+    return CouldNotStart(error);
   }
 }
 

@@ -176,7 +176,7 @@ Status RunInit(const StoreParts& parts) {
   HF_TRY_STATUS(RefuseUnfinishedFounding(parts));
   HF_TRY_STATUS(PrepareForOwner(*parts.config));
   const Result<NodeIdentity> identity = InitNode(parts);
-  if (!identity) return std::unexpected(WithAdvice(identity.error(), *parts.config));
+  if (!identity) return std::unexpected(WithAdvice(identity.error(), parts));
   fmt::print("{} is now the first node of a new cluster.\n", parts.config->Text("dir"));
   PrintIdentity(*identity);
   HF_TRY_STATUS(PrintHowToGrow(*parts.config, identity->id));
@@ -188,7 +188,7 @@ Status RunJoin(const ClusterCommand& command, const StoreParts& parts) {
   HF_TRY_STATUS(PrepareForOwner(*parts.config));
   HF_TRY_STATUS(RefuseUnfinishedFounding(parts));
   if (command.if_empty) {
-    if (const auto present = HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config))) {
+    if (const auto present = HF_TRY(ReadNodeIdentity(parts))) {
       fmt::print("{} already belongs to a node, and was not changed.\n", parts.config->Text("dir"));
       PrintIdentity(*present);
       return {};

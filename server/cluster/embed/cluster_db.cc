@@ -110,8 +110,7 @@ class EmbeddedNode final : private server::HostProgram {
     const StoreParts& parts = parts_.parts();
     if (HasInitialGroup(*parts.config))
       return StartListedNode(parts, cluster, ServingOptions(), deadline);
-    std::optional<NodeIdentity> identity =
-        HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config));
+    std::optional<NodeIdentity> identity = HF_TRY(ReadNodeIdentity(parts));
     // An earlier attempt may have prepared the directory without being admitted.
     // The start reports any error of the files, once it has locked the directory.
     const bool is_new = !identity || ReadSnapshotIndex(*parts.file_system, *parts.config) == 0U;

@@ -104,7 +104,7 @@ Status CheckSoleMember(NodeId id, const NodeAddress& address) {
 }
 
 Status RefuseExistingNode(const StoreParts& parts) {
-  const auto identity = HF_TRY(ReadNodeIdentity(*parts.file_system, *parts.config));
+  const auto identity = HF_TRY(ReadNodeIdentity(parts));
   if (!identity) return {};
   return MakeError(ErrorCode::kInvalidArgument,
                    fmt::format("{} already belongs to node {:016x} of cluster {:016x}: start that "
@@ -447,6 +447,16 @@ Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& files,
   if (!manifest) return std::nullopt;
   HF_CHECK(manifest->cluster.has_value());
   return HF_TRY(ReadIdentityBeside(files, ManifestPath(config), *manifest->cluster));
+}
+
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(const StoreParts& parts) {
+  return parts.failures->Note(ReadNodeIdentity(*parts.file_system, *parts.config),
+                              FailureCause::kDamageWithAdvice);
+}
+
+Result<uint64_t> ReadSnapshotIndex(const StoreParts& parts) {
+  return parts.failures->Note(ReadSnapshotIndex(*parts.file_system, *parts.config),
+                              FailureCause::kDamageWithAdvice);
 }
 
 Result<NodeIdentity> ReadIdentityBeside(FileSystem& files, const std::string& manifest_path,

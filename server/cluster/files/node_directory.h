@@ -33,6 +33,9 @@ Result<std::unique_ptr<FileLock>> LockNode(const StoreParts& parts);
 // The index of the newest entry in the directory's checkpoint, or 0 if there is no checkpoint.
 // The manifest that lists the checkpoint is durable on return.
 Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& config);
+// These forms also note in `parts.failures` that an error about damage has its advice.
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(const StoreParts& parts);
+Result<uint64_t> ReadSnapshotIndex(const StoreParts& parts);
 
 // The next three functions take the node's lock themselves.
 // Makes an empty directory, or that of a standalone store with its data, the first node of a new

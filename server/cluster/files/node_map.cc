@@ -26,7 +26,7 @@ Result<std::optional<GroupMap>> ReadNewestMap(const StoreParts& parts) {
   constexpr uint64_t kMapSearchBytes = uint64_t{1} << 20;
   const auto lock = HF_TRY(LockNode(parts));
   std::optional<GroupMap> newest = HF_TRY(ReadMapOfSnapshot(parts));
-  const uint64_t index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  const uint64_t index = HF_TRY(ReadSnapshotIndex(parts));
   const RaftLogOptions options{.file_system = parts.file_system,
                                .random = parts.random,
                                .directory = RaftDirectory(*parts.config)};

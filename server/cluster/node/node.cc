@@ -318,7 +318,7 @@ class RunningNode final : public Node {
   Result<OpenedStore> CreateStore(bool stands_in) {
     StoreParts parts = parts_;
     if (stands_in) parts.file_system = &empty_files_;
-    const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+    const uint64_t snapshot_index = HF_TRY(ReadSnapshotIndex(parts));
     OpenedStore opened;
     opened.role = std::make_shared<StoreRole>(
         StoreRoleOptions{.node = this,
@@ -341,8 +341,11 @@ class RunningNode final : public Node {
                           std::ranges::none_of(view.members, [this](const MemberView& member) {
                             return member.votes && member.id != identity_.id;
                           });
-    if (is_alone)
-      return MakeError(ErrorCode::kCorruption, fmt::format("{}; {}", damage, kSalvageAdvice));
+    if (is_alone) {
+      return parts_.failures->Refuse(ErrorCode::kCorruption,
+                                     fmt::format("{}; {}", damage, kSalvageAdvice),
+                                     FailureCause::kDamageWithAdvice);
+    }
     monitor_.repair().NoteUnusableStore(damage);
     return {};
   }

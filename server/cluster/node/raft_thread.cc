@@ -102,7 +102,7 @@ RaftLogOptions RaftThread::LogOptions() const {
 // The log before this index may be deleted, so a crash must not bring back an older manifest.
 Result<uint64_t> RaftThread::DurableSnapshotIndex() const {
   const StoreParts& parts = options_.parts;
-  const uint64_t index = HF_TRY(ReadSnapshotIndex(*parts.file_system, *parts.config));
+  const uint64_t index = HF_TRY(ReadSnapshotIndex(parts));
   HF_TRY_STATUS(parts.file_system->SyncDirectory(ManifestDirectory(*parts.config)));
   return index;
 }
@@ -141,7 +141,8 @@ Status RaftThread::OpenReplica() {
                                        .network = mesh_.get(),
                                        .host = this,
                                        .log = LogOptions(),
-                                       .salvage = salvage},
+                                       .salvage = salvage,
+                                       .failures = parts.failures.get()},
                                       snapshot_index));
   HF_TRY_STATUS(WithThreads([&]() -> Status {
     flusher_.emplace(replica->log(), options_.monitor->disk_watch(), [this] { Wake(); });

@@ -14,6 +14,7 @@
 
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/support/mutex.h"
@@ -218,7 +219,7 @@ Status WithoutExceptions(const Step& step) {
   try {
     return step();
   } catch (const std::exception& error) {
-    return MakeError(ErrorCode::kIoError, fmt::format("could not start: {}", error.what()));
+    return CouldNotStart(error);
   }
 }
 

@@ -44,10 +44,12 @@ PeerAcceptor::~PeerAcceptor() {
 }
 
 Status PeerAcceptor::Listen(const std::vector<std::string>& bind, uint16_t port) {
-  HF_TRY_STATUS(listener_->ListenTcp({.names = bind, .port = port, .backlog = kPeerBacklog}));
+  HF_TRY_STATUS(listener_->ListenTcp(
+      {.names = bind, .port = port, .backlog = kPeerBacklog, .port_parameter = "cluster-port"}));
   if (listener_->ListensAnywhere()) return {};
   return MakeError(ErrorCode::kIoError,
-                   "could not listen for other nodes: the machine has no address of bind");
+                   "could not listen for other nodes: the machine has no address of bind; "
+                   "check the parameter 'bind'");
 }
 
 void PeerAcceptor::OnSocket(int fd, std::string peer_address) {

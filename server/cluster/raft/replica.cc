@@ -79,8 +79,14 @@ Replica::~Replica() {
 
 Result<std::unique_ptr<Replica>> Replica::Open(const ReplicaOptions& options,
                                                uint64_t snapshot_index) {
-  VoteFile votes = HF_TRY(VoteFile::Open(*options.log.file_system, options.log.directory));
-  std::shared_ptr<RaftLog> log = HF_TRY(OpenOrSalvageLog(options, snapshot_index));
+  // The errors of the vote file and of the log say how to replace the node.
+  const auto noted = [&options](auto result) {
+    if (!result && options.failures != nullptr)
+      options.failures->Note(result.error(), FailureCause::kDamageWithAdvice);
+    return result;
+  };
+  VoteFile votes = HF_TRY(noted(VoteFile::Open(*options.log.file_system, options.log.directory)));
+  std::shared_ptr<RaftLog> log = HF_TRY(noted(OpenOrSalvageLog(options, snapshot_index)));
   const std::optional<EntryId> lost_end = HF_TRY(ReadLostEnd(options.log));
   auto consensus = HF_TRY(Consensus::Open(
       {.id = options.id,

@@ -15,6 +15,7 @@
 
 #include "engine/commands/cluster_node.h"
 #include "engine/config/config.h"
+#include "engine/core/failure_causes.h"
 #include "holdfast/clock.h"
 #include "holdfast/result.h"
 #include "server/cluster/raft/catch_up.h"
@@ -61,6 +62,7 @@ struct ReplicaOptions {
   RaftLogOptions log;
   uint64_t window_bytes = kDefaultWindowBytes;
   std::optional<SalvageOptions> salvage = std::nullopt;  // Without it, a damaged log is an error.
+  FailureCauses* failures = nullptr;                     // It may be null.
 };
 
 class Replica {

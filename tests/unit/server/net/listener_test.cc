@@ -112,6 +112,15 @@ TEST_F(ListenerTest, DeferredClientsWaitAndAreThenAccepted) {
   EXPECT_EQ(accepted_.size(), 1u);
 }
 
+TEST_F(ListenerTest, TheAdviceNamesTheParameterOfThePort) {
+  Listener other(context_, log_, [](int fd, const ConnectionAddresses&) { ::close(fd); });
+  ASSERT_EQ(Listen({kFirst}, port_), "OK");
+  const Status taken =
+      other.ListenTcp({.names = {kFirst}, .port = port_, .port_parameter = "metrics-port"});
+  ASSERT_FALSE(taken);
+  EXPECT_TRUE(taken.error().message.ends_with("choose another port ('metrics-port')"));
+}
+
 TEST_F(ListenerTest, AnAddressThatCannotBeHadChangesNothing) {
   ASSERT_EQ(Listen({kFirst}, port_), "OK");
   EXPECT_EQ(Listen({kSecond, kNotHere}, port_),

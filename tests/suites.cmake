@@ -44,8 +44,17 @@ if(HOLDFAST_CLUSTER)
   add_suite(cluster/forward cluster/forward_test.py)
   add_suite(cluster/tunnel cluster/tunnel_test.py)
   add_suite(cluster/clients cluster/clients_test.py)
-  add_suite(cluster/situations cluster/situations_test.py)
-  add_suite(cluster/sharding cluster/sharding_test.py)
+  # Each file cluster/NAME_cases.py is the suite cluster/NAME.
+  file(GLOB case_files CONFIGURE_DEPENDS cluster/*_cases.py)
+  foreach(file ${case_files})
+    string(REGEX REPLACE "^.*/(.+)_cases\\.py$" "\\1" name ${file})
+    if(name MATCHES "^shard_")
+      add_suite(cluster/${name} cluster/sharding_test.py --file ${name})
+    else()
+      add_suite(cluster/${name} cluster/situations_test.py --file ${name})
+    endif()
+    set_cost(10 cluster/${name})
+  endforeach()
   add_suite(cluster/shard_swarm cluster/shard_swarm_test.py)
   add_suite(cluster/nemesis cluster/nemesis_test.py)
   add_suite("cluster/nemesis stale" cluster/nemesis_test.py --consistency stale)
@@ -56,10 +65,15 @@ add_suite("compat/differential tiered" compat/differential_test.py --spill-perce
 add_suite(libraries libraries/run --quick --strict)
 
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
-set_cost(100 cluster/sharding cluster/situations compat/harnesses crash/full_disk crash/swarm libraries
-         "compat/differential tiered")
+set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered")
 set_cost(50 cluster/shard_swarm cluster/clients cluster/nemesis "cluster/nemesis stale" compat/eviction compat/events
          crash/large_collections crash/operator_swarm)
-# These suites limit the time of a reply, so fewer others run beside them.
+set_cost(40 cluster/bootstrap cluster/feature cluster/full_disk cluster/health cluster/operation
+         cluster/recovery cluster/repair cluster/safety cluster/shard_forwarding cluster/shard_import
+         cluster/shard_move cluster/shard_operation cluster/shard_recovery cluster/shard_waiting)
+# These suites limit the time of a reply. Their label lets CI run them while nothing compiles.
+set_property(TEST compat/clients crash/bad_primary crash/deleting_frees crash/full_disk
+                  crash/hostile_clients crash/swarm APPEND PROPERTY LABELS timed)
+# Fewer other suites run beside these.
 set_tests_properties(compat/clients crash/full_disk crash/hostile_clients crash/swarm
                      PROPERTIES PROCESSORS 2)

@@ -4,18 +4,12 @@
 Every case is short by default, and then makes no claim about time. `--full` runs them at full size.
 """
 
-import glob
-import importlib
-import os
 import sys
 
-from harness.cases import ONLY, cases_in, option, run_campaign
-from stage import run_on_stage
+from harness.cases import option
+from stage import case_files, run_case_files
 
-FILES = sorted(glob.glob(os.path.join(os.path.dirname(__file__), "shard_*_cases.py")))
-MODULES = [importlib.import_module(os.path.basename(path)[:-3]) for path in FILES]
-CASES = [case for module in MODULES for case in cases_in(vars(module))]
-OPTIONS = [ONLY, option("--full", action="store_true", help="run the cases at full size")]
+OPTIONS = [option("--full", action="store_true", help="run the cases at full size")]
 
 if __name__ == "__main__":
-    sys.exit(run_campaign(__doc__, lambda options: run_on_stage(CASES, options), options=OPTIONS))
+    sys.exit(run_case_files(__doc__, case_files(sharded=True), OPTIONS))

@@ -1,13 +1,17 @@
-"""What the cases of situations_test.py run on: their options, their folder and shared clusters."""
+"""Finds and runs the cases of the files *_cases.py, and gives them their options and clusters."""
 
 import contextlib
+import importlib
 import os
 import signal
 import sys
 import tempfile
 import time
+from pathlib import Path
 
-from harness.cases import PROBLEMS, run_cases
+from harness import skips
+from harness.cases import ONLY, PROBLEMS, cases_in, option, run_campaign, run_cases
+from harness.checks import PATIENCE_S, eventually
 from harness.groups import ShardedCluster
 from harness.nodes import Cluster
 
@@ -92,6 +96,27 @@ def run_on_stage(cases, options):
             stage.close()
 
 
+def case_files(sharded):
+    """The NAME of each file NAME_cases.py that is about sharded clusters, or of each other one."""
+    paths = sorted(Path(__file__).parent.glob("*_cases.py"))
+    return [path.name.removesuffix("_cases.py") for path in paths
+            if path.name.startswith("shard_") == sharded]
+
+
+def run_case_files(description, names, options):
+    """The main function of a script that runs these files. ctest runs each of them by itself."""
+    def run_selected(parsed):
+        if parsed.file:
+            skips.set_suite_name("cluster/" + parsed.file)
+        modules = [importlib.import_module(name + "_cases")
+                   for name in ([parsed.file] if parsed.file else names)]
+        return run_on_stage([case for each in modules for case in cases_in(vars(each))], parsed)
+
+    one_file = option("--file", choices=names, metavar="NAME",
+                      help="run only the cases of NAME_cases.py")
+    return run_campaign(description, run_selected, options=[ONLY, one_file, *options])
+
+
 @contextlib.contextmanager
 def configured(cluster, name, value):
     """Sets a parameter on all nodes for a while. A node that restarts keeps the setting."""
@@ -125,3 +150,9 @@ def without_election(cluster, action, attempts=5):
             if attempt == attempts or term_of(cluster) == term:
                 raise
             print("repeating after an election: %s" % problem, flush=True)
+
+
+def until_conclusive(what, steps):
+    """Repeats steps that return False if the machine was too slow for them to prove `what`. A
+    failure of the steps is never repeated."""
+    eventually("the machine is fast enough to check that " + what, steps, PATIENCE_S)

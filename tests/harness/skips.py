@@ -11,12 +11,19 @@ import sys
 from harness.server_process import REPOSITORY, SKIPPED
 
 _skipped = []
+_suite_name = None
+
+
+def set_suite_name(name):
+    """A script that ctest runs under several names calls this with the present one."""
+    global _suite_name
+    _suite_name = name
 
 
 def suite_name():
     """The name of the running suite in ctest, such as compat/streams or libraries."""
     path = os.path.relpath(os.path.realpath(sys.argv[0]), os.path.join(REPOSITORY, "tests"))
-    return path.removesuffix("_test.py").removesuffix("/run")
+    return _suite_name or path.removesuffix("_test.py").removesuffix("/run")
 
 
 def skip(part, reason):

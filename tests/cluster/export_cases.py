@@ -1,8 +1,8 @@
 """A node exports its data only if it has every write that was acknowledged before."""
 
 import os
+import select
 import socket
-import time
 
 from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, wait_for
@@ -36,6 +36,10 @@ def send_requests(stage, node, requests):
     return client
 
 
+def has_reply(client, seconds=0):
+    return bool(select.select([client.socket], [], [], seconds)[0])
+
+
 def receive_file(client):
     """The node closes the connection after the file. A refusal is one line."""
     with client.socket.makefile("rb") as stream:
@@ -52,7 +56,10 @@ def case_lagging_follower_waits_before_it_exports(stage):
         cluster.links.cut(leader, follower)
         leader.must(*write)
         client = send_requests(stage, follower, requests)
-        time.sleep(0.2)  # A node that did not wait would export its old data in this time.
+        wait_for("the export is blocked or answered",
+                 lambda: has_reply(client) or "b" in follower.client_info(client).get("flags", ""))
+        # A running export also counts as blocked, so nothing may arrive for a while.
+        expect("the export waits while the follower is behind", not has_reply(client, 0.2))
         cluster.links.heal()
         return client
 

@@ -92,7 +92,7 @@ def case_a_follower_above_its_disk_limit_comes_to_rest(stage):
 
     def rests():
         before = follower.server_info("tiering")["compactions"]
-        time.sleep(8)  # This is longer than the pause between two rounds.
+        time.sleep(8)  # No compaction may run for longer than the pause between two rounds.
         return 0 < before == follower.server_info("tiering")["compactions"]
     wait_for("the follower stops compacting", rests, 60)
 

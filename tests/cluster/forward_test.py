@@ -15,6 +15,7 @@ from harness.cases import ONLY, cases_in, run_campaign, run_cases
 from harness.checks import expect
 from harness.nodes import STEADY, Cluster, fields, is_error, wait_for
 from harness.resp import encode, parse
+from stage import until_conclusive
 
 
 def same(actual, expected):
@@ -187,7 +188,7 @@ def client_field(node, field):
 def expect_output_to_wait_on_leader(leader, follower):
     def rests():
         before = client_field(leader, "omem"), client_field(follower, "omem")
-        time.sleep(0.2)
+        time.sleep(0.2)  # The output must stay the same for this time.
         held = client_field(follower, "tot-mem")
         expect("the follower holds %d bytes" % held, held < 24 << 20)
         return all(before) and before[0] == client_field(leader, "omem")
@@ -206,7 +207,9 @@ def case_slow_reader(cluster, leader, follower):
         client.send((encode("GET", "large") + encode("INCR", "n")) * COPIES)
         expect_output_to_wait_on_leader(leader, follower)
         cluster.transfer(cluster.others(leader, follower)[0])
-        time.sleep(1.5)  # A twin of a former leader is normally given up after a second.
+        # The client must stay slow for longer than the second after which a twin of a former
+        # leader is normally given up.
+        time.sleep(1.5)
         for number in range(1, COPIES + 1):
             same((client.read_reply() == BULK, receive(client)), (True, number))
 
@@ -317,14 +320,38 @@ def case_planned_changes(cluster, leader, follower):
          [(len(results), "done")])
 
 
-def case_finished_transfer_is_not_requested_again(cluster, leader, follower):
-    """Each node leads for less than a heartbeat, which is the interval between its requests."""
+def check_quick_transfers(cluster):
+    """Passes the leadership around once, and expects no further change of the leader.
+
+    A node starts an election by itself only after it has heard no leader for the election timeout.
+    An earlier change must come from a request. A later one proves nothing, and gives False.
+    """
+    def reach_all_nodes():
+        cluster.leader().retry("SET", "heard", 1)
+        cluster.expect_equal_digests()
+
+    timeout_s = int(cluster.leader().must("CONFIG", "GET", "cluster-election-timeout-ms")[1]) / 1000
+    start = time.monotonic()
+    reach_all_nodes()
+    leader = cluster.leader()
     term = leader.info()["raft_term"]
-    targets = [follower, *cluster.others(leader, follower), leader] * 3
+    targets = [*cluster.others(leader), leader]
     for target in targets:
         cluster.transfer(target)
-    time.sleep(1)  # A node that still had its request would take the leadership in this time.
-    same((cluster.leader(), leader.info()["raft_term"]), (leader, term + len(targets)))
+    # Nothing may happen for two heartbeats, in which a node would repeat an open request.
+    time.sleep(timeout_s / 5)
+    reach_all_nodes()  # Even a slow node has now had the chance to do so.
+    actual, expected = (cluster.leader(), leader.info()["raft_term"]), (leader, term + len(targets))
+    if time.monotonic() - start < timeout_s:
+        same(actual, expected)
+    return actual == expected
+
+
+def case_finished_transfer_is_not_requested_again(cluster, *_):
+    """Each node leads for less than a heartbeat, which is the interval between its requests."""
+    for _ in range(3):
+        until_conclusive("a finished transfer is not repeated",
+                         lambda: check_quick_transfers(cluster))
 
 
 def case_lost_leader(_, leader, follower):

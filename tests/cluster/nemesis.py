@@ -101,7 +101,7 @@ class Nemesis:
                     self.counts[fault.__name__] += 1
                     self._events.append(fault.__name__)
                     stack.enter_context(contextlib.contextmanager(fault)())
-                time.sleep(self.rng.uniform(0.1, 1) ** 2 * longest_s)
+                time.sleep(self.rng.uniform(0.1, 1) ** 2 * longest_s)  # The faults last this long.
             self._start_stopped_nodes()
         except Exception:
             print("the failed round: " + " ".join(self._events), flush=True)

@@ -19,7 +19,8 @@ from stage import term_of
 
 def time_one_failover(cluster):
     leader = cluster.settle()
-    time.sleep(1)  # A node that has just started does not vote yet.
+    # A node does not vote for one election timeout after its start, and no field shows that.
+    time.sleep(1)
     survivor = random.choice(cluster.others(leader))
     caller = Caller(lambda: survivor, timeout_s=PATIENCE_S)
     caller.call("SET", "key", "before")

@@ -260,7 +260,7 @@ def trickle(cluster, node, seconds):
     wait_for("%s shows the progress of a snapshot" % node, has_begun)
     for _ in range(seconds * 4):
         cluster.links.limit_downloads(node, 64 << 10)
-        time.sleep(0.25)
+        time.sleep(0.25)  # The slow link is the fault, and it must last for the given time.
     cluster.links.limit_downloads(node, 0)
     info = node.info()
     expect("the snapshot is incomplete: %s" % info, not info.get("raft_snapshots_installed"))

@@ -10,7 +10,7 @@ from harness.nodes import is_error, wait_for
 from harness.replication import peer, run
 from harness.resp import encode, parse
 from harness.server_process import REDIS_SERVER
-from stage import configured, without_election
+from stage import configured, until_conclusive, without_election
 
 GET = "return redis.call('GET', KEYS[1])"
 
@@ -24,16 +24,34 @@ def digest_of(text):
 
 
 def replies_while_behind(cluster, follower, write, clients):
-    """Sends each client's commands while the follower lacks `write`, and returns their replies."""
+    """Sends each client's commands while the follower lacks `write`.
+
+    `clients` has a connection, its commands, and the name of the one that the follower must reach
+    before it may catch up. Returns the replies, and whether the follower got that far. On a slow
+    machine it may lose its leader first, and then cannot forward the earlier commands.
+    """
+    def has_reached_commands():
+        return all(follower.client_info(client).get("cmd") in (name, commands[-1][0].lower())
+                   for client, commands, name in clients)
+
+    def has_lost_leader():
+        info = follower.info()
+        return info.get("cluster_state") != "ok" or not info["raft_leader_id"]
+
+    for client, _, _ in clients:
+        client.must("PING")  # CLIENT LIST must not show a command of an earlier step.
     leader = cluster.leader()
     cluster.links.cut(leader, follower)
     if write:
         leader.must(*write)
-    for client, commands in clients:
+    for client, commands, _ in clients:
         client.send(b"".join(encode(*command) for command in commands))
-    time.sleep(0.3)  # A follower that answered by itself would show its old data in this time.
+    wait_for("the follower reaches the commands or loses its leader",
+             lambda: has_reached_commands() or has_lost_leader())
+    reached = has_reached_commands()
     cluster.links.heal()
-    return [[parse(client.read_reply()) for _ in commands] for client, commands in clients]
+    return [[parse(client.read_reply()) for _ in commands]
+            for client, commands, _ in clients], reached
 
 
 def case_reads_after_watch_are_current(stage):
@@ -49,9 +67,10 @@ def case_reads_after_watch_are_current(stage):
                 client.must("READONLY")
             tracking.must("CLIENT", "TRACKING", "ON")
             commands = [["WATCH", "n"], *reads]
-            same(replies_while_behind(cluster, follower, ["SET", "n", "new"],
-                                      [(plain, commands), (tracking, commands)]),
-                 [["OK", b"new", b"new", b"new"]] * 2)
+            replies, reached_reads = replies_while_behind(
+                cluster, follower, ["SET", "n", "new"],
+                [(plain, commands, "getrange"), (tracking, commands, "get")])
+            same(replies, [["OK", b"new", b"new", b"new"]] * 2)
             cluster.leader().must("SET", "n", "newer")
             expect("the key is still tracked", b"invalidate" in tracking.read_reply())
             plain.must("UNWATCH")
@@ -59,11 +78,13 @@ def case_reads_after_watch_are_current(stage):
             plain.must("GET", "n")
             same(follower.info()["forwarded_commands"], forwarded)
             commands = [["MULTI"], ["READWRITE"], ["GET", "n"], ["EXEC"]]
-            replies, = replies_while_behind(cluster, follower, ["SET", "n", "newest"],
-                                            [(plain, commands)])
+            (replies,), reached_exec = replies_while_behind(
+                cluster, follower, ["SET", "n", "newest"], [(plain, commands, "exec")])
             same(replies[-1], ["OK", b"newest"])
+        return reached_reads and reached_exec
     with configured(cluster, "cluster-leader-wait-ms", 60000):
-        without_election(cluster, read_while_behind)
+        until_conclusive("reads after WATCH are current",
+                         lambda: without_election(cluster, read_while_behind))
 
 
 def case_watch_with_stale_reads_ends_with_its_leader(stage):
@@ -137,12 +158,18 @@ def case_loaded_function_can_be_called_on_a_follower(stage):
                 commands = [["FUNCTION", "LOAD", "REPLACE", library % version],
                             ["FCALL_RO", "version", 0]]
                 start = time.monotonic()
-                replies, = replies_while_behind(cluster, follower, None, [(client, commands)])
+                (replies,), reached = replies_while_behind(cluster, follower, None,
+                                                           [(client, commands, "fcall_ro")])
                 # After two election timeouts, a stale read runs with what the follower has.
-                if time.monotonic() - start < 2:
-                    same(replies, [b"versions", version])
+                if time.monotonic() - start >= 2:
+                    return False
+                same(replies, [b"versions", version])
+                if not reached:
+                    return False
+        return True
     with configured(cluster, "cluster-leader-wait-ms", 60000):
-        without_election(cluster, call_while_behind)
+        until_conclusive("a call waits for its library",
+                         lambda: without_election(cluster, call_while_behind))
     cluster.leader().retry("FUNCTION", "FLUSH")
 
 

@@ -47,7 +47,7 @@ class DiskMove:
     def await_status(self, what, pattern, meanwhile=lambda: None):
         def shows():
             meanwhile()
-            time.sleep(0.3)  # Each status costs a process.
+            time.sleep(0.3)  # This only slows the polling, because each status costs a process.
             return re.search(pattern, self.status())
         wait_for(what, shows)
 

@@ -347,7 +347,9 @@ def case_import_that_fails_can_be_aborted(stage):
     importer.await_line(FOLLOWING)
     run(primary, "RENAME", own, other)
     importer.expect_end(1, "on a key of another group")
-    time.sleep(14)  # Otherwise --finish would spend processor time on polling for so long.
+    # The importer must be silent for 15 s. --finish waits for that itself, but its polling costs
+    # processor time.
+    time.sleep(14)
     expect_refusal(cluster, "does not answer", "import", "--finish")
     cluster.tool("import", "--finish", "--accept-loss")
     expect("the older data is served", cluster.root.leader().retry("GET", own) == b"1")

@@ -190,7 +190,7 @@ class Seed:
                 victim.command("CLUSTER", "TRANSFER")
         else:
             getattr(victim, fault)()
-            time.sleep(self.rng.choice((0, 0.2, 1.5)))
+            time.sleep(self.rng.choice((0, 0.2, 1.5)))  # The fault lasts this long.
             if victim.paused:
                 victim.resume()
 

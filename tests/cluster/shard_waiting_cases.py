@@ -189,7 +189,7 @@ def case_a_move_ends_under_a_faster_writer(stage):
                 # At full size, the target works for only a third of the time until the end.
                 if stage.full:
                     run_target_briefly(target, 0.1)
-                    time.sleep(0.2)
+                    time.sleep(0.2)  # The pause of the target is the fault.
                 else:
                     target.must("CLIENT", "UNPAUSE")
                 return cluster.map().owners[1] == "b"
@@ -214,7 +214,7 @@ def case_a_copy_waits_for_eviction(stage):
     def keeps_waiting():
         seen = set()
         for _ in range(3):
-            time.sleep(0.5)
+            time.sleep(0.5)  # The move must not be given up or begun anew in this time.
             status = cluster.tool("status").stdout
             seen.add(tuple(re.findall(r"move (\d+) .* waits for room", status)))
         return len(seen) == 1 and () not in seen

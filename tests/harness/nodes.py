@@ -218,6 +218,13 @@ class Node(ServerProcess):
     def member_ids(self):
         return {line.split()[0] for line in self.retry("CLUSTER", "NODES").decode().splitlines()}
 
+    def client_info(self, client):
+        """The fields of this connection's line in CLIENT LIST. There are none if it is closed."""
+        address = " addr=%s:%d " % client.socket.getsockname()[:2]
+        lines = self.must("CLIENT", "LIST").decode().splitlines()
+        return dict(word.split("=", 1) for line in lines if address in line
+                    for word in line.split())
+
     def server_info(self, section="everything"):
         return fields(self.retry("INFO", section))
 

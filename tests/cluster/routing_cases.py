@@ -77,10 +77,11 @@ def case_reads_after_watch_are_current(stage):
             forwarded = follower.info()["forwarded_commands"]
             plain.must("GET", "n")
             same(follower.info()["forwarded_commands"], forwarded)
-            commands = [["MULTI"], ["READWRITE"], ["GET", "n"], ["EXEC"]]
+            # CLIENT LIST does not show a forwarded EXEC, so ECHO marks the end.
+            commands = [["MULTI"], ["READWRITE"], ["GET", "n"], ["EXEC"], ["ECHO", "end"]]
             (replies,), reached_exec = replies_while_behind(
-                cluster, follower, ["SET", "n", "newest"], [(plain, commands, "exec")])
-            same(replies[-1], ["OK", b"newest"])
+                cluster, follower, ["SET", "n", "newest"], [(plain, commands, "echo")])
+            same(replies[-2], ["OK", b"newest"])
         return reached_reads and reached_exec
     with configured(cluster, "cluster-leader-wait-ms", 60000):
         until_conclusive("reads after WATCH are current",

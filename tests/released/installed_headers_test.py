@@ -5,27 +5,51 @@
 
 The headers are installed into a temporary folder and compiled from there, so a header that depends
 on a file that is not installed fails too. surface/headers lists the released headers.
+
+Most of the time would go into parsing holdfast/command.h again for each family of typed commands.
+That header is therefore precompiled, and used for the headers that include it before their first
+declaration. They get no declaration from it that they would not get anyway.
 """
 
 import argparse
+import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 RELEASED = Path(__file__).resolve().parent / "surface" / "headers"
+COMMON_HEADER = "holdfast/command.h"
+# Only comments, "#pragma once" and other includes may come before the common header.
+BEGINS_WITH_COMMON_HEADER = re.compile(
+    r'((//.*|#pragma once|#include .*)?\n)*#include "%s"' % re.escape(COMMON_HEADER))
 TIMEOUT_S = 300
 
 
-def problem_with(header, compiler, folder):
+def compile_source(compiler, folder, *arguments, source=None):
+    return subprocess.run([compiler, "-std=gnu++23", "-I%s" % folder, *arguments], input=source,
+                          cwd=folder, capture_output=True, text=True, timeout=TIMEOUT_S,
+                          check=False)
+
+
+def precompile(compiler, folder):
+    """Returns the file for the option -include. If it does not compile, the compiler reads its text
+    instead, and reports the error for each header."""
+    path = folder.parent / "precompiled.h"
+    path.write_text("#include <%s>\n" % COMMON_HEADER, encoding="ascii")
+    compile_source(compiler, folder, "-x", "c++-header", path, "-o", "%s.gch" % path)
+    return path
+
+
+def problem_with(header, compiler, folder, precompiled):
     """Why the header cannot be used from the include folder, or None."""
     # The compiler would also find a copy that is installed on this machine.
     if not (folder / header).is_file():
         return "is no longer installed"
-    done = subprocess.run(
-        [compiler, "-std=gnu++23", "-fsyntax-only", "-I%s" % folder, "-x", "c++", "-"],
-        input="#include <%s>\n" % header, cwd=folder, capture_output=True, text=True,
-        timeout=TIMEOUT_S, check=False)
+    text = (folder / header).read_text(encoding="utf-8")
+    options = ["-include", precompiled] if BEGINS_WITH_COMMON_HEADER.match(text) else []
+    done = compile_source(compiler, folder, *options, "-fsyntax-only", "-x", "c++", "-",
+                          source="#include <%s>\n" % header)
     return None if done.returncode == 0 else "does not compile:\n" + done.stderr
 
 
@@ -40,8 +64,10 @@ def main():
         subprocess.run([arguments.cmake, "--install", arguments.build_folder, "--component",
                         "headers", "--prefix", prefix],
                        stdout=subprocess.DEVNULL, timeout=TIMEOUT_S, check=True)
+        folder = Path(prefix, "include")
+        precompiled = precompile(arguments.compiler, folder)
         for header in headers:
-            problem = problem_with(header, arguments.compiler, Path(prefix, "include"))
+            problem = problem_with(header, arguments.compiler, folder, precompiled)
             if problem:
                 print("PROBLEM: %s %s" % (header, problem), flush=True)
                 failed += 1

@@ -33,6 +33,8 @@ FAR_FUTURE = 4_000_000_000_000
 HEADERS = {"redis": b"REDIS0012", "valkey": b"VALKEY080", None: b"REDIS0010"}
 # All servers compute DEBUG DIGEST-VALUE alike for these types, which is faster than reading them.
 DIGESTED = ("string", "list", "set")
+# The peers run without modules. json_bloom_moves.py exports these types to a Redis that has them.
+MODULE_TYPES = ("ReJSON-RL", "MBbloom--")
 RELEASED_CONSUMER = b"holdfast:released"
 
 
@@ -149,6 +151,8 @@ def check_everywhere(binary, source, folder, wanted):
     path = export(source, folder, "redis", wanted)
     for_redis = capped_for_redis(wanted)
     check_import(binary, path, for_redis)
+    if any(kind in MODULE_TYPES for kind, _, _ in wanted.values()):
+        return
     if redis8_server():
         check_peer(redis8_server(), path, for_redis)
     if fields_expire(wanted):
@@ -190,7 +194,7 @@ def case_released_fixtures(binary, folder):
             with open(description, encoding="ascii") as file:
                 case = json.load(file)
             # A standalone server cannot open a node's directory, or a replica's incomplete data.
-            opens = "cluster" not in case and case.get("primary") != {}
+            opens = not case.keys() & {"cluster", "groups"} and case.get("primary") != {}
             if opens and case.get("aof_check", True):
                 check_fixture(binary, description.removesuffix(".json"), folder)
                 checked += 1

@@ -60,6 +60,16 @@ def read_stream(client, key):
             sorted(read_group(as_map(group)) for group in info[b"groups"])]
 
 
+def read_filter(client, key):
+    """The SHA-256 of a Bloom filter's chunks, which does not depend on their size."""
+    digest, position = hashlib.sha256(), 0
+    while True:
+        position, chunk = client.must("BF.SCANDUMP", key, position)
+        if position == 0:
+            return digest.hexdigest()
+        digest.update(chunk)
+
+
 READERS = {
     "string": lambda client, key: client.must("GET", key),
     "list": lambda client, key: client.must("LRANGE", key, 0, -1),
@@ -67,6 +77,8 @@ READERS = {
     "zset": read_sorted_set,
     "hash": read_hash,
     "stream": read_stream,
+    "ReJSON-RL": lambda client, key: client.must("JSON.GET", key),
+    "MBbloom--": read_filter,
 }
 
 
@@ -87,13 +99,20 @@ def describe_key(client, key):
     return [kind, expiry, hashlib.sha256(value.encode()).hexdigest()]
 
 
+def databases_with_keys(client):
+    if b"\ncluster_group:" in client.must("INFO", "cluster"):
+        # In a sharded cluster, INFO counts only the keys of the node's own group.
+        count = int(client.must("CONFIG", "GET", "databases")[1])
+        return [str(number) for number in range(count)
+                if run_all(client, [("SELECT", number), ("DBSIZE",)])[1]]
+    lines = client.must("INFO", "keyspace").decode().splitlines()
+    return [line[2:].split(":")[0] for line in lines if line.startswith("db")]
+
+
 def describe_all(client):
     """{database: {key in hex: its description}} for every database that has keys."""
     described = {}
-    for line in client.must("INFO", "keyspace").decode().splitlines():
-        if line.startswith("db"):
-            database = line[2:].split(":")[0]
-            client.must("SELECT", database)
-            described[database] = {key.hex(): describe_key(client, key)
-                                   for key in scan_keys(client)}
+    for database in databases_with_keys(client):
+        client.must("SELECT", database)
+        described[database] = {key.hex(): describe_key(client, key) for key in scan_keys(client)}
     return described

@@ -26,11 +26,16 @@ foreach(version ${versions})
   if(HOLDFAST_CLUSTER AND version VERSION_GREATER_EQUAL 0.3.0)
     add_released_test(data_${version}_cluster released_test.py ${server} --clusters ${version})
   endif()
+  if(HOLDFAST_CLUSTER AND version VERSION_GREATER_EQUAL 0.4.0)
+    add_released_test(data_${version}_sharded released_test.py ${server} --sharded ${version}
+                      ON_DEMAND)
+  endif()
 endforeach()
 
 add_released_test(surface surface_test.py ${server} ${compiler} ${library})
 add_released_test(headers installed_headers_test.py
                   ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER} ${PROJECT_BINARY_DIR})
+set_cost(50 released.headers)
 if(HOLDFAST_CLUSTER)
   add_released_test(surface_cluster surface_test.py ${server} --clusters)
 else()
@@ -43,11 +48,14 @@ if(library)
   set(programs programs_test.py ${compiler} ${PROJECT_BINARY_DIR})
   add_released_test(programs_0.2.0 ${programs} 0.2.0)
   add_released_test(programs_0.3.0 ${programs} 0.3.0)
+  add_released_test(programs_0.4.0 ${programs} 0.4.0)
+  # tools/test does not install Go, so the Go programs run with the suites.
+  add_released_test(programs_0.3.0_go ${programs} 0.3.0_go ON_DEMAND)
   if(HOLDFAST_CLUSTER)
     add_released_test(programs_0.3.0_cluster ${programs} 0.3.0_cluster)
+    add_released_test(programs_0.4.0_cluster ${programs} 0.4.0_cluster)
+    add_released_test(programs_0.4.0_go ${programs} 0.4.0_go ON_DEMAND)
   endif()
-  # tools/test does not install Go.
-  add_released_test(programs_0.3.0_go ${programs} 0.3.0_go ON_DEMAND)
 endif()
 
 # The version is written in the top CMakeLists.txt and in engine/commands/spec/version.h.

@@ -3,14 +3,16 @@
 The description has the fields of described_case.py, and `cluster` is a map of these:
 
   id, term  the cluster's id, and the term that it had reached
-  nodes     [{name, id, port}]. A node's directory and its certificate have its name.
+  level     the cluster's level, which is 1 unless it is given
+  nodes     [{name, id, port, peer_port}]. A node's directory and its certificate have its name.
+            Its peer port is its port plus 10000 unless it is given.
   greeting  the bytes, in hex, with which the last node opened a link. The first node must accept
             them, as it would from a member that has not been upgraded yet.
 
 A cluster that follows a primary also has the field `primary`, see replica_case.py.
 
 A node stores the addresses of its peers, so these clusters need fixed loopback ports: 13971 to
-13979, and those that are 10000 higher. Concurrent runs wait for each other.
+13979, 23971 to 23979 and 26951 to 26999. Concurrent runs wait for each other.
 """
 
 import contextlib
@@ -19,7 +21,8 @@ import socket
 import ssl
 import tempfile
 
-from described_case import ITEM, check_contents, expect_equal, expect_planted_key, start_twice
+from described_case import (ITEM, check_contents, check_settings, expect_equal, expect_planted_key,
+                            start_twice)
 from harness.cases import PROBLEMS
 from harness.checks import PATIENCE_S, Failed, expect
 from harness.nodes import RAFT_MARK, Cluster, Node, run_tool, wait_for
@@ -33,17 +36,32 @@ CLUSTER_ID_OFFSET = 16
 EMPTY_REASON = bytes(4)
 
 
-class ReleasedNode(Node):
-    """A node on the ports that its directory stores."""
+def peer_port_of(description):
+    return description.get("peer_port", description["port"] + PEER_PORT_OFFSET)
 
-    def __init__(self, cluster, files, description):
-        self.description = description
+
+class ReleasedNode(Node):
+    """A node on the ports that its directory stores. Its clients log in as `admin`, if given."""
+
+    def __init__(self, cluster, files, description, admin):
+        self.description, self.admin = description, admin
         name = description["name"]
         super().__init__(cluster, name, folder=os.path.join(files, name))
 
     def take_new_ports(self):
         self.port = self.description["port"]
-        self.peer_port = self.announced_peer_port = self.port + PEER_PORT_OFFSET
+        self.peer_port = self.announced_peer_port = peer_port_of(self.description)
+
+    def connect(self, protocol=2, timeout_s=PATIENCE_S):
+        """At level 2, a node accepts no login until it has caught up with a leader. The refusal is
+        raised as a connection error, so that the callers wait as they do for a closed port."""
+        with contextlib.ExitStack() as cleanup:
+            client = cleanup.enter_context(super().connect(protocol, timeout_s))
+            reply = client.command("AUTH", *self.admin) if self.admin else "OK"
+            if reply != "OK":
+                raise ConnectionRefusedError("%s refuses the login: %s" % (self, reply))
+            cleanup.pop_all()
+            return client
 
 
 @contextlib.contextmanager
@@ -66,13 +84,17 @@ def exclusive_ports(ports):
 
 def reply_to_greeting(node, sender, greeting):
     """Returns the fields of the node's own greeting."""
+    def connect():
+        node.check()
+        return socket.create_connection((node.host, node.peer_port), PATIENCE_S)
+
     certificates = node.cluster.certificates
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.load_verify_locations(os.path.join(certificates, "ca.crt"))
     context.load_cert_chain(*(os.path.join(certificates, sender.name + ending)
                               for ending in (".crt", ".key")))
-    with socket.create_connection((node.host, node.peer_port), PATIENCE_S) as connection:
+    with wait_for("%s listens for peers" % node, connect) as connection:
         connection.sendall(RAFT_MARK)
         with context.wrap_socket(connection) as link, link.makefile("rb") as reply:
             link.sendall(greeting)
@@ -93,6 +115,7 @@ def check_identity(node, wanted):
     info = node.server_info("cluster")
     expect_equal("the id of %s" % node, node.id, node.description["id"])
     expect_equal("the cluster's id on %s" % node, str(info["cluster_id"]), wanted["id"])
+    expect_equal("the level of %s" % node, info["cluster_level"], wanted.get("level", 1))
     expect("the term of %s has fallen from %d to %d" % (node, wanted["term"], info["raft_term"]),
            info["raft_term"] >= wanted["term"])
 
@@ -113,7 +136,8 @@ def start_nodes(cluster, wanted, first_start):
     first, last = cluster.nodes[0], cluster.nodes[-1]
     if first_start and "greeting" in wanted:
         # The last node is still down, so the greeting does not compete with its real link.
-        check_greeting(first.start(), last, bytes.fromhex(wanted["greeting"]))
+        first.launch()
+        check_greeting(first, last, bytes.fromhex(wanted["greeting"]))
     cluster.settle()  # It also expects that exactly these nodes vote.
     for node in cluster.nodes:
         check_identity(node, wanted)
@@ -134,6 +158,9 @@ def start_and_check(cluster, wanted, first_start):
     check_each_copy(cluster, lambda client: expect_planted_key(client, wanted, 0))
     cluster.nodes[-1].retry("DEL", ITEM)
     check_each_copy(cluster, lambda client: check_contents(client, wanted))
+    for node in cluster.nodes:
+        with node.connect() as client:
+            check_settings(node, client, wanted)
     stop_nodes(cluster)
 
 
@@ -142,15 +169,23 @@ def stop_nodes(cluster):
         node.stop()
 
 
-def check(binary, files, wanted):
-    members = wanted["cluster"]["nodes"]
-    ports = [member["port"] + offset for member in members for offset in (0, PEER_PORT_OFFSET)]
+@contextlib.contextmanager
+def released_nodes(binary, files, members, wanted):
+    """Yields a Cluster of these members, which have their certificates and are not running yet."""
+    ports = [port for member in members for port in (member["port"], peer_port_of(member))]
     if "primary" in wanted:
         ports.append(wanted["primary"]["port"])
     with exclusive_ports(ports), tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder, \
             Cluster(binary, folder, size=0, flags=wanted["options"], names=1) as cluster:
         run_tool(binary, "certificates", cluster.certificates,
                  *(member["name"] for member in members))
-        cluster.nodes += [ReleasedNode(cluster, files, member) for member in members]
+        directories = files if wanted["dir"] == "files" else folder
+        cluster.nodes += [ReleasedNode(cluster, directories, member, wanted.get("admin"))
+                          for member in members]
         cluster.all_nodes += cluster.nodes
+        yield cluster
+
+
+def check(binary, files, wanted):
+    with released_nodes(binary, files, wanted["cluster"]["nodes"], wanted) as cluster:
         start_twice(lambda first_start: start_and_check(cluster, wanted, first_start))

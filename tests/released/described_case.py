@@ -12,8 +12,11 @@
   admin      [user, password] for everything except the logins
   undone     commands that change database 0 and change it back, while its pages are still on disk
   final      probes that change the data, and therefore run at the end of the second start
+  damage     probes of a store with damaged keys; `keys` are those that DAMAGE DISCARD leaves
+  stream     {id, offset}: where a replica of this stopped primary must be allowed to resume
   primary    marks the directory of a replica, see replica_case.py
   cluster    marks the directories of a cluster, see cluster_case.py
+  groups     marks the directories of a sharded cluster, see sharded_case.py
 
 The server is started twice. After the first start every collection is changed and changed back, so
 that the second start reads what the current code wrote on top of the old files.
@@ -26,7 +29,7 @@ import tempfile
 from harness.cases import PROBLEMS
 from harness.checks import Failed, eventually, expect
 from harness.key_contents import as_json, as_map, describe_all, describe_key, run_all
-from harness.resp import ReplyError
+from harness.resp import Client, ReplyError
 from harness.server_process import ServerProcess
 
 ITEM = "added by the test"
@@ -37,6 +40,9 @@ CHANGE_AND_UNDO = {
     "zset": lambda key: [("ZADD", key, 1, ITEM), ("ZREM", key, ITEM)],
     "hash": lambda key: [("HSET", key, ITEM, 1), ("HDEL", key, ITEM)],
     "stream": lambda key: [("XGROUP", "CREATE", key, ITEM, 0), ("XGROUP", "DESTROY", key, ITEM)],
+    # No pair of commands fits every document or filter. `undone` and `final` change them.
+    "ReJSON-RL": lambda key: [],
+    "MBbloom--": lambda key: [],
 }
 
 
@@ -97,7 +103,7 @@ def check_settings(server, client, wanted):
     for parameter, value in wanted.get("config", {}).items():
         expect_equal(parameter, answer(client, ["CONFIG", "GET", parameter]), [parameter, value])
     for user, password, command, reply in wanted.get("logins", []):
-        with server.connect() as guest:
+        with Client(server.port, timeout_s=60) as guest:
             login = answer(guest, ["AUTH", user, password]) if user else "OK"
             expect_equal([user, *command], answer(guest, command) if login == "OK" else login,
                          reply)
@@ -119,6 +125,23 @@ def change_and_undo(client, keys):
             run_all(client, commands)
 
 
+def check_stream(server, position):
+    with server.connect(timeout_s=60) as replica:
+        reply = answer(replica, ["PSYNC", position["id"], str(position["offset"] + 1)])
+    expect_equal("the reply to PSYNC", reply.split()[0], "CONTINUE")
+
+
+def check_and_discard_damage(binary, files, wanted):
+    """The record of the damage must also survive a snapshot that the current code takes."""
+    def start(first_start):
+        with ServerProcess(binary, wanted["options"], folder=files) as server, \
+                server.connect(timeout_s=60) as client:
+            run_probes(client, wanted["damage"])
+            client.must(*(["SAVE"] if first_start else ["DAMAGE", "DISCARD"]))
+
+    start_twice(start)
+
+
 def start_and_check(binary, files, data, wanted, first_start):
     options = [option.replace("{files}", files) for option in wanted["options"]]
     config_file = options.pop(0) if options and not options[0].startswith("--") else None
@@ -131,6 +154,8 @@ def start_and_check(binary, files, data, wanted, first_start):
             restore_payloads(client, os.path.join(files, wanted["restore"]))
         if first_start and "undone" in wanted:
             run_all(client, [("SELECT", 0), *wanted["undone"]])
+        if first_start and "stream" in wanted:
+            check_stream(server, wanted["stream"])
         check_contents(client, wanted)
         check_settings(server, client, wanted)
         if first_start:
@@ -149,6 +174,8 @@ def start_twice(start):
 
 
 def check(binary, files, wanted):
+    if "damage" in wanted:
+        check_and_discard_damage(binary, files, wanted)
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as empty:
         data = files if wanted["dir"] == "files" else empty
         start_twice(lambda first_start: start_and_check(binary, files, data, wanted, first_start))

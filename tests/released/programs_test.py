@@ -8,8 +8,8 @@ not even by a formatter. C sources are also compiled with the headers of their o
 in the archive), which stands for an old binary that loads a newer library.
 
 In the archive of 0.2.0, program.c, program.cc and module.c use the whole API of that version, and
-first.c and first.cc use that of 0.1.0. The programs of 0.3.0 use what that version added. With the
-argument "node", its program.c and program.py run a node of a cluster.
+first.c and first.cc use that of 0.1.0. The programs of each later version use what that
+version added. With the argument "node", their program.c and program.py run a node of a cluster.
 """
 
 import argparse
@@ -37,12 +37,13 @@ Libs: -L"%s" -lholdfast
 """
 
 
-def python_path():
-    """The Python package, and the redis-py that the package's own tests install."""
+def python_path(with_django):
+    """The Python package, and the redis-py and Django that the package's own tests install."""
     runner = types.ModuleType("python_runner")
     runner.__file__ = str(HERE.parent / "embed" / "python" / "run")
     importlib.machinery.SourceFileLoader(runner.__name__, runner.__file__).exec_module(runner)
-    return os.pathsep.join([runner.BINDINGS, runner.installed(runner.REDIS)])
+    packages = runner.DJANGO if with_django else runner.REDIS
+    return os.pathsep.join([runner.BINDINGS, runner.installed(packages)])
 
 
 class Programs:
@@ -87,7 +88,8 @@ class Programs:
     def run_python(self, source, *arguments):
         # -S keeps out the packages of this machine. The program's checks are assert statements.
         self.run(sys.executable, "-B", "-S", self.folder / source, *arguments, PYTHONOPTIMIZE="",
-                 PYTHONPATH=python_path(), HOLDFAST_LIBRARY=str(self.shared_library))
+                 PYTHONPATH=python_path(with_django="django" in arguments),
+                 HOLDFAST_LIBRARY=str(self.shared_library))
 
     def run_go(self, source):
         # Go's build cache notices neither changed headers nor changed flags from pkg-config, but it
@@ -129,7 +131,19 @@ def steps_of_0_3_0(programs):
     ]
 
 
-def cluster_steps_of_0_3_0(programs):
+def steps_of_0_4_0(programs):
+    killed_owner = programs.folder / "python-shared-killed.tar.gz"
+    return [
+        ("program.c", programs.run_c, CURRENT_HEADERS, "program.c"),
+        ("program.c with its own headers", programs.run_c, programs.old_headers, "program.c"),
+        ("typed.cc", programs.run_cxx, "typed.cc", []),
+        ("program.py", programs.run_python, "program.py"),
+        ("program.py as a successor", programs.run_python, "program.py", "successor", killed_owner),
+        ("program.py with Django", programs.run_python, "program.py", "django"),
+    ]
+
+
+def cluster_steps(programs):
     return [
         ("program.c", programs.run_c, CURRENT_HEADERS, "program.c", "node"),
         ("program.c with its own headers", programs.run_c, programs.old_headers, "program.c",
@@ -139,7 +153,7 @@ def cluster_steps_of_0_3_0(programs):
     ]
 
 
-def go_steps_of_0_3_0(programs):
+def go_steps(programs):
     return [("program.go", programs.run_go, "program.go")]
 
 
@@ -147,8 +161,11 @@ def go_steps_of_0_3_0(programs):
 GROUPS = {
     "0.2.0": steps_of_0_2_0,
     "0.3.0": steps_of_0_3_0,
-    "0.3.0_cluster": cluster_steps_of_0_3_0,
-    "0.3.0_go": go_steps_of_0_3_0,
+    "0.3.0_cluster": cluster_steps,
+    "0.3.0_go": go_steps,
+    "0.4.0": steps_of_0_4_0,
+    "0.4.0_cluster": cluster_steps,
+    "0.4.0_go": go_steps,
 }
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The files that a released version wrote still open, with everything that they held.
 
-    released_test.py [--server PATH] [--only NAME] [--clusters] VERSION
+    released_test.py [--server PATH] [--only NAME] [--clusters | --sharded] VERSION
 
 VERSION.tar.xz holds data directories as that version left them (stopped, killed, with and without a
 log, larger than memory), each beside a NAME.json. For 0.1.0, which had only strings, that file is
@@ -9,7 +9,7 @@ log, larger than memory), each beside a NAME.json. For 0.1.0, which had only str
 A new release adds its archive, and the existing ones are never edited. Each run also plants
 differences and must find them.
 
-The clusters need libraft, so they are checked separately, with --clusters.
+The clusters need libraft, so they are checked separately, with --clusters and --sharded.
 """
 
 import argparse
@@ -25,6 +25,7 @@ from pathlib import Path
 import cluster_case
 import described_case
 import replica_case
+import sharded_case
 from harness.cases import PROBLEMS, select_names
 from harness.checks import expect
 from harness.resp import parse
@@ -96,17 +97,23 @@ def expect_sound(folder):
 
 def check_case(binary, folder, wanted):
     if wanted.get("aof_check", True):
-        nodes = wanted["cluster"]["nodes"] if "cluster" in wanted else []
+        nodes = wanted["cluster"]["nodes"] if "cluster" in wanted else wanted.get("groups", [])
         for directory in [os.path.join(folder, node["name"]) for node in nodes] or [folder]:
             expect_sound(directory)
     if "cluster" in wanted:
         cluster_case.check(binary, folder, wanted)
+    elif "groups" in wanted:
+        sharded_case.check(binary, folder, wanted)
     elif "primary" in wanted:
         replica_case.check(binary, folder, wanted)
     elif "keys" in wanted:
         described_case.check(binary, folder, wanted)
     else:
         check_strings(binary, folder, wanted)
+
+
+def kind_of(wanted):
+    return "cluster" if "cluster" in wanted else "sharded" if "groups" in wanted else "standalone"
 
 
 def unpack(version, folder):
@@ -121,8 +128,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("version", choices=[path.name.removesuffix(".tar.xz")
                                             for path in sorted(HERE.glob("*.tar.xz"))])
-    parser.add_argument("--clusters", action="store_true",
-                        help="check the clusters instead of the other cases")
+    kinds = parser.add_mutually_exclusive_group()
+    kinds.add_argument("--clusters", dest="kind", action="store_const", const="cluster",
+                       help="check the clusters of one group instead of the standalone servers")
+    kinds.add_argument("--sharded", dest="kind", action="store_const", const="sharded",
+                       help="check the sharded clusters instead of the standalone servers")
+    parser.set_defaults(kind="standalone")
     parser.add_argument("--only", default="", help="run the cases whose names contain this")
     add_server_argument(parser)
     arguments = parser.parse_args()
@@ -131,7 +142,7 @@ def main():
     failed = False
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
         cases = unpack(arguments.version, folder)
-        names = [name for name in cases if ("cluster" in cases[name]) == arguments.clusters]
+        names = [name for name in cases if kind_of(cases[name]) == arguments.kind]
         for name in select_names(names, [arguments.only]):
             try:
                 check_case(binary, os.path.join(folder, name), cases[name])

@@ -7,6 +7,9 @@ The description has the fields of described_case.py, and `primary` is a map of t
   database    the database that the stream has selected at that position
   port        the primary's port, if the directory stores it. Otherwise a free port replaces
               {primary} in the options.
+
+The field `expiring` lists the keys of database 0 that a writable replica must delete by itself,
+because their time has passed.
 """
 
 import queue
@@ -53,6 +56,9 @@ class MockPrimary(ScriptedPrimary):
 
 def check_resumed(primary, client, wanted):
     primary.resume()
+    if "expiring" in wanted:  # DBSIZE counts these keys until they are deleted.
+        wait_for("the replica deletes %s" % wanted["expiring"],
+                 lambda: client.command("DBSIZE") == len(wanted["keys"]["0"]))
     primary.replicate(client, "SET", ITEM, 1)
     expect_planted_key(client, wanted, primary.position["database"])
     primary.replicate(client, "DEL", ITEM)

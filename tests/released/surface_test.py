@@ -20,15 +20,16 @@ import tempfile
 from pathlib import Path
 
 from harness.checks import expect
+from harness.groups import ShardedCluster
 from harness.metrics_client import get, parse_metrics
-from harness.nodes import Cluster, fields, reserve_port, run_tool, wait_for
+from harness.nodes import fields, reserve_port, run_tool, wait_for
 from harness.replication import attempt, follow, info, run
 from harness.server_process import (REPOSITORY, ServerProcess, add_server_argument, aof_check,
                                     logged, server_under_test)
 
 HERE = Path(__file__).resolve().parent
 INCLUDE = Path(REPOSITORY, "engine", "include")
-CLUSTER_LISTS = {"cluster-info-fields", "cluster-metrics"}
+CLUSTER_LISTS = {"cluster-info-fields", "cluster-metrics", "sharded-info-fields", "sharded-metrics"}
 TIMEOUT_S = 300
 
 
@@ -88,13 +89,31 @@ def server_names(binary):
     return names
 
 
+def begin_slow_move(cluster, root):
+    """Some fields and metrics appear only with a second group, or during a move."""
+    wait_for("the level rises", lambda: root.tool("upgrade", check=False).returncode == 0)
+    root.retry("CONFIG", "SET", "cluster-cross-slot", "refuse", "cluster-move-rate", 10000)
+    group = cluster.new_group("other")
+    node = group.new_node()
+    node.tool("add-group", group.name, root.peer_address)
+    group.nodes.append(node.start())
+    wait_for("the root reaches the new group",
+             lambda: "reachable=1" in root.server_info("cluster").get("group_other", ""))
+    for number in range(200):
+        root.retry("SET", number, "v" * 10000)
+    root.tool("drain", "main")
+    wait_for("the move begins", lambda: "move_main" in root.server_info("cluster"))
+
+
 def node_names(binary):
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder, reserve_port() as holder, \
-            Cluster(binary, folder, size=0, names=1) as cluster:
-        port = holder.getsockname()[1]
-        node = cluster.init(cluster.new_node(["--metrics-port", port]))
+            ShardedCluster(binary, folder, sizes=()) as cluster:
+        port, group = holder.getsockname()[1], cluster.new_group("main")
+        node = group.init(group.new_node(["--metrics-port", port]))
         node.retry("SET", "a", "b")
-        return {"cluster-info-fields": info_fields(node), "cluster-metrics": metrics(port)}
+        names = {"cluster-info-fields": info_fields(node), "cluster-metrics": metrics(port)}
+        begin_slow_move(cluster, node)
+        return names | {"sharded-info-fields": info_fields(node), "sharded-metrics": metrics(port)}
 
 
 def command_line_names(binary):
@@ -107,7 +126,7 @@ def command_line_names(binary):
     cluster_help = run_tool(binary, "--help").stdout
     return {
         "server-options": options_in(help_of(binary) + cluster_help),
-        "cluster-verbs": set(re.findall(r"^ +([a-z]+)\b", cluster_help, re.MULTILINE)),
+        "cluster-verbs": set(re.findall(r"^ {1,8}([a-z][a-z-]*)", cluster_help, re.MULTILINE)),
         "aof-check-options": options_in(help_of(aof_check())),
     }
 

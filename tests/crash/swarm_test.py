@@ -81,7 +81,7 @@ KNOBS = {"collection_share": 0.25, "scale": 1.0, "time_factor": 1.0, "memory_fac
 
 
 def prepare_sharing(parser, options):
-    library = None if options.released else sharing.library_beside(options.server)
+    library = sharing.library_beside(options.server)
     if options.shared == "all":
         if not library:
             parser.error("--shared all needs the libholdfast.so that was built with the server")
@@ -110,7 +110,7 @@ def parse_options():
     parser.add_argument("--incidents", type=incidents.parse_choice, help="some (default), none, "
                         "all, or a list of these with commas: " + ", ".join(incidents.NAMES))
     parser.add_argument("--released", action="store_true", help="the programs are those of the "
-                        "last release, so leave out the commands and parameters that it lacks")
+                        "last release, so leave out the parameters that it lacks")
     parser.add_argument("--seed", type=int, help="run this seed alone")
     parser.add_argument("--seeds", type=parse_seeds, help="N, A-B or A- (default: %s, or 1- with "
                         "a time limit)" % DEFAULT_SEEDS)

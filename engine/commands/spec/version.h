@@ -7,6 +7,6 @@
 namespace holdfast::commands {
 
 inline constexpr std::string_view kCompatibleVersion = "7.2.0";
-inline constexpr std::string_view kHoldfastVersion = "0.4.0";
+inline constexpr std::string_view kHoldfastVersion = "0.5.0";
 
 }  // namespace holdfast::commands

@@ -94,7 +94,7 @@ def _treat_while_running(life, rng, is_rebuildable=False):
         losses.survey(life.server, life.model)
     unreadable, listing = repairs.find_damaged_keys(life.server, life.model)
     life.note("%d keys stay damaged; listed are %s" % (len(unreadable), listing))
-    if is_rebuildable and unreadable and not life.options.released:
+    if is_rebuildable and unreadable:
         raise Finding("damage", "%s were not rebuilt from the intact checkpoint and log"
                       % short(sorted(unreadable)))
     if not unreadable and not listing:

@@ -28,10 +28,9 @@ def _await_repair(life, replica):
 
     def problems():
         replicas.await_same_offset(primary, replica)
-        if not life.options.released:
-            left, = replica.ask([(b"DAMAGE", b"SCRUB")])
-            if left != 0:
-                return ["DAMAGE SCRUB: %s" % left]
+        left, = replica.ask([(b"DAMAGE", b"SCRUB")])
+        if left != 0:
+            return ["DAMAGE SCRUB: %s" % left]
         return sorted(losses.survey(replica, model))
     model = life.model.copy()
     model.drops = life.model.drops
@@ -89,12 +88,11 @@ def _start_or_replace(life, victim, fault):
 
 def _await_health(life, victim):
     node = victim.process
-    probe = ("DEBUG", "DIGEST") if life.options.released else ("DAMAGE", "SCRUB")
 
     def is_healthy():
         node.check()
         return (node.info().get("cluster_state") == "ok"
-                and not isinstance(node.command(*probe), ReplyError))
+                and not isinstance(node.command("DAMAGE", "SCRUB"), ReplyError))
     wait_for("%s repairs itself" % victim, is_healthy, victim.long_bound_s)
     life.gather()
 

@@ -61,7 +61,7 @@ def check_forecast(server, directory):
     status, said = server.run_aof_check(directory)
     opened = server.try_start()
     starts = status == 0 or "the server starts" in said or "a server that starts" in said
-    if not server.options.released and opened != starts:
+    if opened != starts:
         raise Finding("aof-check", "the server %s a directory for which aof-check ends with %d: %s"
                       % ("opens" if opened else "refuses", status, said))
     return opened

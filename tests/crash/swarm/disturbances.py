@@ -119,8 +119,8 @@ def spill_everything(round_):
 
 
 def _maintain(round_, *words):
-    """Returns the errand, or None if the server has no such command."""
-    if round_.server.options.released or not round_.server.has_tier:
+    """Returns the errand, or None if the server has no cold tier."""
+    if not round_.server.has_tier:
         return None
     round_.durability.allow_snapshot()
     return round_.meanwhile(words)

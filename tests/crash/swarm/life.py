@@ -57,7 +57,7 @@ class Life:
             scale *= self.incident.scale
         pages = self.first.evicts_any_page and self.first["maxmemory"]
         with_giant = self.rng.random() < (GIANT_SHARE_WITH_PAGING if pages else GIANT_SHARE)
-        left_out = MODULE_FAMILIES if options.released or self.clustered else ()
+        left_out = MODULE_FAMILIES if self.clustered else ()
         # A later configuration may have the smallest limit, so collections are sized for that one.
         self.traffic = Traffic(self.rng, int(SMALLEST_LIMIT * options.collection_share),
                                with_giant, scale, left_out)

@@ -33,8 +33,6 @@ def start_after_damage(life, server, fix_first):
 
 def find_damaged_keys(server, model):
     """Has the server repair what it can. Returns the keys that stay damaged, and their listing."""
-    if server.options.released:
-        return losses.survey(server, model), Listing()
     left, = server.ask([(b"DAMAGE", b"SCRUB")])
     if isinstance(left, ReplyError):
         raise Finding("damage", "DAMAGE SCRUB was answered " + left)
@@ -86,8 +84,6 @@ def give_up(life, rng, unreadable):
     if way != "discard":
         apply(server, life.model, [_replacement(key, way == "overwrite") for key in unreadable])
         unreadable = ()
-    if server.options.released:
-        return
     listing = Listing.of_server(server)
     if known := listing.keys & life.model.states.keys() - set(unreadable):
         raise Finding("damage", "%s can be read, but are listed" % short(sorted(known)))

@@ -71,7 +71,6 @@ def read_filter(client, key):
 
 
 READERS = {
-    "string": lambda client, key: client.must("GET", key),
     "list": lambda client, key: client.must("LRANGE", key, 0, -1),
     "set": lambda client, key: sorted(client.must("SMEMBERS", key)),
     "zset": read_sorted_set,
@@ -92,11 +91,18 @@ def scan_keys(client):
     return sorted(keys)
 
 
-def describe_key(client, key):
-    """[type, expiry in ms, SHA-256 of the value] of a key in the selected database."""
-    kind, expiry = run_all(client, [("TYPE", key), ("PEXPIRETIME", key)])
-    value = json.dumps(as_json(READERS[kind](client, key)))
-    return [kind, expiry, hashlib.sha256(value.encode()).hexdigest()]
+def describe_keys(client, keys):
+    """{key in hex: [type, expiry in ms, SHA-256 of the value]} in the selected database."""
+    kinds = run_all(client, [("TYPE", key) for key in keys])
+    expiries = run_all(client, [("PEXPIRETIME", key) for key in keys])
+    # Most keys are strings, so they are read in a pipeline.
+    strings = [key for key, kind in zip(keys, kinds) if kind == "string"]
+    values = dict(zip(strings, run_all(client, [("GET", key) for key in strings])))
+    described = {}
+    for key, kind, expiry in zip(keys, kinds, expiries):
+        value = json.dumps(as_json(values[key] if key in values else READERS[kind](client, key)))
+        described[key.hex()] = [kind, expiry, hashlib.sha256(value.encode()).hexdigest()]
+    return described
 
 
 def databases_with_keys(client):
@@ -114,5 +120,5 @@ def describe_all(client):
     described = {}
     for database in databases_with_keys(client):
         client.must("SELECT", database)
-        described[database] = {key.hex(): describe_key(client, key) for key in scan_keys(client)}
+        described[database] = describe_keys(client, scan_keys(client))
     return described

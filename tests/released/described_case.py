@@ -28,7 +28,7 @@ import tempfile
 
 from harness.cases import PROBLEMS
 from harness.checks import Failed, eventually, expect
-from harness.key_contents import as_json, as_map, describe_all, describe_key, run_all
+from harness.key_contents import as_json, as_map, describe_all, describe_keys, run_all
 from harness.resp import Client, ReplyError
 from harness.server_process import ServerProcess
 
@@ -120,7 +120,7 @@ def change_and_undo(client, keys):
             if commands and kind not in proven:
                 client.must(*commands.pop(0))
                 expect("this test did not notice a changed %s" % kind,
-                       describe_key(client, key) != description)
+                       describe_keys(client, [key])[name] != description)
                 proven.add(kind)
             run_all(client, commands)
 

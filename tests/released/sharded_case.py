@@ -8,7 +8,7 @@ them. cluster_case.py explains the fixed ports.
 
 from cluster_case import released_nodes, stop_nodes
 from described_case import ITEM, check_contents, check_settings, expect_planted_key, start_twice
-from nodes import wait_for
+from harness.nodes import wait_for
 
 
 def serves_its_slots(node):

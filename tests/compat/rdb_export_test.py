@@ -35,6 +35,7 @@ HEADERS = {"redis": b"REDIS0012", "valkey": b"VALKEY080", None: b"REDIS0010"}
 DIGESTED = ("string", "list", "set")
 # The peers run without modules. json_bloom_moves.py exports these types to a Redis that has them.
 MODULE_TYPES = ("ReJSON-RL", "MBbloom--")
+PAGED_OPTION = 1 << 16
 RELEASED_CONSUMER = b"holdfast:released"
 
 
@@ -172,15 +173,29 @@ def files_in(directory):
     return digests
 
 
+def is_paged_filter(server, database, key):
+    """The options in a filter's header tell this (docs/development/formats.md)."""
+    with server.connect(timeout_s=60) as client:
+        client.must("SELECT", database)
+        _, header = client.must("BF.SCANDUMP", key, 0)
+    return bool(int.from_bytes(header[12:16], "little") & PAGED_OPTION)
+
+
 def check_fixture(binary, source, folder):
     copy = shutil.copytree(source, os.path.join(folder, "copy"))
     with ServerProcess(binary, DEBUG, folder=copy) as server:
         wanted = contents(server)
+        has_paged_filters = any(kind == "MBbloom--" and is_paged_filter(server, *name)
+                                for name, (kind, _, _) in wanted.items())
         server.kill()
     shutil.rmtree(copy)
     expect("the fixture has keys", len(wanted) > 1)
     before = files_in(source)
-    check_everywhere(binary, source, folder, wanted)
+    if has_paged_filters:
+        status, said = run_export("--export-rdb", os.path.join(folder, "refused.rdb"), source)
+        expect("the export refuses PAGED filters: " + said, status == 2 and "PAGED" in said)
+    else:
+        check_everywhere(binary, source, folder, wanted)
     expect("the export does not change %s" % source, files_in(source) == before)
 
 
@@ -193,9 +208,10 @@ def case_released_fixtures(binary, folder):
         for description in sorted(glob.glob(os.path.join(unpacked, "*.json"))):
             with open(description, encoding="ascii") as file:
                 case = json.load(file)
-            # A standalone server cannot open a node's directory, or a replica's incomplete data.
-            opens = not case.keys() & {"cluster", "groups"} and case.get("primary") != {}
-            if opens and case.get("aof_check", True):
+            # A standalone server cannot open a node's directory, and incomplete data has no export.
+            is_node = "cluster" in case or "groups" in case
+            is_incomplete = description.endswith("half-loaded.json")
+            if not is_node and not is_incomplete and case.get("aof_check", True):
                 check_fixture(binary, description.removesuffix(".json"), folder)
                 checked += 1
     expect("the archives hold data directories", checked > 0)

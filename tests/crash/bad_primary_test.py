@@ -9,7 +9,7 @@ import os
 import sys
 
 from harness.cases import cases_in, run_suite
-from harness.checks import eventually, expect
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import attempt, await_error, await_link, follow, info, peer, run
 from harness.resp import encode
 from harness.scripted_primary import HANG, ScriptedPrimary
@@ -18,6 +18,8 @@ from harness.server_process import REDIS_SERVER, ServerProcess, logged
 STREAM_ID = b"a" * 40
 FULL = b"+FULLRESYNC " + STREAM_ID + b" 100\r\n"
 MARK = b"m" * 40
+SILENT = "silent for 1 seconds"
+MANY_KEYS = 250_000  # They take several times the `max-disk` that holds their load up.
 
 
 def rdb_of(*commands, flags=()):
@@ -43,6 +45,20 @@ def await_logged(replica, text):
     eventually("the log says %r" % text, lambda: text in replica.output(1 << 16))
 
 
+def await_cause(replica, cause, has_received):
+    """The timeout is short only after the replica has got the script. Otherwise, a busy machine
+    could make the primary look silent at an earlier point. `has_received` gets INFO's fields."""
+    if cause == SILENT:
+        eventually("the replica receives the script", lambda: has_received(info(replica)))
+        run(replica, "CONFIG", "SET", "repl-timeout", 1)
+    await_logged(replica, cause)
+    run(replica, "CONFIG", "SET", "repl-timeout", PATIENCE_S)
+
+
+def has_part_of_rdb(fields):
+    return int(fields.get("master_sync_read_bytes", 0)) > 0
+
+
 def case_bad_rdb_leaves_the_data(binary, _folder):
     good = rdb_of(["SET", "new", "n" * 30], ["RPUSH", "list", *range(500)])
     flipped = good.replace(b"new", b"mew")
@@ -59,7 +75,7 @@ def case_bad_rdb_leaves_the_data(binary, _folder):
         ([with_length(far)], "database 20, so raise 'databases'"),
         ([with_length(unchecked.replace(b"function() end", b"function() ((("))], "cannot apply"),
         ([FULL + b"$EOF:" + MARK + b"\r\n" + good + MARK[:-1]], "was not received"),
-        ([with_length(good)[:-20], HANG], "silent for 1 seconds"),
+        ([with_length(good)[:-20], HANG], SILENT),
         ([FULL + b"$99999999999999999\r\n", HANG], "repl-spool-limit"),
         (endless(FULL + b"$EOF:" + MARK + b"\r\nREDIS0010", b"\0" * 65536), "repl-spool-limit"),
         (endless(FULL, b"x" * 4096), "a reply does not end"),
@@ -67,14 +83,14 @@ def case_bad_rdb_leaves_the_data(binary, _folder):
         ([b"+CONTINUE\r\n"], "answered PSYNC with '+CONTINUE'"),
         ([b"-ERR a\rline\x1b\r\n"], r"-ERR a\x0dline\x1b"),
     )
-    flags = logged("everysec", ["--repl-timeout", 1, "--repl-spool-limit", "8mb"])
+    flags = logged("everysec", ["--repl-timeout", PATIENCE_S, "--repl-spool-limit", "8mb"])
     with ServerProcess(binary, flags) as replica:
         run(replica, "SET", "old", "o")
         for script, cause in scripts:
             replica.log_start = os.path.getsize(replica.log_path)
             with ScriptedPrimary(script) as primary:
                 run(replica, "REPLICAOF", "127.0.0.1", primary.port)
-                await_logged(replica, cause)
+                await_cause(replica, cause, has_part_of_rdb)
                 expect("after %r the old data is there" % cause,
                        run(replica, "KEYS", "*") == [b"old"])
                 run(replica, "REPLICAOF", "NO", "ONE")
@@ -89,12 +105,17 @@ WHOLE = (encode("SET", "a", 1) + encode("MULTI") + encode("INCR", "a") + encode(
 OPEN = encode("MULTI") + encode("INCR", "a")
 
 
+def has_whole_transaction(fields):
+    return (fields["master_link_status"] == "up"
+            and fields["slave_repl_offset"] == str(100 + len(WHOLE)))
+
+
 def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
     start = with_length(rdb_of()) + WHOLE
     never = encode("INCR", "a")
     scripts = (
         ([start + OPEN], "the connection was closed", False),
-        ([start + OPEN + b"*2\r\n$4\r\nINCR\r\n$1\r", HANG], "silent for 1 seconds", False),
+        ([start + OPEN + b"*2\r\n$4\r\nINCR\r\n$1\r", HANG], SILENT, False),
         ([start + b"garbage\r\n" + never], "damaged at offset %d" % (101 + len(WHOLE)), False),
         ([start + OPEN + b"*2\r\n$-5\r\n" + never], "damaged", False),
         ([start + encode("EXEC") + never], "EXEC without MULTI", False),
@@ -104,16 +125,15 @@ def case_bad_stream_ends_at_a_whole_transaction(binary, _folder):
         ([start + encode("EVAL", "return 1", 0) + never], "'EVAL': only the effects", True),
         ([start + encode("CONFIG", "SET", "port", 1) + never], "does not belong", True),
         ([start + encode("SELECT", 99) + never], "raise 'databases'", True),
-        ([start + b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$99999999999\r\n", HANG],
-         "silent for 1 seconds", False),
+        ([start + b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$99999999999\r\n", HANG], SILENT, False),
     )
-    flags = logged("everysec", ["--repl-timeout", 1])
+    flags = logged("everysec", ["--repl-timeout", PATIENCE_S])
     with ServerProcess(binary, flags) as replica:
         for script, cause, stops in scripts:
             replica.log_start = os.path.getsize(replica.log_path)
             with ScriptedPrimary(script) as primary:
                 run(replica, "REPLICAOF", "127.0.0.1", primary.port)
-                await_logged(replica, cause)
+                await_cause(replica, cause, has_whole_transaction)
                 if stops:
                     expect("it has stopped",
                            await_error(replica, cause)["master_link_state"] == "stopped")
@@ -153,13 +173,13 @@ def kill_during_load(replica, primary):
     """`max-disk` holds the load up in its middle, so the kill does not depend on timing."""
     run(replica, "CONFIG", "SET", "max-disk", "2mb")
     run(replica, "REPLICAOF", "127.0.0.1", primary.port)
-    fields = await_error(replica, "MAXDISK")
+    fields = await_error(replica, "MAXDISK", PATIENCE_S)
     expect("it is loading: %s" % fields, fields["master_link_state"] == "loading")
     expect("clients get no half data", attempt(replica, "DBSIZE").startswith("LOADING"))
     replica.kill()
     os.unlink(os.path.join(replica.folder, "full-sync.rdb"))  # It would complete the data.
     replica.launch()
-    eventually("it starts", lambda: "Ready to accept" in replica.output())
+    eventually("it starts", lambda: "Ready to accept" in replica.output(), PATIENCE_S)
     expect("the log explains", "REPLICAOF NO ONE to start empty" in replica.output())
     expect("nor after the restart", attempt(replica, "GET", "key:1").startswith("LOADING"))
     expect("INFO agrees", info(replica, "persistence")["loading"] == "1")
@@ -167,7 +187,7 @@ def kill_during_load(replica, primary):
 
 def case_incomplete_data_is_never_served(binary, _folder):
     with peer(REDIS_SERVER, "--enable-debug-command", "yes") as primary:
-        run(primary, "DEBUG", "POPULATE", 1_000_000, "key", 20)
+        run(primary, "DEBUG", "POPULATE", MANY_KEYS, "key", 20)
         with ServerProcess(binary, logged("everysec")) as replica:
             kill_during_load(replica, primary)
             run(replica, "REPLICAOF", "NO", "ONE")
@@ -179,7 +199,7 @@ def case_incomplete_data_is_never_served(binary, _folder):
             kill_during_load(replica, primary)
             run(replica, "REPLICAOF", "127.0.0.1", primary.port)
             await_link(replica)
-            expect("the next attempt completes it", run(replica, "DBSIZE") == 1_000_000)
+            expect("the next attempt completes it", run(replica, "DBSIZE") == MANY_KEYS)
 
 
 if __name__ == "__main__":

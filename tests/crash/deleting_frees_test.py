@@ -11,6 +11,7 @@ It mounts file systems, so without root it is skipped.
 
 import argparse
 import contextlib
+import itertools
 import os
 import select
 import signal
@@ -21,6 +22,7 @@ import time
 
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.server_clock import ServerClock
 from harness.server_process import ServerProcess
 from harness.skips import skip
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
@@ -71,17 +73,22 @@ class Store:
         return ran
 
     def fill(self, command, first=0):
-        """Sends command(n) until none has been accepted for a second. Returns the accepted n."""
-        accepted, last_success = [], time.monotonic()
-        while time.monotonic() < last_success + 1:
-            numbers = range(first, first + 100)
-            first += 100
-            some = [n for n, ran in zip(numbers, self.send([command(n) for n in numbers])) if ran]
-            accepted += some
-            if some:
-                last_success = time.monotonic()
-            else:
+        """Sends command(n) until all are refused for a second. Returns the accepted n.
+
+        That second is the server's own, because a snapshot or a compaction that is about to make
+        room may have to wait for the CPU much longer."""
+        accepted, starts = [], itertools.count(first, 100)
+
+        def accepts_some():
+            start = next(starts)
+            ran = self.send([command(n) for n in range(start, start + 100)])
+            accepted.extend(itertools.compress(itertools.count(start), ran))
+            if not any(ran):
                 time.sleep(0.1)
+            return any(ran)
+        with ServerClock(self.server) as clock:
+            while clock.wait_until(accepts_some, 1):
+                pass
         return accepted
 
     def fill_all(self, command):
@@ -119,7 +126,7 @@ class Store:
             ran = all(self.send([("SET", "probe:%d" % n, os.urandom(self.capacity // 600))])[0]
                       for n in range(100))
             if not ran:
-                time.sleep(0.2)
+                time.sleep(0.2)  # Each attempt leaves garbage, so they must not be too frequent.
             return ran
         eventually("writes resume", takes_writes, PATIENCE_S)
         self.delete([("DEL", "probe:%d" % n) for n in range(100)])

@@ -5,7 +5,7 @@ program that fills it and makes room again while clients write, delete and let k
 Every request is answered within seconds: it runs, or is refused with MISCONF. Commands such as
 SAVE get a minute. DEL, UNLINK and FLUSHALL work on the full disk, acknowledged writes are not lost
 (kill -9 included), and service resumes by itself. It mounts file systems, so without root it is
-skipped.
+skipped. The time limits leave out the time in which the server waits for the CPU or the disk.
 
   full_disk_test.py --seconds 300       a longer campaign, for each volume
   full_disk_test.py --only deletes      one case
@@ -15,13 +15,16 @@ import glob
 import os
 import random
 import re
+import select
 import shutil
 import sys
 import threading
 import time
 
 from harness.cases import option, run_campaign
+from harness.checks import PATIENCE_S, Failed
 from harness.resp import ConnectionLost, ReplyError, encode, parse
+from harness.server_clock import ServerClock
 from harness.server_process import ServerFailed, ServerProcess, logged
 from harness.skips import skip
 from harness.small_volume import MEGABYTE, Neighbour, Skipped, Volume
@@ -40,24 +43,28 @@ def limit_of(command):
 class Client:
     """A connection that measures its answers."""
 
-    def __init__(self, server, problems):
-        self.server = server
+    def __init__(self, server, clock, problems):
+        self.clock = clock
         self.problems = problems
-        self.connection = server.connect(timeout_s=LIMIT_S)
+        self.connection = server.connect(timeout_s=PATIENCE_S)
 
     def ask(self, *command):
         """The reply, errors as ReplyError. No answer in time is a problem."""
-        started = time.monotonic()
         limit_s = limit_of(command)
+        deadline, hang_deadline = self.clock.now() + limit_s, time.monotonic() + PATIENCE_S
+
+        def is_late():
+            return self.clock.now() > deadline or time.monotonic() >= hang_deadline
         try:
-            self.connection.socket.settimeout(limit_s)
             self.connection.send(encode(*command))
+            while not select.select([self.connection.socket], [], [], 0.1)[0]:
+                if is_late():
+                    raise ConnectionLost("the reply is late")
             return parse(self.connection.read_reply())
-        except ConnectionLost:
-            if time.monotonic() - started >= limit_s - 0.1:
+        finally:
+            if is_late():
                 self.problems.append("no answer within %.0f s: %s"
                                      % (limit_s, " ".join(str(word)[:40] for word in command)))
-            raise
 
     def expect(self, wanted, *command):
         reply = self.ask(*command)
@@ -71,18 +78,17 @@ class Client:
         """Asks again and again, until the reply is as wanted. SAVE fails while another snapshot
         runs, and that one may take as long as SAVE itself."""
         within_s = within_s or limit_of(command)
-        deadline = time.monotonic() + within_s
-        while True:
+        reply = None
+
+        def is_as_wanted():
+            nonlocal reply
             reply = self.ask(*command)
             refused = isinstance(reply, ReplyError) and reply.startswith(REFUSED)
-            if refused if wanted is REFUSED else reply == wanted:
-                return
-            if time.monotonic() > deadline:
-                self.problems.append("%s: still %r after %.1f s, expected %r"
-                                     % (" ".join(str(word)[:40] for word in command), reply,
-                                        within_s, wanted))
-                return
-            time.sleep(0.02)
+            return refused if wanted is REFUSED else reply == wanted
+        if not self.clock.wait_until(is_as_wanted, within_s):
+            self.problems.append("%s: still %r after %.1f s, expected %r"
+                                 % (" ".join(str(word)[:40] for word in command), reply,
+                                    within_s, wanted))
 
     def close(self):
         self.connection.close()
@@ -111,31 +117,36 @@ class Case:
         self.server = ServerProcess(binary, flags + ["--enable-debug-command", "yes"],
                                     folder=self.data, start=False)
         self.server.log_path = os.path.join(volume.folder, "server-output.txt")
+        self.clock = ServerClock(self.server)
 
     def __enter__(self):
         self.server.start()
+        self.clock.__enter__()
         return self
 
     def __exit__(self, *_):
+        self.clock.__exit__()
         self.server.kill()
         self.neighbour.make_room()
         shutil.rmtree(self.data, ignore_errors=True)
 
     def client(self):
-        return Client(self.server, self.problems)
+        return Client(self.server, self.clock, self.problems)
 
     def fill(self, client):
         """The neighbour takes the free space, and new keys take what the server can make. Returns
         the number of these keys."""
         self.neighbour.fill()
-        keys, last_change = 0, time.monotonic()
-        while time.monotonic() < last_change + 1.5:
+        keys = 0
+
+        def makes_progress():
+            nonlocal keys
             if client.ask("SET", "more:%d" % keys, self.rng.randbytes(50000)) == "OK":
                 keys += 1
-            elif b"compaction_in_progress:0" in client.ask("INFO", "tiering"):
-                time.sleep(0.05)
-                continue
-            last_change = time.monotonic()
+                return True
+            return b"compaction_in_progress:0" not in client.ask("INFO", "tiering")
+        while self.clock.wait_until(makes_progress, 1.5):
+            pass
         self.neighbour.fill()
         client.until(REFUSED, "PERSIST", "no such key")
         return keys
@@ -150,7 +161,7 @@ def fresh(case, _):
     """Few keys take kilobytes, and what is filled ahead stays behind what was written."""
     client = case.client()
     client.expect("OK", "SET", "a", "b")
-    time.sleep(0.7)
+    case.clock.sleep(0.7)  # The server gets the time to allocate too much.
     few = allocated_bytes(case.data)
     if few > MEGABYTE:
         case.problems.append("one key takes %d bytes on disk" % few)
@@ -159,7 +170,7 @@ def fresh(case, _):
         client.connection.send(record * 1000)
         for _ in range(1000):
             client.connection.read_reply()
-    time.sleep(0.7)
+    case.clock.sleep(0.7)
     many = allocated_bytes(case.data)
     if many > 3 * 100000 * len(record) + MEGABYTE:
         case.problems.append("100,000 writes of %d bytes take %d" % (len(record), many))
@@ -275,8 +286,8 @@ def failed_snapshot(case, _):
         client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
     case.neighbour.fill()
     client.ask("BGSAVE")
-    deadline = time.monotonic() + LIMIT_S
-    while client.ask("SET", "more", "") == "OK" and time.monotonic() < deadline:
+    deadline = case.clock.now() + LIMIT_S
+    while client.ask("SET", "more", "") == "OK" and case.clock.now() < deadline:
         case.neighbour.fill()  # It also takes what the reserve and the snapshot release.
     client.until(REFUSED, "SET", "more", "")
     client.expect(1, "DEL", "key:0")
@@ -290,7 +301,6 @@ def read_only(case, _):
     client = case.client()
     for number in range(100):
         client.expect("OK", "SET", "key:%d" % number, "v")
-    time.sleep(1.5)
     client.until([1, 0], "WAITAOF", 1, 0, 1000, within_s=LONG_LIMIT_S)  # A sync can be slow.
     case.volume.turn_read_only()
     client.expect(REFUSED, "SET", "key:0", "w")  # may be the one that finds out
@@ -300,8 +310,9 @@ def read_only(case, _):
     for number in range(1, 100):
         client.expect(b"v", "GET", "key:%d" % number)
     client.expect(100, "DBSIZE")
-    time.sleep(0.5)
-    if "Read-only file system" not in case.server.output().split("Background")[0]:
+    if not case.clock.wait_until(
+            lambda: "Read-only file system" in case.server.output().split("Background")[0],
+            LIMIT_S):
         case.problems.append("the reason is not in the log: " + case.server.output())
     case.server.terminate(timeout_s=LIMIT_S)
     case.volume.mount_again()
@@ -406,7 +417,8 @@ class Writer:
 
 
 def disturb(case):
-    """The disk fills up and gets room again, while snapshots and rewrites are asked for."""
+    """The disk fills up and gets room again, while snapshots and rewrites are asked for.
+    The random pauses are the durations of these states, so they wait for no event."""
     client = case.client()
     for _ in range(case.rng.randrange(1, 4)):
         case.neighbour.fill(left=case.rng.choice([0, 0, MEGABYTE, 5 * MEGABYTE]))
@@ -419,12 +431,9 @@ def disturb(case):
 
 def await_expiry(client):
     """Until what is brief has been deleted: a digest counts keys that have expired as well."""
-    deadline = time.monotonic() + LIMIT_S
-    while re.search(rb"expires=[1-9]", client.ask("INFO", "keyspace")):
-        if time.monotonic() > deadline:
-            client.problems.append("keys that have expired are not deleted")
-            return
-        time.sleep(0.02)
+    if not client.clock.wait_until(
+            lambda: not re.search(rb"expires=[1-9]", client.ask("INFO", "keyspace")), LIMIT_S):
+        client.problems.append("keys that have expired are not deleted")
 
 
 def turmoil(case, arguments):
@@ -440,13 +449,13 @@ def turmoil(case, arguments):
         if case.rng.random() < 0.5:
             stopping.set()
             for writer in writers:
-                writer.thread.join(2 * LIMIT_S)
+                writer.thread.join()
         if not case.server.alive():
             return
         case.server.kill()
         stopping.set()
         for writer in writers:
-            writer.thread.join(2 * LIMIT_S)
+            writer.thread.join()
         kills += 1
         case.server.start()  # on the disk as it is
         for writer in writers:
@@ -488,10 +497,10 @@ def operator(case, _):
     client.expect(digest, "DEBUG", "DIGEST")
     case.neighbour.fill()
     client.expect(1, "DEL", "key:0")
-    started = time.monotonic()
-    case.server.terminate(timeout_s=2 * LIMIT_S)
-    if time.monotonic() - started > 2 * LIMIT_S:
+    case.server.process.terminate()
+    if not case.clock.wait_until(lambda: not case.server.alive(), 2 * LIMIT_S):
         case.problems.append("the server does not stop on a full disk")
+        case.server.kill()
     case.server.start()
     case.client().expect(keys - 1, "DBSIZE")
 
@@ -552,7 +561,7 @@ def run_case(name, binary, volume, arguments):
     with Case(binary, volume, flags, arguments.seed) as case:
         try:
             run(case, arguments)
-        except (ConnectionLost, OSError) as failed:
+        except (ConnectionLost, Failed, OSError) as failed:
             case.problems.append("%s: %s\n%s"
                                  % (type(failed).__name__, failed, case.server.output()))
         except ServerFailed as failed:

@@ -14,7 +14,9 @@ import sys
 import threading
 import time
 
+from harness.checks import PATIENCE_S, SHORT_PATIENCE_S
 from harness.resp import Client, ConnectionLost, encode
+from harness.server_clock import ServerClock
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
                                     server_under_test)
 
@@ -24,14 +26,16 @@ OUTPUT_LIMIT = "normal 16mb 8mb 5"
 RSS_BOUND = 192 * MIB
 SETTLED_BOUND = 96 * MIB
 SETTLE_S = 40
-WITNESS_BOUND_S = 2.0
+WITNESS_BOUND_S = 2.0  # This is measured by a ServerClock, so a busy machine does not count.
 
 
 class Witness:
     """An honest client: counts, reads back, measures how long each answer took."""
 
-    def __init__(self, server):
-        self.client = server.connect()
+    def __init__(self, server, clock):
+        self.client = server.connect(timeout_s=PATIENCE_S)
+        self.clock = clock
+        self.longest_stall = 0.0
         self.stopping = threading.Event()
         self.waits = []
         self.problems = []
@@ -42,30 +46,33 @@ class Witness:
         count = 0
         try:
             while not self.stopping.wait(0.002):
-                started = time.monotonic()
+                started, started_on_clock = time.monotonic(), self.clock.now()
                 count += 1
                 if self.client.command("INCR", "witness") != count:
                     self.problems.append("witness: INCR does not give %d" % count)
                 if self.client.command("GET", "witness") != b"%d" % count:
                     self.problems.append("witness: GET does not give %d" % count)
                 self.waits.append(time.monotonic() - started)
+                self.longest_stall = max(self.longest_stall, self.clock.now() - started_on_clock)
         except ConnectionLost as lost:
             self.problems.append("witness: %s" % lost)
 
     def stop(self):
         self.stopping.set()
-        self.thread.join(30)
+        self.thread.join()
         self.client.close()
         waits = sorted(self.waits) or [999.0]
-        if waits[-1] > WITNESS_BOUND_S:
-            self.problems.append("witness: waited %.1f s for an answer" % waits[-1])
+        if not self.waits:
+            self.problems.append("witness: got no answer")
+        if self.longest_stall > WITNESS_BOUND_S:
+            self.problems.append("witness: waited %.1f s for an answer" % self.longest_stall)
         print("  witness: %d round trips, p99 %.1f ms, longest %.1f ms"
               % (len(waits), waits[len(waits) * 99 // 100] * 1e3, waits[-1] * 1e3))
         return self.problems
 
 
 def expect_error_and_close(server, data, what):
-    with server.connect(timeout_s=10) as client:
+    with server.connect(timeout_s=SHORT_PATIENCE_S) as client:
         try:
             client.send(data)
         except ConnectionLost:
@@ -163,9 +170,10 @@ def declared_but_never_sent(server, rng):
     clients = []
     for _ in range(200):
         client = server.connect()
-        client.send(b"*3\r\n$3\r\nSET\r\n$1\r\nd\r\n$33554432\r\n0123456789")
+        client.send(b"PING\r\n*3\r\n$3\r\nSET\r\n$1\r\nd\r\n$33554432\r\n0123456789")
         clients.append(client)
-    time.sleep(0.3)
+    for client in clients:
+        client.read_reply()  # The server has read the declaration together with the PING.
     problems = bounded(server, "declared lengths")
     for client in clients:
         client.close()
@@ -185,7 +193,7 @@ def never_reading(server, rng):
             except ConnectionLost:  # cut at the output limit: as it should be
                 clients.remove(client)
                 client.close()
-        with server.connect(timeout_s=60) as client:
+        with server.connect(timeout_s=PATIENCE_S) as client:
             client.must("PING")
         time.sleep(0.02)
         problems = bounded(server, "never-reading clients")
@@ -193,13 +201,13 @@ def never_reading(server, rng):
             break
     for client in clients:
         client.close()
-    with server.connect(timeout_s=60) as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         client.must("DEL", "large")
     return problems
 
 
 def a_million_arguments(server, rng):
-    with server.connect(timeout_s=60) as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         command = [b"DEL"] + [b"k%d" % i for i in range(1000000)]
         reply = client.raw_command(*command)
         problems = [] if reply == b":0\r\n" else ["1,000,000 arguments: %r" % reply[:100]]
@@ -213,11 +221,11 @@ def a_million_arguments(server, rng):
 def pipeline_without_reading(server, rng):
     """100,000 commands sent before the first reply is read; all answers, in order."""
     count = 100000
-    with server.connect(timeout_s=60) as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         sender = threading.Thread(target=lambda: client.send(
             b"".join(encode("ECHO", i) for i in range(count))), daemon=True)
         sender.start()
-        sender.join(20)
+        sender.join(PATIENCE_S // 2)
         if sender.is_alive():
             client.close()
             return ["a pipeline of %d commands is not taken in before its replies are read" % count]
@@ -244,10 +252,11 @@ def query_buffer_limit(server, rng):
 
 def connection_storm(server, rng):
     for _ in range(3000):
-        with socket.create_connection(("127.0.0.1", server.port), timeout=10) as client:
+        with socket.create_connection(("127.0.0.1", server.port), timeout=PATIENCE_S) as client:
             if rng.random() < 0.2:
                 client.sendall(b"PING\r\n")
-    held = [socket.create_connection(("127.0.0.1", server.port), timeout=10) for _ in range(1000)]
+    held = [socket.create_connection(("127.0.0.1", server.port), timeout=PATIENCE_S)
+            for _ in range(1000)]
     time.sleep(0.1)
     problems = bounded(server, "1000 idle connections")
     for client in held:
@@ -262,7 +271,7 @@ def unauthenticated(server, rng):
         admin.must("CONFIG", "SET", "requirepass", "sesame")
         try:
             for data in (b"*11\r\n", b"*1\r\n$16385\r\n", b"*1048576\r\n"):
-                client = Client(server.port, timeout_s=5)
+                client = Client(server.port, timeout_s=SHORT_PATIENCE_S)
                 client.send(data)
                 try:
                     reply = client.read_until_closed()
@@ -294,7 +303,7 @@ def given_back(server):
 def wait_for_quiet(server):
     """All hostile connections are gone from CLIENT LIST."""
     with server.connect() as client:
-        for _ in range(500):
+        for _ in range(SHORT_PATIENCE_S * 100):
             lines = client.must("CLIENT", "LIST").count(b"\n")
             if lines <= 2:
                 return []
@@ -309,12 +318,12 @@ CASES = [bad_lengths, garbage, half_commands, one_byte_at_a_time, pieces_of_any_
 
 def run_cases(binary, seed, flags, only, memory_factor=1.0):
     problems = []
-    with ServerProcess(binary, memory_only(binary, flags)) as server:
+    with ServerProcess(binary, memory_only(binary, flags)) as server, ServerClock(server) as clock:
         server.memory_factor = memory_factor
         if flags:
             with server.connect() as client:
                 client.must("CONFIG", "SET", "client-output-buffer-limit", OUTPUT_LIMIT)
-        witness = Witness(server)
+        witness = Witness(server, clock)
         for case in CASES:
             if only and case.__name__ not in only:
                 continue

@@ -5,11 +5,11 @@ The servers may be Holdfast, Redis from version 6.2 on, or Valkey.
 
 import random
 import threading
-import time
 
 from harness import references
-from harness.checks import PATIENCE_S, Failed, eventually, expect
+from harness.checks import PATIENCE_S, SHORT_PATIENCE_S, Failed, eventually, expect
 from harness.resp import ConnectionLost, ReplyError, parse
+from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess
 
 DATABASES = (0, 3)
@@ -76,7 +76,7 @@ def await_link(replica) -> None:
         raise Failed("%s: %s\n%s" % (failed, info(replica), replica.output())) from None
 
 
-def await_error(replica, text: str) -> dict[str, str]:
+def await_error(replica, text: str, seconds: int = SHORT_PATIENCE_S) -> dict[str, str]:
     """Waits until INFO names this cause, and returns the fields of that moment."""
     fields: dict[str, str] = {}
 
@@ -85,7 +85,7 @@ def await_error(replica, text: str) -> dict[str, str]:
         fields.update(info(replica))
         return text in fields.get("master_link_error", "")
     try:
-        eventually("the link reports %r" % text, shown)
+        eventually("the link reports %r" % text, shown, seconds)
     except Failed as failed:
         raise Failed("%s: %s" % (failed, fields)) from None
     return fields
@@ -117,7 +117,7 @@ def expect_key_outlives_its_time(primary, replica) -> None:
         run(primary, "CLIENT", "KILL", "TYPE", "replica")
         saved = run(primary, "PERSIST", "kept") == 1
         eventually("the key is hidden", lambda: run(replica, "GET", "kept") is None)
-        time.sleep(0.3)  # The expiry cycle gets its chance.
+        let_run(replica, 0.3)  # The expiry cycle gets its chance.
         run(replica, "CONFIG", "SET", "masterauth", "", "masteruser", "")
         catch_up(primary, replica)
         if saved:  # On a slow machine the key may have expired on the primary.

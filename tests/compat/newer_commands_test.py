@@ -245,7 +245,7 @@ def case_scripts_of_valkey(binary, _):
 def case_kill_by_age(binary, _):
     with ServerProcess(binary, memory_only(binary)) as server, server.connect() as old:
         old.must("PING")
-        time.sleep(2)
+        time.sleep(2)  # The age of the connection is the subject of this case.
         with server.connect() as young, server.connect() as admin:
             young.must("PING")
             expect("one client is old enough", admin.must("CLIENT", "KILL", "MAXAGE", 2) == 1)

@@ -8,14 +8,15 @@ over all threads, a log that stands still, subscribers that do not read, and ver
 import os
 import random
 import re
+import select
 import subprocess
 import sys
 import threading
-import time
 
 from harness.cases import option, run_suite
-from harness.checks import eventually, expect
+from harness.checks import SHORT_PATIENCE_S, eventually, expect
 from harness.resp import ConnectionLost, encode, parse
+from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, is_redis
 from sockets_test import STALLED_SYNC
 
@@ -178,8 +179,8 @@ def case_stalled_log(binary, folder, _):
         writer.send(encode("SET", "k", "v"))
         writer.send(encode("PUBLISH", "news", "x" * 4000) * 1000)
         reader.must("PING")
-        time.sleep(0.5)
-        subscriber.socket.settimeout(0.5)
+        let_run(server, 1)  # The server gets the time to deliver a message too early.
+        subscriber.socket.settimeout(0.01)
         try:
             expect("it got %r" % subscriber.socket.recv(100), False)
         except TimeoutError:
@@ -228,7 +229,9 @@ def case_shared_memory(binary, _, __):
         before = used_memory(admin)
         for _ in range(10):
             expect("receivers", admin.must("PUBLISH", "news", "x" * 1000000) == 200)
-        time.sleep(0.5)
+        for client in subscribers:
+            expect("delivery begins", select.select([client.socket], [], [], SHORT_PATIENCE_S)[0])
+        let_run(server, 0.2)  # The server gets the time to copy the later messages too.
         grown = used_memory(admin) - before
         expect("it grew by %d MB" % (grown >> 20), grown < 100 << 20)
         for client in subscribers:

@@ -10,11 +10,11 @@ import os
 import shutil
 import sys
 import tempfile
-import time
 
 from harness.cases import run_cases, run_suite
 from harness.checks import Failed, eventually, expect
 from harness.resp import Client, encode
+from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, free_port
 
 EVAL = b"#!lua flags=%s\nreturn redis.call('get', 'k')"
@@ -92,7 +92,8 @@ def case_expiry(ours, theirs):
         each.client.pipeline([("MULTI",), ("SET", "short", "v", "PX", 300),
                               ("REPLICAOF", *each.address), ("EXEC",)])
         eventually("it expires", lambda each=each: each.client.must("GET", "short") is None)
-    time.sleep(0.5)  # rounds of the cycle that would delete it
+    for each in (ours, theirs):
+        let_run(each.server, 0.3)  # The expiry cycle gets its chance to delete the key.
     for each in (ours, theirs):
         expect("DBSIZE", each.client.must("DBSIZE") == 2)
         each.client.must("REPLICAOF", "NO", "ONE")

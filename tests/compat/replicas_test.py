@@ -9,7 +9,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 
 from harness import certificates
 from harness.cases import cases_in, run_suite
@@ -18,6 +17,7 @@ from harness.replication import (FAR_FUTURE_MS, LIBRARY, MixedLoad, attempt, awa
                                  data_bytes, expect_equal, follow, info, knows, peer, peers, run,
                                  syncs)
 from harness.resp import encode
+from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, logged, memory_only
 
 BACKLOG = ["--repl-backlog-size", "64mb"]
@@ -174,7 +174,7 @@ def case_pause_holds_the_offset(binary, _folder):
                          ["CLIENT", "PAUSE", 600_000, "WRITE"], ["EXEC"]])
         offset = info(primary)["master_repl_offset"]
         eventually("the key is hidden", lambda: client.must("GET", "k") is None)
-        time.sleep(0.3)  # The expiry cycle gets its chance.
+        let_run(primary, 0.3)  # The expiry cycle gets its chance.
         expect("nothing was sent", info(primary)["master_repl_offset"] == offset)
         client.must("CLIENT", "UNPAUSE")
         eventually("the key is deleted", lambda: client.must("DBSIZE") == 0)

@@ -7,10 +7,10 @@ make room. Every case writes more than the limit as fast as the server accepts i
 
 import os
 import sys
-import time
 
 from harness.cases import cases_in, run_suite
 from harness.checks import eventually, expect
+from harness.server_clock import let_run
 from harness.server_process import ServerProcess
 from saving import save
 
@@ -133,7 +133,7 @@ def case_keys_that_turn_cold_later(binary, folder):
             save(client)
             client.must("CONFIG", "SET", "max-disk", 6 * MEGABYTE)
             eventually("a round drops nothing", lambda: " 0 cold keys were" in server.output())
-            time.sleep(2.5)  # A second round, on the unchanged store, used to be the last one.
+            let_run(server, 2.5)  # A second round finds nothing either, and must not be the last.
             client.must("CONFIG", "SET", "maxmemory", "3mb")
             eventually("writes go on", lambda: client.command("SET", "a", "b") == "OK", 60)
 

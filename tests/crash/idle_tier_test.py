@@ -4,11 +4,11 @@ idle server then reads nothing."""
 
 import os
 import sys
-import time
 
 from harness.bulk_files import io_bytes
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.server_clock import let_run
 from harness.server_process import ServerProcess
 
 FLAGS = ["--appendonly", "no", "--save", "", "--enable-debug-command", "yes"]
@@ -28,7 +28,7 @@ def disk_bytes(client):
 def expect_idle(server, client):
     def reads_nothing():
         before = io_bytes(server.pid, "rchar")
-        time.sleep(2.5)
+        let_run(server, 2.5)  # A server that gets no CPU would read nothing either.
         return io_bytes(server.pid, "rchar") - before < 2000
 
     client.command("CONFIG", "SET", "cold-scrub-rate", 0)

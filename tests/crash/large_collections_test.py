@@ -263,7 +263,7 @@ def await_disk(client, what, most_bytes):
         expect("%s, the cold tier keeps %d MB instead of at most %d MB" % (
             what, used // MB, most_bytes // MB), time.monotonic() < deadline)
         client.must("SAVE")
-        time.sleep(0.2)
+        time.sleep(0.2)  # This pause between polls leaves time for the compaction.
 
 
 def case_overwriting(fixture):

@@ -134,7 +134,9 @@ class Campaign:
             run(replica, "REPLICAOF", "127.0.0.1", new.port)
         group.await_links()
         group.monitor()
-        time.sleep(10)  # Jedis asks for the address after 5 s, and may keep an old connection.
+        # The campaign measures how the clients fare by themselves in this time. Jedis asks for the
+        # address after 5 s, and may keep an old connection.
+        time.sleep(10)
         run(old, "CLIENT", "KILL", "TYPE", "normal")
 
     def run(self):

@@ -11,7 +11,8 @@ has lost data never returns as the primary, and cannot be promoted before it has
 import contextlib
 import time
 
-from harness.nodes import BROKEN, fields, is_error
+from harness.nodes import BROKEN, fields, is_error, wait_for
+from harness.server_clock import let_run
 from operator_swarm.ledger import State
 from swarm.finding import Finding
 
@@ -66,11 +67,12 @@ def stop_primary_with_lagging_replicas(group, rng):
     for replica in group.others(old):
         group.pause(replica)
     group.write_filler(old, rng.choice((1, 6)))
-    time.sleep(0.3)
+    let_run(old, 0.3)  # The clients' writes get ahead of the replicas, unless they wait for them.
     group.note("SIGTERM to " + group.describe(old))
     old.expected_to_run = False
     old.process.terminate()
-    time.sleep(0.2)
+    wait_for("%s begins to stop" % old, lambda: not old.alive() or "SIGTERM" in old.output(1 << 20))
+    let_run(old, 0.2)  # A server that does not wait for its replicas gets the time to end.
     for replica in group.others(old):
         group.resume(replica)
     if old.wait_for_exit() != 0:
@@ -173,7 +175,7 @@ def interrupt_synchronization(group, rng):
         group.backups.attempt(victim)
     elif event == "pause":
         group.pause(victim)
-        time.sleep(0.3)
+        time.sleep(0.3)  # This is the length of the fault.
     else:
         group.take_down(victim, rng)
     group.check_readiness()
@@ -237,7 +239,7 @@ def fill_disk(group, rng):
                                   if victim is group.primary else victim)
         if rng.random() < 0.5:
             group.backups.attempt(victim)
-        time.sleep(0.4)
+        let_run(victim, 0.4)  # This is the length of the fault.
         group.check_readiness()
 
 
@@ -252,7 +254,7 @@ def damage_table(group, rng):
     primary = group.primary
     if victim is primary:
         group.force_full_sync(rng.choice(group.others(victim)))
-        time.sleep(0.3)
+        let_run(victim, 0.3)  # The server gets the time to pass the damage on.
     group.check_readiness()
     group.kill(victim)
     if victim is primary:

@@ -102,9 +102,9 @@ set(LIBRARIES_server engine_fixtures holdfast_net holdfast_process OpenSSL::SSL)
 # so that neither the product nor the tests' loops run the unoptimized copies of the tests.
 add_library(optimized_templates OBJECT optimized_templates.cc)
 set_target_properties(optimized_templates PROPERTIES HOLDFAST_OPTIMIZED ON)
-set(OPTIMIZED_OBJECTS $<TARGET_OBJECTS:holdfast_objects> $<TARGET_OBJECTS:optimized_templates>)
+set(OPTIMIZED_OBJECTS $<TARGET_OBJECTS:optimized_templates> ${HOLDFAST_OBJECTS})
 
-set(SEPARATE_FOLDERS acl commands config embed pubsub replication script)
+set(SEPARATE_FOLDERS commands embed)
 list(TRANSFORM SEPARATE_FOLDERS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/unit/engine/)
 file(GLOB TEST_FOLDERS CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
 list(APPEND TEST_FOLDERS ${CMAKE_CURRENT_SOURCE_DIR}/sim ${CMAKE_CURRENT_SOURCE_DIR}/model)
@@ -180,14 +180,18 @@ add_custom_target(test_modules DEPENDS ${MODULE_OBJECTS})
 add_dependencies(commands_test test_modules)
 
 # Data directories as no server would leave them, for tests/compat.
-add_executable(checkpoint_maker compat/checkpoint_maker.cc)
+add_executable(checkpoint_maker EXCLUDE_FROM_ALL compat/checkpoint_maker.cc)
 target_include_directories(checkpoint_maker PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(checkpoint_maker PRIVATE holdfast fmt::fmt)
 
 # The libraries of scripts without a store, for tests/compat.
-add_executable(script_runner compat/script_runner.cc)
+add_executable(script_runner EXCLUDE_FROM_ALL compat/script_runner.cc)
 target_include_directories(script_runner PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(script_runner PRIVATE holdfast)
+
+# These programs run only in the suites, so tools/test does not build them.
+add_custom_target(suite_programs)
+add_dependencies(suite_programs holdfast_programs checkpoint_maker script_runner)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 

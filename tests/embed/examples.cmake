@@ -4,6 +4,7 @@
 #   tools/build test examples
 #   ctest --test-dir build/test -C suites -R '^embed\.(example_|go)'
 add_custom_target(examples)
+add_dependencies(suite_programs examples)
 file(GLOB example_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/examples/*.cc)
 if(NOT HOLDFAST_CLUSTER)
   list(FILTER example_sources EXCLUDE REGEX "/cluster_[^/]*$")

@@ -1,27 +1,35 @@
 # Each NAME_fuzz.cc is a libFuzzer target. The fuzz presets build the fuzzers (tools/dev/fuzz runs
 # them); every other preset replays seeds/NAME through the same code as an ordinary test.
 file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cc)
+set(script_sources script_check.cc ../unit/engine/script/script_fixture.cc)
+
+# One program replays the seeds of all targets, so their sources can be compiled in a few units.
 if(NOT HOLDFAST_FUZZ)
-  add_library(fuzz_replay OBJECT replay_main.cc)
+  add_executable(fuzz_replay replay_main.cc ${sources} ${script_sources})
+  holdfast_join(fuzz_replay)
+  target_compile_definitions(fuzz_replay PRIVATE LLVMFuzzerTestOneInput=HF_REPLAYED_TARGET)
+  target_compile_options(fuzz_replay PRIVATE "SHELL:-include tests/fuzz/replayed_targets.h")
+  target_link_libraries(fuzz_replay PRIVATE holdfast_cluster holdfast_monitor holdfast_sim fmt::fmt)
+  foreach(source ${sources})
+    string(REGEX REPLACE "^.*/(.*)_fuzz[.]cc$" "\\1" name ${source})
+    add_test(NAME fuzz.${name} COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/seeds/${name})
+    set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 1800)
+  endforeach()
+  return()
 endif()
 
 # Targets named script_* run scripts. The fuzz presets compile no more for them than scripts need:
 # with all that is instrumented there, the whole engine takes far longer.
-add_library(fuzz_scripts STATIC script_check.cc ../unit/engine/script/script_fixture.cc)
+file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
+                                   ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc)
+list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
+                   ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
+                   ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
+                   ${PROJECT_SOURCE_DIR}/engine/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
+add_library(fuzz_scripts STATIC ${script_sources} ${needed})
 target_include_directories(fuzz_scripts PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/engine/include)
-if(HOLDFAST_FUZZ)
-  file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
-                                     ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc)
-  list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
-                     ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
-                     ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
-                     ${PROJECT_SOURCE_DIR}/engine/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
-  target_sources(fuzz_scripts PRIVATE ${needed})
-  target_link_libraries(fuzz_scripts PRIVATE OpenSSL::Crypto ${LUA_LIBRARY})
-else()
-  target_link_libraries(fuzz_scripts PRIVATE holdfast)
-endif()
+target_link_libraries(fuzz_scripts PRIVATE OpenSSL::Crypto holdfast::lib_lua)
 
 foreach(source ${sources})
   cmake_path(GET source STEM target)
@@ -41,11 +49,5 @@ foreach(source ${sources})
   else()
     target_link_libraries(${target} PRIVATE holdfast holdfast_sim fmt::fmt)
   endif()
-  if(HOLDFAST_FUZZ)
-    target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-  else()
-    target_link_libraries(${target} PRIVATE fuzz_replay)
-    add_test(NAME fuzz.${name} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/seeds/${name})
-    set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 1800)
-  endif()
+  target_link_options(${target} PRIVATE -fsanitize=fuzzer)
 endforeach()

@@ -11,7 +11,7 @@
 namespace {
 
 // Numbers are written with 14 digits.
-constexpr const char* kScript = R"lua(
+constexpr const char* kJsonScript = R"lua(
 local value = cjson.decode(ARGV[1])
 local function check()
   local lenient, strict = cjson.new(), cjson.new()
@@ -32,7 +32,7 @@ return select(2, pcall(check))
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kScript;
+  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kJsonScript;
   holdfast::script::CheckScript(kWhole, {{reinterpret_cast<const char*>(data), size}});
   return 0;
 }

@@ -11,7 +11,7 @@
 namespace {
 
 // Tables in more than 16 others are packed as nil, which is an error if they are keys.
-constexpr const char* kScript = R"lua(
+constexpr const char* kMsgpackScript = R"lua(
 local function depth(value)
   if type(value) ~= 'table' then return 0 end
   local deepest = 0
@@ -40,7 +40,7 @@ return select(2, pcall(check))
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kScript;
+  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kMsgpackScript;
   holdfast::script::CheckScript(kWhole, {{reinterpret_cast<const char*>(data), size}});
   return 0;
 }

@@ -12,7 +12,7 @@
 namespace {
 
 // Integers beyond 2^53 are rounded, which may take them out of their format's range.
-constexpr const char* kScript = R"lua(
+constexpr const char* kStructScript = R"lua(
 local data, format = ARGV[1], ARGV[2]
 pcall(struct.pack, format, #data, data, #data, data)  -- has to end, no more
 local values = {struct.unpack(format, data)}
@@ -41,7 +41,7 @@ return select(2, pcall(check))
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kScript;
+  static const std::string kWhole = std::string(holdfast::script::kTextOfValues) + kStructScript;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const size_t end = std::min(input.find('\n'), input.size());
   const std::string_view values = input.substr(std::min(end + 1, input.size()));

@@ -14,15 +14,15 @@ namespace {
 using holdfast::server::TunnelFrame;
 using holdfast::server::TunnelFrameParser;
 
-struct Outcome {
+struct TunnelOutcome {
   std::string encoded;
   bool failed = false;
-  bool operator==(const Outcome&) const = default;
+  bool operator==(const TunnelOutcome&) const = default;
 };
 
-Outcome Parse(std::string_view bytes, size_t piece_bytes) {
+TunnelOutcome Parse(std::string_view bytes, size_t piece_bytes) {
   TunnelFrameParser parser;
-  Outcome outcome;
+  TunnelOutcome outcome;
   for (size_t at = 0; at < bytes.size() && !outcome.failed; at += piece_bytes) {
     // The copy lets a sanitizer notice if the parser uses an earlier piece.
     const std::string copy(bytes.substr(at, piece_bytes));
@@ -45,7 +45,7 @@ Outcome Parse(std::string_view bytes, size_t piece_bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
-  const Outcome whole = Parse(bytes, size);
+  const TunnelOutcome whole = Parse(bytes, size);
   HF_CHECK(bytes.starts_with(whole.encoded));
   HF_CHECK(Parse(bytes, size_t{data[0]} + 1) == whole);
   return 0;

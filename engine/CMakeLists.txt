@@ -6,19 +6,12 @@ file(GLOB_RECURSE HOLDFAST_SOURCES CONFIGURE_DEPENDS
      ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 
 # Compiled once, packed twice. Symbols are hidden: only the C API leaves the shared library.
-set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/embed/c_api.cc PROPERTIES
-                            COMPILE_DEFINITIONS HF_VERSION="${PROJECT_VERSION}")
-# xxHash is compiled into the two files that use it, so programs do not have to link it. With -Og, g++
-# cannot inline what its hints demand.
-set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/commands/string/comparison.cc
-                            ${PROJECT_SOURCE_DIR}/snapshot/sstable/table_checksum.cc PROPERTIES
-                            COMPILE_DEFINITIONS "XXH_INLINE_ALL;$<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>")
-# So is the JSON parser, which needs no streams here.
-set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/acl/json_document.cc
-                            ${PROJECT_SOURCE_DIR}/memtable/json/text_parser.cc PROPERTIES
-                            COMPILE_DEFINITIONS JSON_NO_IO)
 add_library(holdfast_objects OBJECT ${HOLDFAST_SOURCES})
 holdfast_join(holdfast_objects)
+# xxHash is compiled into the files that use it, so programs do not have to link it. With little
+# optimization, g++ cannot inline what its hints demand. The JSON parser needs no streams here.
+target_compile_definitions(holdfast_objects PRIVATE HF_VERSION="${PROJECT_VERSION}" JSON_NO_IO
+                           XXH_INLINE_ALL $<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>)
 set_target_properties(holdfast_objects PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(holdfast_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include
                                             PRIVATE ${PROJECT_SOURCE_DIR})
@@ -26,8 +19,13 @@ target_include_directories(holdfast_objects SYSTEM PRIVATE ${HOLDFAST_XXHASH_INC
                                                            ${HOLDFAST_JSON_INCLUDE_DIR})
 target_link_libraries(holdfast_objects PUBLIC Threads::Threads PRIVATE fmt::fmt OpenSSL::Crypto)
 
+# The linker keeps the first copy of each inline function, so lightly optimized objects come last.
+set(objects "$<FILTER:$<TARGET_OBJECTS:holdfast_objects>,EXCLUDE,UnifiedSource_light_>"
+            "$<FILTER:$<TARGET_OBJECTS:holdfast_objects>,INCLUDE,UnifiedSource_light_>")
+set(HOLDFAST_OBJECTS ${objects} PARENT_SCOPE)
+
 # What the server, the tools, the tests and C++ embedders link.
-add_library(holdfast STATIC $<TARGET_OBJECTS:holdfast_objects>)
+add_library(holdfast STATIC ${objects})
 add_library(holdfast::cpp ALIAS holdfast)
 add_library(holdfast::holdfast ALIAS holdfast)
 set_target_properties(holdfast PROPERTIES EXPORT_NAME cpp)
@@ -36,7 +34,7 @@ target_link_libraries(holdfast PUBLIC Threads::Threads)
 # What other languages load (ctypes, Node): it keeps the host program's malloc.
 set(HOLDFAST_LIBRARIES holdfast)
 if(NOT HOLDFAST_SANITIZE)
-  add_library(holdfast_shared SHARED $<TARGET_OBJECTS:holdfast_objects>)
+  add_library(holdfast_shared SHARED ${objects})
   add_library(holdfast::c ALIAS holdfast_shared)
   target_link_libraries(holdfast_shared PRIVATE Threads::Threads)
   set_target_properties(holdfast_shared PROPERTIES OUTPUT_NAME holdfast EXPORT_NAME c

@@ -29,7 +29,7 @@ constexpr size_t kBytesPerLock = size_t{256} << 10;
 // A search costs as much as so many steps from row to row.
 constexpr uint64_t kStepsOfSearch = 24;
 // Of an entry and its place in the table, besides name and value.
-constexpr uint64_t kEntryBytes = 48;
+constexpr uint64_t kLoadedEntryBytes = 48;
 
 bool SpaceWasFlushed(const Keyspace& keyspace, Shard& shard, SpaceId space) {
   shard.lock.Lock();
@@ -72,7 +72,7 @@ class OrderedLoads::Batch {
     uint64_t memory_bytes = bytes_;
     for (keyspace::WarmKey& warm : keys_) {
       warm.value.bytes = warm.bytes;
-      memory_bytes += kEntryBytes + warm.name.size();
+      memory_bytes += kLoadedEntryBytes + warm.name.size();
     }
     const eviction::MemoryBudget& budget = core_.keyspace().budget();
     full_ = budget.limited() && budget.used() + memory_bytes > budget.low();

@@ -20,7 +20,7 @@ class Credentials {
   // Refuses a key of another certificate.
   static Result<Credentials> Read(const CertificateFiles& files, const std::string& password);
 
-  // The chain, as far as `authorities` have it, where the file has none: clients may not know those
+  // The chain, as far as `ca_store` has it, where the file has none: clients may not know those
   // who stand between the certificate and the root.
   void FindChain(x509_store_st* ca_store);
 

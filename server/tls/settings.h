@@ -22,7 +22,7 @@ struct Settings {
   std::vector<CertificateFiles> certificates;
   std::string key_password;
   std::vector<std::string> ca_paths;  // files and folders, of those who sign clients' certificates
-  // The entries of `authorities` that may be missing, as OpenSSL allows for tls-ca-cert-dir.
+  // The entries of `ca_paths` that may be missing, as OpenSSL allows for tls-ca-cert-dir.
   std::vector<std::string> optional_ca_paths;
   ClientCertificates client_certificates = ClientCertificates::kNeeded;
   UserFrom user_from = UserFrom::kNowhere;

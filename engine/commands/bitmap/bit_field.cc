@@ -35,7 +35,7 @@ struct FieldType {
   }
 };
 
-struct Step {
+struct FieldStep {
   Action action = Action::kGet;
   FieldType type;
   Overflow overflow = Overflow::kWrap;
@@ -72,11 +72,11 @@ bool IsOverflowAt(std::span<const std::string_view> args, size_t index) {
   return index + 1 < args.size() && IsToken(args[index], "overflow");
 }
 
-constexpr size_t ArgumentsOf(Action action) { return action == Action::kGet ? 2 : 3; }
+constexpr size_t ArgumentCountOf(Action action) { return action == Action::kGet ? 2 : 3; }
 
 // nullopt after answering the error.
-std::optional<Step> ParseStep(const ArgumentReader& arguments, size_t index, Action action,
-                              Overflow overflow) {
+std::optional<FieldStep> ParseStep(const ArgumentReader& arguments, size_t index, Action action,
+                                   Overflow overflow) {
   const auto type = ParseType(arguments.args()[index + 1]);
   if (!type) {
     return arguments.Refuse(
@@ -85,7 +85,7 @@ std::optional<Step> ParseStep(const ArgumentReader& arguments, size_t index, Act
   }
   const auto offset = BitOffsetArgument(arguments, index + 2, type->bits);
   if (!offset) return std::nullopt;
-  Step step{.action = action, .type = *type, .overflow = overflow, .offset = *offset};
+  FieldStep step{.action = action, .type = *type, .overflow = overflow, .offset = *offset};
   if (action == Action::kGet) return step;
   const auto operand = arguments.Integer(index + 3);
   if (!operand) return std::nullopt;
@@ -93,9 +93,9 @@ std::optional<Step> ParseStep(const ArgumentReader& arguments, size_t index, Act
   return step;
 }
 
-std::optional<std::vector<Step>> ParseSteps(const ArgumentReader& arguments) {
+std::optional<std::vector<FieldStep>> ParseSteps(const ArgumentReader& arguments) {
   const std::span<const std::string_view> args = arguments.args();
-  std::vector<Step> steps;
+  std::vector<FieldStep> steps;
   Overflow overflow = Overflow::kWrap;
   for (size_t i = 2; i < args.size(); ++i) {
     if (IsOverflowAt(args, i)) {
@@ -109,7 +109,7 @@ std::optional<std::vector<Step>> ParseSteps(const ArgumentReader& arguments) {
     const auto step = ParseStep(arguments, i, *action, overflow);
     if (!step) return std::nullopt;
     steps.push_back(*step);
-    i += ArgumentsOf(*action);
+    i += ArgumentCountOf(*action);
   }
   return steps;
 }
@@ -121,7 +121,7 @@ Fit FitOf(FieldType type, int64_t value) {
   return value < type.Smallest() ? Fit::kTooSmall : Fit::kFits;
 }
 
-Fit FitOfSum(const Step& step, int64_t before) {
+Fit FitOfSum(const FieldStep& step, int64_t before) {
   const auto sum = CheckedAdd(before, step.operand);
   if (sum) return FitOf(step.type, *sum);
   return step.operand > 0 ? Fit::kTooLarge : Fit::kTooSmall;
@@ -130,7 +130,7 @@ Fit FitOfSum(const Step& step, int64_t before) {
 // SET takes a negative number for an unsigned field as the large one with the same bits. And as
 // Redis computes how far it is from a number to the largest in 64 bits, the very smallest numbers
 // are too large for a narrower signed field: with SAT it becomes its largest.
-Fit FitOfSet(const Step& step) {
+Fit FitOfSet(const FieldStep& step) {
   const Fit fit = FitOf(step.type, step.operand);
   if (fit != Fit::kTooSmall) return fit;
   const bool far = step.operand < step.type.Largest() - INT64_MAX;
@@ -138,7 +138,7 @@ Fit FitOfSet(const Step& step) {
 }
 
 // What the field gets; nothing: it stays as it is.
-std::optional<int64_t> ResultOf(const Step& step, int64_t before) {
+std::optional<int64_t> ResultOf(const FieldStep& step, int64_t before) {
   const bool adds = step.action == Action::kIncrement;
   const Fit fit = adds ? FitOfSum(step, before) : FitOfSet(step);
   if (fit != Fit::kFits && step.overflow == Overflow::kFail) return std::nullopt;
@@ -150,7 +150,7 @@ std::optional<int64_t> ResultOf(const Step& step, int64_t before) {
 
 enum class Effect : uint8_t { kNone, kWroteTheSame, kChanged };
 
-Effect RunStep(CommandContext& ctx, const Step& step, BitString& string) {
+Effect RunStep(CommandContext& ctx, const FieldStep& step, BitString& string) {
   const int64_t before = step.type.Wrapped(string.Read(step.offset, step.type.bits));
   if (step.action == Action::kGet) {
     ctx.reply.Integer(before);
@@ -166,18 +166,18 @@ Effect RunStep(CommandContext& ctx, const Step& step, BitString& string) {
   return *result == before ? Effect::kWroteTheSame : Effect::kChanged;
 }
 
-uint64_t LastBit(const Step& step) {
+uint64_t LastBit(const FieldStep& step) {
   return step.offset + static_cast<uint64_t>(step.type.bits) - 1;
 }
 
 // The string grows as far as any step writes, even if that one fails then. Whether it has grown or
 // not, it is no event if all fail.
-void RunSteps(CommandContext& ctx, std::span<const Step> steps, bool writes) {
+void RunSteps(CommandContext& ctx, std::span<const FieldStep> steps, bool writes) {
   Entry* entry = writes ? ctx.access.ForWrite(ctx.keys[0]) : ctx.access.Read(ctx.keys[0]);
   if (!IsStringOrAbsent(ctx, entry)) return;
   BitString string(ctx, entry);
   std::optional<uint64_t> last_written;
-  for (const Step& step : steps) {
+  for (const FieldStep& step : steps) {
     if (step.action != Action::kGet)
       last_written = std::max(last_written.value_or(0), LastBit(step));
   }
@@ -185,12 +185,13 @@ void RunSteps(CommandContext& ctx, std::span<const Step> steps, bool writes) {
   const Effect least = string.changed() ? Effect::kWroteTheSame : Effect::kChanged;
   Effect most = Effect::kNone;
   ctx.reply.Array(steps.size());
-  for (const Step& step : steps) most = std::max(most, RunStep(ctx, step, string));
+  for (const FieldStep& step : steps) most = std::max(most, RunStep(ctx, step, string));
   if (most >= least) ctx.Notify(EventClass::kString, "setbit", ctx.keys[0]);
 }
 
-bool Writes(std::span<const Step> steps) {
-  return std::ranges::any_of(steps, [](const Step& step) { return step.action != Action::kGet; });
+bool Writes(std::span<const FieldStep> steps) {
+  return std::ranges::any_of(steps,
+                             [](const FieldStep& step) { return step.action != Action::kGet; });
 }
 
 }  // namespace
@@ -198,7 +199,7 @@ bool Writes(std::span<const Step> steps) {
 void PlanBitField(PlanContext& plan) {
   const auto steps = ParseSteps(plan);
   if (!steps) return;
-  for (const Step& step : *steps)
+  for (const FieldStep& step : *steps)
     WantBits(plan, step.offset, step.type.bits, step.action != Action::kGet);
 }
 
@@ -220,7 +221,7 @@ uint16_t KeyUseOfBitField(std::span<const std::string_view> args) {
     if (IsOverflowAt(args, i)) {
       ++i;
     } else if (ActionAt(args, i) == Action::kGet) {
-      i += ArgumentsOf(Action::kGet);
+      i += ArgumentCountOf(Action::kGet);
     } else {
       return kKeyRW | kKeyAccess | kKeyUpdate;
     }

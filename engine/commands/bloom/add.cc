@@ -112,21 +112,21 @@ bool CreateFilter(CommandContext& ctx, CollectionChange& change, bloom::Settings
 }
 
 // `settings` is null if a new filter gets the defaults.
-struct Addition {
+struct FilterAddition {
   Items items;
   bool replies_with_array = true;
   bool creates = true;
   const bloom::Settings* settings = nullptr;
 };
 
-void FinishAddition(CommandContext& ctx, const Addition& addition, const FilterLimit& limit,
+void FinishAddition(CommandContext& ctx, const FilterAddition& addition, const FilterLimit& limit,
                     std::span<const ItemOutcome> outcomes) {
   LogAddedItems(ctx, addition.items, outcomes);
   if (addition.replies_with_array) ctx.reply.Array(outcomes.size());
   for (const ItemOutcome outcome : outcomes) ReplyOutcome(ctx, outcome, limit);
 }
 
-void AddToFilter(CommandContext& ctx, const Addition& addition) {
+void AddToFilter(CommandContext& ctx, const FilterAddition& addition) {
   memtable::Entry* entry = ctx.access.ForWrite(ctx.keys[0]);
   if (!IsTypeOrAbsent(ctx, entry, ValueType::kBloom)) return;
   if (entry == nullptr && !addition.creates) return ctx.reply.Error(kFilterNotFound);

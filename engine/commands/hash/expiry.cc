@@ -19,7 +19,7 @@ using memtable::ValueType;
 namespace {
 
 constexpr int64_t kNoField = -2;
-constexpr int64_t kNeverExpires = -1;
+constexpr int64_t kFieldNeverExpires = -1;
 enum Outcome : int64_t { kNotMet = 0, kSet = 1, kDeleted = 2 };
 
 void ExpireFields(CommandContext& ctx, TimeUnit unit, bool relative) {
@@ -63,7 +63,7 @@ void ReplyExpiries(CommandContext& ctx, TimeUnit unit, bool relative) {
     if (!field) {
       ctx.reply.Integer(kNoField);
     } else if (field->expiry_ms == kNoExpiry) {
-      ctx.reply.Integer(kNeverExpires);
+      ctx.reply.Integer(kFieldNeverExpires);
     } else {
       const int64_t value_ms = field->expiry_ms - (relative ? ctx.now_ms : 0);
       ctx.reply.Integer(InUnit(std::max<int64_t>(0, value_ms), unit));
@@ -96,7 +96,7 @@ void HPersist(CommandContext& ctx) {
     if (!field) {
       ctx.reply.Integer(kNoField);
     } else if (field->expiry_ms == kNoExpiry) {
-      ctx.reply.Integer(kNeverExpires);
+      ctx.reply.Integer(kFieldNeverExpires);
     } else {
       memtable::SetFieldExpiry(hash.Edit(), name, kNoExpiry);
       ctx.reply.Integer(kSet);

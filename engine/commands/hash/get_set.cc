@@ -20,7 +20,7 @@ using memtable::ValueType;
 
 namespace {
 
-using Names = std::span<const std::string_view>;
+using FieldNames = std::span<const std::string_view>;
 
 void ReplyValue(CommandContext& ctx, const std::optional<memtable::FieldValue>& field) {
   if (!field) return ctx.reply.Null();
@@ -33,7 +33,7 @@ std::optional<UnixMs> ExpiryAsked(CommandContext& ctx, const ExpirationOption& o
   return FieldExpiryArgument(ctx, option.number, option.unit(), option.relative());
 }
 
-void ReadOnly(CommandContext& ctx, Names names) {
+void ReadOnly(CommandContext& ctx, FieldNames names) {
   const auto hash = ReadCollection(ctx, ctx.keys[0], ValueType::kHash);
   if (!hash) return;
   ctx.reply.Array(names.size());
@@ -44,7 +44,7 @@ void ReadOnly(CommandContext& ctx, Names names) {
 }
 
 // Answers the values; those fields that are there get the expiry, lose theirs, or go.
-void ReadAndExpire(CommandContext& ctx, Entry* entry, Names names, UnixMs expiry_ms) {
+void ReadAndExpire(CommandContext& ctx, Entry* entry, FieldNames names, UnixMs expiry_ms) {
   CollectionChange hash(ctx.access, ctx.keys[0], entry, ValueType::kHash);
   FieldExpirer expirer(ctx, hash, expiry_ms);
   ctx.reply.Array(names.size());
@@ -64,7 +64,7 @@ struct HsetexOptions {
   bool all_fields = false;  // FXX
   ExpirationOption expiration;
 
-  bool Take(Names args, size_t& i) {
+  bool Take(FieldNames args, size_t& i) {
     if (IsToken(args[i], "nx")) {
       no_key = true;
     } else if (IsToken(args[i], "xx")) {
@@ -81,7 +81,7 @@ struct HsetexOptions {
 };
 
 // What FNX and FXX ask of the fields, every second of `pairs`.
-bool FieldsFit(const CollectionChange& hash, Names pairs, const HsetexOptions& options) {
+bool FieldsFit(const CollectionChange& hash, FieldNames pairs, const HsetexOptions& options) {
   if (!options.no_field && !options.all_fields) return true;
   for (size_t i = 0; i < pairs.size(); i += 2) {
     if (FieldOf(hash, pairs[i]).has_value() != options.all_fields) return false;
@@ -89,8 +89,8 @@ bool FieldsFit(const CollectionChange& hash, Names pairs, const HsetexOptions& o
   return true;
 }
 
-void SetExpiringFields(CommandContext& ctx, CollectionChange& hash, Names pairs, UnixMs expiry_ms,
-                       bool keep) {
+void SetExpiringFields(CommandContext& ctx, CollectionChange& hash, FieldNames pairs,
+                       UnixMs expiry_ms, bool keep) {
   struct Kept {
     std::string_view name;
     UnixMs expiry_ms;

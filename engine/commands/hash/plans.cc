@@ -21,7 +21,7 @@ using memtable::WhichTree;
 
 namespace {
 
-using Names = std::span<const std::string_view>;
+using FieldNames = std::span<const std::string_view>;
 
 void WantChange(PlanContext& ctx, NameChange change) {
   change.due_ms = ctx.due_ms;
@@ -29,9 +29,9 @@ void WantChange(PlanContext& ctx, NameChange change) {
 }
 
 // Returns the arguments behind "FIELDS numfields", or none if the word is missing.
-Names NamedFields(const PlanContext& ctx) {
+FieldNames NamedFields(const PlanContext& ctx) {
   const auto word = FieldsWordIn(ctx.args, 2);
-  return word ? ctx.args.subspan(*word + 2) : Names();
+  return word ? ctx.args.subspan(*word + 2) : FieldNames();
 }
 
 // The fields get the time in `argument`, or are erased if it has passed.
@@ -56,7 +56,7 @@ void WantExpireCommand(PlanContext& ctx, TimeUnit unit, bool relative) {
 
 // Finds the expiration among the options of HGETEX or HSETEX, and skips the other options.
 ExpirationOption ExpirationIn(const PlanContext& ctx, Expiration plain) {
-  const Names options = ctx.args.first(FieldsWordIn(ctx.args, 2).value_or(0));
+  const FieldNames options = ctx.args.first(FieldsWordIn(ctx.args, 2).value_or(0));
   ExpirationOption option;
   for (size_t i = 2; i < options.size(); ++i) option.Take(options, i, plain);
   return option;

@@ -15,7 +15,7 @@
 namespace holdfast::commands {
 namespace {
 
-bool Permitted(const CommandContext& ctx) {
+bool MayUseModules(const CommandContext& ctx) {
   const auto permission = ctx.services.config->Enum<config::Permission>("enable-module-command");
   if (permission == config::Permission::kYes ||
       (permission == config::Permission::kLocal && IsLocal(ctx.session)))
@@ -30,7 +30,7 @@ bool Permitted(const CommandContext& ctx) {
 // False: the reply says why, or the command runs again elsewhere.
 bool MayChange(CommandContext& ctx) {
   HF_CHECK(ctx.scripts != nullptr && ctx.services.modules != nullptr);
-  return Permitted(ctx) && !ctx.scripts->LeaveToOthers();
+  return MayUseModules(ctx) && !ctx.scripts->LeaveToOthers();
 }
 
 void Load(CommandContext& ctx, const ModuleRequest& request) {

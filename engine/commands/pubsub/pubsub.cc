@@ -39,7 +39,7 @@ void Tell(CommandContext& ctx, Kind kind) {
   ctx.reply.Integer(static_cast<int64_t>(receivers));
 }
 
-void ReplyNames(CommandContext& ctx, Kind kind) {
+void ReplyChannels(CommandContext& ctx, Kind kind) {
   if (ctx.args.size() > 3) return ReplySubcommandSyntax(ctx);
   std::optional<std::string_view> pattern;
   if (ctx.args.size() > 2) pattern = ctx.args[2];
@@ -62,8 +62,8 @@ void ReplyCounts(CommandContext& ctx, Kind kind) {
 void Publish(CommandContext& ctx) { Tell(ctx, Kind::kChannel); }
 void ShardPublish(CommandContext& ctx) { Tell(ctx, Kind::kShardChannel); }
 
-void PubSubChannels(CommandContext& ctx) { ReplyNames(ctx, Kind::kChannel); }
-void PubSubShardChannels(CommandContext& ctx) { ReplyNames(ctx, Kind::kShardChannel); }
+void PubSubChannels(CommandContext& ctx) { ReplyChannels(ctx, Kind::kChannel); }
+void PubSubShardChannels(CommandContext& ctx) { ReplyChannels(ctx, Kind::kShardChannel); }
 void PubSubNumSub(CommandContext& ctx) { ReplyCounts(ctx, Kind::kChannel); }
 void PubSubShardNumSub(CommandContext& ctx) { ReplyCounts(ctx, Kind::kShardChannel); }
 void PubSubNumPat(CommandContext& ctx) {

@@ -28,7 +28,7 @@ void Run(CommandContext& ctx, ScriptKind kind, bool read_only, std::string_view 
                    ctx.reply);
 }
 
-void RunText(CommandContext& ctx, bool read_only) {
+void RunSource(CommandContext& ctx, bool read_only) {
   HF_CHECK(ctx.scripts != nullptr);
   Run(ctx, ScriptKind::kText, read_only, errors::kNotInteger);
 }
@@ -47,8 +47,8 @@ void RunFunction(CommandContext& ctx, bool read_only) {
 
 }  // namespace
 
-void Eval(CommandContext& ctx) { RunText(ctx, false); }
-void EvalReadOnly(CommandContext& ctx) { RunText(ctx, true); }
+void Eval(CommandContext& ctx) { RunSource(ctx, false); }
+void EvalReadOnly(CommandContext& ctx) { RunSource(ctx, true); }
 void EvalSha(CommandContext& ctx) { RunNamed(ctx, false); }
 void EvalShaReadOnly(CommandContext& ctx) { RunNamed(ctx, true); }
 void FunctionCall(CommandContext& ctx) { RunFunction(ctx, false); }

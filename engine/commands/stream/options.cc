@@ -81,12 +81,12 @@ class ClaimParser {
 
 }  // namespace
 
-std::optional<RangeOptions> ParseRange(const ArgumentReader& reader, bool backwards) {
+std::optional<StreamRangeOptions> ParseRange(const ArgumentReader& reader, bool backwards) {
   const auto first = FirstOfRange(reader, backwards ? 3 : 2);
   if (!first) return std::nullopt;
   const auto last = LastOfRange(reader, backwards ? 2 : 3);
   if (!last) return std::nullopt;
-  RangeOptions options{.range = {.first = *first, .last = *last, .backwards = backwards}};
+  StreamRangeOptions options{.range = {.first = *first, .last = *last, .backwards = backwards}};
   for (size_t i = 4; i < reader.args().size(); i += 2) {
     if (!IsToken(reader.args()[i], "count") || i + 1 == reader.args().size()) {
       reader.Refuse(errors::kSyntax);

@@ -15,11 +15,11 @@
 
 namespace holdfast::commands {
 
-struct RangeOptions {
+struct StreamRangeOptions {
   memtable::EntryRange range;
   bool none = false;  // COUNT was 0 or negative.
 };
-std::optional<RangeOptions> ParseRange(const ArgumentReader& reader, bool backwards);
+std::optional<StreamRangeOptions> ParseRange(const ArgumentReader& reader, bool backwards);
 
 struct PendingRange {
   int64_t least_idle_ms = 0;

@@ -197,7 +197,7 @@ void PlanXSetId(PlanContext& plan) {
 
 namespace {
 
-void PlanRange(PlanContext& plan, bool backwards) {
+void PlanEntryRange(PlanContext& plan, bool backwards) {
   const auto parsed = ParseRange(plan, backwards);
   if (parsed && !parsed->none)
     StreamWants(plan).Entries(parsed->range, ReadAhead::kNone, plan.most_loaded_bytes);
@@ -205,8 +205,8 @@ void PlanRange(PlanContext& plan, bool backwards) {
 
 }  // namespace
 
-void PlanXRange(PlanContext& plan) { PlanRange(plan, false); }
-void PlanXRevRange(PlanContext& plan) { PlanRange(plan, true); }
+void PlanXRange(PlanContext& plan) { PlanEntryRange(plan, false); }
+void PlanXRevRange(PlanContext& plan) { PlanEntryRange(plan, true); }
 
 void PlanXRead(PlanContext& plan) {
   const auto parsed = ParseReadArguments(plan, false);

@@ -64,7 +64,7 @@ void WalkEntries(CommandContext& ctx, const memtable::Collection& stream, const 
   WalkAndAnswer(ctx, stream, ranks, announce, answer);
 }
 
-void ReplyRange(CommandContext& ctx, bool backwards) {
+void ReplyEntryRange(CommandContext& ctx, bool backwards) {
   const auto parsed = ParseRange(ctx, backwards);
   if (!parsed) return;
   const Entry* entry = ctx.access.Read(ctx.keys[0]);
@@ -83,8 +83,8 @@ void ReplyRange(CommandContext& ctx, bool backwards) {
 
 }  // namespace
 
-void XRange(CommandContext& ctx) { ReplyRange(ctx, false); }
-void XRevRange(CommandContext& ctx) { ReplyRange(ctx, true); }
+void XRange(CommandContext& ctx) { ReplyEntryRange(ctx, false); }
+void XRevRange(CommandContext& ctx) { ReplyEntryRange(ctx, true); }
 
 // ---- XREAD
 

@@ -44,13 +44,13 @@ std::string_view WhyNotServing(const ClusterView& view, const StoreRole* role, i
   return {};
 }
 
-std::unexpected<Error> RefuseRequest(std::string reason) {
+std::unexpected<Error> RefuseNodeRequest(std::string reason) {
   return MakeError(ErrorCode::kInvalidArgument, std::move(reason));
 }
 
 Status ForceNodeSettings(config::Config& config) {
   if (!config.Text("replicaof").empty())
-    return RefuseRequest("a node of a cluster cannot be a replica: remove 'replicaof'");
+    return RefuseNodeRequest("a node of a cluster cannot be a replica: remove 'replicaof'");
   constexpr std::pair<std::string_view, const char*> kForced[] = {
       {"cluster-enabled", "yes"}, {"appendonly", "yes"}, {"appendfsync", "always"}};
   for (const auto& [name, value] : kForced) {
@@ -80,18 +80,18 @@ class RenewedCredentials {
   Status Load() {
     PeerCredentials credentials = HF_TRY(LoadPeerCredentials(*parts_.config));
     if (!IdFitsName(id_, credentials.name)) {
-      return RefuseRequest(
+      return RefuseNodeRequest(
           "cluster-tls-cert-file has another name than the certificate that this node was set up "
           "with");
     }
     if (const auto warnings = credentials.context->Warnings(); !warnings.empty())
-      return RefuseRequest(warnings.front());
+      return RefuseNodeRequest(warnings.front());
     // The others may trust other authorities, or there may be none. So only a renewal is refused,
     // and only if it makes matters worse.
     if (const std::string& rejection = credentials.context->rejection_by_peers();
         !rejection.empty()) {
       if (const auto old = context(); old != nullptr && old->rejection_by_peers().empty())
-        return RefuseRequest(rejection);
+        return RefuseNodeRequest(rejection);
       if (parts_.logger != nullptr) parts_.logger->Write(LogLevel::kWarning, rejection);
     }
     const MutexLock lock(mutex_);
@@ -279,8 +279,8 @@ class RunningNode final : public Node {
   Status RequestRemoval(uint64_t id) override {
     const ClusterView view = View();
     if (std::ranges::find(view.members, id, &MemberView::id) == view.members.end())
-      return RefuseRequest("that node is not a member");
-    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
+      return RefuseNodeRequest("that node is not a member");
+    if (view.leader_id == 0) return RefuseNodeRequest("the cluster has no leader");
     size_t voters = 0;
     size_t reachable = 0;
     for (const MemberView& member : view.members) {
@@ -288,9 +288,9 @@ class RunningNode final : public Node {
       ++voters;
       if (member.connected) ++reachable;
     }
-    if (voters == 0) return RefuseRequest("the last voter cannot be removed");
+    if (voters == 0) return RefuseNodeRequest("the last voter cannot be removed");
     if (reachable <= voters / 2) {
-      return RefuseRequest(
+      return RefuseNodeRequest(
           fmt::format("only {} of the {} remaining voters can be reached, which is no majority",
                       reachable, voters));
     }
@@ -368,20 +368,23 @@ class RunningNode final : public Node {
 
   Status Transfer(uint64_t id, bool forced) {
     const ClusterView view = View();
-    if (view.leader_id == 0) return RefuseRequest("the cluster has no leader");
+    if (view.leader_id == 0) return RefuseNodeRequest("the cluster has no leader");
     std::vector<MemberView> targets = view.members;
     std::erase_if(targets, [&](const MemberView& member) {
       return !member.votes || (id != 0 ? member.id != id : member.id == view.leader_id);
     });
     if (targets.empty())
-      return RefuseRequest(id != 0 ? "that node is not a voter" : "the cluster has no other voter");
-    if (id != 0 && !targets.front().connected) return RefuseRequest("that node cannot be reached");
+      return RefuseNodeRequest(id != 0 ? "that node is not a voter"
+                                       : "the cluster has no other voter");
+    if (id != 0 && !targets.front().connected)
+      return RefuseNodeRequest("that node cannot be reached");
     if (std::ranges::none_of(targets, &MemberView::may_lead)) {
-      return RefuseRequest(id != 0 ? "that node has a problem, which its status names"
+      return RefuseNodeRequest(id != 0
+                                   ? "that node has a problem, which its status names"
                                    : "all other voters have problems, which their status names");
     }
     if (id == view.self_id && id != view.leader_id && !view.problem.empty())
-      return RefuseRequest("this node has a problem, which its status names");
+      return RefuseNodeRequest("this node has a problem, which its status names");
     raft_->Post(
         [id, forced](Replica& replica) { replica.requests().Add(TransferRequest{id}, forced); });
     return {};

@@ -67,16 +67,19 @@ def certificate_flags(folder, name):
             "--cluster-tls-key-file", os.path.join(folder, name + ".key")]
 
 
-class Node(ServerProcess):
-    """One node. It keeps its ports across restarts. A wrapper must exec the server."""
+class NamedServer(ServerProcess):
+    """A server that keeps its port across restarts. A wrapper must exec the server.
 
-    def __init__(self, cluster, name, flags=(), folder=None, host="127.0.0.1", wrapper=()):
-        folder = folder or os.path.join(cluster.folder, name)
+    Its log and, by default, its folder are in `parent` and have its name. A subclass defines
+    `arguments`, which returns the command line without the program.
+    """
+
+    def __init__(self, binary, parent, name, flags=(), folder=None, host="127.0.0.1", wrapper=()):
+        folder = folder or os.path.join(parent, name)
         os.makedirs(folder, exist_ok=True)
-        super().__init__(cluster.binary, flags, folder, wrapper, start=False, tls=False)
-        self.cluster, self.name, self.host = cluster, name, host
-        self.log_path = os.path.join(cluster.folder, name + ".log")
-        self.id = None  # This is CLUSTER MYID, which is known after the first start.
+        super().__init__(binary, flags, folder, wrapper, start=False, tls=False)
+        self.name, self.host = name, host
+        self.log_path = os.path.join(parent, name + ".log")
         self.expected_to_run = False
         self.paused = False
         self._reserved = []
@@ -85,39 +88,22 @@ class Node(ServerProcess):
     def __repr__(self):
         return self.name
 
+    def take_port(self):
+        """Returns a port that stays reserved until `release_ports` is called."""
+        self._reserved.append(reserve_port())
+        return self._reserved[-1].getsockname()[1]
+
     def take_new_ports(self):
         self.release_ports()
-        self._reserved = [reserve_port(), reserve_port()]
-        self.port, self.peer_port = (holder.getsockname()[1] for holder in self._reserved)
-        links = self.cluster.links
-        self.announced_peer_port = links.listen_for(self) if links else self.peer_port
+        self.port = self.take_port()
 
     def release_ports(self):
-        for holder in self._reserved:
-            holder.close()
-        if self.cluster.links:
-            self.cluster.links.forget(self)
+        while self._reserved:
+            self._reserved.pop().close()
 
     @property
     def pid(self):
         return self.process.pid
-
-    @property
-    def peer_address(self):
-        return "%s:%d" % (self.host, self.announced_peer_port)
-
-    def arguments(self):
-        """The parameters of the server and of the command line tool. Later ones take precedence."""
-        own = ["--bind", self.host, "--port", self.port, "--cluster-port", self.peer_port,
-               "--dir", self.folder]
-        if self.announced_peer_port != self.peer_port:
-            own += ["--cluster-announce-bus-port", self.announced_peer_port]
-        own += certificate_flags(self.cluster.certificates, self.name)
-        return [str(word) for word in own + self.cluster.flags + self.flags]
-
-    def tool(self, verb, *operands, check=True):
-        return run_tool(self.binary, verb, *operands, *self.arguments(), wrapper=self.wrapper,
-                        check=check)
 
     def launch(self):
         """Starts the process and does not wait for it."""
@@ -131,10 +117,6 @@ class Node(ServerProcess):
         self.launch()
         self.wait_ready()
         return self
-
-    def wait_ready(self):
-        """Waits until the node answers, which does not mean that it knows a leader."""
-        self.id = self.retry("CLUSTER", "MYID").decode()
 
     def wait_for_exit(self):
         """Returns the exit status of a node that is expected to end by itself."""
@@ -203,20 +185,9 @@ class Node(ServerProcess):
         expect("%s answers %s with %s" % (self, arguments[0], reply), not is_error(reply))
         return reply
 
-    def info(self):
-        """The fields of CLUSTER INFO. There are none while the node does not answer."""
-        try:
-            reply = self.command("CLUSTER", "INFO", timeout_s=10)
-        except BROKEN:
-            return {}
-        return {} if is_error(reply) else fields(reply)
-
     def save(self):
         """Takes a checkpoint. Another one may be under way, and an election may void it."""
         wait_for("%s saves" % self, lambda: self.check() or self.command("SAVE") == "OK")
-
-    def member_ids(self):
-        return {line.split()[0] for line in self.retry("CLUSTER", "NODES").decode().splitlines()}
 
     def client_info(self, client):
         """The fields of this connection's line in CLIENT LIST. There are none if it is closed."""
@@ -227,6 +198,58 @@ class Node(ServerProcess):
 
     def server_info(self, section="everything"):
         return fields(self.retry("INFO", section))
+
+
+class Node(NamedServer):
+    """One node of a cluster. `options` are those of NamedServer."""
+
+    def __init__(self, cluster, name, flags=(), **options):
+        self.cluster = cluster
+        self.id = None  # This is CLUSTER MYID, which is known after the first start.
+        super().__init__(cluster.binary, cluster.folder, name, flags, **options)
+
+    def take_new_ports(self):
+        super().take_new_ports()
+        self.peer_port = self.take_port()
+        links = self.cluster.links
+        self.announced_peer_port = links.listen_for(self) if links else self.peer_port
+
+    def release_ports(self):
+        super().release_ports()
+        if self.cluster.links:
+            self.cluster.links.forget(self)
+
+    @property
+    def peer_address(self):
+        return "%s:%d" % (self.host, self.announced_peer_port)
+
+    def arguments(self):
+        """The parameters of the server and of the command line tool. Later ones take precedence."""
+        own = ["--bind", self.host, "--port", self.port, "--cluster-port", self.peer_port,
+               "--dir", self.folder]
+        if self.announced_peer_port != self.peer_port:
+            own += ["--cluster-announce-bus-port", self.announced_peer_port]
+        own += certificate_flags(self.cluster.certificates, self.name)
+        return [str(word) for word in own + self.cluster.flags + self.flags]
+
+    def tool(self, verb, *operands, check=True):
+        return run_tool(self.binary, verb, *operands, *self.arguments(), wrapper=self.wrapper,
+                        check=check)
+
+    def wait_ready(self):
+        """Waits until the node answers, which does not mean that it knows a leader."""
+        self.id = self.retry("CLUSTER", "MYID").decode()
+
+    def info(self):
+        """The fields of CLUSTER INFO. There are none while the node does not answer."""
+        try:
+            reply = self.command("CLUSTER", "INFO", timeout_s=10)
+        except BROKEN:
+            return {}
+        return {} if is_error(reply) else fields(reply)
+
+    def member_ids(self):
+        return {line.split()[0] for line in self.retry("CLUSTER", "NODES").decode().splitlines()}
 
 
 class Cluster:

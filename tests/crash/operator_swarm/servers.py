@@ -5,27 +5,25 @@ import http.client
 import os
 import shutil
 import subprocess
-import types
 
 from harness import metrics_client
 from harness.checks import PATIENCE_S
-from harness.nodes import BROKEN, Node, fields, is_error, reserve_port, wait_for
+from harness.nodes import BROKEN, NamedServer, Node, fields, is_error, wait_for
 from harness.server_process import is_redis
 from swarm.finding import Finding
 
 SMALLEST_DAMAGED_TABLE = 32 << 10
 
 
-class Server(Node):
-    """A process that keeps its ports across restarts. `disk` is a small volume, or None."""
+class Server(NamedServer):
+    """What standalone servers and nodes share. `disk` is a small volume, or None."""
 
-    def __init__(self, cluster, name, disk=None):
-        super().__init__(cluster, name, folder=disk and os.path.join(disk.path, "data"))
+    def __init__(self, *arguments, disk):
+        super().__init__(*arguments, folder=disk and os.path.join(disk.path, "data"))
         self.disk = disk
         self.is_holdfast = not is_redis(self.binary)
         self.may_end = False  # A server with damaged files may end by itself.
-        self._reserved.append(reserve_port())
-        self.metrics_port = self._reserved[-1].getsockname()[1]
+        self.metrics_port = self.take_port()
 
     def check(self):
         if self.expected_to_run and not self.alive():
@@ -92,11 +90,11 @@ class Server(Node):
         self.release_ports()
 
 
-class Member(Server):
+class Member(Server, Node):
     """A node of a cluster."""
 
     def __init__(self, cluster, name, parameters, disk=None):
-        super().__init__(cluster, name, disk)
+        super().__init__(cluster, name, disk=disk)
         self.parameters = parameters
         for parameter, value in {**parameters, "metrics-port": self.metrics_port}.items():
             self.flags += ["--" + parameter, str(value)]
@@ -106,8 +104,7 @@ class Standalone(Server):
     """Holdfast or Redis with a configuration file, which Sentinel makes it rewrite."""
 
     def __init__(self, binary, folder, name, parameters, disk=None):
-        no_cluster = types.SimpleNamespace(binary=binary, folder=folder, links=None)
-        super().__init__(no_cluster, name, disk)
+        super().__init__(binary, folder, name, disk=disk)
         self.parameters = parameters
         self.config_file = os.path.join(folder, name + ".conf")
         self.configure()

@@ -24,12 +24,11 @@ import tempfile
 from described_case import (ITEM, check_contents, check_settings, expect_equal, expect_planted_key,
                             start_twice)
 from harness.cases import PROBLEMS
-from harness.checks import PATIENCE_S, Failed, expect
+from harness.checks import LONG_PATIENCE_S, PATIENCE_S, Failed, expect
 from harness.nodes import RAFT_MARK, Cluster, Node, run_tool, wait_for
 from replica_case import MockPrimary, check_resumed
 
 PEER_PORT_OFFSET = 10000
-LOCK_TIMEOUT_S = 600
 # A greeting has a magic number and a version (8 bytes), the length of its fields (8 bytes), and the
 # fields. The first field is the cluster's id, and the last is the reason for a refusal.
 CLUSTER_ID_OFFSET = 16
@@ -77,7 +76,7 @@ def exclusive_ports(ports):
         return True
 
     with socket.socket(socket.AF_UNIX) as lock:
-        wait_for("another run of this case ends", take_lock, LOCK_TIMEOUT_S)
+        wait_for("another run of this case ends", take_lock, LONG_PATIENCE_S)
         wait_for("the ports %s are free" % ports, all_free)
         yield
 

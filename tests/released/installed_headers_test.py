@@ -18,17 +18,18 @@ import sys
 import tempfile
 from pathlib import Path
 
+from harness.checks import LONG_PATIENCE_S
+
 RELEASED = Path(__file__).resolve().parent / "surface" / "headers"
 COMMON_HEADER = "holdfast/command.h"
 # Only comments, "#pragma once" and other includes may come before the common header.
 BEGINS_WITH_COMMON_HEADER = re.compile(
     r'((//.*|#pragma once|#include .*)?\n)*#include "%s"' % re.escape(COMMON_HEADER))
-TIMEOUT_S = 300
 
 
 def compile_source(compiler, folder, *arguments, source=None):
     return subprocess.run([compiler, "-std=gnu++23", "-I%s" % folder, *arguments], input=source,
-                          cwd=folder, capture_output=True, text=True, timeout=TIMEOUT_S,
+                          cwd=folder, capture_output=True, text=True, timeout=LONG_PATIENCE_S,
                           check=False)
 
 
@@ -63,7 +64,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as prefix:
         subprocess.run([arguments.cmake, "--install", arguments.build_folder, "--component",
                         "headers", "--prefix", prefix],
-                       stdout=subprocess.DEVNULL, timeout=TIMEOUT_S, check=True)
+                       stdout=subprocess.DEVNULL, timeout=LONG_PATIENCE_S, check=True)
         folder = Path(prefix, "include")
         precompiled = precompile(arguments.compiler, folder)
         for header in headers:

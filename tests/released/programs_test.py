@@ -24,10 +24,11 @@ import tempfile
 import types
 from pathlib import Path
 
+from harness.checks import LONG_PATIENCE_S
+
 HERE = Path(__file__).resolve().parent
 ENGINE = HERE.parent.parent / "engine"
 CURRENT_HEADERS = ENGINE / "include"
-TIMEOUT_S = 600
 GO_MODULE = "module program\ngo 1.19\nrequire holdfast v0.0.0\nreplace holdfast => ./package\n"
 PKG_CONFIG = """Name: holdfast
 Description: The library in the build folder
@@ -56,7 +57,7 @@ class Programs:
 
     def execute(self, *command, cwd=None, **environment):
         subprocess.run(command, cwd=cwd or self.folder, env=os.environ | environment, check=True,
-                       timeout=TIMEOUT_S)
+                       timeout=LONG_PATIENCE_S)
 
     def run(self, *command, **environment):
         """Runs a program in a new folder, where it creates its data directory."""

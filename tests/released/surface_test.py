@@ -19,7 +19,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness.checks import expect
+from harness.checks import PATIENCE_S, expect
 from harness.groups import ShardedCluster
 from harness.metrics_client import get, parse_metrics
 from harness.nodes import fields, reserve_port, run_tool, wait_for
@@ -30,7 +30,6 @@ from harness.server_process import (REPOSITORY, ServerProcess, add_server_argume
 HERE = Path(__file__).resolve().parent
 INCLUDE = Path(REPOSITORY, "engine", "include")
 CLUSTER_LISTS = {"cluster-info-fields", "cluster-metrics", "sharded-info-fields", "sharded-metrics"}
-TIMEOUT_S = 300
 
 
 class MonitoredServer(ServerProcess):
@@ -121,7 +120,7 @@ def command_line_names(binary):
         return set(re.findall(r"--[a-z][a-z-]+", text))
 
     def help_of(program):
-        return subprocess.check_output([program, "--help"], text=True, timeout=TIMEOUT_S)
+        return subprocess.check_output([program, "--help"], text=True, timeout=PATIENCE_S)
 
     cluster_help = run_tool(binary, "--help").stdout
     return {
@@ -159,7 +158,7 @@ def typed_commands(compiler):
     errors = subprocess.run(
         [compiler, "-std=gnu++23", "-fsyntax-only", "-I%s" % INCLUDE, "-x", "c++", "-"],
         input=source, capture_output=True, text=True, env=os.environ | {"LC_ALL": "C"},
-        timeout=TIMEOUT_S, check=False).stderr
+        timeout=PATIENCE_S, check=False).stderr
     missing = set(re.findall(r"^(\w+):1:\d+: error: ", errors, re.MULTILINE))
     expect("the compiler did not report the planted name:\n" + errors, planted in missing)
     return set(names) - missing

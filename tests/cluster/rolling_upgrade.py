@@ -8,7 +8,9 @@ that no acknowledged write is lost or doubled, and that all servers end with the
 """
 
 import os
+import re
 import signal
+import subprocess
 import sys
 import time
 
@@ -21,6 +23,7 @@ from harness.workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill
 from settings_cases import expect_login, upgrade as raise_level
 
 VALUE_BYTES = 16 << 10
+OLDEST_VERSION = (0, 3)  # It supports only level 1 and cannot read the snapshots of later versions.
 
 
 class Upgrade:
@@ -29,6 +32,7 @@ class Upgrade:
     def __init__(self, options, folder):
         self.options, self.folder = options, folder
         self.old, self.new = os.path.abspath(options.old_server), options.server
+        self.is_from_oldest = version_of(self.old) == OLDEST_VERSION
         self.maxmemory = "%dmb" % options.maxmemory_mb
         self.addresses = []  # The clients connect to these.
         self.load = Load(self.addresses, rate=options.rate)
@@ -46,6 +50,14 @@ class Upgrade:
                    os.path.samefile("/proc/%d/exe" % server.pid, self.new))
             self.load.appends.verify(server)
             expect_filled(server, self.filled, VALUE_BYTES)
+
+
+def version_of(binary):
+    """Returns (major, minor), or None if the program does not print a version of Holdfast."""
+    printed = subprocess.run([binary, "--version"], capture_output=True, text=True, check=False,
+                             timeout=PATIENCE_S).stdout
+    match = re.match(r"Holdfast (\d+)\.(\d+)", printed)
+    return match and (int(match[1]), int(match[2]))
 
 
 def use_level_2(upgrade, cluster):
@@ -68,9 +80,10 @@ def upgrade_cluster(upgrade, leader_first):
         with upgrade.load:
             for node in list(cluster.nodes):
                 cluster.transfer(node if leader_first else cluster.others(node)[0])
-                refused = run_tool(upgrade.new, "upgrade", *node.arguments(), check=False)
-                expect("an old member prevents level 2: " + refused.stdout,
-                       refused.returncode and "only level 1" in refused.stdout)
+                if upgrade.is_from_oldest:
+                    refused = run_tool(upgrade.new, "upgrade", *node.arguments(), check=False)
+                    expect("an old member prevents level 2: " + refused.stdout,
+                           refused.returncode and "only level 1" in refused.stdout)
                 upgrade.advance()
                 node.stop()
                 upgrade.advance()
@@ -97,8 +110,15 @@ def case_cluster_as_leaders(upgrade):
     upgrade_cluster(upgrade, leader_first=True)
 
 
+def expect_snapshot_refused(old, leader, began):
+    wait_for("the old node tries again", lambda: old.log().count("format version 3") > 1)
+    tries = old.log().count("format version 3")
+    expect("it pauses between its %d tries" % tries, tries <= time.monotonic() - began)
+    expect("the leader's log asks once", leader.log().count("until you upgrade it") == 1)
+
+
 def case_cluster_with_an_old_node_that_falls_behind(upgrade):
-    """The old node must be of version 0.3.0, which cannot read the snapshots of the new program."""
+    """Version 0.3.0 must be upgraded before it can catch up. Later versions load the snapshot."""
     flags = ["--maxmemory", upgrade.maxmemory, "--cluster-log-retention", "1mb"]
     with Cluster(upgrade.old, upgrade.folder, flags=flags, names=3) as cluster:
         old = cluster.nodes[-1]
@@ -126,12 +146,15 @@ def case_cluster_with_an_old_node_that_falls_behind(upgrade):
                 return leader.info()["raft_first_index"] > first_index
             wait_for("the leader has cut its log", has_cut_log)
             old.start()
-            began = time.monotonic()
-            wait_for("the status asks for an upgrade", asks_for_upgrade)
-            wait_for("the old node tries again", lambda: old.log().count("format version 3") > 1)
-            tries = old.log().count("format version 3")
-            expect("it pauses between its %d tries" % tries, tries <= time.monotonic() - began)
-            expect("the leader's log asks once", leader.log().count("until you upgrade it") == 1)
+            if upgrade.is_from_oldest:
+                began = time.monotonic()
+                wait_for("the status asks for an upgrade", asks_for_upgrade)
+                expect_snapshot_refused(old, leader, began)
+            else:
+                last_index = leader.info()["raft_last_index"]
+                wait_for("the old node catches up",
+                         lambda: old.info().get("raft_applied_index", 0) >= last_index)
+                expect("a node that loads the snapshot needs no upgrade", not asks_for_upgrade())
             upgrade.advance()
             old.stop()
             old.binary = upgrade.new
@@ -202,6 +225,9 @@ def case_primary_then_replicas(upgrade):
 
 
 def run_upgrades(options):
+    old = os.path.abspath(options.old_server)
+    if not os.access(old, os.X_OK) or (version_of(old) or ()) < OLDEST_VERSION:
+        options.usage_error("%s is not a holdfast-server of version 0.3.0 or later" % old)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The servers are stopped.
     rows = []
 

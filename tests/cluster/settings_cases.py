@@ -6,7 +6,7 @@ import subprocess
 
 from harness.checks import expect
 from harness.nodes import BROKEN, TRANSIENT, is_error, run_tool, wait_for
-from harness.resp import encode
+from harness.resp import TimedOut, encode
 from harness.server_process import ServerProcess
 from restore_cases import checker_of
 from stage import without_election
@@ -53,6 +53,8 @@ def expect_parameter(nodes, name, value):
 def is_closed(client):
     try:
         return is_error(client.command("PING"), "NOAUTH")
+    except TimedOut:
+        raise
     except BROKEN:
         return True
 

@@ -10,7 +10,7 @@ from forward_test import fails, receive, replies, same, wait_until_blocked
 from harness.checks import expect
 from harness.groups import SLOTS_PER_SHARD, slot_of
 from harness.nodes import BROKEN, fields, is_error, wait_for
-from harness.resp import Client, encode
+from harness.resp import Client, TimedOut, encode
 from harness.server_process import reserve_port
 
 # A slow machine must not turn a wait for a leader into CLUSTERDOWN, or cause an election.
@@ -210,6 +210,8 @@ def case_redirections_plain_port_and_lost_group(stage):
 def is_closed_by(client, *command):
     try:
         return is_error(client.command(*command), "UNCERTAIN")  # Its twin has been closed.
+    except TimedOut:
+        raise
     except BROKEN:
         return True
 

@@ -15,7 +15,7 @@ import threading
 
 from harness.cases import option, run_suite
 from harness.checks import SHORT_PATIENCE_S, eventually, expect
-from harness.resp import ConnectionLost, encode, parse
+from harness.resp import ConnectionLost, TimedOut, encode, parse
 from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, is_redis
 from sockets_test import STALLED_SYNC
@@ -213,6 +213,8 @@ def case_slow_subscriber(binary, _, __):
         expect("memory", used_memory(admin) - before < 20 << 20)
         try:
             slow.read_until_closed()
+        except TimedOut:
+            raise
         except ConnectionLost:
             pass
 

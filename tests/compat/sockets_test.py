@@ -18,7 +18,7 @@ import tempfile
 
 from harness.cases import run_suite
 from harness.checks import Failed, eventually, expect
-from harness.resp import Client, ConnectionLost, encode
+from harness.resp import Client, ConnectionLost, TimedOut, encode
 from harness.server_process import ServerProcess, dropping, free_port, is_redis
 
 FAILED_SET = "ERR CONFIG SET failed (possibly related to argument '%s') - %s"
@@ -357,6 +357,8 @@ def case_long_queue(binary, _):
             for _ in range(100):
                 client.must("SET", "key", "v" * 100000)
             raise Failed("10 MB are queued")
+        except TimedOut:
+            raise
         except ConnectionLost:
             pass
 
@@ -419,6 +421,8 @@ def case_web_page(binary, _):
                     client.send(b"SET before 1\r\n" + first + b"SET behind 1\r\n")
                     try:
                         reply = client.read_until_closed()
+                    except TimedOut:
+                        raise
                     except ConnectionLost:  # reset, as there was more to read
                         reply = b""
                     expect("%r: a reply %r" % (first, reply), reply == b"")

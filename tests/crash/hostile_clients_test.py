@@ -15,7 +15,7 @@ import threading
 import time
 
 from harness.checks import PATIENCE_S, SHORT_PATIENCE_S
-from harness.resp import Client, ConnectionLost, encode
+from harness.resp import Client, ConnectionLost, TimedOut, encode
 from harness.server_clock import ServerClock
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, memory_only,
                                     server_under_test)
@@ -75,6 +75,8 @@ def expect_error_and_close(server, data, what):
     with server.connect(timeout_s=SHORT_PATIENCE_S) as client:
         try:
             client.send(data)
+        except TimedOut as error:
+            return ["%s: not closed (%s)" % (what, error)]
         except ConnectionLost:
             return []  # closed while we were still sending
         try:
@@ -238,15 +240,20 @@ def pipeline_without_reading(server, rng):
 
 
 def query_buffer_limit(server, rng):
-    """A command that grows past client-query-buffer-limit (64 MB) without being complete."""
-    with server.connect(timeout_s=20) as client:
+    """An argument that grows past client-query-buffer-limit. As in Redis 7.0, the complete
+    arguments before it do not count, so the limit must be below proto-max-bulk-len."""
+    with server.connect() as admin, server.connect(timeout_s=SHORT_PATIENCE_S) as client:
+        usual = admin.must("CONFIG", "GET", "client-query-buffer-limit")[1]
+        admin.must("CONFIG", "SET", "client-query-buffer-limit", "16mb")
         try:
-            client.send(b"*4\r\n$4\r\nMSET\r\n$1\r\na\r\n")
-            for _ in range(3):
-                client.send(b"$33554432\r\n" + b"x" * (32 * MIB) + b"\r\n")
+            client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$33554432\r\n" + b"x" * (24 * MIB))
             reply = client.read_until_closed()
+        except TimedOut as error:
+            return ["query buffer limit: not closed (%s)" % error]
         except ConnectionLost:
             return []
+        finally:
+            admin.must("CONFIG", "SET", "client-query-buffer-limit", usual)
     return [] if not reply or reply.startswith(b"-") else ["query buffer limit: %r" % reply[:80]]
 
 

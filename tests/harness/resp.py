@@ -36,6 +36,10 @@ class ConnectionLost(Exception):
     """The server closed the connection, or did not answer in time."""
 
 
+class TimedOut(ConnectionLost):
+    """The server did not answer or read in time. The connection may still be open."""
+
+
 def to_bytes(value):
     if isinstance(value, bytes):
         return value
@@ -193,6 +197,8 @@ class Client:
     def send(self, data):
         try:
             self.socket.sendall(data)
+        except socket.timeout as error:
+            raise TimedOut("send: %s" % error) from error
         except OSError as error:
             raise ConnectionLost("send: %s" % error) from error
 
@@ -217,9 +223,11 @@ class Client:
 
     def _receive(self, deadline):
         if time.monotonic() > deadline:
-            raise ConnectionLost("no whole reply within %.0f s" % self.timeout_s)
+            raise TimedOut("no whole reply within %.0f s" % self.timeout_s)
         try:
             chunk = self.socket.recv(RECEIVE_BYTES)
+        except socket.timeout as error:
+            raise TimedOut("recv: %s" % error) from error
         except OSError as error:
             raise ConnectionLost("recv: %s" % error) from error
         if not chunk:

@@ -3,9 +3,6 @@
 #include <chrono>
 #include <utility>
 
-#include "holdfast/start_thread.h"
-#include "holdfast/thread_name.h"
-
 namespace holdfast::monitor {
 namespace {
 
@@ -15,39 +12,25 @@ constexpr std::chrono::milliseconds kPauseBetweenReadings{20};
 }  // namespace
 
 Collector::Collector(const StoreSlot& store, Deliver deliver)
-    : store_(store), deliver_(std::move(deliver)), thread_(NewThread([this] { Run(); })) {}
-
-Collector::~Collector() {
-  {
-    const MutexLock lock(mutex_);
-    stopping_ = true;
-    changed_.NotifyOne();
-  }
-  thread_.join();
+    : store_(store), deliver_(std::move(deliver)) {
+  thread_.Start({.name = "metrics",
+                 .step = [this] { return Collect(); },
+                 .first_pause = PeriodicThread::kUntilWoken});
 }
 
 uint64_t Collector::Request() {
-  const MutexLock lock(mutex_);
-  requested_ = true;
-  changed_.NotifyOne();
-  return begun_ + 1;
+  const uint64_t number = begun_.load() + 1;
+  thread_.Wake();
+  return number;
 }
 
-uint64_t Collector::AwaitRequest() {
-  const MutexLock lock(mutex_);
-  while (!requested_ && !stopping_) changed_.Wait(mutex_);
-  requested_ = false;
-  return stopping_ ? 0 : ++begun_;
-}
-
-void Collector::Run() {
-  NameThisThread("metrics");
-  while (const uint64_t number = AwaitRequest()) {
-    std::shared_ptr<const Reading> reading;
-    store_.With([&](Store& store) { reading = std::make_shared<Reading>(TakeReading(store)); });
-    deliver_(number, std::move(reading));
-    std::this_thread::sleep_for(kPauseBetweenReadings);
-  }
+PeriodicThread::Duration Collector::Collect() {
+  const uint64_t number = ++begun_;
+  std::shared_ptr<const Reading> reading;
+  store_.With([&](Store& store) { reading = std::make_shared<Reading>(TakeReading(store)); });
+  deliver_(number, std::move(reading));
+  thread_.Sleep(kPauseBetweenReadings);
+  return PeriodicThread::kUntilWoken;
 }
 
 }  // namespace holdfast::monitor

@@ -4,12 +4,12 @@
 // The Site owns it, and any thread may call it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <thread>
 
-#include "engine/support/mutex.h"
+#include "engine/support/periodic_thread.h"
 #include "server/monitor/reading.h"
 #include "server/monitor/store_slot.h"
 
@@ -22,27 +22,18 @@ class Collector {
 
   // It throws if no thread can be started.
   Collector(const StoreSlot& store, Deliver deliver);
-  ~Collector();
-  Collector(const Collector&) = delete;
-  Collector& operator=(const Collector&) = delete;
 
   // Asks for a reading that begins after this call, and returns its number. Requests that arrive
   // together share one reading.
   uint64_t Request();
 
  private:
-  void Run();
-  // Returns the number of the reading to take, or 0 if the thread is to end.
-  uint64_t AwaitRequest();
+  PeriodicThread::Duration Collect();
 
   const StoreSlot& store_;
   const Deliver deliver_;
-  Mutex mutex_;
-  CondVar changed_;
-  uint64_t begun_ HF_GUARDED_BY(mutex_) = 0;
-  bool requested_ HF_GUARDED_BY(mutex_) = false;
-  bool stopping_ HF_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
+  std::atomic<uint64_t> begun_{0};
+  PeriodicThread thread_;
 };
 
 }  // namespace holdfast::monitor

@@ -3,7 +3,6 @@
 #include <asio/io_context.hpp>
 #include <csignal>
 #include <cstdlib>
-#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,15 +91,13 @@ class NodeService {
  private:
   // A signal that arrives while the node starts is handled when Run begins.
   Status PrepareProcess() {
-    try {
+    return cluster::WithoutExceptions([this]() -> Status {
       context_.emplace();
       settings_.emplace(config_, log_);
       signals_.emplace(*context_, config_, log_,
                        [this](const commands::ShutdownRequest& request) { OnSignal(request); });
       return {};
-    } catch (const std::exception& error) {
-      return CouldNotStart(error);
-    }
+    });
   }
 
   void NoteReady() const {

@@ -28,12 +28,6 @@ Status RemoveFoundingMark(const StoreParts& parts) {
   return parts.file_system->SyncDirectory(parts.config->Text("dir"));
 }
 
-RaftLogOptions LogOfGroupNode(const StoreParts& parts) {
-  return {.file_system = parts.file_system,
-          .random = parts.random,
-          .directory = RaftDirectory(*parts.config)};
-}
-
 // One rename empties the directory. The files are kept, in case an operator has put data there.
 Result<std::string> MoveNodeFilesAway(const StoreParts& parts) {
   FileSystem& files = *parts.file_system;
@@ -51,13 +45,13 @@ Status RecordInitialVoters(const StoreParts& parts, const InitialGroup& group) {
   const uint64_t index = HF_TRY(ReadSnapshotIndex(parts));
   LogPoint base{.index = index, .term = 0, .members = {}};
   {
-    const auto log = HF_TRY(RaftLog::Open(LogOfGroupNode(parts), index));
+    const auto log = HF_TRY(RaftLog::Open(LogOptionsOfDirectory(parts), index));
     base.term = log->TermOf(index);
     base.members = log->MembersAt(index).members;
   }
   for (const InitialNode& node : group.nodes)
     base.members.removed.push_back(PlaceholderFor(node.name));
-  return RaftLog::Reset(LogOfGroupNode(parts), base);
+  return RaftLog::Reset(LogOptionsOfDirectory(parts), base);
 }
 
 }  // namespace
@@ -90,19 +84,12 @@ Status RefuseUnfinishedFounding(const StoreParts& parts) {
 }
 
 Status RequireEmptyDirectory(const StoreParts& parts) {
-  FileSystem& files = *parts.file_system;
-  const config::Config& config = *parts.config;
-  const std::string directory = config.Text("dir");
+  const std::string directory = parts.config->Text("dir");
   if (HF_TRY(ReadNodeIdentity(parts))) {
     return MakeError(ErrorCode::kBusy,
                      fmt::format("another process has made {} a node's meanwhile", directory));
   }
-  const aof::LogLocation location = HF_TRY(aof::LocateLog(
-      files, directory, config.Text("appenddirname"), config.Text("appendfilename")));
-  bool has_data = location.checkpoint || !location.sources.empty();
-  for (const std::string& name : {config.Text("dbfilename"), std::string(aof::kCheckpointFile)})
-    has_data |= !name.empty() && HF_TRY(files.Exists(aof::JoinPath(directory, name)));
-  if (!has_data) return {};
+  if (!HF_TRY(DirectoryHasData(parts))) return {};
   return MakeError(ErrorCode::kInvalidArgument,
                    fmt::format("{} holds the data of a standalone store, but cluster-initial-group "
                                "needs an empty directory. Empty it, or begin a new cluster with "
@@ -127,10 +114,10 @@ Result<NodeIdentity> FoundGroup(const StoreParts& parts, const InitialGroup& gro
 
 Result<std::optional<std::string>> DiscardUnusedNode(const StoreParts& parts) {
   const auto lock = HF_TRY(LockNode(parts));
-  if (HF_TRY(ReadLostEnd(LogOfGroupNode(parts)))) return std::nullopt;
+  if (HF_TRY(ReadLostEnd(LogOptionsOfDirectory(parts)))) return std::nullopt;
   // A node takes no entries before it has a snapshot.
   if (const uint64_t index = HF_TRY(ReadSnapshotIndex(parts))) {
-    const auto log = HF_TRY(RaftLog::Open(LogOfGroupNode(parts), index));
+    const auto log = HF_TRY(RaftLog::Open(LogOptionsOfDirectory(parts), index));
     if (CountMissingVoters(log->MembersAt(log->last_index()).members) == 0) return std::nullopt;
   }
   return HF_TRY(MoveNodeFilesAway(parts));

@@ -6,7 +6,6 @@
 #include <asio/io_context.hpp>
 #include <atomic>
 #include <chrono>
-#include <exception>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,7 +14,6 @@
 #include <vector>
 
 #include "engine/config/config_values.h"
-#include "engine/persistence/directory/start_advice.h"
 #include "engine/support/mutex.h"
 #include "holdfast/logger.h"
 #include "holdfast/start_thread.h"
@@ -40,16 +38,6 @@ class DiscardingLogger final : public Logger {
  public:
   void Write(LogLevel /*level*/, std::string_view /*line*/) override {}
 };
-
-// Asio throws if the system has no descriptors or memory left.
-template <typename Step>
-Status CatchBootstrapExceptions(const Step& step) {
-  try {
-    return step();
-  } catch (const std::exception& error) {
-    return CouldNotStart(error);
-  }
-}
 
 // This is only a hint. DiscardUnusedNode decides from the files.
 bool SeemsUnused(const commands::ClusterView& view) {
@@ -98,7 +86,7 @@ class GroupNode final : public ServedNode {
     }
     if (identity) {
       HF_TRY_STATUS(
-          CatchBootstrapExceptions([&] { return CheckNoOtherRoot(parts_, *identity, groups_); }));
+          WithoutExceptions([&] { return CheckNoOtherRoot(parts_, *identity, groups_); }));
     }
     HF_TRY_STATUS(identity ? StartMember(*std::move(identity)) : OpenEmptyNode());
     // A member that was added by hand needs no entry.
@@ -190,8 +178,7 @@ class GroupNode final : public ServedNode {
   }
 
   Status OpenEmptyNode() {
-    return CatchBootstrapExceptions(
-        [this] { return empty_.emplace(parts_, rules_, groups_).Open(); });
+    return WithoutExceptions([this] { return empty_.emplace(parts_, rules_, groups_).Open(); });
   }
 
   Status StartMember(NodeIdentity identity) {
@@ -203,7 +190,7 @@ class GroupNode final : public ServedNode {
   // The thread runs this and the methods below.
   void Work() {
     NameThisThread("bootstrap");
-    const Status admitted = CatchBootstrapExceptions([this] { return GetAdmitted(); });
+    const Status admitted = WithoutExceptions([this] { return GetAdmitted(); });
     empty_.reset();
     if (!admitted) {
       const MutexLock lock(mutex_);

@@ -7,6 +7,7 @@
 #include "aof/format/manifest.h"
 #include "aof/read/log_recovery.h"
 #include "holdfast/check.h"
+#include "server/cluster/files/node_directory.h"
 #include "snapshot/checkpoint/checkpoint.h"
 
 namespace holdfast::cluster {
@@ -14,9 +15,7 @@ namespace {
 
 // Returns true if the log has the entry `base`. Otherwise the log begins anew there.
 Result<bool> ContinueLogFrom(const StoreParts& parts, uint64_t log_index, const LogPoint& base) {
-  const RaftLogOptions options{.file_system = parts.file_system,
-                               .random = parts.random,
-                               .directory = RaftDirectory(*parts.config)};
+  const RaftLogOptions options = LogOptionsOfDirectory(parts);
   {
     const auto log = HF_TRY(RaftLog::Open(options, log_index));
     if (log->TermOf(base.index) == base.term) return true;

@@ -76,12 +76,6 @@ Result<std::unique_ptr<FileLock>> LockOutStores(const StoreParts& parts) {
   return LockInDataDirectory(parts, DataDirectory::kLockName);
 }
 
-RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {
-  return {.file_system = parts.file_system,
-          .random = parts.random,
-          .directory = RaftDirectory(*parts.config)};
-}
-
 uint64_t DrawClusterId(RandomSource& random, uint64_t previous_id) {
   uint64_t id = 0;
   while (id == 0 || id == previous_id) id = random.NextRandom();
@@ -293,19 +287,11 @@ Status SwitchToSingleCheckpoint(const StoreParts& parts, const aof::Manifest& pr
 }
 
 Status RefuseDirectoryWithData(const StoreParts& parts) {
-  FileSystem& files = *parts.file_system;
-  const config::Config& config = *parts.config;
-  const std::string directory = config.Text("dir");
-  const aof::LogLocation location = HF_TRY(aof::LocateLog(
-      files, directory, config.Text("appenddirname"), config.Text("appendfilename")));
-  bool has_data = location.checkpoint || !location.sources.empty();
-  for (const std::string& name : {config.Text("dbfilename"), std::string(aof::kCheckpointFile)})
-    has_data |= !name.empty() && HF_TRY(files.Exists(aof::JoinPath(directory, name)));
-  if (!has_data) return {};
+  if (!HF_TRY(DirectoryHasData(parts))) return {};
   return MakeError(ErrorCode::kInvalidArgument,
                    fmt::format("{} holds a data set, but a node that joins gets its data from the "
                                "cluster: use an empty directory",
-                               directory));
+                               parts.config->Text("dir")));
 }
 
 // Returns the seed with the root's ID. A store adopts the hash key of a manifest without files.
@@ -496,6 +482,24 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
   }
   if (!newest) return WithReplaceAdvice(std::move(newest).error());
   return *newest ? IndexOfCut((*newest)->metadata.cut_frame) : 0;
+}
+
+RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts) {
+  return {.file_system = parts.file_system,
+          .random = parts.random,
+          .directory = RaftDirectory(*parts.config)};
+}
+
+Result<bool> DirectoryHasData(const StoreParts& parts) {
+  FileSystem& files = *parts.file_system;
+  const config::Config& config = *parts.config;
+  const std::string directory = config.Text("dir");
+  const aof::LogLocation location = HF_TRY(aof::LocateLog(
+      files, directory, config.Text("appenddirname"), config.Text("appendfilename")));
+  bool has_data = location.checkpoint || !location.sources.empty();
+  for (const std::string& name : {config.Text("dbfilename"), std::string(aof::kCheckpointFile)})
+    has_data |= !name.empty() && HF_TRY(files.Exists(aof::JoinPath(directory, name)));
+  return has_data;
 }
 
 Result<NodeIdentity> InitCluster(const StoreParts& parts, NodeId id, const NodeAddress& address,

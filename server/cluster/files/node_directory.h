@@ -37,6 +37,11 @@ Result<uint64_t> ReadSnapshotIndex(FileSystem& files, const config::Config& conf
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(const StoreParts& parts);
 Result<uint64_t> ReadSnapshotIndex(const StoreParts& parts);
 
+// The options with which the directory's log is opened while the node does not run.
+RaftLogOptions LogOptionsOfDirectory(const StoreParts& parts);
+// Returns true if the directory has a log, a checkpoint or an RDB file that a store would load.
+Result<bool> DirectoryHasData(const StoreParts& parts);
+
 // The next three functions take the node's lock themselves.
 // Makes an empty directory, or that of a standalone store with its data, the first node of a new
 // cluster. It opens the store to take a snapshot, which clears `import` in `parts.config`.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "aof/forwarding_files.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_directory.h"
 #include "server/cluster/files/node_files.h"
@@ -55,22 +56,14 @@ class FrozenFile final : public File {
 };
 
 // Every change succeeds and has no effect. It needs only the permission to read.
-class FrozenFileSystem final : public FileSystem {
+class FrozenFileSystem final : public aof::ForwardingFiles {
  public:
-  explicit FrozenFileSystem(FileSystem& files) : files_(files) {}
+  explicit FrozenFileSystem(FileSystem& files) : ForwardingFiles(files) {}
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode) override {
     std::unique_ptr<File> file = HF_TRY(files_.Open(path, {}));
     const uint64_t size = HF_TRY(SizeWithoutZeros(*file));
     return std::make_unique<FrozenFile>(std::move(file), size);
-  }
-  Result<std::vector<std::string>> List(const std::string& directory) override {
-    return files_.List(directory);
-  }
-  Result<bool> Exists(const std::string& path) override { return files_.Exists(path); }
-  Result<bool> IsDirectory(const std::string& path) override { return files_.IsDirectory(path); }
-  Result<uint64_t> FreeBytes(const std::string& directory) override {
-    return files_.FreeBytes(directory);
   }
   Status Rename(const std::string&, const std::string&) override { return {}; }
   Status Unlink(const std::string&) override { return {}; }
@@ -80,9 +73,6 @@ class FrozenFileSystem final : public FileSystem {
   Result<std::unique_ptr<FileLock>> Lock(const std::string&) override {
     return std::make_unique<FileLock>();
   }
-
- private:
-  FileSystem& files_;
 };
 
 class InspectedNode final : public aof::NodeSource {

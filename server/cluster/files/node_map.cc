@@ -27,9 +27,7 @@ Result<std::optional<GroupMap>> ReadNewestMap(const StoreParts& parts) {
   const auto lock = HF_TRY(LockNode(parts));
   std::optional<GroupMap> newest = HF_TRY(ReadMapOfSnapshot(parts));
   const uint64_t index = HF_TRY(ReadSnapshotIndex(parts));
-  const RaftLogOptions options{.file_system = parts.file_system,
-                               .random = parts.random,
-                               .directory = RaftDirectory(*parts.config)};
+  const RaftLogOptions options = LogOptionsOfDirectory(parts);
   const auto log = HF_TRY(RaftLog::Open(options, index));
   aof::LogBatch batch;
   for (uint64_t next = index + 1; next <= log->last_index();) {

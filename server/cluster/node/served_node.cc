@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <exception>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,7 +13,6 @@
 
 #include "engine/execution/execution.h"
 #include "engine/execution/script_scheduler.h"
-#include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/store_persistence.h"
 #include "engine/store.h"
 #include "engine/support/mutex.h"
@@ -212,16 +210,6 @@ class OwnerSignals {
   bool ended_ HF_GUARDED_BY(mutex_) = false;
   std::optional<Error> failure_ HF_GUARDED_BY(mutex_);
 };
-
-// Asio and std::thread throw if the system has no descriptors, threads or memory left.
-template <typename Step>
-Status WithoutExceptions(const Step& step) {
-  try {
-    return step();
-  } catch (const std::exception& error) {
-    return CouldNotStart(error);
-  }
-}
 
 class ReopeningNode final : public ServedNode {
  public:

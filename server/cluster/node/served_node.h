@@ -7,10 +7,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 
 #include "engine/core/core.h"
+#include "engine/persistence/directory/start_advice.h"
 #include "engine/persistence/shutdown.h"
 #include "holdfast/result.h"
 #include "server/cluster/files/node_directory.h"
@@ -18,6 +20,16 @@
 #include "server/net/server.h"
 
 namespace holdfast::cluster {
+
+// Runs a step of the start of a node, and turns an exception into the error of CouldNotStart.
+template <typename Step>
+Status WithoutExceptions(const Step& step) {
+  try {
+    return step();
+  } catch (const std::exception& error) {
+    return CouldNotStart(error);
+  }
+}
 
 struct ServedNodeOptions {
   server::ServerOptions server;

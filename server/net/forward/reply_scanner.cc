@@ -1,9 +1,10 @@
 #include "server/net/forward/reply_scanner.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
+
+#include "engine/support/parse_text.h"
 
 namespace holdfast::server {
 namespace {
@@ -13,10 +14,8 @@ constexpr std::string_view kRespLineEnd = "\r\n";
 // Returns the length in a header, where -1 stands for null.
 std::optional<int64_t> RespLength(std::string_view digits) {
   constexpr int64_t kLongest = int64_t{1} << 40;
-  int64_t length = 0;
-  const char* end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, length);
-  if (error != std::errc() || stop != end || length < -1 || length > kLongest) return std::nullopt;
+  const std::optional<int64_t> length = ParseNumber<int64_t>(digits);
+  if (!length || *length < -1 || *length > kLongest) return std::nullopt;
   return length;
 }
 

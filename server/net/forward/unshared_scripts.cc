@@ -6,6 +6,7 @@
 #include "engine/acl/sessions.h"
 #include "engine/commands/cluster_node.h"
 #include "engine/commands/scripts.h"
+#include "engine/commands/shared/digest.h"
 #include "engine/digest.h"
 #include "holdfast/text.h"
 
@@ -17,12 +18,7 @@ constexpr size_t kUnsharedEntryBytes = 160;
 
 }  // namespace
 
-std::string NameOfScript(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string name;
-  for (const uint8_t byte : Sha1(text)) name += {kDigits[byte / 16], kDigits[byte % 16]};
-  return name;
-}
+std::string NameOfScript(std::string_view text) { return commands::HexDigest(Sha1(text)); }
 
 void AppendScriptNames(const commands::CommandEntry& entry, std::span<const std::string_view> args,
                        std::vector<std::string>& names) {

@@ -10,14 +10,16 @@ inline constexpr ArgumentSpec kBitcountRangeUnitArguments[] = {
     {.name = "bit", .type = ArgumentType::kPureToken, .token = "BIT"},
 };
 
+inline constexpr ArgumentSpec kRangeUnitOption = {.name = "unit",
+                                                  .type = ArgumentType::kOneOf,
+                                                  .flags = kOptional,
+                                                  .since = "7.0.0",
+                                                  .arguments = kBitcountRangeUnitArguments};
+
 inline constexpr ArgumentSpec kBitcountRangeArguments[] = {
     {.name = "start", .type = ArgumentType::kInteger},
     {.name = "end", .type = ArgumentType::kInteger},
-    {.name = "unit",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = kBitcountRangeUnitArguments},
+    kRangeUnitOption,
 };
 
 inline constexpr ArgumentSpec kBitcountArguments[] = {
@@ -117,11 +119,7 @@ inline constexpr ArgumentSpec kBitopArguments[] = {
 
 inline constexpr ArgumentSpec kBitposRangeEndUnitBlockArguments[] = {
     {.name = "end", .type = ArgumentType::kInteger},
-    {.name = "unit",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = kBitcountRangeUnitArguments},
+    kRangeUnitOption,
 };
 
 inline constexpr ArgumentSpec kBitposRangeArguments[] = {

@@ -12,32 +12,22 @@ inline constexpr ArgumentSpec kCopyArguments[] = {
     {.name = "replace", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "REPLACE"},
 };
 
-inline constexpr ArgumentSpec kSeveralKeysArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-};
-
-inline constexpr ArgumentSpec kOneKeyArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-};
+inline constexpr ArgumentSpec kExpiryConditionOption = {.name = "condition",
+                                                        .type = ArgumentType::kOneOf,
+                                                        .flags = kOptional,
+                                                        .since = "7.0.0",
+                                                        .arguments = row_parts::kExpiryConditions};
 
 inline constexpr ArgumentSpec kExpireArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "seconds", .type = ArgumentType::kInteger},
-    {.name = "condition",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = row_parts::kExpiryConditions},
+    kExpiryConditionOption,
 };
 
 inline constexpr ArgumentSpec kExpireatArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime},
-    {.name = "condition",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = row_parts::kExpiryConditions},
+    kExpiryConditionOption,
 };
 
 inline constexpr ArgumentSpec kKeysArguments[] = {
@@ -52,21 +42,13 @@ inline constexpr ArgumentSpec kMoveArguments[] = {
 inline constexpr ArgumentSpec kPexpireArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "milliseconds", .type = ArgumentType::kInteger},
-    {.name = "condition",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = row_parts::kExpiryConditions},
+    kExpiryConditionOption,
 };
 
 inline constexpr ArgumentSpec kPexpireatArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime},
-    {.name = "condition",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .since = "7.0.0",
-     .arguments = row_parts::kExpiryConditions},
+    kExpiryConditionOption,
 };
 
 inline constexpr ArgumentSpec kOldAndNewNameArguments[] = {

@@ -2,6 +2,7 @@
 #include "engine/commands/generic/arguments.h"
 #include "engine/commands/generic/handlers.h"
 #include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands {
 namespace {
@@ -15,10 +16,6 @@ constexpr KeySpec kCopyKeys[] = {
 
 constexpr KeySpec kDelKeys[] = {
     {.flags = kKeyRM | kKeyDelete, .need = Need::kExistence, .last = -1},
-};
-
-constexpr KeySpec kDumpKeys[] = {
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue},
 };
 
 constexpr KeySpec kExistsKeys[] = {
@@ -57,10 +54,6 @@ constexpr KeySpec kRenamenxKeys[] = {
 
 constexpr KeySpec kRestoreKeys[] = {
     {.flags = kKeyOW | kKeyUpdate, .need = Need::kExistence},
-};
-
-constexpr KeySpec kTypeKeys[] = {
-    {.flags = kKeyRO, .need = Need::kHeader},
 };
 
 constexpr std::string_view kSumOfShards[] = {"request_policy:multi_shard",
@@ -114,7 +107,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectEncodingKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput},
     {.name = "object|freq",
      .arity = 3,
@@ -127,7 +120,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .since = "4.0.0",
      .complexity = "O(1)",
      .keys = kObjectFreqKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput},
     {.name = "object|help",
      .arity = 2,
@@ -149,7 +142,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectFreqKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput},
     {.name = "object|refcount",
      .arity = 3,
@@ -162,7 +155,7 @@ constexpr CommandSpec kObjectSubcommands[] = {
      .since = "2.2.3",
      .complexity = "O(1)",
      .keys = kObjectEncodingKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput},
 };
 
@@ -194,7 +187,7 @@ constexpr CommandSpec kCommands[] = {
      .complexity =
          "O(N), where N is the number of keys, and O(M) for each collection of M elements.",
      .keys = kDelKeys,
-     .arguments = arguments::kSeveralKeysArguments,
+     .arguments = row_parts::kKeysArgument,
      .tips = kSumOfShards},
     {.name = "dump",
      .arity = 2,
@@ -206,8 +199,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns a key's value in a serialized form that RESTORE reads.",
      .since = "2.6.0",
      .complexity = "O(1) to find the key and O(N*M) to serialize N elements of mean size M.",
-     .keys = kDumpKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .keys = row_parts::kReads,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput},
     {.name = "exists",
      .arity = -2,
@@ -220,7 +213,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of keys.",
      .keys = kExistsKeys,
-     .arguments = arguments::kSeveralKeysArguments,
+     .arguments = row_parts::kKeysArgument,
      .tips = kSumOfShards,
      .history = kExistsHistory},
     {.name = "expire",
@@ -262,7 +255,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "7.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .arguments = row_parts::kKeyArgument},
     {.name = "keys",
      .arity = 2,
      .flags = kReadonly,
@@ -308,7 +301,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(1)",
      .keys = kExpireKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .arguments = row_parts::kKeyArgument},
     {.name = "pexpire",
      .arity = -3,
      .flags = kWrite | kFast,
@@ -348,7 +341,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "7.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .arguments = row_parts::kKeyArgument},
     {.name = "pttl",
      .arity = 2,
      .flags = kReadonly | kFast,
@@ -360,7 +353,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.6.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput,
      .history = kPttlHistory},
     {.name = "randomkey",
@@ -467,7 +460,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "3.2.1",
      .complexity = "O(N), where N is the number of keys.",
      .keys = kExistsKeys,
-     .arguments = arguments::kSeveralKeysArguments,
+     .arguments = row_parts::kKeysArgument,
      .tips = kSumOfShards},
     {.name = "ttl",
      .arity = 2,
@@ -480,7 +473,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = kExpiretimeKeys,
-     .arguments = arguments::kOneKeyArguments,
+     .arguments = row_parts::kKeyArgument,
      .tips = kVaryingOutput,
      .history = kPttlHistory},
     {.name = "type",
@@ -493,8 +486,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the type of a key's value.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kTypeKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kMeasures,
+     .arguments = row_parts::kKeyArgument},
     {.name = "unlink",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -507,7 +500,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "4.0.0",
      .complexity = "O(1) for each key, and O(N) in the background for N allocations.",
      .keys = kDelKeys,
-     .arguments = arguments::kSeveralKeysArguments,
+     .arguments = row_parts::kKeysArgument,
      .tips = kSumOfShards},
 };
 

@@ -1,14 +1,9 @@
 // The argument trees of the geo family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/spec/command_spec.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands::geo_arguments {
-
-inline constexpr ArgumentSpec kGeoaddConditionArguments[] = {
-    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
-    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
-};
 
 inline constexpr ArgumentSpec kGeoaddDataArguments[] = {
     {.name = "longitude", .type = ArgumentType::kDouble},
@@ -22,7 +17,7 @@ inline constexpr ArgumentSpec kGeoaddArguments[] = {
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
      .since = "6.2.0",
-     .arguments = kGeoaddConditionArguments},
+     .arguments = row_parts::kNxOrXx},
     {.name = "change",
      .type = ArgumentType::kPureToken,
      .flags = kOptional,
@@ -65,15 +60,25 @@ inline constexpr ArgumentSpec kGeoradiusCountBlockArguments[] = {
      .since = "6.2.0"},
 };
 
-inline constexpr ArgumentSpec kGeoradiusOrderArguments[] = {
-    {.name = "asc", .type = ArgumentType::kPureToken, .token = "ASC"},
-    {.name = "desc", .type = ArgumentType::kPureToken, .token = "DESC"},
-};
-
 inline constexpr ArgumentSpec kGeoradiusStoreArguments[] = {
     {.name = "storekey", .type = ArgumentType::kKey, .token = "STORE", .key_spec_index = 1},
     {.name = "storedistkey", .type = ArgumentType::kKey, .token = "STOREDIST", .key_spec_index = 2},
 };
+
+inline constexpr ArgumentSpec kOrderOption = {.name = "order",
+                                              .type = ArgumentType::kOneOf,
+                                              .flags = kOptional,
+                                              .arguments = row_parts::kAscOrDesc};
+
+inline constexpr ArgumentSpec kWithCoordOption = {.name = "withcoord",
+                                                  .type = ArgumentType::kPureToken,
+                                                  .flags = kOptional,
+                                                  .token = "WITHCOORD"};
+
+inline constexpr ArgumentSpec kStoreOption = {.name = "store",
+                                              .type = ArgumentType::kOneOf,
+                                              .flags = kOptional,
+                                              .arguments = kGeoradiusStoreArguments};
 
 inline constexpr ArgumentSpec kGeoradiusArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
@@ -81,98 +86,46 @@ inline constexpr ArgumentSpec kGeoradiusArguments[] = {
     {.name = "latitude", .type = ArgumentType::kDouble},
     {.name = "radius", .type = ArgumentType::kDouble},
     {.name = "unit", .type = ArgumentType::kOneOf, .arguments = kGeodistUnitArguments},
-    {.name = "withcoord",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHCOORD"},
+    kWithCoordOption,
     {.name = "withdist", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHDIST"},
     {.name = "withhash", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHHASH"},
     {.name = "count-block",
      .type = ArgumentType::kBlock,
      .flags = kOptional,
      .arguments = kGeoradiusCountBlockArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-    {.name = "store",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusStoreArguments},
+    kOrderOption,
+    kStoreOption,
 };
 
-inline constexpr ArgumentSpec kGeoradiusRoArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "longitude", .type = ArgumentType::kDouble},
-    {.name = "latitude", .type = ArgumentType::kDouble},
-    {.name = "radius", .type = ArgumentType::kDouble},
-    {.name = "unit", .type = ArgumentType::kOneOf, .arguments = kGeodistUnitArguments},
-    {.name = "withcoord",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHCOORD"},
-    {.name = "withdist", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHDIST"},
-    {.name = "withhash", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHHASH"},
-    {.name = "count-block",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .arguments = kGeoradiusCountBlockArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-};
+// These are the same arguments without the last one, which stores the result.
+inline constexpr auto kGeoradiusRoArguments = row_parts::WithoutLast(kGeoradiusArguments);
 
 inline constexpr ArgumentSpec kGeoradiusbymemberCountBlockArguments[] = {
     {.name = "count", .type = ArgumentType::kInteger, .token = "COUNT"},
     {.name = "any", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "ANY"},
 };
 
+inline constexpr ArgumentSpec kCountOption = {.name = "count-block",
+                                              .type = ArgumentType::kBlock,
+                                              .flags = kOptional,
+                                              .arguments = kGeoradiusbymemberCountBlockArguments};
+
 inline constexpr ArgumentSpec kGeoradiusbymemberArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "member", .type = ArgumentType::kString},
     {.name = "radius", .type = ArgumentType::kDouble},
     {.name = "unit", .type = ArgumentType::kOneOf, .arguments = kGeodistUnitArguments},
-    {.name = "withcoord",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHCOORD"},
+    kWithCoordOption,
     {.name = "withdist", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHDIST"},
     {.name = "withhash", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHHASH"},
-    {.name = "count-block",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .arguments = kGeoradiusbymemberCountBlockArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-    {.name = "store",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusStoreArguments},
+    kCountOption,
+    kOrderOption,
+    kStoreOption,
 };
 
-inline constexpr ArgumentSpec kGeoradiusbymemberRoArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "member", .type = ArgumentType::kString},
-    {.name = "radius", .type = ArgumentType::kDouble},
-    {.name = "unit", .type = ArgumentType::kOneOf, .arguments = kGeodistUnitArguments},
-    {.name = "withcoord",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHCOORD"},
-    {.name = "withdist", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHDIST"},
-    {.name = "withhash", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHHASH"},
-    {.name = "count-block",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .arguments = kGeoradiusbymemberCountBlockArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-};
+// These are the same arguments without the last one, which stores the result.
+inline constexpr auto kGeoradiusbymemberRoArguments =
+    row_parts::WithoutLast(kGeoradiusbymemberArguments);
 
 inline constexpr ArgumentSpec kGeosearchFromFromlonlatArguments[] = {
     {.name = "longitude", .type = ArgumentType::kDouble},
@@ -215,25 +168,18 @@ inline constexpr ArgumentSpec kGeosearchByArguments[] = {
      .arguments = kGeosearchByPolygonArguments},
 };
 
+inline constexpr ArgumentSpec kFromOption = {.name = "from",
+                                             .type = ArgumentType::kOneOf,
+                                             .flags = kOptional,
+                                             .arguments = kGeosearchFromArguments};
+
 inline constexpr ArgumentSpec kGeosearchArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "from",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeosearchFromArguments},
+    kFromOption,
     {.name = "by", .type = ArgumentType::kOneOf, .arguments = kGeosearchByArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-    {.name = "count-block",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .arguments = kGeoradiusbymemberCountBlockArguments},
-    {.name = "withcoord",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHCOORD"},
+    kOrderOption,
+    kCountOption,
+    kWithCoordOption,
     {.name = "withdist", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHDIST"},
     {.name = "withhash", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "WITHHASH"},
 };
@@ -241,19 +187,10 @@ inline constexpr ArgumentSpec kGeosearchArguments[] = {
 inline constexpr ArgumentSpec kGeosearchstoreArguments[] = {
     {.name = "destination", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "source", .type = ArgumentType::kKey, .key_spec_index = 1},
-    {.name = "from",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeosearchFromArguments},
+    kFromOption,
     {.name = "by", .type = ArgumentType::kOneOf, .arguments = kGeosearchByArguments},
-    {.name = "order",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGeoradiusOrderArguments},
-    {.name = "count-block",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .arguments = kGeoradiusbymemberCountBlockArguments},
+    kOrderOption,
+    kCountOption,
     {.name = "storedist",
      .type = ArgumentType::kPureToken,
      .flags = kOptional,

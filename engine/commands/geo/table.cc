@@ -53,11 +53,6 @@ constexpr HistoryNote kGeoradiusbymemberHistory[] = {
     {"7.0.0", "Accepts unit names in uppercase."},
 };
 
-constexpr KeySpec kGeosearchstoreKeys[] = {
-    {.flags = kKeyOW | kKeyUpdate, .need = Need::kExistence},
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2},
-};
-
 constexpr CommandSpec kGeoCommands[] = {
     {.name = "geoadd",
      .arity = -5,
@@ -211,7 +206,7 @@ constexpr CommandSpec kGeoCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N+log(M)), where N is the number of members in the grid cells around the "
                    "area and M is the number inside the area.",
-     .keys = kGeosearchstoreKeys,
+     .keys = row_parts::kStoresFromSource,
      .arguments = geo_arguments::kGeosearchstoreArguments,
      .history = kGeoradiusbymemberHistory},
 };

@@ -27,17 +27,14 @@ inline constexpr ArgumentSpec kHincrbyfloatArguments[] = {
     {.name = "increment", .type = ArgumentType::kDouble},
 };
 
-inline constexpr ArgumentSpec kHmsetDataArguments[] = {
-    {.name = "field", .type = ArgumentType::kString},
-    {.name = "value", .type = ArgumentType::kString},
-};
+inline constexpr ArgumentSpec kFieldsAndValuesBlock = {.name = "data",
+                                                       .type = ArgumentType::kBlock,
+                                                       .flags = kMultiple,
+                                                       .arguments = row_parts::kFieldAndValue};
 
 inline constexpr ArgumentSpec kHmsetArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "data",
-     .type = ArgumentType::kBlock,
-     .flags = kMultiple,
-     .arguments = kHmsetDataArguments},
+    kFieldsAndValuesBlock,
 };
 
 inline constexpr ArgumentSpec kHrandfieldOptionsArguments[] = {
@@ -108,45 +105,22 @@ inline constexpr ArgumentSpec kHpexpireatArguments[] = {
     kFieldsBlock,
 };
 
-inline constexpr ArgumentSpec kHgetexExpirations[] = {
-    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
-    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
-    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
-    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
-    {.name = "persist", .type = ArgumentType::kPureToken, .token = "PERSIST"},
-};
-
 inline constexpr ArgumentSpec kHgetexArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "expiration",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
-     .arguments = kHgetexExpirations},
+     .arguments = row_parts::kExpiryOrPersist},
     kFieldsBlock,
 };
 
-inline constexpr ArgumentSpec kHsetexExpirations[] = {
-    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
-    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
-    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
-    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
-    {.name = "keepttl", .type = ArgumentType::kPureToken, .token = "KEEPTTL"},
-};
-
-inline constexpr ArgumentSpec kKeyConditions[] = {
-    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
-    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
-};
 inline constexpr ArgumentSpec kFieldsConditions[] = {
     {.name = "fnx", .type = ArgumentType::kPureToken, .token = "FNX"},
     {.name = "fxx", .type = ArgumentType::kPureToken, .token = "FXX"},
 };
 inline constexpr ArgumentSpec kFieldValues[] = {
     {.name = "numfields", .type = ArgumentType::kInteger},
-    {.name = "data",
-     .type = ArgumentType::kBlock,
-     .flags = kMultiple,
-     .arguments = kHmsetDataArguments},
+    kFieldsAndValuesBlock,
 };
 
 inline constexpr ArgumentSpec kHsetexArguments[] = {
@@ -154,7 +128,7 @@ inline constexpr ArgumentSpec kHsetexArguments[] = {
     {.name = "key-condition",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
-     .arguments = kKeyConditions},
+     .arguments = row_parts::kNxOrXx},
     {.name = "fields-condition",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
@@ -162,7 +136,7 @@ inline constexpr ArgumentSpec kHsetexArguments[] = {
     {.name = "expiration",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
-     .arguments = kHsetexExpirations},
+     .arguments = row_parts::kExpiryOrKeepTtl},
     {.name = "fields", .type = ArgumentType::kBlock, .token = "FIELDS", .arguments = kFieldValues},
 };
 

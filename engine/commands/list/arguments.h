@@ -81,12 +81,6 @@ inline constexpr ArgumentSpec kLpushArguments[] = {
     {.name = "element", .type = ArgumentType::kString, .flags = kMultiple},
 };
 
-inline constexpr ArgumentSpec kLrangeArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "start", .type = ArgumentType::kInteger},
-    {.name = "stop", .type = ArgumentType::kInteger},
-};
-
 inline constexpr ArgumentSpec kLremArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "count", .type = ArgumentType::kInteger},

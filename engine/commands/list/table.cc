@@ -8,11 +8,6 @@
 namespace holdfast::commands {
 namespace {
 
-constexpr KeySpec kLmoveKeys[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue},
-    {.flags = kKeyRW | kKeyInsert, .need = Need::kValue, .begin_position = 2},
-};
-
 constexpr HistoryNote kLpopHistory[] = {
     {"6.2.0", "Added the `count` argument."},
 };
@@ -38,7 +33,7 @@ constexpr CommandSpec kListCommands[] = {
      .summary = "Moves an element from one list to another. Blocks while the source is empty.",
      .since = "6.2.0",
      .complexity = "O(1)",
-     .keys = kLmoveKeys,
+     .keys = row_parts::kMovesElement,
      .arguments = list_arguments::kBlmoveArguments},
     {.name = "blmpop",
      .arity = -5,
@@ -101,7 +96,7 @@ constexpr CommandSpec kListCommands[] = {
                 "is empty.",
      .since = "2.2.0",
      .complexity = "O(1)",
-     .keys = kLmoveKeys,
+     .keys = row_parts::kMovesElement,
      .arguments = list_arguments::kBrpoplpushArguments,
      .history = row_parts::kTimeoutHistory,
      .deprecated_since = "6.2.0",
@@ -157,7 +152,7 @@ constexpr CommandSpec kListCommands[] = {
      .summary = "Pops an element from one list, pushes it onto another, and returns it.",
      .since = "6.2.0",
      .complexity = "O(1)",
-     .keys = kLmoveKeys,
+     .keys = row_parts::kMovesElement,
      .arguments = list_arguments::kLmoveArguments},
     {.name = "lmpop",
      .arity = -4,
@@ -246,7 +241,7 @@ constexpr CommandSpec kListCommands[] = {
      .complexity = "O(log N + M), where N is the length of the list and M is the number of "
                    "elements returned.",
      .keys = row_parts::kReads,
-     .arguments = list_arguments::kLrangeArguments},
+     .arguments = row_parts::kKeyAndIndexRange},
     {.name = "lrem",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -288,7 +283,7 @@ constexpr CommandSpec kListCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of elements removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = list_arguments::kLrangeArguments},
+     .arguments = row_parts::kKeyAndIndexRange},
     {.name = "rpop",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -317,7 +312,7 @@ constexpr CommandSpec kListCommands[] = {
      .summary = "Moves the last element of a list to the head of another, and returns it.",
      .since = "1.2.0",
      .complexity = "O(1)",
-     .keys = kLmoveKeys,
+     .keys = row_parts::kMovesElement,
      .arguments = list_arguments::kRpoplpushArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`LMOVE` with the `RIGHT` and `LEFT` arguments"},

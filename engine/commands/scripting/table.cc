@@ -5,22 +5,19 @@
 namespace holdfast::commands {
 namespace {
 
+constexpr ArgumentSpec kScriptKeysArgument = {
+    .name = "key", .type = ArgumentType::kKey, .flags = kOptional | kMultiple, .key_spec_index = 0};
+
 constexpr ArgumentSpec kScriptArguments[] = {
     {.name = "script", .type = ArgumentType::kString},
     {.name = "numkeys", .type = ArgumentType::kInteger},
-    {.name = "key",
-     .type = ArgumentType::kKey,
-     .flags = kOptional | kMultiple,
-     .key_spec_index = 0},
+    kScriptKeysArgument,
     {.name = "arg", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 
 constexpr ArgumentSpec kShaArguments[] = {
     {.name = "sha1", .type = ArgumentType::kString},
     {.name = "numkeys", .type = ArgumentType::kInteger},
-    {.name = "key",
-     .type = ArgumentType::kKey,
-     .flags = kOptional | kMultiple,
-     .key_spec_index = 0},
+    kScriptKeysArgument,
     {.name = "arg", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 
 constexpr ArgumentSpec kShaList[] = {
@@ -77,10 +74,7 @@ constexpr KeySpec kReadKeysOfSha[] = {{.flags = kKeyRO | kKeyAccess,
 constexpr ArgumentSpec kCallArguments[] = {
     {.name = "function", .type = ArgumentType::kString},
     {.name = "numkeys", .type = ArgumentType::kInteger},
-    {.name = "key",
-     .type = ArgumentType::kKey,
-     .flags = kOptional | kMultiple,
-     .key_spec_index = 0},
+    kScriptKeysArgument,
     {.name = "arg", .type = ArgumentType::kString, .flags = kOptional | kMultiple}};
 constexpr ArgumentSpec kLibraryName[] = {{.name = "library-name", .type = ArgumentType::kString}};
 constexpr ArgumentSpec kFunctionFlushArguments[] = {{.name = "flush-type",

@@ -5,25 +5,9 @@
 
 namespace holdfast::commands::set_arguments {
 
-inline constexpr ArgumentSpec kSaddArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "member", .type = ArgumentType::kString, .flags = kMultiple},
-};
-
 inline constexpr ArgumentSpec kSdiffstoreArguments[] = {
     {.name = "destination", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 1},
-};
-
-inline constexpr ArgumentSpec kSintercardArguments[] = {
-    {.name = "numkeys", .type = ArgumentType::kInteger},
-    {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-    {.name = "limit", .type = ArgumentType::kInteger, .flags = kOptional, .token = "LIMIT"},
-};
-
-inline constexpr ArgumentSpec kSismemberArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "member", .type = ArgumentType::kString},
 };
 
 inline constexpr ArgumentSpec kSmoveArguments[] = {

@@ -14,10 +14,6 @@ constexpr HistoryNote kSaddHistory[] = {
     {"2.4.0", "Accepts multiple members."},
 };
 
-constexpr KeySpec kSdiffKeys[] = {
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .last = -1},
-};
-
 constexpr std::string_view kSdiffTips[] = {
     "nondeterministic_output_order",
 };
@@ -27,23 +23,9 @@ constexpr KeySpec kSdiffstoreKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2, .last = -1},
 };
 
-constexpr KeySpec kSintercardKeys[] = {
-    {.flags = kKeyRO | kKeyAccess,
-     .need = Need::kValue,
-     .find = KeySpec::Find::kKeyNum,
-     .step = 1,
-     .keynum_index = 0,
-     .first_key = 1},
-};
-
 constexpr KeySpec kSinterstoreKeys[] = {
     {.flags = kKeyRW | kKeyUpdate, .need = Need::kExistence},
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2, .last = -1},
-};
-
-constexpr KeySpec kSmoveKeys[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue},
-    {.flags = kKeyRW | kKeyInsert, .need = Need::kValue, .begin_position = 2},
 };
 
 constexpr std::string_view kSpopTips[] = {
@@ -72,7 +54,7 @@ constexpr CommandSpec kSetCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kAddsTo,
-     .arguments = set_arguments::kSaddArguments,
+     .arguments = row_parts::kKeyAndMembers,
      .history = kSaddHistory},
     {.name = "scard",
      .arity = 2,
@@ -97,7 +79,7 @@ constexpr CommandSpec kSetCommands[] = {
      .summary = "Returns the difference between the first set and the other sets.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
-     .keys = kSdiffKeys,
+     .keys = row_parts::kReadsAll,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
     {.name = "sdiffstore",
@@ -125,7 +107,7 @@ constexpr CommandSpec kSetCommands[] = {
      .summary = "Returns the intersection of sets.",
      .since = "1.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
-     .keys = kSdiffKeys,
+     .keys = row_parts::kReadsAll,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
     {.name = "sintercard",
@@ -139,8 +121,8 @@ constexpr CommandSpec kSetCommands[] = {
      .summary = "Returns the number of members in the intersection of sets.",
      .since = "7.0.0",
      .complexity = "O(N*M), where N is the size of the smallest set and M is the number of sets.",
-     .keys = kSintercardKeys,
-     .arguments = set_arguments::kSintercardArguments},
+     .keys = row_parts::kReadsCountedKeys,
+     .arguments = row_parts::kIntercardArguments},
     {.name = "sinterstore",
      .arity = -3,
      .flags = kWrite | kDenyOom,
@@ -167,7 +149,7 @@ constexpr CommandSpec kSetCommands[] = {
      .since = "1.0.0",
      .complexity = "O(1)",
      .keys = row_parts::kAsks,
-     .arguments = set_arguments::kSismemberArguments},
+     .arguments = row_parts::kKeyAndMember},
     {.name = "smembers",
      .arity = 2,
      .flags = kReadonly,
@@ -194,7 +176,7 @@ constexpr CommandSpec kSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
-     .arguments = set_arguments::kSaddArguments},
+     .arguments = row_parts::kKeyAndMembers},
     {.name = "smove",
      .arity = 4,
      .flags = kWrite | kFast,
@@ -207,7 +189,7 @@ constexpr CommandSpec kSetCommands[] = {
      .summary = "Moves a member from one set to another.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kSmoveKeys,
+     .keys = row_parts::kMovesElement,
      .arguments = set_arguments::kSmoveArguments},
     {.name = "spop",
      .arity = -2,
@@ -255,7 +237,7 @@ constexpr CommandSpec kSetCommands[] = {
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = set_arguments::kSaddArguments,
+     .arguments = row_parts::kKeyAndMembers,
      .history = kSaddHistory},
     {.name = "sscan",
      .arity = -3,
@@ -281,7 +263,7 @@ constexpr CommandSpec kSetCommands[] = {
      .summary = "Returns the union of sets.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of members of all sets.",
-     .keys = kSdiffKeys,
+     .keys = row_parts::kReadsAll,
      .arguments = row_parts::kKeysArgument,
      .tips = kSdiffTips},
     {.name = "sunionstore",

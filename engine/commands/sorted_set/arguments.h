@@ -1,14 +1,9 @@
 // The argument trees of the sorted set family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/spec/command_spec.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands::sorted_set_arguments {
-
-inline constexpr ArgumentSpec kZaddConditionArguments[] = {
-    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
-    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
-};
 
 inline constexpr ArgumentSpec kZaddComparisonArguments[] = {
     {.name = "gt", .type = ArgumentType::kPureToken, .token = "GT"},
@@ -26,7 +21,7 @@ inline constexpr ArgumentSpec kZaddArguments[] = {
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
      .since = "3.0.2",
-     .arguments = kZaddConditionArguments},
+     .arguments = row_parts::kNxOrXx},
     {.name = "comparison",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
@@ -54,13 +49,15 @@ inline constexpr ArgumentSpec kZcountArguments[] = {
     {.name = "max", .type = ArgumentType::kDouble},
 };
 
+inline constexpr ArgumentSpec kWithScoresOption = {.name = "withscores",
+                                                   .type = ArgumentType::kPureToken,
+                                                   .flags = kOptional,
+                                                   .token = "WITHSCORES"};
+
 inline constexpr ArgumentSpec kZdiffArguments[] = {
     {.name = "numkeys", .type = ArgumentType::kInteger},
     {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
+    kWithScoresOption,
 };
 
 inline constexpr ArgumentSpec kZdiffstoreArguments[] = {
@@ -82,43 +79,31 @@ inline constexpr ArgumentSpec kZinterAggregateArguments[] = {
     {.name = "count", .type = ArgumentType::kPureToken, .token = "COUNT", .since = "8.8.0"},
 };
 
+inline constexpr ArgumentSpec kAggregateOption = {.name = "aggregate",
+                                                  .type = ArgumentType::kOneOf,
+                                                  .flags = kOptional,
+                                                  .token = "AGGREGATE",
+                                                  .arguments = kZinterAggregateArguments};
+
+inline constexpr ArgumentSpec kWeightsOption = {.name = "weight",
+                                                .type = ArgumentType::kInteger,
+                                                .flags = kOptional | kMultiple,
+                                                .token = "WEIGHTS"};
+
 inline constexpr ArgumentSpec kZinterArguments[] = {
     {.name = "numkeys", .type = ArgumentType::kInteger},
     {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-    {.name = "weight",
-     .type = ArgumentType::kInteger,
-     .flags = kOptional | kMultiple,
-     .token = "WEIGHTS"},
-    {.name = "aggregate",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .token = "AGGREGATE",
-     .arguments = kZinterAggregateArguments},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
-};
-
-inline constexpr ArgumentSpec kZintercardArguments[] = {
-    {.name = "numkeys", .type = ArgumentType::kInteger},
-    {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-    {.name = "limit", .type = ArgumentType::kInteger, .flags = kOptional, .token = "LIMIT"},
+    kWeightsOption,
+    kAggregateOption,
+    kWithScoresOption,
 };
 
 inline constexpr ArgumentSpec kZinterstoreArguments[] = {
     {.name = "destination", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "numkeys", .type = ArgumentType::kInteger},
     {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 1},
-    {.name = "weight",
-     .type = ArgumentType::kInteger,
-     .flags = kOptional | kMultiple,
-     .token = "WEIGHTS"},
-    {.name = "aggregate",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .token = "AGGREGATE",
-     .arguments = kZinterAggregateArguments},
+    kWeightsOption,
+    kAggregateOption,
 };
 
 inline constexpr ArgumentSpec kZlexcountArguments[] = {
@@ -147,11 +132,6 @@ inline constexpr ArgumentSpec kBzmpopArguments[] = {
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
 };
 
-inline constexpr ArgumentSpec kZmscoreArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "member", .type = ArgumentType::kString, .flags = kMultiple},
-};
-
 inline constexpr ArgumentSpec kZpopmaxArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional},
@@ -159,10 +139,7 @@ inline constexpr ArgumentSpec kZpopmaxArguments[] = {
 
 inline constexpr ArgumentSpec kZrandmemberOptionsArguments[] = {
     {.name = "count", .type = ArgumentType::kInteger},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
+    kWithScoresOption,
 };
 
 inline constexpr ArgumentSpec kZrandmemberArguments[] = {
@@ -176,11 +153,6 @@ inline constexpr ArgumentSpec kZrandmemberArguments[] = {
 inline constexpr ArgumentSpec kZrangeSortbyArguments[] = {
     {.name = "byscore", .type = ArgumentType::kPureToken, .token = "BYSCORE"},
     {.name = "bylex", .type = ArgumentType::kPureToken, .token = "BYLEX"},
-};
-
-inline constexpr ArgumentSpec kZrangeLimitArguments[] = {
-    {.name = "offset", .type = ArgumentType::kInteger},
-    {.name = "count", .type = ArgumentType::kInteger},
 };
 
 inline constexpr ArgumentSpec kZrangeArguments[] = {
@@ -202,22 +174,21 @@ inline constexpr ArgumentSpec kZrangeArguments[] = {
      .flags = kOptional,
      .token = "LIMIT",
      .since = "6.2.0",
-     .arguments = kZrangeLimitArguments},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
+     .arguments = row_parts::kOffsetAndCount},
+    kWithScoresOption,
 };
+
+inline constexpr ArgumentSpec kLimitOption = {.name = "limit",
+                                              .type = ArgumentType::kBlock,
+                                              .flags = kOptional,
+                                              .token = "LIMIT",
+                                              .arguments = row_parts::kOffsetAndCount};
 
 inline constexpr ArgumentSpec kZrangebylexArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "min", .type = ArgumentType::kString},
     {.name = "max", .type = ArgumentType::kString},
-    {.name = "limit",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .token = "LIMIT",
-     .arguments = kZrangeLimitArguments},
+    kLimitOption,
 };
 
 inline constexpr ArgumentSpec kZrangebyscoreArguments[] = {
@@ -229,11 +200,7 @@ inline constexpr ArgumentSpec kZrangebyscoreArguments[] = {
      .flags = kOptional,
      .token = "WITHSCORES",
      .since = "2.0.0"},
-    {.name = "limit",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .token = "LIMIT",
-     .arguments = kZrangeLimitArguments},
+    kLimitOption,
 };
 
 inline constexpr ArgumentSpec kZrangestoreArguments[] = {
@@ -246,11 +213,7 @@ inline constexpr ArgumentSpec kZrangestoreArguments[] = {
      .flags = kOptional,
      .arguments = kZrangeSortbyArguments},
     {.name = "rev", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "REV"},
-    {.name = "limit",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .token = "LIMIT",
-     .arguments = kZrangeLimitArguments},
+    kLimitOption,
 };
 
 inline constexpr ArgumentSpec kZrankArguments[] = {
@@ -262,51 +225,26 @@ inline constexpr ArgumentSpec kZrankArguments[] = {
      .token = "WITHSCORE"},
 };
 
-inline constexpr ArgumentSpec kZremrangebyrankArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "start", .type = ArgumentType::kInteger},
-    {.name = "stop", .type = ArgumentType::kInteger},
-};
-
 inline constexpr ArgumentSpec kZrevrangeArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "start", .type = ArgumentType::kInteger},
     {.name = "stop", .type = ArgumentType::kInteger},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
+    kWithScoresOption,
 };
 
 inline constexpr ArgumentSpec kZrevrangebylexArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "max", .type = ArgumentType::kString},
     {.name = "min", .type = ArgumentType::kString},
-    {.name = "limit",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .token = "LIMIT",
-     .arguments = kZrangeLimitArguments},
+    kLimitOption,
 };
 
 inline constexpr ArgumentSpec kZrevrangebyscoreArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "max", .type = ArgumentType::kDouble},
     {.name = "min", .type = ArgumentType::kDouble},
-    {.name = "withscores",
-     .type = ArgumentType::kPureToken,
-     .flags = kOptional,
-     .token = "WITHSCORES"},
-    {.name = "limit",
-     .type = ArgumentType::kBlock,
-     .flags = kOptional,
-     .token = "LIMIT",
-     .arguments = kZrangeLimitArguments},
-};
-
-inline constexpr ArgumentSpec kZscoreArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "member", .type = ArgumentType::kString},
+    kWithScoresOption,
+    kLimitOption,
 };
 
 inline constexpr ArgumentSpec kZscanArguments[] = {

@@ -15,15 +15,6 @@ constexpr HistoryNote kZaddHistory[] = {
     {"6.2.0", "Added the options `GT` and `LT`."},
 };
 
-constexpr KeySpec kZdiffKeys[] = {
-    {.flags = kKeyRO | kKeyAccess,
-     .need = Need::kValue,
-     .find = KeySpec::Find::kKeyNum,
-     .step = 1,
-     .keynum_index = 0,
-     .first_key = 1},
-};
-
 constexpr KeySpec kZdiffstoreKeys[] = {
     {.flags = kKeyOW | kKeyUpdate, .need = Need::kExistence},
     {.flags = kKeyRO | kKeyAccess,
@@ -45,11 +36,6 @@ constexpr HistoryNote kZrangeHistory[] = {
 
 constexpr HistoryNote kZrangebyscoreHistory[] = {
     {"2.0.0", "Added the option `WITHSCORES`."},
-};
-
-constexpr KeySpec kZrangestoreKeys[] = {
-    {.flags = kKeyOW | kKeyUpdate, .need = Need::kExistence},
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2},
 };
 
 constexpr HistoryNote kZrankHistory[] = {
@@ -165,7 +151,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(L + (N-K)log(N)) at worst, where L is the number of members in all sources, "
                    "N is the size of the first and K is the size of the result.",
-     .keys = kZdiffKeys,
+     .keys = row_parts::kReadsCountedKeys,
      .arguments = sorted_set_arguments::kZdiffArguments},
     {.name = "zdiffstore",
      .arity = -4,
@@ -208,7 +194,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N*K)+O(M*log(M)), where N is the size of the smallest source, K is the "
                    "number of sources and M is the size of the result.",
-     .keys = kZdiffKeys,
+     .keys = row_parts::kReadsCountedKeys,
      .arguments = sorted_set_arguments::kZinterArguments},
     {.name = "zintercard",
      .arity = -3,
@@ -222,8 +208,8 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "7.0.0",
      .complexity =
          "O(N*K), where N is the size of the smallest source and K is the number of sources.",
-     .keys = kZdiffKeys,
-     .arguments = sorted_set_arguments::kZintercardArguments},
+     .keys = row_parts::kReadsCountedKeys,
+     .arguments = row_parts::kIntercardArguments},
     {.name = "zinterstore",
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
@@ -281,7 +267,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N), where N is the number of members given.",
      .keys = row_parts::kReads,
-     .arguments = sorted_set_arguments::kZmscoreArguments},
+     .arguments = row_parts::kKeyAndMembers},
     {.name = "zpopmax",
      .arity = -2,
      .flags = kWrite | kFast | kFrees,
@@ -388,7 +374,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(log(N) + M), where N is the size of the sorted set and M is the number of "
                    "members stored.",
-     .keys = kZrangestoreKeys,
+     .keys = row_parts::kStoresFromSource,
      .arguments = sorted_set_arguments::kZrangestoreArguments},
     {.name = "zrank",
      .arity = -3,
@@ -418,7 +404,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .complexity =
          "O(M*log(N)), where N is the size of the sorted set and M is the number of members given.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = sorted_set_arguments::kZmscoreArguments,
+     .arguments = row_parts::kKeyAndMembers,
      .history = kZremHistory},
     {.name = "zremrangebylex",
      .arity = 4,
@@ -450,7 +436,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .complexity = "O(log(N)+M), where N is the size of the sorted set and M is the number of "
                    "members removed.",
      .keys = row_parts::kDeletesFrom,
-     .arguments = sorted_set_arguments::kZremrangebyrankArguments},
+     .arguments = row_parts::kKeyAndIndexRange},
     {.name = "zremrangebyscore",
      .arity = 4,
      .flags = kWrite | kFrees,
@@ -557,7 +543,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "1.2.0",
      .complexity = "O(1)",
      .keys = row_parts::kReads,
-     .arguments = sorted_set_arguments::kZscoreArguments},
+     .arguments = row_parts::kKeyAndMember},
     {.name = "zunion",
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
@@ -569,7 +555,7 @@ constexpr CommandSpec kSortedSetCommands[] = {
      .since = "6.2.0",
      .complexity = "O(N)+O(M*log(M)), where N is the number of members in all sources and M is the "
                    "size of the result.",
-     .keys = kZdiffKeys,
+     .keys = row_parts::kReadsCountedKeys,
      .arguments = sorted_set_arguments::kZinterArguments},
     {.name = "zunionstore",
      .arity = -4,

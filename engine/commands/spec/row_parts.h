@@ -1,6 +1,8 @@
 // Many command specifications share these parts, which describe how a command accesses its key, and
-// the arguments that commands of every type take.
+// the arguments that commands of several types take.
 #pragma once
+
+#include <span>
 
 #include "engine/commands/spec/command_spec.h"
 
@@ -40,6 +42,25 @@ inline constexpr KeySpec kTimeoutThenTakesFromOneOf[] = {
 inline constexpr KeySpec kTakesFromOneOfThenTimeout[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue, .last = -2},
 };
+inline constexpr KeySpec kReadsAll[] = {
+    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .last = -1},
+};
+inline constexpr KeySpec kReadsCountedKeys[] = {
+    {.flags = kKeyRO | kKeyAccess,
+     .need = Need::kValue,
+     .find = KeySpec::Find::kKeyNum,
+     .step = 1,
+     .keynum_index = 0,
+     .first_key = 1},
+};
+inline constexpr KeySpec kStoresFromSource[] = {
+    {.flags = kKeyOW | kKeyUpdate, .need = Need::kExistence},
+    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .begin_position = 2},
+};
+inline constexpr KeySpec kMovesElement[] = {
+    {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue},
+    {.flags = kKeyRW | kKeyInsert, .need = Need::kValue, .begin_position = 2},
+};
 
 inline constexpr ArgumentSpec kKeyArgument[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
@@ -67,5 +88,57 @@ inline constexpr ArgumentSpec kScanArguments[] = {
     {.name = "pattern", .type = ArgumentType::kPattern, .flags = kOptional, .token = "MATCH"},
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
 };
+inline constexpr ArgumentSpec kNxOrXx[] = {
+    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
+    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
+};
+inline constexpr ArgumentSpec kAscOrDesc[] = {
+    {.name = "asc", .type = ArgumentType::kPureToken, .token = "ASC"},
+    {.name = "desc", .type = ArgumentType::kPureToken, .token = "DESC"},
+};
+inline constexpr ArgumentSpec kFieldAndValue[] = {
+    {.name = "field", .type = ArgumentType::kString},
+    {.name = "value", .type = ArgumentType::kString},
+};
+inline constexpr ArgumentSpec kExpiryOrPersist[] = {
+    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
+    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
+    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
+    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
+    {.name = "persist", .type = ArgumentType::kPureToken, .token = "PERSIST"},
+};
+inline constexpr ArgumentSpec kExpiryOrKeepTtl[] = {
+    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
+    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
+    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
+    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
+    {.name = "keepttl", .type = ArgumentType::kPureToken, .token = "KEEPTTL"},
+};
+inline constexpr ArgumentSpec kKeyAndIndexRange[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "start", .type = ArgumentType::kInteger},
+    {.name = "stop", .type = ArgumentType::kInteger},
+};
+inline constexpr ArgumentSpec kKeyAndMember[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "member", .type = ArgumentType::kString},
+};
+inline constexpr ArgumentSpec kKeyAndMembers[] = {
+    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
+    {.name = "member", .type = ArgumentType::kString, .flags = kMultiple},
+};
+inline constexpr ArgumentSpec kIntercardArguments[] = {
+    {.name = "numkeys", .type = ArgumentType::kInteger},
+    {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
+    {.name = "limit", .type = ArgumentType::kInteger, .flags = kOptional, .token = "LIMIT"},
+};
+inline constexpr ArgumentSpec kOffsetAndCount[] = {
+    {.name = "offset", .type = ArgumentType::kInteger},
+    {.name = "count", .type = ArgumentType::kInteger},
+};
+
+constexpr std::span<const ArgumentSpec> WithoutLast(std::span<const ArgumentSpec> arguments) {
+  return arguments.first(arguments.size() - 1);
+}
 
 }  // namespace holdfast::commands::row_parts

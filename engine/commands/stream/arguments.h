@@ -1,7 +1,7 @@
 // The argument trees of the stream family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/spec/command_spec.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands::stream_arguments {
 
@@ -64,11 +64,6 @@ inline constexpr ArgumentSpec kXaddIdSelectorArguments[] = {
     {.name = "id", .type = ArgumentType::kString},
 };
 
-inline constexpr ArgumentSpec kXaddDataArguments[] = {
-    {.name = "field", .type = ArgumentType::kString},
-    {.name = "value", .type = ArgumentType::kString},
-};
-
 inline constexpr ArgumentSpec kXaddArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "nomkstream",
@@ -85,7 +80,7 @@ inline constexpr ArgumentSpec kXaddArguments[] = {
     {.name = "data",
      .type = ArgumentType::kBlock,
      .flags = kMultiple,
-     .arguments = kXaddDataArguments},
+     .arguments = row_parts::kFieldAndValue},
 };
 
 inline constexpr ArgumentSpec kXautoclaimArguments[] = {
@@ -247,13 +242,15 @@ inline constexpr ArgumentSpec kXreadStreamsArguments[] = {
     {.name = "ID", .type = ArgumentType::kString, .flags = kMultiple},
 };
 
+inline constexpr ArgumentSpec kStreamsBlock = {.name = "streams",
+                                               .type = ArgumentType::kBlock,
+                                               .token = "STREAMS",
+                                               .arguments = kXreadStreamsArguments};
+
 inline constexpr ArgumentSpec kXreadArguments[] = {
     {.name = "count", .type = ArgumentType::kInteger, .flags = kOptional, .token = "COUNT"},
     {.name = "milliseconds", .type = ArgumentType::kInteger, .flags = kOptional, .token = "BLOCK"},
-    {.name = "streams",
-     .type = ArgumentType::kBlock,
-     .token = "STREAMS",
-     .arguments = kXreadStreamsArguments},
+    kStreamsBlock,
 };
 
 inline constexpr ArgumentSpec kXreadgroupGroupBlockArguments[] = {
@@ -270,10 +267,7 @@ inline constexpr ArgumentSpec kXreadgroupArguments[] = {
     {.name = "milliseconds", .type = ArgumentType::kInteger, .flags = kOptional, .token = "BLOCK"},
     {.name = "min-idle-time", .type = ArgumentType::kInteger, .flags = kOptional, .token = "CLAIM"},
     {.name = "noack", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "NOACK"},
-    {.name = "streams",
-     .type = ArgumentType::kBlock,
-     .token = "STREAMS",
-     .arguments = kXreadStreamsArguments},
+    kStreamsBlock,
 };
 
 inline constexpr ArgumentSpec kXrevrangeArguments[] = {

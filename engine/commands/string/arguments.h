@@ -1,17 +1,13 @@
 // The argument trees of the string family, for COMMAND DOCS.
 #pragma once
 
-#include "engine/commands/spec/command_spec.h"
+#include "engine/commands/spec/row_parts.h"
 
 namespace holdfast::commands::string_arguments {
 
 inline constexpr ArgumentSpec kKeyAndValueArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
     {.name = "value", .type = ArgumentType::kString},
-};
-
-inline constexpr ArgumentSpec kOneKeyArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
 };
 
 inline constexpr ArgumentSpec kDecrbyArguments[] = {
@@ -34,20 +30,14 @@ inline constexpr ArgumentSpec kDelexArguments[] = {
      .arguments = kDelexConditionArguments},
 };
 
-inline constexpr ArgumentSpec kGetexExpirationArguments[] = {
-    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
-    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
-    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
-    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
-    {.name = "persist", .type = ArgumentType::kPureToken, .token = "PERSIST"},
-};
+inline constexpr ArgumentSpec kExpirationOption = {.name = "expiration",
+                                                   .type = ArgumentType::kOneOf,
+                                                   .flags = kOptional,
+                                                   .arguments = row_parts::kExpiryOrPersist};
 
 inline constexpr ArgumentSpec kGetexArguments[] = {
     {.name = "key", .type = ArgumentType::kKey, .key_spec_index = 0},
-    {.name = "expiration",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGetexExpirationArguments},
+    kExpirationOption,
 };
 
 inline constexpr ArgumentSpec kGetrangeArguments[] = {
@@ -80,10 +70,7 @@ inline constexpr ArgumentSpec kIncrexArguments[] = {
     {.name = "saturate", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "SATURATE"},
     {.name = "lowerbound", .type = ArgumentType::kString, .flags = kOptional, .token = "LBOUND"},
     {.name = "upperbound", .type = ArgumentType::kString, .flags = kOptional, .token = "UBOUND"},
-    {.name = "expiration",
-     .type = ArgumentType::kOneOf,
-     .flags = kOptional,
-     .arguments = kGetexExpirationArguments},
+    kExpirationOption,
     {.name = "enx", .type = ArgumentType::kPureToken, .flags = kOptional, .token = "ENX"},
 };
 
@@ -99,28 +86,11 @@ inline constexpr ArgumentSpec kLcsArguments[] = {
      .token = "WITHMATCHLEN"},
 };
 
-inline constexpr ArgumentSpec kSeveralKeysArguments[] = {
-    {.name = "key", .type = ArgumentType::kKey, .flags = kMultiple, .key_spec_index = 0},
-};
-
 inline constexpr ArgumentSpec kKeysAndValuesArguments[] = {
     {.name = "key_value",
      .type = ArgumentType::kBlock,
      .flags = kMultiple,
      .arguments = kKeyAndValueArguments},
-};
-
-inline constexpr ArgumentSpec kMsetexConditionArguments[] = {
-    {.name = "nx", .type = ArgumentType::kPureToken, .token = "NX"},
-    {.name = "xx", .type = ArgumentType::kPureToken, .token = "XX"},
-};
-
-inline constexpr ArgumentSpec kMsetexExpirationArguments[] = {
-    {.name = "seconds", .type = ArgumentType::kInteger, .token = "EX"},
-    {.name = "milliseconds", .type = ArgumentType::kInteger, .token = "PX"},
-    {.name = "unix-time-seconds", .type = ArgumentType::kUnixTime, .token = "EXAT"},
-    {.name = "unix-time-milliseconds", .type = ArgumentType::kUnixTime, .token = "PXAT"},
-    {.name = "keepttl", .type = ArgumentType::kPureToken, .token = "KEEPTTL"},
 };
 
 inline constexpr ArgumentSpec kMsetexArguments[] = {
@@ -132,11 +102,11 @@ inline constexpr ArgumentSpec kMsetexArguments[] = {
     {.name = "condition",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
-     .arguments = kMsetexConditionArguments},
+     .arguments = row_parts::kNxOrXx},
     {.name = "expiration",
      .type = ArgumentType::kOneOf,
      .flags = kOptional,
-     .arguments = kMsetexExpirationArguments},
+     .arguments = row_parts::kExpiryOrKeepTtl},
 };
 
 inline constexpr ArgumentSpec kPsetexArguments[] = {

@@ -1,5 +1,6 @@
 // The rows of the string family.
 #include "engine/commands/spec/families.h"
+#include "engine/commands/spec/row_parts.h"
 #include "engine/commands/string/arguments.h"
 #include "engine/commands/string/handlers.h"
 
@@ -7,14 +8,6 @@ namespace holdfast::commands {
 namespace {
 
 namespace arguments = string_arguments;
-
-constexpr KeySpec kAppendKeys[] = {
-    {.flags = kKeyRW | kKeyInsert, .need = Need::kValue},
-};
-
-constexpr KeySpec kDecrKeys[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyUpdate, .need = Need::kValue},
-};
 
 constexpr KeySpec kDelexKeys[] = {
     {.flags = kKeyRW | kKeyDelete | kKeyVariableFlags,
@@ -27,14 +20,6 @@ constexpr KeySpec kDelifeqKeys[] = {
     {.flags = kKeyRM | kKeyDelete, .need = Need::kValue},
 };
 
-constexpr KeySpec kGetKeys[] = {
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue},
-};
-
-constexpr KeySpec kGetdelKeys[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyDelete, .need = Need::kValue},
-};
-
 constexpr KeySpec kGetexKeys[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyUpdate,
      .need = Need::kValue,
@@ -43,10 +28,6 @@ constexpr KeySpec kGetexKeys[] = {
 
 constexpr KeySpec kLcsKeys[] = {
     {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .last = 1},
-};
-
-constexpr KeySpec kMgetKeys[] = {
-    {.flags = kKeyRO | kKeyAccess, .need = Need::kValue, .last = -1},
 };
 
 constexpr KeySpec kMsetKeys[] = {
@@ -83,14 +64,6 @@ constexpr KeySpec kSetnxKeys[] = {
     {.flags = kKeyOW | kKeyInsert, .need = Need::kExistence},
 };
 
-constexpr KeySpec kSetrangeKeys[] = {
-    {.flags = kKeyRW | kKeyUpdate, .need = Need::kValue},
-};
-
-constexpr KeySpec kStrlenKeys[] = {
-    {.flags = kKeyRO, .need = Need::kHeader},
-};
-
 constexpr std::string_view kMgetTips[] = {"request_policy:multi_shard"};
 
 constexpr std::string_view kMsetTips[] = {"request_policy:multi_shard",
@@ -120,7 +93,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Appends bytes to a string. A missing key counts as an empty string.",
      .since = "2.0.0",
      .complexity = "O(1) amortized for appended values of limited length.",
-     .keys = kAppendKeys,
+     .keys = row_parts::kAddsTo,
      .arguments = arguments::kKeyAndValueArguments},
     {.name = "decr",
      .arity = 2,
@@ -133,8 +106,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Decrements the integer at a key by one. A missing key counts as 0.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kReadsAndUpdates,
+     .arguments = row_parts::kKeyArgument},
     {.name = "decrby",
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
@@ -146,7 +119,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Decrements the integer at a key by a number. A missing key counts as 0.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
+     .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kDecrbyArguments},
     {.name = "delex",
      .arity = -2,
@@ -185,8 +158,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the XXH3 hash of the string at a key as 16 hexadecimal digits.",
      .since = "8.4.0",
      .complexity = "O(N), where N is the length of the string.",
-     .keys = kGetKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kReads,
+     .arguments = row_parts::kKeyArgument},
     {.name = "get",
      .arity = 2,
      .flags = kReadonly | kFast,
@@ -197,8 +170,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the string at a key.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kGetKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kReads,
+     .arguments = row_parts::kKeyArgument},
     {.name = "getdel",
      .arity = 2,
      .flags = kWrite | kFast | kFrees,
@@ -210,8 +183,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the string at a key and deletes the key.",
      .since = "6.2.0",
      .complexity = "O(1)",
-     .keys = kGetdelKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kTakesFrom,
+     .arguments = row_parts::kKeyArgument},
     {.name = "getex",
      .arity = -2,
      .flags = kWrite | kFast,
@@ -236,7 +209,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the bytes of a string between two offsets.",
      .since = "2.4.0",
      .complexity = "O(N), where N is the length of the returned string.",
-     .keys = kGetKeys,
+     .keys = row_parts::kReads,
      .arguments = arguments::kGetrangeArguments},
     {.name = "getset",
      .arity = 3,
@@ -249,7 +222,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Replaces the string at a key and returns the previous value.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
+     .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kKeyAndValueArguments,
      .deprecated_since = "6.2.0",
      .replaced_by = "`SET` with the `!GET` argument"},
@@ -264,8 +237,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Increments the integer at a key by one. A missing key counts as 0.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kReadsAndUpdates,
+     .arguments = row_parts::kKeyArgument},
     {.name = "incrby",
      .arity = 3,
      .flags = kWrite | kDenyOom | kFast,
@@ -277,7 +250,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Increments the integer at a key by a number. A missing key counts as 0.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
+     .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kIncrbyArguments},
     {.name = "incrbyfloat",
      .arity = 3,
@@ -291,7 +264,7 @@ constexpr CommandSpec kCommands[] = {
          "Increments the number at a key by a floating-point number. A missing key counts as 0.",
      .since = "2.6.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
+     .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kIncrbyfloatArguments},
     {.name = "increx",
      .arity = -2,
@@ -305,7 +278,7 @@ constexpr CommandSpec kCommands[] = {
                 "new value and the increment that was applied.",
      .since = "8.8.0",
      .complexity = "O(1)",
-     .keys = kDecrKeys,
+     .keys = row_parts::kReadsAndUpdates,
      .arguments = arguments::kIncrexArguments},
     {.name = "lcs",
      .arity = -3,
@@ -329,8 +302,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the strings at several keys.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the number of keys.",
-     .keys = kMgetKeys,
-     .arguments = arguments::kSeveralKeysArguments,
+     .keys = row_parts::kReadsAll,
+     .arguments = row_parts::kKeysArgument,
      .tips = kMgetTips},
     {.name = "mset",
      .arity = -3,
@@ -448,7 +421,7 @@ constexpr CommandSpec kCommands[] = {
                 "bytes if it is too short.",
      .since = "2.2.0",
      .complexity = "O(1) for short values; otherwise O(M), where M is the length of the value.",
-     .keys = kSetrangeKeys,
+     .keys = row_parts::kUpdates,
      .arguments = arguments::kSetrangeArguments},
     {.name = "strlen",
      .arity = 2,
@@ -460,8 +433,8 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the length of the string at a key.",
      .since = "2.2.0",
      .complexity = "O(1)",
-     .keys = kStrlenKeys,
-     .arguments = arguments::kOneKeyArguments},
+     .keys = row_parts::kMeasures,
+     .arguments = row_parts::kKeyArgument},
     {.name = "substr",
      .arity = 4,
      .flags = kReadonly,
@@ -473,7 +446,7 @@ constexpr CommandSpec kCommands[] = {
      .summary = "Returns the bytes of a string between two offsets.",
      .since = "1.0.0",
      .complexity = "O(N), where N is the length of the returned string.",
-     .keys = kGetKeys,
+     .keys = row_parts::kReads,
      .arguments = arguments::kGetrangeArguments,
      .deprecated_since = "2.0.0",
      .replaced_by = "`GETRANGE`"},

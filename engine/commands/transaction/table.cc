@@ -1,12 +1,10 @@
 // The rows of the transaction family.
 #include "engine/commands/spec/families.h"
-#include "engine/commands/transaction/arguments.h"
+#include "engine/commands/spec/row_parts.h"
 #include "engine/commands/transaction/handlers.h"
 
 namespace holdfast::commands {
 namespace {
-
-namespace arguments = transaction_arguments;
 
 constexpr KeySpec kWatchKeys[] = {
     {.flags = kKeyRO, .need = Need::kHeader, .last = -1},
@@ -62,7 +60,7 @@ constexpr CommandSpec kCommands[] = {
      .since = "2.2.0",
      .complexity = "O(1) for each key.",
      .keys = kWatchKeys,
-     .arguments = arguments::kSeveralKeysArguments},
+     .arguments = row_parts::kKeysArgument},
 };
 
 }  // namespace

@@ -4,13 +4,45 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "holdfast/check.h"
 #include "holdfast/file_system.h"
 #include "holdfast/result.h"
 
 namespace holdfast::aof {
+
+// Wraps a file that writes under a policy. `around(bytes, write)` calls `write`, which writes that
+// many bytes, and returns its status. Other calls are only passed on: in particular, a sync that
+// has failed must not be repeated.
+template <typename Around>
+class FileWithWritePolicy final : public File {
+ public:
+  FileWithWritePolicy(std::unique_ptr<File> file, Around around)
+      : file_(std::move(file)), around_(std::move(around)) {
+    HF_CHECK(file_ != nullptr);
+  }
+
+  Status WriteAt(uint64_t offset, std::span<const std::string_view> parts) override {
+    uint64_t bytes = 0;
+    for (const std::string_view part : parts) bytes += part.size();
+    return around_(bytes, [&] { return file_->WriteAt(offset, parts); });
+  }
+  Result<size_t> ReadAt(uint64_t offset, std::span<char> buffer) override {
+    return file_->ReadAt(offset, buffer);
+  }
+  Status Sync() override { return file_->Sync(); }
+  Status Truncate(uint64_t size) override { return file_->Truncate(size); }
+  Result<uint64_t> Size() override { return file_->Size(); }
+
+ private:
+  const std::unique_ptr<File> file_;
+  const Around around_;
+};
 
 class ForwardingFiles : public FileSystem {
  public:

@@ -1,8 +1,6 @@
 #include "server/cluster/files/reserved_log_files.h"
 
 #include <algorithm>
-#include <span>
-#include <string_view>
 #include <utility>
 
 #include "aof/format/manifest.h"
@@ -26,29 +24,6 @@ auto RepeatWithReserve(aof::ReserveFile& reserve, uint64_t bytes, const Call& ca
   }
 }
 
-class FileWithReserve final : public File {
- public:
-  FileWithReserve(std::unique_ptr<File> file, aof::ReserveFile& reserve)
-      : file_(std::move(file)), reserve_(reserve) {}
-
-  Status WriteAt(uint64_t offset, std::span<const std::string_view> parts) override {
-    uint64_t bytes = 0;
-    for (const std::string_view part : parts) bytes += part.size();
-    return RepeatWithReserve(reserve_, bytes, [&] { return file_->WriteAt(offset, parts); });
-  }
-  Result<size_t> ReadAt(uint64_t offset, std::span<char> buffer) override {
-    return file_->ReadAt(offset, buffer);
-  }
-  // A sync that has failed must not be repeated.
-  Status Sync() override { return file_->Sync(); }
-  Status Truncate(uint64_t size) override { return file_->Truncate(size); }
-  Result<uint64_t> Size() override { return file_->Size(); }
-
- private:
-  const std::unique_ptr<File> file_;
-  aof::ReserveFile& reserve_;
-};
-
 }  // namespace
 
 ReservedLogFiles::ReservedLogFiles(const StoreParts& parts)
@@ -71,7 +46,10 @@ void ReservedLogFiles::Refill() {
 
 Result<std::unique_ptr<File>> ReservedLogFiles::Open(const std::string& path, OpenMode mode) {
   auto file = HF_TRY(RepeatWithReserve(reserve_, 0, [&] { return files_.Open(path, mode); }));
-  return std::make_unique<FileWithReserve>(std::move(file), reserve_);
+  const auto around = [&reserve = reserve_](uint64_t bytes, const auto& write) {
+    return RepeatWithReserve(reserve, bytes, write);
+  };
+  return std::make_unique<aof::FileWithWritePolicy<decltype(around)>>(std::move(file), around);
 }
 
 Result<uint64_t> ReservedLogFiles::FreeBytes(const std::string& directory) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 
 namespace holdfast::acl {
@@ -14,18 +15,12 @@ constexpr size_t kHashDigits = 64;
 }
 
 std::string HashPassword(std::string_view password) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::array<uint8_t, kHashDigits / 2> digest;
   unsigned size = 0;
   HF_CHECK(EVP_Digest(password.data(), password.size(), digest.data(), &size, EVP_sha256(),
                       nullptr) == 1);
   HF_CHECK(size == digest.size());
-  std::string text;
-  for (const uint8_t byte : digest) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
-  return text;
+  return BytesInHex(digest);
 }
 
 bool IsPasswordHash(std::string_view text) {

@@ -4,17 +4,10 @@
 
 #include <utility>
 
+#include "holdfast/quoted.h"
+
 namespace holdfast::config {
 namespace {
-
-bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-
-int HexValue(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 struct Escape {
   char letter;
@@ -22,93 +15,35 @@ struct Escape {
 };
 constexpr Escape kEscapes[] = {{'n', '\n'}, {'r', '\r'}, {'t', '\t'}, {'b', '\b'}, {'a', '\a'}};
 
-// Reads one word from `line` at `at`, which is not white space.
-class WordReader {
- public:
-  WordReader(std::string_view line, size_t at) : line_(line), at_(at) {}
-
-  // False: quotes do not balance.
-  bool Read() {
-    while (at_ < line_.size() && !IsSpace(line_[at_]) && line_[at_] != '\0') {
-      const char c = line_[at_];
-      if (c != '"' && c != '\'') {
-        word_ += c;
-        ++at_;
-        continue;
-      }
-      ++at_;
-      if (!(c == '"' ? ReadDoubleQuoted() : ReadSingleQuoted())) return false;
-      return at_ == line_.size() || IsSpace(line_[at_]) || line_[at_] == '\0';
-    }
-    return true;
+// Reads the word at `at`, and advances `at` to its end. Returns nothing if quotes do not balance.
+// Unlike in an inline request, any white space ends a word, and so does a zero byte.
+std::optional<std::string> ReadConfWord(std::string_view line, size_t& at) {
+  const auto is_end = [line](size_t i) {
+    return i == line.size() || IsBlank(line[i]) || line[i] == '\0';
+  };
+  std::vector<char> word;
+  while (!is_end(at) && line[at] != '"' && line[at] != '\'') word.push_back(line[at++]);
+  if (!is_end(at)) {
+    QuotedArgument quoted(line, at);
+    const bool is_valid = quoted.Read(word);
+    at = quoted.end();
+    // Read stops before the end of the line only behind the closing quote.
+    if (!is_valid && (at == line.size() || !is_end(at))) return std::nullopt;
   }
-
-  std::string& word() { return word_; }
-  size_t end() const { return at_; }
-
- private:
-  bool ReadDoubleQuoted() {
-    while (at_ < line_.size()) {
-      const char c = line_[at_++];
-      if (c == '"') return true;
-      if (c == '\\' && at_ < line_.size()) {
-        ReadEscape();
-      } else {
-        word_ += c;
-      }
-    }
-    return false;
-  }
-
-  void ReadEscape() {
-    const char letter = line_[at_++];
-    if (letter == 'x' && at_ + 1 < line_.size()) {
-      const int high = HexValue(line_[at_]);
-      const int low = HexValue(line_[at_ + 1]);
-      if (high >= 0 && low >= 0) {
-        word_ += static_cast<char>(high * 16 + low);
-        at_ += 2;
-        return;
-      }
-    }
-    char byte = letter;
-    for (const Escape& escape : kEscapes) {
-      if (escape.letter == letter) byte = escape.byte;
-    }
-    word_ += byte;
-  }
-
-  bool ReadSingleQuoted() {
-    while (at_ < line_.size()) {
-      const char c = line_[at_++];
-      if (c == '\'') return true;
-      if (c == '\\' && at_ < line_.size() && line_[at_] == '\'') {
-        word_ += '\'';
-        ++at_;
-      } else {
-        word_ += c;
-      }
-    }
-    return false;
-  }
-
-  std::string_view line_;
-  size_t at_;
-  std::string word_;
-};
+  return std::string(word.begin(), word.end());
+}
 
 }  // namespace
 
 std::optional<std::vector<std::string>> SplitArguments(std::string_view line) {
   std::vector<std::string> words;
   for (size_t at = 0;;) {
-    while (at < line.size() && IsSpace(line[at])) ++at;
+    while (at < line.size() && IsBlank(line[at])) ++at;
     // A zero byte ends the line, as it ends a C string in Redis.
     if (at == line.size() || line[at] == '\0') return words;
-    WordReader reader(line, at);
-    if (!reader.Read()) return std::nullopt;
-    words.push_back(std::move(reader.word()));
-    at = reader.end();
+    std::optional<std::string> word = ReadConfWord(line, at);
+    if (!word) return std::nullopt;
+    words.push_back(std::move(*word));
   }
 }
 

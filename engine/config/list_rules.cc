@@ -9,6 +9,7 @@
 
 #include "engine/config/config_table.h"
 #include "engine/config/value_text.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "holdfast/text.h"
 
@@ -34,10 +35,7 @@ std::string Join(Words words) {
 std::optional<int64_t> ParseLoosely(std::string_view word) {
   if (word.starts_with('+') && !word.starts_with("+-")) word.remove_prefix(1);
   if (word.empty()) return 0;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
-  if (error != std::errc() || end != word.data() + word.size()) return std::nullopt;
-  return number;
+  return ParseNumber<int64_t>(word);
 }
 
 ListText ParseSave(Words words, std::string_view old, bool append) {

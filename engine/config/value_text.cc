@@ -8,6 +8,7 @@
 
 #include "engine/config/config_table.h"
 #include "engine/config/list_rules.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
@@ -57,12 +58,9 @@ Parsed ParseIntegerRow(const ConfigRow& row, std::string_view word) {
 }
 
 Parsed ParseOctal(const ConfigRow& row, std::string_view word) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number, 8);
-  if (error != std::errc() || end != word.data() + word.size()) {
-    return Refuse("argument couldn't be parsed as an octal number");
-  }
-  return InRange(row, number);
+  const std::optional<int64_t> number = ParseNumber<int64_t>(word, 8);
+  if (!number) return Refuse("argument couldn't be parsed as an octal number");
+  return InRange(row, *number);
 }
 
 Parsed ParseMemoryRow(const ConfigRow& row, std::string_view word) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "aof/read/map_commands.h"
+#include "engine/acl/words.h"
 #include "holdfast/check.h"
 #include "holdfast/number.h"
 
@@ -17,16 +18,6 @@ constexpr std::string_view kNoteStart = "holdfast-position-1 ";
 constexpr std::string_view kWholeData = "whole";
 constexpr std::string_view kPartialData = "partial";
 constexpr std::string_view kNoValue = ",";  // It is neither a host name nor an ID.
-
-std::vector<std::string_view> WordsOfNote(std::string_view text) {
-  std::vector<std::string_view> words;
-  for (size_t start = 0; start <= text.size();) {
-    const size_t end = std::min(text.find(' ', start), text.size());
-    words.push_back(text.substr(start, end - start));
-    start = end + 1;
-  }
-  return words;
-}
 
 std::optional<uint64_t> NumberUpTo(std::string_view text, int64_t most) {
   const std::optional<int64_t> number = ParseInteger(text);
@@ -57,7 +48,7 @@ std::optional<PrimaryPosition> ParseNote(std::string_view note) {
   constexpr size_t kWords = 6;
   constexpr size_t kMostBytes = 512;
   if (!note.starts_with(kNoteStart) || note.size() > kMostBytes) return std::nullopt;
-  const std::vector<std::string_view> words = WordsOfNote(note.substr(kNoteStart.size()));
+  const std::vector<std::string_view> words = acl::SplitAtEach(note.substr(kNoteStart.size()), " ");
   if (words.size() != kWords) return std::nullopt;
   const std::string_view state = words[0];
   const std::string_view id = words[1];

@@ -8,6 +8,7 @@
 
 #include "engine/script/interpreter.h"
 #include "engine/script/reply_size.h"
+#include "engine/support/printable.h"
 #include "holdfast/reply.h"
 #include "holdfast/text.h"
 #include "holdfast/thread_stack.h"
@@ -35,12 +36,6 @@ int64_t WholeNumber(double value) {
   constexpr double kBound = 0x1p63;
   if (value >= -kBound && value < kBound) return static_cast<int64_t>(value);
   return std::numeric_limits<int64_t>::min();
-}
-
-std::string CopyWithoutBreaks(std::string_view text) {
-  std::string line(text);
-  std::ranges::replace_if(line, [](char c) { return c == '\r' || c == '\n'; }, ' ');
-  return line;
 }
 
 std::string_view TextAt(lua_State* lua, int index) {

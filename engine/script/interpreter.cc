@@ -6,6 +6,7 @@
 #include <cstring>
 #include <lua5.1/lua.hpp>
 
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/plain_locale.h"
 
@@ -72,13 +73,7 @@ Interpreter& Interpreter::Of(lua_State* lua) {
 }
 
 std::string Interpreter::Sha1Hex(std::string_view bytes) const {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const uint8_t byte : options_.sha1(bytes)) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
-  return text;
+  return BytesInHex(options_.sha1(bytes));
 }
 
 void Interpreter::CountBytes(size_t before, size_t now) {

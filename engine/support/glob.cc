@@ -3,10 +3,10 @@
 #include <cstring>
 #include <utility>
 
+#include "holdfast/text.h"
+
 namespace holdfast {
 namespace {
-
-char Lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
 // One element of a pattern that stands for exactly one character, tried against `c`.
 class Element {
@@ -32,7 +32,7 @@ class Element {
   size_t end() const { return at_; }
 
  private:
-  bool Same(char a, char b) const { return fold_ ? Lower(a) == Lower(b) : a == b; }
+  bool Same(char a, char b) const { return fold_ ? LowerCase(a) == LowerCase(b) : a == b; }
 
   // Ranges compare as signed characters, as redis-server on x86 does.
   bool InRange(char first, char last, char c) const {
@@ -40,9 +40,9 @@ class Element {
     auto high = static_cast<signed char>(last);
     if (low > high) std::swap(low, high);
     if (fold_) {
-      low = static_cast<signed char>(Lower(static_cast<char>(low)));
-      high = static_cast<signed char>(Lower(static_cast<char>(high)));
-      c = Lower(c);
+      low = static_cast<signed char>(LowerCase(static_cast<char>(low)));
+      high = static_cast<signed char>(LowerCase(static_cast<char>(high)));
+      c = LowerCase(c);
     }
     const auto value = static_cast<signed char>(c);
     return value >= low && value <= high;

@@ -1,5 +1,6 @@
 #include "engine/support/printable.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "holdfast/check.h"
@@ -45,6 +46,19 @@ std::string PrintableUtf8(std::string_view bytes) {
     text += bytes.substr(0, length);
     bytes.remove_prefix(length == 0 ? 1 : length);
   }
+  return text;
+}
+
+std::string CopyWithoutBreaks(std::string_view text) {
+  std::string line(text);
+  std::ranges::replace_if(line, [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  return line;
+}
+
+std::string BytesInHex(std::span<const uint8_t> bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  for (const uint8_t byte : bytes) text += {kDigits[byte >> 4], kDigits[byte & 15]};
   return text;
 }
 

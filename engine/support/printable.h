@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,10 @@ std::string PrintableExcerpt(std::string_view bytes, size_t most_bytes = 400);
 // Returns valid UTF-8. Control characters, marks that change the direction of text, and bytes that
 // are not UTF-8 become \xNN, and a backslash is doubled, so different inputs stay different.
 std::string PrintableUtf8(std::string_view bytes);
+// Replaces each CR and LF with a space, so that the text fits one line of a reply.
+std::string CopyWithoutBreaks(std::string_view text);
+// Returns two lower-case hexadecimal digits for each byte.
+std::string BytesInHex(std::span<const uint8_t> bytes);
 
 struct Utf8Character {
   uint32_t code = 0;

@@ -1,18 +1,9 @@
 #include "holdfast/quoted.h"
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
-namespace {
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-}  // namespace
 
 bool QuotedArgument::Read(std::vector<char>& out) {
   while (at_ < line_.size()) {
@@ -46,11 +37,9 @@ char QuotedArgument::ReadEscape() {
   HF_DCHECK(at_ < line_.size());
   const char c = line_[at_++];
   if (c == 'x' && line_.size() - at_ >= 2) {
-    const int high = HexDigit(line_[at_]);
-    const int low = HexDigit(line_[at_ + 1]);
-    if (high >= 0 && low >= 0) {
+    if (const auto byte = ParseNumber<uint8_t>(line_.substr(at_, 2), 16)) {
       at_ += 2;
-      return static_cast<char>(high * 16 + low);
+      return static_cast<char>(*byte);
     }
   }
   switch (c) {

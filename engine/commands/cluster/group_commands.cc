@@ -9,6 +9,7 @@
 #include "engine/commands/context.h"
 #include "engine/commands/placement.h"
 #include "engine/commands/sharding_node.h"
+#include "engine/support/printable.h"
 
 namespace holdfast::commands {
 
@@ -28,8 +29,7 @@ void ClusterGroup(CommandContext& ctx) {
   GroupResponse response = ctx.services.sharding->Respond(request);
   ctx.session.log_position = std::max(ctx.session.log_position, response.log_position);
   if (response.reply) return ctx.reply.BulkString(*response.reply);
-  std::string error = std::move(response.reply.error().message);
-  std::ranges::replace_if(error, [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  const std::string error = CopyWithoutBreaks(response.reply.error().message);
   const bool has_code = error.starts_with("TRYAGAIN ") || error.starts_with("ERR ");
   ctx.reply.Error(has_code ? error : "ERR " + error);
 }

@@ -8,6 +8,7 @@
 #include "engine/commands/scripts.h"
 #include "engine/commands/sharded_view.h"
 #include "engine/script/library.h"
+#include "engine/support/printable.h"
 #include "holdfast/check.h"
 #include "holdfast/glob.h"
 #include "memtable/rdb/payload.h"
@@ -37,13 +38,6 @@ std::optional<std::string> LibraryWithCode(const CommandContext& ctx, std::strin
   return std::nullopt;
 }
 
-// Redis sends such an error as it is, but for the breaks in it.
-std::string Unknown(std::string_view what, std::string_view argument) {
-  std::string text = std::string(what) + std::string(UntilNul(argument));
-  std::ranges::replace_if(text, [](char c) { return c == '\r' || c == '\n'; }, ' ');
-  return text;
-}
-
 struct ListOptions {
   bool with_code = false;
   std::optional<std::string_view> pattern;
@@ -62,7 +56,7 @@ std::optional<ListOptions> ParseList(CommandContext& ctx) {
       }
       options.pattern = ctx.args[++i];
     } else {
-      ctx.reply.Error(Unknown("ERR Unknown argument ", ctx.args[i]));
+      ctx.reply.Error("ERR Unknown argument " + CopyWithoutBreaks(UntilNul(ctx.args[i])));
       return std::nullopt;
     }
   }

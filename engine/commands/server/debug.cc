@@ -17,6 +17,7 @@
 #include "engine/config/config.h"
 #include "engine/config/value_text.h"
 #include "engine/session/client_state.h"
+#include "engine/support/printable.h"
 #include "memtable/rdb/payload.h"
 
 namespace holdfast::commands {
@@ -61,7 +62,7 @@ void DebugDigest(CommandContext& ctx) {
   const auto digest =
       DatasetDigest(*ctx.services.host, *ctx.services.keyspace, ctx.locks, ctx.access.due_ms());
   if (!digest) return ReplyTierError(ctx, digest.error());
-  ctx.reply.SimpleString(HexDigest(*digest));
+  ctx.reply.SimpleString(BytesInHex(*digest));
 }
 
 void DebugDigestValue(CommandContext& ctx) {
@@ -73,7 +74,7 @@ void DebugDigestValue(CommandContext& ctx) {
       if (const memtable::Entry* entry = ctx.access.Peek(key))
         digest = ValueDigest(*ctx.services.host, *entry, ctx.access.due_ms());
     });
-    ctx.reply.SimpleString(HexDigest(digest));
+    ctx.reply.SimpleString(BytesInHex(digest));
   }
 }
 
@@ -203,11 +204,7 @@ void DebugApply(CommandContext& ctx) {
 }
 
 // For tests of clients: any error that a server may answer.
-void DebugError(CommandContext& ctx) {
-  std::string text(ctx.args[2]);
-  std::ranges::replace_if(text, [](char c) { return c == '\r' || c == '\n'; }, ' ');
-  ctx.reply.Error(text);
-}
+void DebugError(CommandContext& ctx) { ctx.reply.Error(CopyWithoutBreaks(ctx.args[2])); }
 
 void DebugHelp(CommandContext& ctx) {
   static constexpr std::string_view kLines[] = {

@@ -260,16 +260,6 @@ class Sum {
 
 }  // namespace
 
-std::string HexDigest(const Digest& digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const uint8_t byte : digest) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
-  return text;
-}
-
 Digest ValueDigest(Host& host, const memtable::Entry& entry, UnixMs due_ms) {
   Digest digest{};
   MixValue(host, digest, entry, due_ms);

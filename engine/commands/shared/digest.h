@@ -16,7 +16,6 @@ namespace holdfast::commands {
 
 using Digest = std::array<uint8_t, 20>;
 
-std::string HexDigest(const Digest& digest);
 // Of a key's value and the fact that it has an expiry, not of its name.
 Digest ValueDigest(Host& host, const memtable::Entry& entry, UnixMs due_ms);
 // Shard by shard, each locked in turn, unless `locks` holds it: what is written meanwhile may or

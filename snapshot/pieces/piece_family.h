@@ -42,7 +42,7 @@ class PieceFamily {
   // The options for a file that is going to be ingested.
   const rocksdb::Options& options() const { return options_; }
 
-  // RocksDB has just ingested a table with this summary. The caller holds the landing mutex.
+  // RocksDB has just ingested a table with this summary. The caller holds the ingestion lock.
   void NoteIngested(std::string summary);
   // The table with this file name is being replaced with a repaired copy.
   void NoteRepaired(const std::string& name);

@@ -24,7 +24,7 @@ class PieceLanding {
   bool Add(uint64_t value_id, uint64_t number, std::string_view bytes);
   bool empty() const { return pieces_.empty(); }
   Status Write(const std::string& path);
-  // RocksDB has ingested the file, and the caller still holds the landing mutex.
+  // RocksDB has ingested the file, and the caller still holds the ingestion lock.
   void NoteIngested();
 
  private:

@@ -98,16 +98,16 @@ DamageContainment::ValueIds DamageContainment::SuspectValues() const {
 
 void DamageContainment::Begin() {
   for (const uint64_t value_id : database_.errors->TakeSuspectValues()) SuspectValue(value_id);
-  const MutexLock lock(database_.landing_lock.mutex());
-  HF_CHECK(!database_.landing_lock.frozen());
-  database_.landing_lock.SetContainsDamage(true);
+  const MutexLock lock(database_.ingestion_lock.mutex());
+  HF_CHECK(!database_.ingestion_lock.frozen());
+  database_.ingestion_lock.SetContainsDamage(true);
 }
 
 bool DamageContainment::Finish(bool succeeded) {
   HF_CHECK(!succeeded || (unmarked_.empty() && lost_hints_.empty()));
   {
-    const MutexLock lock(database_.landing_lock.mutex());
-    database_.landing_lock.SetContainsDamage(!lost_hints_.references.empty());
+    const MutexLock lock(database_.ingestion_lock.mutex());
+    database_.ingestion_lock.SetContainsDamage(!lost_hints_.references.empty());
   }
   // A reader names its suspect before it reports the damage, so no report is forgotten unseen.
   if (!succeeded || !database_.repairs->ForgetDamage()) return false;
@@ -134,7 +134,7 @@ Status DamageContainment::ContainSpillLog() {
   report_(fmt::format("{} records of the spill log are damaged", records.size()));
   RowLoss loss{.ranges = {}};
   {
-    const MutexLock lock(database_.landing_lock.mutex());
+    const MutexLock lock(database_.ingestion_lock.mutex());
     for (const SpillLog::Unreadable& record : records) {
       const PlaceRange range = PlaceRange::OfOrders(
           {.space = record.space, .from = record.order, .end = record.order + 1});

@@ -35,7 +35,7 @@ class StoredValueCopy {
   Status Land() {
     Landing landing(target_);
     for (const auto& [key, bytes] : parts_) landing.Put(kChunks, key, bytes);
-    const MutexLock lock(target_.landing_lock.mutex());
+    const MutexLock lock(target_.ingestion_lock.mutex());
     landing.PutPieceCounter();
     HF_TRY_STATUS(landing.Write());
     HF_TRY_STATUS(landing.Ingest());

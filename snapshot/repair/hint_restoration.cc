@@ -57,14 +57,14 @@ class HintRestoration {
       pending_.emplace_back(family, std::move(key));
   }
 
-  // The piece counter lies in `references` too. The landing mutex keeps a newer one from being
+  // The piece counter lies in `references` too. The ingestion lock keeps a newer one from being
   // overwritten.
   Status Land() {
     Landing landing(database_);
     for (const auto& [family, key] : pending_) landing.Put(family, key);
     pending_.clear();
-    const MutexLock lock(database_.landing_lock.mutex());
-    HF_CHECK(!database_.landing_lock.MayDelete());
+    const MutexLock lock(database_.ingestion_lock.mutex());
+    HF_CHECK(!database_.ingestion_lock.MayDelete());
     landing.PutPieceCounter();
     HF_TRY_STATUS(landing.Write());
     return landing.Ingest();

@@ -45,7 +45,7 @@ Status RepairLanding::Finish() {
   HF_TRY_STATUS(database_.spill->AwaitRoom());
   Landing landing(database_);
   std::vector<ColdWrite> puts;
-  const MutexLock lock(database_.landing_lock.mutex());
+  const MutexLock lock(database_.ingestion_lock.mutex());
   for (const Pending& row : rows) {
     if (!HF_TRY(condition_(row.place))) continue;
     if (row.write.erase) {

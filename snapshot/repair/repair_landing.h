@@ -19,7 +19,7 @@ namespace holdfast::snapshot {
 
 class RepairLanding {
  public:
-  // It is called with the place of a row, under the landing mutex.
+  // It is called with the place of a row, under the ingestion lock.
   using Condition = std::function<Result<bool>(std::string_view place)>;
   RepairLanding(TierDatabase& database, Condition condition)
       : database_(database), condition_(std::move(condition)) {}

@@ -3,7 +3,7 @@
 // lost entry no longer causes an error afterwards: its key looks absent, or shows an older entry.
 //
 // The tier's database owns it. One thread at a time calls Prepare, NewerKeys and Install. Prepare
-// may take the landing mutex. Errors are those of LiveTier. It is private to snapshot/.
+// may take the ingestion lock. Errors are those of LiveTier. It is private to snapshot/.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -68,7 +68,7 @@ class TableRepairs {
     const std::unique_ptr<PieceFamily>& piece_family;
     // Returns the column families with which RocksDB is opened.
     std::function<std::vector<rocksdb::ColumnFamilyDescriptor>()> descriptors;
-    std::function<Status()> store_piece_counter;  // It takes the landing mutex.
+    std::function<Status()> store_piece_counter;  // It takes the ingestion lock.
   };
 
   TableRepairs(Tier tier, const LiveTierOptions& options,

@@ -90,8 +90,8 @@ Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
                   database_.PlaceOf(kExpiries, *key, when).value_or(when + EncodeColdKey(*key)));
   }
   HF_TRY_STATUS(landing.Write());
-  const MutexLock lock(database_.landing_lock.mutex());
-  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
+  const MutexLock lock(database_.ingestion_lock.mutex());
+  if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
   return landing.Ingest();
 }
 
@@ -160,13 +160,13 @@ Result<ExpiryIndex::Swept> ExpiryIndex::Sweep(const std::string& from, size_t at
   const ExpiryTracker::Watch watch(database_.expiry, hints);
   {
     // N7: once the mutex was free, the rows of all hints that landed before the watch are visible.
-    const MutexLock lock(database_.landing_lock.mutex());
-    if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
+    const MutexLock lock(database_.ingestion_lock.mutex());
+    if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
   }
   const std::vector<size_t> stale = StaleAmong(hints);
   Landing landing(database_);
-  const MutexLock lock(database_.landing_lock.mutex());
-  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
+  const MutexLock lock(database_.ingestion_lock.mutex());
+  if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
   for (const size_t index : stale) {
     if (watch.HasLanded(index)) continue;
     landing.Erase(kExpiries, hints[index]);

@@ -27,7 +27,7 @@ class ExpiryTracker {
     Watch(const Watch&) = delete;
     Watch& operator=(const Watch&) = delete;
 
-    // The caller holds the landing mutex.
+    // The caller holds the ingestion lock.
     bool HasLanded(size_t index) const { return landed_[index]; }
 
    private:
@@ -37,7 +37,7 @@ class ExpiryTracker {
     std::vector<bool> landed_;
   };
 
-  // The changes were sorted, and have been ingested. The caller holds the landing mutex.
+  // The changes were sorted, and have been ingested. The caller holds the ingestion lock.
   void NoteIngested(const KeyBatch& changes);
   // So many ingestions have added hints.
   uint64_t landings() const { return landings_.load(); }

@@ -1,8 +1,8 @@
 // Some of the entries that the column family `references` is known to have. A large collection
 // lands again and again under the same key, and its entry needs to be written only once.
 //
-// The tier's database owns it. Any thread may call it, but it changes only under the landing mutex,
-// so only an answer that was given under that mutex stays true. It is private to snapshot/.
+// The tier's database owns it. Any thread may call it, but it changes only under the ingestion
+// lock, so only an answer that was given under that mutex stays true. It is private to snapshot/.
 #pragma once
 
 #include <cstddef>

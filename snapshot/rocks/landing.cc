@@ -36,7 +36,7 @@ Status Landing::Run(TierDatabase& database, const std::function<void(Landing&)>&
   HF_TRY_STATUS(written);
   if (!has_pieces && !landing.rows_.changes().empty()) HF_TRY_STATUS(database.spill->AwaitRoom());
   {
-    const MutexLock lock(database.landing_lock.mutex());
+    const MutexLock lock(database.ingestion_lock.mutex());
     HF_TRY_STATUS(landing.Ingest());
   }
   if (has_pieces) numbering.unlock();

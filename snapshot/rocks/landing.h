@@ -57,7 +57,7 @@ class Landing {
 
   // Builds the files.
   Status Write();
-  // The caller holds the database's landing mutex.
+  // The caller holds the database's ingestion lock.
   Status Ingest();
 
  private:

@@ -215,14 +215,14 @@ void LiveTier::SetMemoryLimit(uint64_t bytes) {
 }
 
 void LiveTier::Freeze() {
-  const MutexLock lock(database_->landing_lock.mutex());
-  database_->landing_lock.SetFrozen(true);
+  const MutexLock lock(database_->ingestion_lock.mutex());
+  database_->ingestion_lock.SetFrozen(true);
   database_->spill->Freeze();
 }
 
 void LiveTier::Thaw() {
-  const MutexLock lock(database_->landing_lock.mutex());
-  database_->landing_lock.SetFrozen(false);
+  const MutexLock lock(database_->ingestion_lock.mutex());
+  database_->ingestion_lock.SetFrozen(false);
   database_->spill->Thaw();
 }
 

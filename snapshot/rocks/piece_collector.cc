@@ -132,8 +132,8 @@ Status PieceCollector::SweepOldValues(size_t at_most) {
 }
 
 Result<SweepRoots> PieceCollector::RootsOf(const memtable::StoredValue& value) {
-  const MutexLock no_landing(database_.landing_lock.mutex());
-  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
+  const MutexLock no_landing(database_.ingestion_lock.mutex());
+  if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
   SweepRoots roots{.next_number = database_.pieces->NextNumber(), .holds = {}, .rows = {}};
   roots.holds = value.Holds();
   const ValueSweep::Namers namers = HF_TRY(ValueSweep(database_).NamersOf(value.id()));

@@ -170,7 +170,7 @@ std::unique_ptr<TableRepairs> TierDatabase::NewRepairs(
                           .store_piece_counter =
                               [this] {
                                 HF_CHECK(pieces != nullptr);
-                                return StorePieceCounter(*this, *pieces, landing_lock);
+                                return StorePieceCounter(*this, *pieces, ingestion_lock);
                               }};
   return std::make_unique<TableRepairs>(std::move(tier), tier_options, disk);
 }

@@ -31,8 +31,8 @@
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/rocks_pieces.h"
 #include "snapshot/rocks/expiry_tracker.h"
+#include "snapshot/rocks/ingestion_lock.h"
 #include "snapshot/rocks/known_references.h"
-#include "snapshot/rocks/landing_lock.h"
 #include "snapshot/rows/row_database.h"
 
 namespace holdfast::snapshot {
@@ -82,7 +82,7 @@ struct TierDatabase : RowDatabase {
   ExpiryTracker expiry;
   std::unique_ptr<PieceCleaner> piece_cleaner;  // It is null in a database that is only read.
   std::atomic<uint64_t> piece_bytes_landed{0};
-  LandingLock landing_lock;
+  IngestionLock ingestion_lock;
   // A landing holds it from the numbering of its pieces to their ingestion. It is taken first.
   std::mutex numbering_mutex;
 

@@ -11,7 +11,7 @@
 #include "snapshot/format/column_families.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/rocks_pieces.h"
-#include "snapshot/rocks/landing_lock.h"
+#include "snapshot/rocks/ingestion_lock.h"
 #include "snapshot/sstable/table_layout.h"
 
 namespace holdfast::snapshot {
@@ -47,10 +47,10 @@ uint64_t PieceNumberAboveChunks(const RocksHandles& rocks) {
 }
 
 Status StorePieceCounter(RocksHandles& rocks, const RocksPieces& pieces,
-                         LandingLock& landing_lock) {
+                         IngestionLock& ingestion_lock) {
   const std::string path = rocks.NewLandingPath();
   // With the lock, no landing can store a higher counter that this one would replace.
-  const MutexLock lock(landing_lock.mutex());
+  const MutexLock lock(ingestion_lock.mutex());
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(rocks.options), rocks.landing,
                               rocks.family(kReferences), false);
   rocksdb::Status status = file.Open(path);

@@ -10,7 +10,7 @@
 
 namespace holdfast::snapshot {
 
-class LandingLock;
+class IngestionLock;
 class RocksPieces;
 struct RocksHandles;
 
@@ -19,6 +19,7 @@ uint64_t ValueIdAboveTables(const RocksHandles& rocks);
 // Returns a number above those of the pieces in `chunks`, which takes the place of a lost counter.
 uint64_t PieceNumberAboveChunks(const RocksHandles& rocks);
 // Stores the counter again, so that the next start does not depend on a damaged table for it.
-Status StorePieceCounter(RocksHandles& rocks, const RocksPieces& pieces, LandingLock& landing_lock);
+Status StorePieceCounter(RocksHandles& rocks, const RocksPieces& pieces,
+                         IngestionLock& ingestion_lock);
 
 }  // namespace holdfast::snapshot

@@ -76,9 +76,9 @@ Status ValueSweep::LookForLostRows(uint64_t value_id) {
   if (HF_TRY(NamersOf(value_id)).stale_hints.empty()) return {};
   Landing landing(database_);
   // A row may have landed under such a name since then, so they are checked again under the lock.
-  const MutexLock lock(database_.landing_lock.mutex());
+  const MutexLock lock(database_.ingestion_lock.mutex());
   const Namers namers = HF_TRY(NamersOf(value_id));
-  if (namers.rows.empty() || !database_.landing_lock.MayDelete()) return {};
+  if (namers.rows.empty() || !database_.ingestion_lock.MayDelete()) return {};
   for (const std::string& hint : namers.stale_hints) landing.Erase(kReferences, hint);
   database_.garbage->NoteUnknownGarbage(value_id);
   HF_TRY_STATUS(landing.Write());
@@ -145,8 +145,8 @@ Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
   Landing landing(database_);
   std::vector<Found> freed;
   // Or the chunks of a value might be there, and its row and references not yet.
-  const MutexLock lock(database_.landing_lock.mutex());
-  if (!database_.landing_lock.MayDelete()) return SnapshotIsLinking();
+  const MutexLock lock(database_.ingestion_lock.mutex());
+  if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
   for (const Found& suspect : suspects) {
     const uint64_t value_id = suspect.value_id;
     std::vector<std::string> references;
@@ -175,7 +175,7 @@ Status ValueSweep::Free(std::span<const Found> values, Landing& landing) {
            values[count].in_chunks == first.in_chunks)
       ++count;
     const uint64_t end_id = first.value_id + count;
-    HF_CHECK(database_.landing_lock.MayDelete() && first.value_id != 0);
+    HF_CHECK(database_.ingestion_lock.MayDelete() && first.value_id != 0);
     database_.values_freed.fetch_add(count);
     database_.garbage->Forget(first.value_id, end_id);
     database_.piece_family->tables().MarkValues(first.value_id, end_id);

@@ -44,7 +44,7 @@ class ValueSweep {
 
   Found NextValue(rocksdb::Iterator& chunks, uint64_t from);
   Status Free(std::span<const Found> values, Landing& landing)
-      HF_REQUIRES(database_.landing_lock.mutex());
+      HF_REQUIRES(database_.ingestion_lock.mutex());
   Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
   Status LookForLostRows(uint64_t value_id);
   uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,

@@ -38,7 +38,7 @@ class DamageLedger {
   void Activate() { version_.fetch_add(1, std::memory_order_acq_rel); }
   // Takes over the record of the checkpoint, before the tier is used.
   void Restore(DamageRecord record) HF_EXCLUDES(mutex_);
-  // The caller holds the landing mutex.
+  // The caller holds the ingestion lock.
   void NoteLanded(const KeyBatch& rows) HF_EXCLUDES(mutex_);
 
   // Whether the place may have had a row that is lost. It does not look at markers.

@@ -74,7 +74,7 @@ class SpillLog {
   // Reads the whole log.
   Result<std::vector<Unreadable>> FindUnreadable() const;
   // Whether the record is still in the log, and no later one has its position. The caller holds the
-  // landing mutex.
+  // ingestion lock.
   bool IsNewest(const Unreadable& record) const;
   // The log goes on without the record, so reads of its key find an older row.
   void GiveUp(const Unreadable& record);

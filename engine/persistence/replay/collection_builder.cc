@@ -62,10 +62,10 @@ class ColdTreeFiller {
   // The hand spares a used page once, and takes a node only after its children.
   void Evict() {
     constexpr int kLaps = 3;
-    memtable::ShedResult result;
+    memtable::EvictedPages result;
     for (int lap = 0; lap < kLaps; ++lap) {
       for (uint64_t hand = 0; hand < tree_.items();)
-        memtable::TreeResidency(tree_).Shed(hand, result);
+        memtable::TreeResidency(tree_).EvictPages(hand, result);
     }
   }
 

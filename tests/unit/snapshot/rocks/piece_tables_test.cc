@@ -92,7 +92,7 @@ class PieceTablesTest : public testing::Test {
     }
     const std::string path = database_->NewLandingPath();
     HF_TRY_STATUS(landing.Write(path));
-    const MutexLock lock(database_->landing_lock.mutex());
+    const MutexLock lock(database_->ingestion_lock.mutex());
     HF_TRY_STATUS(database_->Ingest({FileToIngest(database_->piece_family->handle(), path)}));
     landing.NoteIngested();
     for (const auto& [number, piece] : added) EXPECT_TRUE(live_.emplace(number, piece).second);

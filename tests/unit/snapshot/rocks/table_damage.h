@@ -126,7 +126,7 @@ class TableDamageTest : public testing::Test {
     }
     const std::string path = database_->NewLandingPath();
     EXPECT_TRUE(landing.Write(path));
-    const MutexLock lock(database_->landing_lock.mutex());
+    const MutexLock lock(database_->ingestion_lock.mutex());
     EXPECT_TRUE(database_->Ingest({FileToIngest(database_->piece_family->handle(), path)}));
     landing.NoteIngested();
     return NewestTable();

@@ -524,8 +524,8 @@ TEST_F(TableRepairsTest, NoIdOrPieceNumberIsUsedAgainAfterDamage) {
   ASSERT_TRUE(repairs().Install(repair, {}));
   const PlaceRange lost{.first = repair.spans.at(0).first, .last = repair.spans.at(0).last};
   {
-    const MutexLock lock(database_->landing_lock.mutex());
-    database_->landing_lock.SetContainsDamage(true);
+    const MutexLock lock(database_->ingestion_lock.mutex());
+    database_->ingestion_lock.SetContainsDamage(true);
   }
   ASSERT_TRUE(RestoreHints(*database_, {.expiries = {}, .references = {lost}}));
   Restart();

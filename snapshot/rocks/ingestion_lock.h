@@ -1,4 +1,4 @@
-// The landing mutex, and the two states in which the tier must not delete anything (N8).
+// The ingestion lock, and the two states in which the tier must not delete anything (N8).
 //
 // The mutex is held while files are ingested. Readers see a landing one column family at a time, so
 // a caller that concludes from one family what another lacks has to hold the mutex too.
@@ -12,7 +12,7 @@
 
 namespace holdfast::snapshot {
 
-class LandingLock {
+class IngestionLock {
  public:
   Mutex& mutex() HF_THREAD_ANNOTATION(lock_returned(mutex_)) { return mutex_; }
 
@@ -30,7 +30,7 @@ class LandingLock {
   bool contains_damage_ HF_GUARDED_BY(mutex_) = false;
 };
 
-// The error of a deletion that has to wait for a snapshot (LandingLock::MayDelete).
+// The error of a deletion that has to wait for a snapshot (IngestionLock::MayDelete).
 inline std::unexpected<Error> SnapshotIsLinking() {
   return MakeError(ErrorCode::kBusy, "a snapshot is linking the tables of the cold tier");
 }

@@ -1,7 +1,6 @@
 #include "eviction/victim_pool.h"
 
 #include <array>
-#include <span>
 
 #include "holdfast/check.h"
 

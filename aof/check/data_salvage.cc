@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <span>
 #include <utility>
-#include <vector>
 
 #include "aof/check/log_target.h"
 #include "aof/read/salvage_files.h"

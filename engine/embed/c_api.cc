@@ -1,12 +1,10 @@
 // holdfast/c.h over holdfast/db.h.
-#include <atomic>
 #include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "engine/embed/c_guard.h"
 #include "engine/embed/c_handles.h"

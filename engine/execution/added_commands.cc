@@ -16,7 +16,6 @@
 #include "engine/execution/stages/reply_sinks.h"
 #include "engine/execution/stages/whole_reply.h"
 #include "engine/script/host.h"
-#include "holdfast/check.h"
 
 namespace holdfast {
 

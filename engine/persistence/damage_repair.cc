@@ -16,7 +16,6 @@
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
-#include "holdfast/check.h"
 #include "snapshot/repair/damaged_rows.h"
 
 namespace holdfast {

@@ -14,7 +14,6 @@
 #include "engine/persistence/directory/log_catalog.h"
 #include "engine/tier/cold_tier.h"
 #include "engine/tier/tier_repair.h"
-#include "holdfast/check.h"
 #include "snapshot/env/copy_file.h"
 #include "snapshot/rdb/rdb_preamble.h"
 #include "snapshot/repair/damaged_rows.h"

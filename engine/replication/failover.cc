@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <string>
 
 #include "engine/core/change_feed.h"
 #include "engine/core/core.h"

@@ -6,7 +6,6 @@
 #include <memory>
 #include <ranges>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <lua5.1/lua.hpp>
-#include <string>
 
 namespace holdfast::script {
 namespace {

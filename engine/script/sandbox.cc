@@ -14,7 +14,6 @@
 #include "engine/script/redis_functions.h"
 #include "engine/script/registration.h"
 #include "engine/script/strings.h"
-#include "holdfast/check.h"
 
 namespace holdfast::script {
 namespace {

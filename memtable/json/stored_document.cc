@@ -1,6 +1,5 @@
 #include "memtable/json/stored_document.h"
 
-#include <memory>
 #include <string_view>
 #include <utility>
 

@@ -1,6 +1,5 @@
 #include "memtable/json/text_parser.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 

@@ -4,7 +4,6 @@
 #include <functional>
 #include <optional>
 #include <queue>
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -1,7 +1,6 @@
 // Entries of collections: a run grows and shrinks where it lies, moves to a block of its own and
 // back, and gives way to a tree.
 #include <cstring>
-#include <utility>
 
 #include "holdfast/check.h"
 #include "memtable/entry_builder.h"

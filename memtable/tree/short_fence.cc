@@ -1,7 +1,6 @@
 #include "memtable/tree/short_fence.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "holdfast/check.h"
 #include "memtable/run.h"

@@ -1,7 +1,5 @@
 #include "server/net/client_memory.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <bit>
 #include <string>

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <set>
-#include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/compression/row_packer.h"

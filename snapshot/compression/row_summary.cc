@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/compression/row_table.h"

@@ -1,6 +1,5 @@
 #include "snapshot/pieces/piece_family.h"
 
-#include <fmt/core.h>
 #include <rocksdb/compaction_filter.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/listener.h>

@@ -1,7 +1,6 @@
 #include "snapshot/repair/stored_parts.h"
 
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "holdfast/check.h"

@@ -1,7 +1,6 @@
 #include "snapshot/repair/table_losses.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "holdfast/check.h"

@@ -5,7 +5,6 @@
 #include <zstd_errors.h>
 
 #include <algorithm>
-#include <optional>
 
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstring>
-#include <optional>
 #include <span>
 #include <utility>
 

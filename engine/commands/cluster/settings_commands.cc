@@ -1,7 +1,6 @@
 // The commands that raise a cluster's level and publish its shared settings.
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -1,7 +1,6 @@
 // HGETEX, HSETEX and HGETDEL: fields that are read or set, and at once given an expiry or deleted.
 // Replies and errors are those of Valkey 9.1. Logged is what it comes to: HSET, HPEXPIREAT,
 // HPERSIST, HDEL.
-#include <algorithm>
 #include <vector>
 
 #include "engine/commands/arguments.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "holdfast/check.h"
 #include "holdfast/number.h"
 #include "memtable/json/rebuilder.h"
 

@@ -1,5 +1,4 @@
 // JSON.GET, JSON.MGET and JSON.RESP, which reply with whole values.
-#include <span>
 #include <unordered_set>
 #include <vector>
 

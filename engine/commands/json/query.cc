@@ -1,6 +1,5 @@
 #include "engine/commands/json/query.h"
 
-#include <memory>
 #include <new>
 #include <vector>
 

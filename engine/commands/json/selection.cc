@@ -1,7 +1,6 @@
 #include "engine/commands/json/selection.h"
 
 #include <algorithm>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>

@@ -1,6 +1,5 @@
 // WAIT and WAITAOF. In a cluster, the replicas are the other members.
 #include <optional>
-#include <string_view>
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/cluster_node.h"

@@ -9,7 +9,6 @@
 #include "engine/commands/sharded_view.h"
 #include "engine/script/library.h"
 #include "engine/support/printable.h"
-#include "holdfast/check.h"
 #include "holdfast/glob.h"
 #include "memtable/rdb/payload.h"
 

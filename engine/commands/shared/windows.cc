@@ -1,7 +1,5 @@
 #include "engine/commands/shared/windows.h"
 
-#include <utility>
-
 #include "engine/commands/shared/recording_sink.h"
 #include "engine/commands/shared/sources.h"
 #include "engine/commands/shared/tier_error.h"

@@ -1,6 +1,5 @@
 // Changes of single members.
 #include <cmath>
-#include <vector>
 
 #include "engine/commands/shared/collections.h"
 #include "engine/commands/sorted_set/add_request.h"

@@ -1,7 +1,6 @@
 // Entries that come and go.
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
 #include "engine/commands/arguments.h"
 #include "engine/commands/shared/collections.h"

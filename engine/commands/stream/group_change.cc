@@ -1,7 +1,6 @@
 #include "engine/commands/stream/group_change.h"
 
 #include <algorithm>
-#include <string>
 #include <vector>
 
 #include "holdfast/check.h"

@@ -1,7 +1,6 @@
 #include "engine/execution/cluster/role_gate.h"
 
 #include <algorithm>
-#include <string_view>
 #include <thread>
 #include <utility>
 

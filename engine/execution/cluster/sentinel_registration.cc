@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <string>
 
 #include "engine/commands/cluster/sentinel.h"
 #include "engine/core/core.h"

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <functional>
-#include <utility>
 
 #include "engine/commands/sharded_view.h"
 #include "engine/core/map_keeper.h"

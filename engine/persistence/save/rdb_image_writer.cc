@@ -1,7 +1,5 @@
 #include "engine/persistence/save/rdb_image_writer.h"
 
-#include <fmt/core.h>
-
 #include <chrono>
 #include <filesystem>
 #include <optional>

@@ -3,7 +3,6 @@
 #include <lua5.1/lua.hpp>
 #include <new>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "engine/script/libraries/guards.h"

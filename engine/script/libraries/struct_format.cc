@@ -1,7 +1,6 @@
 #include "engine/script/libraries/struct_format.h"
 
 #include <algorithm>
-#include <limits>
 #include <lua5.1/lua.hpp>
 #include <string_view>
 

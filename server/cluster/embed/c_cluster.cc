@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <utility>
 
 #include "engine/embed/c_guard.h"
 #include "engine/embed/c_handles.h"

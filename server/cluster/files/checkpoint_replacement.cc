@@ -1,7 +1,6 @@
 #include "server/cluster/files/checkpoint_replacement.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "aof/format/manifest.h"

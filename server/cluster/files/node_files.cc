@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "aof/format/crc32c.h"
 #include "engine/support/parse_text.h"

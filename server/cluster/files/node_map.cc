@@ -1,7 +1,6 @@
 #include "server/cluster/files/node_map.h"
 
 #include <cstdint>
-#include <string>
 #include <vector>
 
 #include "aof/check/node_history.h"

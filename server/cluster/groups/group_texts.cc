@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <system_error>
 #include <utility>
 
 #include "aof/format/request_parser.h"

@@ -1,7 +1,5 @@
 #include "server/cluster/groups/settings_writer.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <optional>
 #include <span>

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <string>
 
 #include "engine/commands/sort/handlers.h"
 #include "engine/support/printable.h"

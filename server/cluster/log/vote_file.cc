@@ -4,7 +4,6 @@
 
 #include <optional>
 #include <string_view>
-#include <utility>
 
 #include "aof/format/crc32c.h"
 #include "engine/support/parse_text.h"

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "holdfast/check.h"
 #include "server/cluster/shard/message_text.h"

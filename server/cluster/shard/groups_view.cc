@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include "engine/commands/slot_map.h"
 #include "server/cluster/shard/message_text.h"

@@ -3,7 +3,6 @@
 #include <array>
 #include <atomic>
 #include <limits>
-#include <vector>
 
 #include "aof/format/request_parser.h"
 #include "engine/acl/sessions.h"

@@ -15,8 +15,8 @@
 #include "engine/commands/persistence.h"
 #include "engine/commands/scripts.h"
 #include "engine/core/group_memory_limit.h"
-#include "engine/digest.h"
 #include "engine/store.h"
+#include "engine/support/digest.h"
 #include "engine/tier/cold_tier.h"
 
 // jemalloc's control interface, if the program is linked with it.

@@ -25,7 +25,7 @@ file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
 list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
                    ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
                    ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
-                   ${PROJECT_SOURCE_DIR}/engine/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
+                   ${PROJECT_SOURCE_DIR}/engine/support/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
 add_library(fuzz_scripts STATIC ${script_sources} ${needed})
 target_include_directories(fuzz_scripts PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/engine/include)

@@ -7,7 +7,7 @@
 #include "engine/commands/cluster_node.h"
 #include "engine/commands/scripts.h"
 #include "engine/commands/shared/digest.h"
-#include "engine/digest.h"
+#include "engine/support/digest.h"
 #include "holdfast/text.h"
 
 namespace holdfast::server {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/digest.h"
+#include "engine/support/digest.h"
 #include "holdfast/db.h"
 #include "tests/unit/aof/small_disk.h"
 #include "tests/unit/engine/cold_store_fixture.h"

@@ -7,9 +7,9 @@
 #include <span>
 #include <string>
 
-#include "engine/digest.h"
 #include "engine/script/interpreter.h"
 #include "engine/script/strings.h"
+#include "engine/support/digest.h"
 #include "holdfast/random.h"
 
 namespace holdfast::script {

@@ -1,6 +1,6 @@
 #include "tests/unit/engine/script/script_fixture.h"
 
-#include "engine/digest.h"
+#include "engine/support/digest.h"
 #include "holdfast/double_text.h"
 #include "holdfast/text.h"
 

@@ -1,4 +1,4 @@
-#include "engine/digest.h"
+#include "engine/support/digest.h"
 
 #include <openssl/evp.h>
 

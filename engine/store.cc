@@ -7,6 +7,7 @@
 #include "engine/acl/default_password.h"
 #include "engine/acl/user_file.h"
 #include "engine/commands/shared/info_view.h"
+#include "engine/core/change_feed.h"
 #include "engine/core/cluster_role.h"
 #include "engine/core/map_keeper.h"
 #include "engine/core/settings_keeper.h"
@@ -38,13 +39,6 @@ namespace holdfast {
 namespace {
 
 // The name of one run of the store: 40 digits, as Redis has it.
-std::string RandomHex(RandomSource& random) {
-  std::string text;
-  while (text.size() < 40) text += fmt::format("{:016x}", random.NextRandom());
-  text.resize(40);
-  return text;
-}
-
 bool WantsSpill(const config::Config& config) {
   return config.Enum<config::EvictionAction>("eviction-action") == config::EvictionAction::kSpill;
 }
@@ -191,7 +185,7 @@ void Store::FillServices() {
                       ReplySink& reply) { return execution_->applier().Apply(stamp, args, reply); },
       .placement = nullptr,
       .started_ms = core_.clock().MonotonicMs(),
-      .run_id = RandomHex(core_.random()),
+      .run_id = NewStreamId(core_.random()),
       .supervised = std::string(core_.parts().supervised)};
   if (core_.role() == nullptr) return;
   // These two write without passing the checks of the store's role.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "engine/commands/spec/version.h"
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "server/backtrace.h"
 
@@ -140,9 +141,7 @@ void CrashReport::Write(const siginfo_t& info) const {
 void CrashReport::WriteStderrTail() const {
   StderrTail::Buffer buffer{};
   for (std::string_view text = stderr_tail_.Read(buffer); !text.empty();) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    WriteFormatted(log_, "Standard error: {}", line);
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    WriteFormatted(log_, "Standard error: {}", TakeUntil(text, "\n"));
   }
 }
 

@@ -1,7 +1,5 @@
 #include "engine/execution/script_scheduler.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <chrono>
 #include <thread>
@@ -13,20 +11,10 @@
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
+#include "engine/support/digest.h"
 #include "holdfast/check.h"
 
 namespace holdfast {
-namespace {
-
-std::array<uint8_t, 20> Sha1(std::string_view bytes) {
-  std::array<uint8_t, 20> digest{};
-  unsigned size = 0;
-  HF_CHECK(EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha1(), nullptr) == 1 &&
-           size == digest.size());
-  return digest;
-}
-
-}  // namespace
 
 ScriptScheduler::ScriptScheduler(Execution& execution)
     : core_(execution.core()),

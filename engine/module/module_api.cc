@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/c.h"
 #include "holdfast/text.h"
 
@@ -35,9 +36,8 @@ std::vector<std::string> WordsIn(const char* text) {
   std::vector<std::string> words;
   std::string_view rest = TextOrNone(text);
   while (!rest.empty()) {
-    const std::string_view word = rest.substr(0, rest.find(' '));
+    const std::string_view word = TakeUntil(rest, " ");
     if (!word.empty()) words.emplace_back(word);
-    rest.remove_prefix(std::min(rest.size(), word.size() + 1));
   }
   return words;
 }

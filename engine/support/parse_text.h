@@ -27,6 +27,10 @@ bool ParseNumberInto(std::string_view text, Number& number, int base = 10) {
   return parsed.has_value();
 }
 
+// Removes the text up to and including the first separator, or all of it if there is none. Returns
+// the part before the separator.
+std::string_view TakeUntil(std::string_view& text, std::string_view separator);
+
 // Returns the value of the first line "name:value" in a reply to INFO or CLUSTER INFO, or an empty
 // text if there is no such line.
 std::string_view FindInfoField(std::string_view info, std::string_view name);

@@ -404,7 +404,7 @@ THIRD_PARTY = (
     ThirdParty(
         "OpenSSL libcrypto",
         r"openssl/(evp|rand)\.h",
-        ("engine/support", "engine/acl", "engine/execution", "server/tls"),
+        ("engine/support", "engine/acl", "server/tls"),
         True,
     ),
     ThirdParty("OpenSSL libssl", r"openssl/(?!evp|rand).*", ("server/tls",), True),

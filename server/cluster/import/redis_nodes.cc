@@ -4,22 +4,17 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/number.h"
 
 namespace holdfast::cluster {
 namespace {
 
-std::string_view TakeRedisPart(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), part.size() + 1));
-  return part;
-}
-
 // The word has the form HOST:PORT@BUS-PORT,NAME, of which all after the port may be missing.
 bool ReadRedisAddress(std::string_view word, RedisNode& node) {
   std::string_view names = word;
-  TakeRedisPart(names, ',');
-  if (const auto name = TakeRedisPart(names, ','); commands::IsHostName(name)) node.hostname = name;
+  TakeUntil(names, ",");
+  if (const auto name = TakeUntil(names, ","); commands::IsHostName(name)) node.hostname = name;
   commands::Endpoint& endpoint = node.endpoint;
   word = word.substr(0, word.find_first_of("@,"));
   const size_t colon = word.rfind(':');
@@ -34,7 +29,7 @@ bool ReadRedisSlots(std::string_view word, RedisNode& node) {
     node.has_open_slots = true;
     return true;
   }
-  const int64_t first = ParseInteger(TakeRedisPart(word, '-')).value_or(-1);
+  const int64_t first = ParseInteger(TakeUntil(word, "-")).value_or(-1);
   const int64_t last = word.empty() ? first : ParseInteger(word).value_or(-1);
   if (first < 0 || last < first || last >= int64_t{memtable::kSlotCount}) return false;
   const SlotSet range =
@@ -45,13 +40,13 @@ bool ReadRedisSlots(std::string_view word, RedisNode& node) {
 
 bool ReadRedisNode(std::string_view line, RedisNode& node) {
   constexpr int kWordsBeforeSlots = 6;
-  node.id = TakeRedisPart(line, ' ');
-  if (!ReadRedisAddress(TakeRedisPart(line, ' '), node)) return false;
+  node.id = TakeUntil(line, " ");
+  if (!ReadRedisAddress(TakeUntil(line, " "), node)) return false;
   for (int i = 0; i < kWordsBeforeSlots; ++i) {
-    if (TakeRedisPart(line, ' ').empty()) return false;
+    if (TakeUntil(line, " ").empty()) return false;
   }
   while (!line.empty()) {
-    if (!ReadRedisSlots(TakeRedisPart(line, ' '), node)) return false;
+    if (!ReadRedisSlots(TakeUntil(line, " "), node)) return false;
   }
   return true;
 }
@@ -62,8 +57,7 @@ Result<std::vector<RedisNode>> ParseRedisNodes(std::string_view text) {
   constexpr size_t kMostNodes = 4096;
   std::vector<RedisNode> nodes;
   while (!text.empty()) {
-    if (nodes.size() == kMostNodes ||
-        !ReadRedisNode(TakeRedisPart(text, '\n'), nodes.emplace_back()))
+    if (nodes.size() == kMostNodes || !ReadRedisNode(TakeUntil(text, "\n"), nodes.emplace_back()))
       return MakeError(ErrorCode::kCorruption, "its reply to CLUSTER NODES is not valid");
   }
   std::ranges::sort(nodes, {}, &RedisNode::id);

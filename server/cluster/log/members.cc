@@ -20,12 +20,6 @@ constexpr size_t kMostHostBytes = 253;
 constexpr uint16_t kHighestSlot = 16383;
 
 // Takes the text up to the next `separator`, or all of it, from the front of `rest`.
-std::string_view TakeNoteField(std::string_view& rest, std::string_view separator) {
-  const std::string_view field = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(rest.size(), field.size() + separator.size()));
-  return field;
-}
-
 // Returns 0 for text that is not a number. The comparison with the formatted note rejects it later.
 template <typename Number>
 Number NoteNumber(std::string_view text, int base = 10) {
@@ -33,16 +27,16 @@ Number NoteNumber(std::string_view text, int base = 10) {
 }
 
 void ReadNoteLine(std::string_view line, Members& members) {
-  const std::string_view name = TakeNoteField(line, " ");
+  const std::string_view name = TakeUntil(line, " ");
   if (name == "#HF:slots") {
-    members.first_slot = NoteNumber<uint16_t>(TakeNoteField(line, "-"));
+    members.first_slot = NoteNumber<uint16_t>(TakeUntil(line, "-"));
     members.last_slot = NoteNumber<uint16_t>(line);
   } else if (name == "#HF:member") {
     Member member;
-    member.id = NoteNumber<NodeId>(TakeNoteField(line, " "), 16);
-    member.votes = TakeNoteField(line, " ") == "voter";
-    member.address.host = TakeNoteField(line, " ");
-    member.address.port = NoteNumber<uint16_t>(TakeNoteField(line, " "));
+    member.id = NoteNumber<NodeId>(TakeUntil(line, " "), 16);
+    member.votes = TakeUntil(line, " ") == "voter";
+    member.address.host = TakeUntil(line, " ");
+    member.address.port = NoteNumber<uint16_t>(TakeUntil(line, " "));
     member.address.peer_port = NoteNumber<uint16_t>(line);
     members.list.push_back(std::move(member));
   } else if (name == "#HF:removed") {
@@ -130,7 +124,7 @@ Result<Members> ParseMembersNote(std::string_view payload) {
   if (payload.size() > kMostNoteBytes) return invalid("it is too long");
   Members members;
   for (std::string_view rest = payload; !rest.empty();) {
-    ReadNoteLine(TakeNoteField(rest, "\r\n"), members);
+    ReadNoteLine(TakeUntil(rest, "\r\n"), members);
   }
   // Only what the formatter writes is accepted, so the lines can be read leniently.
   if (FormatMembersNote(members) != payload) return invalid("it is malformed");

@@ -1,6 +1,5 @@
 #include "engine/script/command_registration.h"
 
-#include <algorithm>
 #include <lua5.1/lua.hpp>
 #include <string>
 #include <string_view>

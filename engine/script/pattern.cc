@@ -1,7 +1,6 @@
 #include "engine/script/pattern.h"
 
 #include <cctype>
-#include <cstring>
 #include <lua5.1/lua.hpp>
 
 #include "engine/script/interpreter.h"

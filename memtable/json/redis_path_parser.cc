@@ -1,7 +1,6 @@
 // Redis reports the furthest position at which a construct failed to begin, and lists the
 // constructs that it tried there. This parser tries them in the same order, so that its messages
 // are the same.
-#include <algorithm>
 #include <charconv>
 #include <iterator>
 #include <limits>

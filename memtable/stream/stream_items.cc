@@ -1,6 +1,5 @@
 #include "memtable/stream/stream_items.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <string>

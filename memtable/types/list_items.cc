@@ -1,6 +1,5 @@
 #include "memtable/types/list_items.h"
 
-#include <algorithm>
 #include <cstring>
 #include <string>
 #include <utility>

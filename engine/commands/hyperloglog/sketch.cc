@@ -1,7 +1,6 @@
 #include "engine/commands/hyperloglog/sketch.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "holdfast/check.h"
 

@@ -14,7 +14,7 @@ namespace holdfast::acl {
 namespace {
 
 using Json = nlohmann::json;
-using Kind = YamlDocument::Node::Kind;
+using NodeKind = YamlDocument::Node::Kind;
 
 constexpr std::string_view kWhiteSpace = " \t\r\n";
 
@@ -94,8 +94,8 @@ class JsonReader final : public nlohmann::json_sax<Json> {
   bool string(std::string& text) override { return Add(text); }
   bool key(std::string& text) override { return Add(text); }
   bool binary(binary_t& /*value*/) override { return false; }  // JSON text has no such values.
-  bool start_object(size_t /*size*/) override { return Check(AtLine().Open(Kind::kMap)); }
-  bool start_array(size_t /*size*/) override { return Check(AtLine().Open(Kind::kList)); }
+  bool start_object(size_t /*size*/) override { return Check(AtLine().Open(NodeKind::kMap)); }
+  bool start_array(size_t /*size*/) override { return Check(AtLine().Open(NodeKind::kList)); }
   bool end_object() override { return Close(); }
   bool end_array() override { return Close(); }
   bool parse_error(size_t /*position*/, const std::string& /*token*/,

@@ -85,7 +85,7 @@ const RdbCollectionForm& KnownFormOf(uint8_t rdb_type, bool of_valkey) {
 
 // In place of the length of a score's text.
 constexpr uint8_t kNotANumber = 253;
-constexpr uint8_t kInfinity = 254;
+constexpr uint8_t kInfinityCode = 254;
 constexpr uint8_t kMinusInfinity = 255;
 
 std::unexpected<Error> DamagedItem(const char* what) {
@@ -173,7 +173,7 @@ Result<double> CollectionReader::ReadScore() {
     return CheckedScore(std::bit_cast<double>(HF_TRY(in_.GetLittleEndian(sizeof(double)))));
   const uint8_t length = HF_TRY(in_.GetByte());
   if (length == kNotANumber) return DamagedItem("a score that is not a number");
-  if (length == kInfinity) return std::numeric_limits<double>::infinity();
+  if (length == kInfinityCode) return std::numeric_limits<double>::infinity();
   if (length == kMinusInfinity) return -std::numeric_limits<double>::infinity();
   value_.clear();
   for (int i = 0; i < length; ++i) value_.push_back(static_cast<char>(HF_TRY(in_.GetByte())));

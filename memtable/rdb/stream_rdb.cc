@@ -20,7 +20,7 @@ enum NodeFlag : uint8_t {
   kDeletedEntry = 1,
   kSameFields = 2,
 };
-constexpr int64_t kFixedElements = 3;  // flags, and what the id differs by
+constexpr int64_t kFixedListpackElements = 3;  // flags, and what the id differs by
 
 std::unexpected<Error> Broken(const char* what) { return MakeError(ErrorCode::kCorruption, what); }
 
@@ -54,7 +54,7 @@ void AppendEntry(ListpackWriter& node, const StreamId& first, const StreamEntry&
     if (!same) AppendCode(node, name);
     AppendCode(node, value);
   });
-  node.Append(kFixedElements + (same ? fields : 2 * fields + 1));
+  node.Append(kFixedListpackElements + (same ? fields : 2 * fields + 1));
 }
 
 // Of a block that has entries.
@@ -227,7 +227,7 @@ class NodeReader {
     if (fields <= 0 || std::cmp_greater(fields, bytes_))
       return Broken("a stream entry has an invalid number of fields");
     HF_TRY_STATUS(Elements(same ? fields : 2 * fields));
-    if (HF_TRY(Number()) != kFixedElements + (same ? fields : 2 * fields + 1))
+    if (HF_TRY(Number()) != kFixedListpackElements + (same ? fields : 2 * fields + 1))
       return Broken("a stream entry has the wrong length");
     if ((flags & kDeletedEntry) != 0) {
       ++deleted_;

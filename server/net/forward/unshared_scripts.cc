@@ -6,8 +6,8 @@
 #include "engine/acl/sessions.h"
 #include "engine/commands/cluster_node.h"
 #include "engine/commands/scripts.h"
-#include "engine/commands/shared/digest.h"
 #include "engine/support/digest.h"
+#include "engine/support/printable.h"
 #include "holdfast/text.h"
 
 namespace holdfast::server {
@@ -18,7 +18,7 @@ constexpr size_t kUnsharedEntryBytes = 160;
 
 }  // namespace
 
-std::string NameOfScript(std::string_view text) { return commands::HexDigest(Sha1(text)); }
+std::string NameOfScript(std::string_view text) { return BytesInHex(Sha1(text)); }
 
 void AppendScriptNames(const commands::CommandEntry& entry, std::span<const std::string_view> args,
                        std::vector<std::string>& names) {

@@ -7,8 +7,8 @@ COPY tools/install-packages tools/
 RUN tools/install-packages build cluster
 COPY . .
 RUN --mount=type=cache,target=/root/.cache/ccache \
-    HOLDFAST_CLUSTER=ON tools/build release holdfast-server aof-check
-RUN tools/packaging/container/collect build/release /out
+    HOLDFAST_CLUSTER=ON tools/build packaged holdfast-server aof-check
+RUN tools/packaging/container/collect build/packaged /out
 
 FROM ${BASE}
 # install-packages knows where to find a recent libraft, but the image needs only the library.

@@ -1,6 +1,6 @@
 # Compiles the sources in a few large units, with CMake's unity groups. Most of the compile time goes
 # into headers and into the templates of the standard library, and a unit pays for each of them once.
-# A further unit costs about 9 seconds on a 2 GHz Xeon, and the largest ones take about a minute.
+# Larger units than these save nothing, because the optimizer then inlines more across their files.
 #
 # The sources of a unit share their unnamed namespace, so a name that two of them define is a compile
 # error. If both do the same job, share one definition. Otherwise rename it in the newer file. A source
@@ -33,7 +33,7 @@ holdfast_unit(hot_keyspace engine/commands/string/set.cc engine/config/value_tex
               engine/execution/populate.cc snapshot/checkpoint/hot_list.cc)
 holdfast_unit(tables aof/read/log_verdict.cc engine/commands/transaction/table.cc
               engine/tier/hot_listing.cc)
-holdfast_unit(rows engine/tier/spill_all.cc snapshot/rdb/rdb_reader.cc)
+holdfast_unit(rows snapshot/rdb/rdb_reader.cc)
 holdfast_unit(storage_tests "tests/fuzz/(commands|hot_list|payload|request)_fuzz")
 holdfast_unit(apart_1_tests "tests/fuzz/(log_reader|rdb)_fuzz" tests/unit/engine/commands/generic_test
               "tests/unit/aof/(format/manifest|read/checkpoint_log|read/log_reader)_test"
@@ -55,7 +55,8 @@ holdfast_unit(hot_keyspace aof/ eviction/ "engine/(keyspace|mail|pubsub|resp|ses
 holdfast_unit(type_commands "engine/commands/(bloom|geo|json|set|sorted_set|stream)/")
 holdfast_unit(hot_memtable memtable/)
 holdfast_unit(hot_commands engine/commands/)
-holdfast_unit(hot_execution engine/core/ engine/execution/ engine/tier/)
+holdfast_unit(hot_execution engine/execution/)
+holdfast_unit(hot_tier engine/core/ engine/tier/)
 holdfast_unit(tables "snapshot/(compaction|compression|env|format|rdb|sstable)/")
 holdfast_unit(rows snapshot/)
 holdfast_unit(services engine/)

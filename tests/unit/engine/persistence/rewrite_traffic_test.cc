@@ -65,7 +65,7 @@ TEST_P(RewriteTraffic, LosesAndRepeatsNothing) {
 INSTANTIATE_TEST_SUITE_P(Seeds, RewriteTraffic, testing::Range<uint64_t>(1, 7));
 
 // Every byte that a rewrite leaves behind is needed: nothing of what it replaced stays.
-TEST(Rewrite, LeavesNoOldFiles) {
+TEST(LogRewriteFiles, LeavesNoOldFiles) {
   sim::SimulatedFileSystem disk;
   const auto db = MustOpen(disk);
   const auto session = db->NewSession();

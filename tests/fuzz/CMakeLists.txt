@@ -5,7 +5,8 @@ set(script_sources script_check.cc ../unit/engine/script/script_fixture.cc)
 
 # One program replays the seeds of all targets, so their sources can be compiled in a few units.
 if(NOT HOLDFAST_FUZZ)
-  add_executable(fuzz_replay replay_main.cc ${sources} ${script_sources})
+  # The product comes first, so that the linker keeps its optimized copies of inline functions.
+  add_executable(fuzz_replay ${HOLDFAST_OBJECTS} replay_main.cc ${sources} ${script_sources})
   holdfast_join(fuzz_replay)
   target_compile_definitions(fuzz_replay PRIVATE LLVMFuzzerTestOneInput=HF_REPLAYED_TARGET)
   target_compile_options(fuzz_replay PRIVATE "SHELL:-include tests/fuzz/replayed_targets.h")
@@ -15,6 +16,7 @@ if(NOT HOLDFAST_FUZZ)
     add_test(NAME fuzz.${name} COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/seeds/${name})
     set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 1800)
   endforeach()
+  set_tests_properties(fuzz.commands PROPERTIES COST 50)
   return()
 endif()
 

@@ -130,7 +130,7 @@ def plant_wrong_replication(group):
 
     group.verify()
     group.sentinels.remove()  # They would repair the replica.
-    other.must("REPLICAOF", other.host, other.peer_port)  # Nothing listens on this reserved port.
+    other.must("REPLICAOF", other.host, other.take_port())  # Nothing listens on this port.
     expect_lasting(group, "unconfirmed", group.check_confirmation)
     send(group, Kind.SET, State.ACKNOWLEDGED)
     group.wait("a replica has the write", lambda: confirm_one_write(group.primary))

@@ -23,7 +23,7 @@ UNITS = [
     [f"{RULES}/*.cc", "engine/commands/placement.cc", "engine/commands/slot_map.cc"],
     ["tests/cluster/shard_simulation/*.cc"],
     ["engine/config/config.cc", "engine/config/config_table.cc", "engine/config/conf_line.cc",
-     "engine/config/plain_text.cc", "engine/support/glob.cc"],
+     "engine/config/plain_text.cc", "engine/support/glob.cc", "engine/support/quoted.cc"],
     ["engine/config/list_rules.cc"],
     ["engine/config/value_text.cc"],
 ]

@@ -25,6 +25,7 @@ endif()
 file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
                                    ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc)
 list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
+                   ${PROJECT_SOURCE_DIR}/engine/support/printable.cc
                    ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
                    ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
                    ${PROJECT_SOURCE_DIR}/engine/support/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)

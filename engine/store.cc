@@ -38,7 +38,6 @@ namespace holdfast {
 
 namespace {
 
-// The name of one run of the store: 40 digits, as Redis has it.
 bool WantsSpill(const config::Config& config) {
   return config.Enum<config::EvictionAction>("eviction-action") == config::EvictionAction::kSpill;
 }

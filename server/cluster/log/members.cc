@@ -19,7 +19,6 @@ constexpr size_t kMostNoteBytes = size_t{16} << 10;
 constexpr size_t kMostHostBytes = 253;
 constexpr uint16_t kHighestSlot = 16383;
 
-// Takes the text up to the next `separator`, or all of it, from the front of `rest`.
 // Returns 0 for text that is not a number. The comparison with the formatted note rejects it later.
 template <typename Number>
 Number NoteNumber(std::string_view text, int base = 10) {

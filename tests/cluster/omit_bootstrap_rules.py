@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 DECISIONS = "server/cluster/bootstrap/bootstrap.cc"
 VOTERS = "server/cluster/raft/initial_voters.cc"
 SOURCES = [DECISIONS, VOTERS, "server/cluster/node/initial_group.cc",
-           "server/cluster/log/members.cc", "aof/format/crc32c.cc",
+           "server/cluster/log/members.cc", "aof/format/crc32c.cc", "engine/support/parse_text.cc",
            "tests/cluster/bootstrap_simulation/group_model.cc",
            "tests/cluster/bootstrap_simulation/main.cc"]
 BESIDE = "founded beside another"

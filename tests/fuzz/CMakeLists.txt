@@ -22,13 +22,11 @@ endif()
 
 # Targets named script_* run scripts. The fuzz presets compile no more for them than scripts need:
 # with all that is instrumented there, the whole engine takes far longer.
+# The linker takes only those files of engine/support that the scripts use.
 file(GLOB needed CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/script/*.cc
-                                   ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc)
-list(APPEND needed ${PROJECT_SOURCE_DIR}/engine/support/double_text.cc
-                   ${PROJECT_SOURCE_DIR}/engine/support/printable.cc
-                   ${PROJECT_SOURCE_DIR}/engine/support/quoted.cc
-                   ${PROJECT_SOURCE_DIR}/engine/support/thread_stack.cc
-                   ${PROJECT_SOURCE_DIR}/engine/support/digest.cc ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
+                                   ${PROJECT_SOURCE_DIR}/engine/script/libraries/*.cc
+                                   ${PROJECT_SOURCE_DIR}/engine/support/*.cc)
+list(APPEND needed ${PROJECT_SOURCE_DIR}/memtable/memory.cc)
 add_library(fuzz_scripts STATIC ${script_sources} ${needed})
 target_include_directories(fuzz_scripts PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/engine/include)

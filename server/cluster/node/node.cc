@@ -14,6 +14,7 @@
 #include "engine/store.h"
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
+#include "holdfast/start_thread.h"
 #include "server/cluster/files/empty_store_files.h"
 #include "server/cluster/groups/node_sharding.h"
 #include "server/cluster/node/health_monitor.h"

@@ -22,6 +22,7 @@ CTEST = """add_test(crash/planted sh -c [[echo run >>runs; echo "number $(wc -l 
 add_test(cluster/some true {root}/tests/cluster/driver.py)
 add_test(skipping sh -c "exit 77")
 add_test(hanging sleep 600)
+add_test(unbuilt {repository}/tests/timed unbuilt {root}/simulation)
 add_test(waiting sh -c "touch started; while [ -e started ]; do sleep 0.1; done")
 add_test(unit.1 sh -c [[echo "Running 0 tests $GTEST_SHARD_INDEX$1"]] {root}/unit_test)
 set_tests_properties(skipping PROPERTIES SKIP_RETURN_CODE 77)
@@ -40,7 +41,8 @@ class Project:
         self.write("tests/crash/planted_test.py", SUITE)
         self.write("tests/cluster/some_cases.py", "def case_old(): pass\n")
         self.write("tests/unit/a_test.cc", UNIT)
-        self.write("build/test/CTestTestfile.cmake", CTEST.format(root=folder))
+        self.write("build/test/CTestTestfile.cmake",
+                   CTEST.format(root=folder, repository=REPOSITORY))
         self.write("build/test/tests/unit_test_sources.txt",
                    "unit_test %s/tests/unit/a_test.cc\n" % folder)
         self.environment = {name: value for name, value in os.environ.items()
@@ -90,6 +92,12 @@ def case_wrong_selections(project):
     project.expect("--since nosuch", 1, "nosuch")
     project.expect("crash/planted crash/plantde", 1, "no test is called crash/plantde")
     project.expect("crash/planted:third", 1, "has no case 'third'")
+    project.expect("crash/planted:helper --list", 1, "has no case 'helper'")
+    project.expect("cluster/some:first --list", 1, "has no case 'first'")
+    project.expect("unbuilt --list", 1, "run tools/build test all suite_programs")
+    project.write("tests/crash/planted_test.py", 'CASES = {"third": print}\n')
+    project.expect("crash/planted:third --list", 0, "crash/planted:third")
+    project.expect("crash/planted:CASES --list", 1, "has no case 'CASES'")
     project.expect("A.Three", 1, "no test is called A.Three")
     project.expect("crash/planted --runs 0", 2, "--runs")
 

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -47,10 +48,34 @@ def parse_test(entry: dict[str, Any]) -> Test:
     # A unit test must run whichever part of its program it belongs to.
     environment = dict(setting.split("=", 1) for setting in properties.get("ENVIRONMENT", [])
                        if not re.match("GTEST_(TOTAL_SHARDS|SHARD_INDEX)=", setting))
-    return Test(entry["name"], entry.get("command", []), properties["WORKING_DIRECTORY"],
+    # ctest gives no command if the program is missing, but it does not look behind tests/timed.
+    command = entry.get("command", [])
+    if command and command[0].endswith("/tests/timed") and not shutil.which(command[2]):
+        command = []
+    return Test(entry["name"], command, properties["WORKING_DIRECTORY"],
                 environment, properties.get("TIMEOUT") or DEFAULT_TIMEOUT_S,
                 properties.get("SKIP_RETURN_CODE"), properties.get("FAIL_REGULAR_EXPRESSION", []),
                 properties.get("PASS_REGULAR_EXPRESSION", []))
+
+
+def script_of(test: Test) -> Path | None:
+    """The Python file that has the cases of a suite."""
+    scripts = [ROOT / f"tests/{test.name}_cases.py",
+               *(Path(word) for word in test.command if word.endswith(".py"))]
+    return next((script for script in scripts if script.is_file()), None)
+
+
+def has_case(script: Path, case: str) -> bool:
+    """Whether --only accepts this name. A part of the name of a `case_*` function is enough."""
+    text = script.read_text()
+    if names := re.findall(r"^def case_(\w+)", text, re.MULTILINE):
+        return any(case in name for name in names)
+    # Other suites name their cases by functions or strings, which may be in a module beside them.
+    # Only the suite knows which of those are cases, and it fails if this check misses a mistake.
+    for module in set(re.findall(r"^(?:from|import) (\w+)", text, re.MULTILINE)) - {"harness"}:
+        for file in (*script.parent.glob(f"{module}.py"), *script.parent.glob(f"{module}/*.py")):
+            text += file.read_text()
+    return bool(re.search(rf'(def |def case_|"){re.escape(case)}\b', text))
 
 
 def changed_test_files(since: str) -> Iterator[tuple[str, str]]:
@@ -85,14 +110,12 @@ class Catalogue:
             raise SelectionError(f"no test is called {name}")
         test = self.tests[suite]
         if not test.command:
-            raise SelectionError(f"{suite} is not built; run tools/build test")
+            raise SelectionError(f"{suite} is not built; run tools/build test all suite_programs")
         if not colon:
             return [test]
-        # Only the suite knows its cases for certain. It fails if this rough check misses a mistake.
         case = case.removeprefix("case_")
-        folders = {Path(word).parent for word in test.command if word.endswith(".py")}
-        if not case or not any(case in script.read_text()
-                               for folder in folders for script in folder.rglob("*.py")):
+        script = script_of(test)
+        if not case or not script or not has_case(script, case):
             raise SelectionError(f"{suite} has no case {case!r}")
         return [replace(test, name=f"{suite}:{case}", command=[*test.command, "--only", case])]
 

@@ -47,6 +47,7 @@ holdfast_unit(apart_2_tests tests/unit/aof/read/log_recovery_test
 
 # The library `holdfast`.
 holdfast_unit(hot_execution "engine/acl/(selector|sessions|user)[.]")
+holdfast_unit(hot_tier engine/config/config.cc engine/system_clock.cc)  # Requests call these two.
 holdfast_unit(light_admin engine/acl/ engine/config/ engine/module/
               "engine/commands/(acl|cluster|module|server)/")
 holdfast_unit(light_files aof/check/ engine/scratch/ "engine/[a-z_]+[.]" snapshot/checkpoint/

@@ -98,10 +98,11 @@ target_include_directories(holdfast_monitor SYSTEM PRIVATE ${HOLDFAST_BOOST_INCL
 target_link_libraries(holdfast_monitor PUBLIC holdfast_net holdfast_process PRIVATE fmt::fmt)
 
 # The linker keeps the first copy of each inline function, so the fully optimized objects come first.
-set(hot_objects "$<FILTER:$<TARGET_OBJECTS:holdfast_objects>,EXCLUDE,UnifiedSource_light_>")
-add_executable(holdfast-server ${hot_objects} $<TARGET_OBJECTS:holdfast_net_objects> main.cc
-                               allocator.cc backtrace.cc crash_report.cc node_service.cc
-                               signal_stack.cc stderr_tail.cc ${CLUSTER_CLI_SOURCES})
+set(hot_objects "$<FILTER:$<TARGET_OBJECTS:holdfast_objects>,EXCLUDE,UnifiedSource_light_>"
+                $<TARGET_OBJECTS:holdfast_net_objects>
+                "$<FILTER:$<TARGET_OBJECTS:holdfast_cluster_objects>,EXCLUDE,UnifiedSource_light_>")
+add_executable(holdfast-server ${hot_objects} main.cc allocator.cc backtrace.cc crash_report.cc
+                               node_service.cc signal_stack.cc stderr_tail.cc ${CLUSTER_CLI_SOURCES})
 holdfast_join(holdfast-server)
 target_link_libraries(holdfast-server PRIVATE holdfast_cluster holdfast_monitor holdfast_process
                                               fmt::fmt)

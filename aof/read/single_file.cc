@@ -14,10 +14,6 @@ namespace {
 
 constexpr size_t kScanBytes = size_t{64} << 10;
 
-Result<bool> IsRegularFile(FileSystem& fs, const std::string& path) {
-  return HF_TRY(fs.Exists(path)) && !HF_TRY(fs.IsDirectory(path));
-}
-
 Result<bool> NothingWasLogged(FileSystem& fs, const LogLocation& location) {
   HF_CHECK(!location.checkpoint && !location.manifest.base);
   for (const LogSource& source : location.sources) {
@@ -39,6 +35,10 @@ Status RemoveUnwrittenFiles(FileSystem& fs, const std::string& directory,
 }
 
 }  // namespace
+
+Result<bool> IsRegularFile(FileSystem& fs, const std::string& path) {
+  return HF_TRY(fs.Exists(path)) && !HF_TRY(fs.IsDirectory(path));
+}
 
 Result<bool> IsUnwritten(FileSystem& fs, const std::string& path) {
   const auto file = HF_TRY(fs.Open(path, {}));

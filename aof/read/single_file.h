@@ -41,6 +41,8 @@ Result<std::optional<std::string>> FindAbandonedSingleFile(FileSystem& fs,
 // Says what the operator can do about that file.
 std::string DescribeAbandonedSingleFile(const std::string& path);
 
+// Whether the path exists and is not a directory.
+Result<bool> IsRegularFile(FileSystem& fs, const std::string& path);
 // Whether a log file has no bytes but its header line and zeros.
 Result<bool> IsUnwritten(FileSystem& fs, const std::string& path);
 

@@ -5,9 +5,9 @@
 #include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "engine/support/parse_text.h"
 #include "holdfast/check.h"
 #include "snapshot/env/landing_files.h"
 #include "snapshot/format/rocks_conversions.h"
@@ -120,10 +120,9 @@ uint64_t RocksHandles::NewestFiles() const {
   for (const Family which : {kRows, kChunks}) {
     std::string text;
     HF_CHECK(db->GetProperty(family(which), "rocksdb.num-files-at-level0", &text));
-    uint64_t files = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), files);
-    HF_CHECK(parsed.ec == std::errc{});
-    most = std::max(most, files);
+    const auto files = ParseNumber<uint64_t>(text);
+    HF_CHECK(files.has_value());
+    most = std::max(most, *files);
   }
   return most;
 }

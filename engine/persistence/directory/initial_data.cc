@@ -6,15 +6,12 @@
 
 #include "aof/check/log_target.h"
 #include "aof/read/preamble.h"
+#include "aof/read/single_file.h"
 
 namespace holdfast {
 namespace {
 
 constexpr char kRedisDump[] = "dump.rdb";
-
-Result<bool> IsFile(FileSystem& files, const std::string& path) {
-  return HF_TRY(files.Exists(path)) && !HF_TRY(files.IsDirectory(path));
-}
 
 // Which of two data sets is the newer one only a person knows.
 Status CheckOneDataSet(FileSystem& files, const aof::LogTarget& found, const std::string& path) {
@@ -22,7 +19,7 @@ Status CheckOneDataSet(FileSystem& files, const aof::LogTarget& found, const std
   const std::string dump = aof::JoinPath(path, kRedisDump);
   const std::string& first = found.location.sources.empty() ? found.location.manifest_path
                                                             : found.location.sources.front().path;
-  if (first == dump || !HF_TRY(IsFile(files, dump))) return {};
+  if (first == dump || !HF_TRY(aof::IsRegularFile(files, dump))) return {};
   const std::string& log = found.location.has_manifest ? found.location.manifest_path : first;
   return MakeError(
       ErrorCode::kInvalidArgument,
@@ -75,7 +72,7 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path,
 // As a Redis that was pointed at the directory would take it.
 Result<std::optional<InitialData>> FindDump(FileSystem& files, const std::string& path,
                                             FailureCauses& failures) {
-  if (!HF_TRY(IsFile(files, path))) return std::nullopt;
+  if (!HF_TRY(aof::IsRegularFile(files, path))) return std::nullopt;
   std::array<char, aof::kPreambleStartBytes> head;
   const auto file = HF_TRY(files.Open(path, {}));
   if (!aof::BeginsPreamble({head.data(), HF_TRY(file->ReadAt(0, head))})) {

@@ -84,7 +84,7 @@ bool SetRandomSerial(X509* certificate) {
   return set;
 }
 
-// Without an `authority` it creates one. The validity begins a day ago, since clocks differ.
+// If `ca` is null, it creates a CA. The validity begins a day ago, since clocks differ.
 Result<KeyedCertificate> Issue(const std::string& name, const KeyedCertificate* ca) {
   KeyedCertificate issued{Certificate(X509_new()), Key(EVP_EC_gen("P-256"))};
   X509* made = issued.certificate.get();

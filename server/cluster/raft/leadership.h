@@ -42,7 +42,7 @@ class Leadership {
   // Whether that member is at least as healthy as this node.
   bool MayLead(NodeId id) const { return ImpairmentOf(id) <= consensus_.impairment(); }
   Rounds& rounds() { return rounds_; }
-  QuorumDiskSpace& disk_room() { return disk_space_; }
+  QuorumDiskSpace& disk_space() { return disk_space_; }
   Roster& roster() { return roster_; }
   const Roster& roster() const { return roster_; }
 

@@ -349,7 +349,7 @@ Status Replica::RunTurn() {
   InformStore();  // A hand-over has to pause the store before it looks whether that is quiet.
   HF_TRY_STATUS(leadership_->Turn(store_.get()));
   if (store_ != nullptr)
-    store_->log().SetSpaceVerdict(leadership_->disk_room().Judge(options_.host->LogRoom()));
+    store_->log().SetSpaceVerdict(leadership_->disk_space().Judge(options_.host->LogRoom()));
   HF_TRY_STATUS(consensus_->SendEntries());
   leadership_->SendNotices();
   return {};

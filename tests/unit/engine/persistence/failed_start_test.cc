@@ -82,18 +82,18 @@ TEST(FailedStart, EveryFailingCallLeavesTheKeys) {
 }
 
 TEST(FailedStart, AKillOrPowerCutAtEveryOperationLeavesTheKeys) {
-  using Bound = sim::PowerCut;
+  using Cut = sim::PowerCut;
   for (const Inheritance& data : Inheritances()) {
     sim::SimulatedFileSystem disk;
     PutFiles(disk, data.files);
     ASSERT_EQ(AfterStart(disk, kAskForBoth, data.settings), "1,2") << data.name;
     for (const bool killed : {true, false}) {
       for (size_t n = 0; n <= disk.operations(); ++n) {
-        const auto after = disk.AfterPowerCut(
-            {.operation = n,
-             .data = killed ? Bound::Data::kKeepAll : Bound::Data::kDropUnsynced,
-             .names = killed ? Bound::Names::kKeepAll : Bound::Names::kRandomSubset,
-             .seed = n});
+        const auto after =
+            disk.AfterPowerCut({.operation = n,
+                                .data = killed ? Cut::Data::kKeepAll : Cut::Data::kDropUnsynced,
+                                .names = killed ? Cut::Names::kKeepAll : Cut::Names::kRandomSubset,
+                                .seed = n});
         ASSERT_EQ(AfterStart(*after, "SET c 3", data.settings), "OK") << data.name << " " << n;
         ASSERT_EQ(AfterStart(*after, "MGET a b c", data.settings), "1,2,3")
             << data.name << " " << n;

@@ -11,10 +11,12 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 
 #include "tests/sim/eventually.h"
+#include "tests/unit/engine/thread_limit.h"
 
 namespace holdfast {
 namespace {
@@ -123,6 +125,22 @@ TEST_F(PeriodicThreadTest, AStopBeforeTheStartLeavesOnlyTheFinalCall) {
   ASSERT_TRUE(sim::Eventually([&] { return ends == 1; }));
   thread.Stop();
   EXPECT_EQ(steps_, 0);
+}
+
+TEST_F(PeriodicThreadTest, AStartThatGetsNoThreadCanBeRepeated) {
+  PeriodicThread thread;
+  {
+    const engine_test::ThreadLimit none(0);
+    const Status refused = thread.TryStart(Counting(kUntilWoken));
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().message.starts_with("cannot start another thread"));
+    EXPECT_THROW(thread.Start(Counting(kUntilWoken)), std::system_error);
+    EXPECT_FALSE(thread.started());
+  }
+  ASSERT_TRUE(thread.TryStart(Counting(kUntilWoken)));
+  ASSERT_TRUE(Reaches(1));
+  thread.Stop();
+  EXPECT_EQ(steps_, 1);
 }
 
 TEST_F(PeriodicThreadTest, AStepCanEndItsOwnThread) {

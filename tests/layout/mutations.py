@@ -1,6 +1,6 @@
 """Checks that each mutation of tests/cluster/omit_*rules.py still matches its source.
 
-CI does not run those scripts, because they compile for minutes. This check only reads their tables.
+Only .ci/full runs those scripts, because they compile for minutes. This check reads their tables.
 """
 
 import runpy

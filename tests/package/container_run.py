@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds the container image with Podman, and uses it as docs/container.md describes.
 
-It needs root, and is run by hand. No registry is used: mmdebstrap makes the base image from the
+It needs root, and .ci/full runs it. No registry is used: mmdebstrap makes the base image from the
 Debian mirror that apt uses. The containers are on an internal network, which has no way out.
 Only that of the getting-started page uses the machine's network, and it listens on loopback.
 """

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -207,6 +208,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     requests.push_back(std::move(request));
     commands.push_back(requests.back().args);
   }
+#ifdef HF_REPLAYED_TARGET
+  // Most variants of a seed differ only after their last complete command, so they would repeat a
+  // run. libFuzzer needs every run, because it measures the coverage of each input.
+  static std::set<std::string> already_run;
+  if (!already_run.emplace(reinterpret_cast<const char*>(data), size - bytes.size()).second)
+    return 0;
+#endif
   // A store takes longer to open than most commands to run.
   if (!commands.empty()) commands = RunSession(std::move(commands));
   if (!commands.empty()) RunEffects(commands);

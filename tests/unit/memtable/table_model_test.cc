@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstring>
 #include <map>
 #include <optional>
 #include <set>
@@ -67,7 +68,10 @@ class Fixture {
       return std::string(IntegerText(static_cast<int64_t>(random_.Next())).view());
     }
     std::string value(random_.Below(shape_.max_value + 1), 'a');
-    for (char& c : value) c = static_cast<char>(random_.Next());
+    for (size_t at = 0; at < value.size(); at += sizeof(uint64_t)) {
+      const uint64_t word = random_.Next();
+      std::memcpy(&value[at], &word, std::min(sizeof(word), value.size() - at));
+    }
     return value;
   }
   UnixMs RandomExpiry() {

@@ -518,6 +518,21 @@ TEST(LogReaderTest, ARepetitionThatIsNotCompleteTakesNothingAway) {
   EXPECT_EQ(disk.Contents("1"), one + tail + by_redis);
 }
 
+// This compares what GroupText would show. Formatting millions of groups would take much longer.
+bool HasSameCommands(const LogBatch& left, const LogGroup& left_group, const LogBatch& right,
+                     const LogGroup& right_group) {
+  if (left_group.command_count != right_group.command_count) return false;
+  for (uint32_t i = 0; i < left_group.command_count; ++i) {
+    const LogCommand& a = left.commands[left_group.first_command + i];
+    const LogCommand& b = right.commands[right_group.first_command + i];
+    if (a.database != b.database || a.arg_count != b.arg_count) return false;
+    for (uint32_t arg = 0; arg < a.arg_count; ++arg) {
+      if (left.args[a.first_arg + arg] != right.args[b.first_arg + arg]) return false;
+    }
+  }
+  return true;
+}
+
 // Each byte in turn: reported, or (in what is not covered by a checksum: nothing) without effect.
 // Sanitizers look at the code, not at every byte: some of them are enough there.
 #ifdef HF_SANITIZED
@@ -537,22 +552,37 @@ TEST(LogReaderTest, EveryChangedByteIsReportedOrHarmless) {
     groups.push_back("0:INCR x;0:INCR y");
   }
   SimulatedFileSystem disk;
+  disk.SetContents("intact", text);
+  LogReader intact_reader(disk, Listed({"intact"}));
+  LogBatch intact;
+  ASSERT_TRUE(*intact_reader.Next(intact));
+  ASSERT_EQ(intact.groups.size(), groups.size());
+  for (size_t i = 0; i < groups.size(); ++i)
+    ASSERT_EQ(GroupText(intact, intact.groups[i]), groups[i]);
   size_t torn = 0;
   for (size_t at = 0; at < text.size(); at += kByteStep) {
     std::string changed = text;
     changed[at] = static_cast<char>(changed[at] ^ (1 << (at % 8)));
     disk.SetContents("f", changed);
     LogReader reader(disk, Listed({"f"}));
-    const LogContents log = Drain(reader);
-    if (!log.error.empty()) continue;  // another format version: reported
-    ASSERT_NE(log.verdict.kind, Kind::kSound) << at;
+    LogBatch batch;
+    size_t count = 0;
+    bool are_right = true;
+    Result<bool> more = reader.Next(batch);
+    for (; more && *more; more = reader.Next(batch)) {
+      ASSERT_LE(count + batch.groups.size(), groups.size()) << at;
+      for (const LogGroup& group : batch.groups) {
+        if (!HasSameCommands(batch, group, intact, intact.groups[count++])) are_right = false;
+      }
+    }
+    if (!more) continue;  // another format version: reported
+    ASSERT_NE(reader.verdict().kind, Kind::kSound) << at;
     // What was handed out before is right, and damage is never taken for a torn end but in the
     // last frame, of which nobody says that it was synced.
-    ASSERT_LE(log.groups.size(), groups.size());
-    ASSERT_TRUE(std::equal(log.groups.begin(), log.groups.end(), groups.begin())) << at;
-    if (log.verdict.kind == Kind::kTorn) {
+    ASSERT_TRUE(are_right) << at;
+    if (reader.verdict().kind == Kind::kTorn) {
       ++torn;
-      ASSERT_EQ(log.groups.size(), groups.size() - 2) << at;
+      ASSERT_EQ(count, groups.size() - 2) << at;
     }
   }
   EXPECT_LT(torn, 500U);

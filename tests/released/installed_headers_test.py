@@ -6,9 +6,9 @@
 The headers are installed into a temporary folder and compiled from there, so a header that depends
 on a file that is not installed fails too. surface/headers lists the released headers.
 
-Most of the time would go into parsing holdfast/command.h again for each family of typed commands.
-That header is therefore precompiled, and used for the headers that include it before their first
-declaration. They get no declaration from it that they would not get anyway.
+Most of the time would go into parsing two common headers again for each family of typed commands.
+They are therefore precompiled, and used for the headers that include both before their first
+declaration. Those get no declaration from them that they would not get anyway.
 """
 
 import argparse
@@ -21,10 +21,8 @@ from pathlib import Path
 from harness.checks import LONG_PATIENCE_S
 
 RELEASED = Path(__file__).resolve().parent / "surface" / "headers"
-COMMON_HEADER = "holdfast/command.h"
-# Only comments, "#pragma once" and other includes may come before the common header.
-BEGINS_WITH_COMMON_HEADER = re.compile(
-    r'((//.*|#pragma once|#include .*)?\n)*#include "%s"' % re.escape(COMMON_HEADER))
+COMMON_HEADERS = ("holdfast/command.h", "holdfast/command_arguments.h")
+BEFORE_FIRST_DECLARATION = re.compile(r"((//.*|#pragma once|#include .*)?\n)*")
 
 
 def compile_source(compiler, folder, *arguments, source=None):
@@ -37,9 +35,21 @@ def precompile(compiler, folder):
     """Returns the file for the option -include. If it does not compile, the compiler reads its text
     instead, and reports the error for each header."""
     path = folder.parent / "precompiled.h"
-    path.write_text("#include <%s>\n" % COMMON_HEADER, encoding="ascii")
+    path.write_text("".join("#include <%s>\n" % name for name in COMMON_HEADERS), encoding="ascii")
     compile_source(compiler, folder, "-x", "c++-header", path, "-o", "%s.gch" % path)
     return path
+
+
+def leading_includes(folder, header):
+    """The installed headers that this one includes before its first declaration, at any depth."""
+    found, pending = set(), [header]
+    while pending:
+        start = BEFORE_FIRST_DECLARATION.match((folder / pending.pop()).read_text("utf-8"))[0]
+        for name in re.findall(r'^#include "(.+)"', start, re.MULTILINE):
+            if name not in found and (folder / name).is_file():
+                found.add(name)
+                pending.append(name)
+    return found
 
 
 def problem_with(header, compiler, folder, precompiled):
@@ -47,8 +57,8 @@ def problem_with(header, compiler, folder, precompiled):
     # The compiler would also find a copy that is installed on this machine.
     if not (folder / header).is_file():
         return "is no longer installed"
-    text = (folder / header).read_text(encoding="utf-8")
-    options = ["-include", precompiled] if BEGINS_WITH_COMMON_HEADER.match(text) else []
+    has_common_headers = leading_includes(folder, header).issuperset(COMMON_HEADERS)
+    options = ["-include", precompiled] if has_common_headers else []
     done = compile_source(compiler, folder, *options, "-fsyntax-only", "-x", "c++", "-",
                           source="#include <%s>\n" % header)
     return None if done.returncode == 0 else "does not compile:\n" + done.stderr

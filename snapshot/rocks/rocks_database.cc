@@ -371,25 +371,31 @@ TierDatabase::~TierDatabase() {
   static_cast<void>(db->Close());
 }
 
+// An iterator would read a chunk of another value from each sorted run. Lookups by key skip those
+// runs, and a batch of them reads neighbouring chunks with one system call.
 Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
+  constexpr size_t kChunksPerBatch = 8;
   HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > kInlineBytes);
-  // A copy of the string may have stored pieces under the same value id.
-  const std::string end = NumberedPieceKey(header.value_id, 0);
-  const rocksdb::Slice bound = ToSlice(end);
-  const auto chunk = Iterate(kChunks, &bound);
-  uint64_t size = 0;
-  for (chunk->Seek(ToSlice(BigEndianKey(header.value_id))); chunk->Valid(); chunk->Next()) {
-    const std::string_view bytes = ToView(chunk->value());
-    const bool in_order =
-        ToView(chunk->key()) == BigEndianKey(header.value_id, BigEndianKey(size / kChunkBytes));
-    const uint64_t wanted = std::min<uint64_t>(kChunkBytes, header.payload_bytes - size);
-    if (!in_order || bytes.size() != wanted || wanted == 0) break;
-    HF_TRY_STATUS(take(bytes));
-    size += bytes.size();
+  // If the last chunk is full, this includes the key after it, which must be absent.
+  const uint64_t count = header.payload_bytes / kChunkBytes + 1;
+  for (uint64_t first = 0; first < count; first += kChunksPerBatch) {
+    std::vector<std::string> keys(std::min<uint64_t>(kChunksPerBatch, count - first));
+    for (size_t i = 0; i < keys.size(); ++i)
+      keys[i] = BigEndianKey(header.value_id, BigEndianKey(first + i));
+    const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
+    std::vector<rocksdb::PinnableSlice> chunks(keys.size());
+    std::vector<rocksdb::Status> found(keys.size());
+    db->MultiGet({}, family(kChunks), keys.size(), slices.data(), chunks.data(), found.data());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!found[i].IsNotFound()) HF_TRY_STATUS(FromRocks(found[i], "reading a long cold value"));
+      const std::string_view bytes = found[i].ok() ? ToView(chunks[i]) : std::string_view();
+      const uint64_t left = header.payload_bytes - (first + i) * kChunkBytes;
+      if (bytes.size() != std::min<uint64_t>(kChunkBytes, left))
+        return NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
+      if (!bytes.empty()) HF_TRY_STATUS(take(bytes));
+    }
   }
-  HF_TRY_STATUS(FromRocks(chunk->status(), "reading a long cold value"));
-  if (size == header.payload_bytes && !chunk->Valid()) return {};
-  return NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
+  return {};
 }
 
 ReplacedTables::Tables TierDatabase::RowTables() const {

@@ -441,6 +441,53 @@ TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
   EXPECT_EQ((*tier_->ReadValue(header))->view(), value);
 }
 
+// Each value is in a table of its own, and there are too few tables for a compaction.
+TEST_F(LiveTierDiskTest, AReadOfALongValueTouchesOnlyItsOwnTable) {
+  const std::string value = SeededBytes(1, 70'000);
+  std::vector<ColdHeader> headers;
+  for (int i = 0; i < 4; ++i) {
+    const std::string name = NameOf(i);
+    const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
+    ASSERT_TRUE(tier_->Land({&write, 1}));
+    headers.push_back((*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header);
+  }
+  ASSERT_TRUE(tier_->Flush());
+  const std::thread::id reader = std::this_thread::get_id();
+  for (const ColdHeader& header : headers) {
+    std::set<std::string> tables;
+    disk_->Fail([&](DiskCall call, const std::string& path, uint64_t) {
+      if (call == DiskCall::kRead && std::this_thread::get_id() == reader) tables.insert(path);
+      return rocksdb::IOStatus::OK();
+    });
+    const auto read = tier_->ReadValue(header);
+    disk_->Heal();
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_TRUE((*read)->view() == value);
+    EXPECT_EQ(tables.size(), 1U) << "value " << header.value_id;
+  }
+}
+
+// The lengths lie around the end of a chunk and the end of a batch of lookups.
+TEST_F(LiveTierDiskTest, ALongValueMustHaveTheLengthInItsHeader) {
+  const std::string name = NameOf(1);
+  for (const size_t size : {2 * kChunkBytes, 8 * kChunkBytes - 1, 8 * kChunkBytes,
+                            8 * kChunkBytes + 1, 17 * kChunkBytes}) {
+    const std::string value = SeededBytes(size, size);
+    const ColdWrite write{.key = KeyOf(name), .header = {.size = size}, .payload = value};
+    ASSERT_TRUE(tier_->Land({&write, 1}));
+    ColdHeader header = (*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header;
+    const auto read = tier_->ReadValue(header);
+    ASSERT_TRUE(read) << read.error().message;
+    EXPECT_TRUE((*read)->view() == value) << size;
+    for (const size_t wrong : {size - 1, size + 1}) {
+      header.size = header.payload_bytes = wrong;
+      const auto refused = tier_->ReadValue(header);
+      ASSERT_FALSE(refused) << wrong;
+      EXPECT_EQ(refused.error().code, ErrorCode::kCorruption);
+    }
+  }
+}
+
 // One value that cannot be read does not keep the room of all others.
 TEST_F(LiveTierDiskTest, TheSweepGoesOnBehindWhatItCannotRead) {
   constexpr int kValues = 20;

@@ -1,4 +1,4 @@
-// Finds out when the last checkpoint keeps many tables of rows that compactions have replaced.
+// Finds out when the last checkpoint keeps many tables that compactions have replaced.
 // Only a new checkpoint frees their disk space, and an idle store has no other reason to make one.
 //
 // The tier's database owns it. Any thread may call it. Nothing here fails. It is private to

@@ -132,7 +132,7 @@ Result<bool> LiveTier::LandPieces(const memtable::CollectionImage& image, bool u
 
 bool LiveTier::CheckpointIsStale() const {
   return database_->piece_cleaner->CheckpointIsStale() ||
-         database_->replaced_rows.CheckpointIsStale();
+         database_->replaced_tables.CheckpointIsStale();
 }
 
 bool LiveTier::Congested() const {
@@ -236,7 +236,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
         in_memory == 0);
   }
   database_->piece_family->tables().NoteCheckpoint();
-  database_->replaced_rows.NoteCheckpoint(database_->RowTables());
+  database_->replaced_tables.NoteCheckpoint(database_->LiveTables());
   rocksdb::Checkpoint* made = nullptr;
   HF_TRY_STATUS(
       FromRocks(rocksdb::Checkpoint::Create(database_->db, &made), "creating a checkpoint"));
@@ -277,7 +277,7 @@ void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& cou
   uint64_t compactions = 0;
   database_->db->GetIntProperty("rocksdb.num-running-compactions", &compactions);
   const bool busy = rewrites_rows || compactions > 0 || database_->spill->View() != nullptr;
-  if (database_->replaced_rows.Look(database_->RowTables(), busy) && count_keys)
+  if (database_->replaced_tables.Look(database_->LiveTables(), busy) && count_keys)
     rewrites_rows = HasManyStaleRows(*database_, count_keys);
   if (database_->compacts_piecewise.load()) return;
   if (needs_room) database_->piece_cleaner->RequestRoom();

@@ -272,7 +272,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->piece_cleaner = std::make_unique<PieceCleaner>(*database, *database->piece_family,
                                                            database->piece_bytes_landed,
                                                            options.table_bytes, options.zstd);
-  database->replaced_rows.NoteCheckpoint(database->RowTables());
+  database->replaced_tables.NoteCheckpoint(database->LiveTables());
   database->spill = std::make_unique<SpillLog>(*database, options);
   database->index_memory->Attach(*database->db, database->families);
   return database;
@@ -398,13 +398,15 @@ Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take)
   return {};
 }
 
-ReplacedTables::Tables TierDatabase::RowTables() const {
-  rocksdb::ColumnFamilyMetaData metadata;
-  db->GetColumnFamilyMetaData(family(kRows), &metadata);
+ReplacedTables::Tables TierDatabase::LiveTables() const {
   ReplacedTables::Tables tables;
-  for (const rocksdb::LevelMetaData& level : metadata.levels) {
-    for (const rocksdb::SstFileMetaData& table : level.files)
-      tables[table.file_number] = table.size;
+  for (rocksdb::ColumnFamilyHandle* handle : families) {
+    rocksdb::ColumnFamilyMetaData metadata;
+    db->GetColumnFamilyMetaData(handle, &metadata);
+    for (const rocksdb::LevelMetaData& level : metadata.levels) {
+      for (const rocksdb::SstFileMetaData& table : level.files)
+        tables[table.file_number] = table.size;
+    }
   }
   return tables;
 }

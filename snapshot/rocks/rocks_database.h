@@ -54,7 +54,8 @@ struct TierDatabase : RowDatabase {
   using TakePiece = std::function<Status(std::string_view piece)>;
   Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
   uint64_t NewValueId();
-  ReplacedTables::Tables RowTables() const;
+  // Lists the tables of all column families except that of pieces, which keeps its own list.
+  ReplacedTables::Tables LiveTables() const;
 
   // The order of the members matters, because each may use those above it until it is destroyed.
   std::shared_ptr<rocksdb::Statistics> statistics;
@@ -62,7 +63,7 @@ struct TierDatabase : RowDatabase {
   std::unique_ptr<TableRepairs> repairs;  // It is null in a database that is only read.
   MergeMode merge_mode{*this};
   std::shared_ptr<TableCuts> cuts = std::make_shared<TableCuts>();
-  ReplacedTables replaced_rows;
+  ReplacedTables replaced_tables;
   // The spill log had been flushed so often when the stale rows were last counted.
   std::atomic<uint64_t> flushes_at_row_count{UINT64_MAX};
   std::atomic<bool> compacts_piecewise{false};

@@ -18,6 +18,7 @@
 
 #include "holdfast/random.h"
 #include "snapshot/rocks/live_tier.h"
+#include "tests/sim/eventually.h"
 #include "tests/unit/snapshot/fake_pieces.h"
 #include "tests/unit/snapshot/landing_levels.h"
 
@@ -487,6 +488,33 @@ TEST(LiveTierTest, WhatWasFreedOrDroppedLeavesTheDisk) {
     tier->CompactDead(false);  // one may be under way
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   } while (tier->Figures().disk_bytes > 100'000);
+}
+
+// The rows take a few hundred bytes, so only the tables of chunks can make the checkpoint stale.
+TEST(LiveTierTest, ReplacedTablesOfLongValuesCallForOneCheckpoint) {
+  const Folder folder;
+  const auto tier = MustOpen(folder / "tier");
+  SeededRandom random(14);
+  const std::string payload = Bytes(random, 1'000'000);
+  const auto look = [&] {
+    tier->CompactDead(false);
+    return tier->CheckpointIsStale();
+  };
+  std::vector<ColdWrite> writes(20);
+  for (uint64_t i = 0; i < writes.size(); ++i)
+    writes[i] = {.key = {1, i, "k"}, .header = {.size = payload.size()}, .payload = payload};
+  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_TRUE(tier->Checkpoint(folder / "full"));
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(look());
+  writes.pop_back();
+  for (ColdWrite& write : writes) write = {.key = write.key, .erase = true};
+  ASSERT_TRUE(tier->Land(writes));
+  ASSERT_EQ(tier->SweepValues(0, 100, [](uint64_t) { return false; }), 0U);
+  ASSERT_TRUE(tier->Compact());
+  ASSERT_LT(tier->Figures().disk_bytes, 2'000'000U);
+  EXPECT_TRUE(sim::Eventually(look));
+  ASSERT_TRUE(tier->Checkpoint(folder / "small"));
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(look());
 }
 
 // At 1 KB/s a megabyte takes a quarter of an hour: it is not over when another tier has done the

@@ -170,12 +170,15 @@ bool DamageRepair::IsCache() const {
 // No deletion can be sent for a key whose name is lost, so the replicas copy the data set again.
 Status DamageRepair::DiscardNow() {
   const uint64_t keys = CountDamagedKeys();
+  const uint64_t evicted = IsCache() ? keys : 0;
   directory_.catalog()->NoteUnloggedChange();
   HF_TRY_STATUS(snapshot::DamagedRows(directory_.tier()->live_tier()).Discard());
   {
     keyspace::LockedShards gate(core_.keyspace());
     const auto script_lock = core_.keyspace().LockWhole(gate);
     core_.feed().Reset("damaged keys have been given up");
+    // Only the sum over all shards is reported.
+    core_.keyspace().shards().front().counters.evicted += evicted;
   }
   discarded_keys_ += keys;
   core_.Report(LogLevel::kWarning, fmt::format("At least {} damaged keys are given up", keys));

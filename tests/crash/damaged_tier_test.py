@@ -304,6 +304,7 @@ def case_lost_block_is_given_up(binary, folder):
         expect("the same keys are damaged after a restart", store.damaged_keys() == damaged)
         store.must("CONFIG", "SET", "snapshot-keep", 3)
         expect("keys are given up", store.must("DAMAGE", "DISCARD") > 0)
+        expect("only a cache evicts them", info(store.server, "stats")["evicted_keys"] == "0")
         with open(os.path.join(store.folder, "appendonlydir", "appendonly.aof.manifest")) as lines:
             has_log = [" log " in line for line in lines if ".checkpoint" in line]
         expect("no log leads from an older checkpoint past the discarded keys: %r" % has_log,

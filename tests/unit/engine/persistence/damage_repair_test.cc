@@ -51,6 +51,20 @@ TEST_F(DamageRepairTest, ACacheGivesUpWhatItHasNoRoomToRebuild) {
   EXPECT_TRUE(store.logger().Has("damaged keys are given up"));
 }
 
+TEST_F(DamageRepairTest, ACacheCountsTheKeysThatItGivesUpAsEvicted) {
+  DrivenStore store(disk_, folder_, {{"max-disk", "1gb"}, {"max-disk-policy", "drop-coldest"}});
+  const auto field = [&store](const std::string& section, const std::string& name) {
+    const std::string info = store.Run("INFO " + section);
+    const std::string start = "\n" + name + ":";
+    return std::stoull(info.substr(info.find(start) + start.size()));
+  };
+  DamageColdKeys(store);
+  ASSERT_EQ(store.store().log().damage_repair().Scrub(), 0U);
+  const uint64_t discarded = field("tiering", "cold_discarded_keys");
+  EXPECT_GT(discarded, 0U);
+  EXPECT_EQ(field("stats", "evicted_keys"), discarded);
+}
+
 TEST_F(DamageRepairTest, AFailedRebuildAsksForOneFullSynchronization) {
   DrivenStore store(disk_, folder_, {});
   DamageColdKeys(store);

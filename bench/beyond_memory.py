@@ -44,7 +44,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, TypeVar
 
 from beyond.report import Report, figures_of, progress
-from beyond.server import BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server
+from beyond.server import BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server, flags_of
 from beyond.workloads import DATA_SETS, MORE_OF_SMALL_VALUES, DataSet, Workload
 from compare import in_turn, machine, version
 from harness.page_cache import CannotLimit, PageCache
@@ -130,7 +130,8 @@ def run_data_set(arguments: argparse.Namespace, data: DataSet, report: Report) -
     size = max(10, round(data.elements_per_key * arguments.scale * more))
     elements = data.keys * size
     with contextlib.ExitStack() as stack:
-        servers = [Server(name, arguments, data, stack) for name in arguments.binaries]
+        servers = [Server(name, arguments, flags_of(name, binary, arguments.memory, data), stack)
+                   for name, binary in arguments.binaries.items()]
         fills = fill(arguments, servers, data, elements, timed=chosen[0].name == data.fill)
         servers = [server for server in servers if server.name in fills]
         if not servers:

@@ -12,8 +12,6 @@
 // The output is one line: the number of commands, the elapsed seconds, the p99 latency in seconds,
 // and 1 if the time ran out or else 0. A latency runs from sending a batch to reading the reply.
 // The program exits with status 2 at the first error reply or miss.
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,10 +20,8 @@
 #include <array>
 #include <charconv>
 #include <chrono>
-#include <cmath>
 #include <cstdint>
 #include <cstdio>
-#include <cstdlib>
 #include <deque>
 #include <initializer_list>
 #include <string>
@@ -33,61 +29,27 @@
 #include <thread>
 #include <vector>
 
+#include "bench/load_support.h"
 #include "bench/load_values.h"
 
 namespace {
 
+using holdfast::bench::Clock;
+using holdfast::bench::ConnectToLoopback;
+using holdfast::bench::Die;
 using holdfast::bench::Document;
+using holdfast::bench::kReplyTimeoutMs;
 using holdfast::bench::NextRandom;
+using holdfast::bench::Parse;
+using holdfast::bench::SecondsSince;
 using holdfast::bench::Values;
-using Clock = std::chrono::steady_clock;
+using holdfast::bench::Zipf;
 
 constexpr uint64_t kHotKeys = 4;
 constexpr uint64_t kHashes = 240;
 constexpr uint64_t kFieldsOfSmallHash = 10;
 constexpr uint64_t kRangeLength = 10;
 constexpr uint64_t kElementsPerFillCommand = 100;
-constexpr int kReplyTimeoutMs = 120'000;
-
-[[noreturn]] void Die(const std::string& why) {
-  std::fprintf(stderr, "collection_load: %s\n", why.c_str());
-  std::exit(2);
-}
-
-template <typename Number>
-Number Parse(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size())
-    Die("expected a number, but got '" + std::string(text) + "'");
-  return number;
-}
-
-double SecondsSince(Clock::time_point start) {
-  return std::chrono::duration<double>(Clock::now() - start).count();
-}
-
-// Draws ranks from 0 to count - 1 with a Zipf exponent of 0.99, by inverting the integral of the
-// density.
-class Zipf {
- public:
-  explicit Zipf(uint64_t count)
-      : count_(count),
-        first_(std::pow(0.5, kPower)),
-        last_(std::pow(static_cast<double>(count) + 0.5, kPower)) {}
-
-  uint64_t Rank(uint64_t random) const {
-    const double share = std::ldexp(static_cast<double>(random), -64);
-    const double rank = std::pow(first_ + share * (last_ - first_), 1 / kPower);
-    return std::clamp<uint64_t>(static_cast<uint64_t>(std::llround(rank)), 1, count_) - 1;
-  }
-
- private:
-  static constexpr double kPower = 1 - 0.99;
-  const uint64_t count_;
-  const double first_;
-  const double last_;
-};
 
 // The reply that a command must get.
 struct Expected {
@@ -102,7 +64,7 @@ class Commands {
   Commands(uint64_t elements, uint64_t seed, uint64_t filled, Values values)
       : values_(values),
         elements_(elements),
-        zipf_(elements),
+        zipf_(elements, 0.99),
         random_(NextRandom(seed)),
         added_(filled) {}
 
@@ -317,18 +279,7 @@ bool ScanValue(std::string_view input, Values values, Reply& reply) {
 
 class Client {
  public:
-  Client(uint16_t port, Values values)
-      : socket_(::socket(AF_INET, SOCK_STREAM, 0)), values_(values) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    if (socket_ < 0 ||
-        ::connect(socket_, reinterpret_cast<sockaddr*>(&address), sizeof(address)) != 0)
-      Die("cannot connect to the server");
-    const int on = 1;
-    ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  }
+  Client(uint16_t port, Values values) : socket_(ConnectToLoopback(port)), values_(values) {}
   ~Client() { ::close(socket_); }
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;

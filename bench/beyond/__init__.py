@@ -1,1 +1,1 @@
-"""The parts of bench/beyond_memory.py."""
+"""The parts of bench/beyond_memory.py, some of which other benchmarks share."""

@@ -76,8 +76,9 @@ def flags_of(name: str, binary: str, memory_mb: int, data: DataSet) -> list[obje
 class Server:
     """A server that is suspended except during its turns. `stack` ends it and removes its files."""
 
-    def __init__(self, name: str, arguments: argparse.Namespace, data: DataSet,
-                 stack: contextlib.ExitStack) -> None:
+    def __init__(self, name: str, arguments: argparse.Namespace, flags: list[object],
+                 stack: contextlib.ExitStack,
+                 process_type: type[ServerProcess] = ServerProcess) -> None:
         self.name = name
         self.arguments = arguments
         self.loads = 0
@@ -89,10 +90,9 @@ class Server:
             stack.callback(self.cache.remove)
         folder = stack.enter_context(
             tempfile.TemporaryDirectory(prefix="holdfast-bench-", dir=arguments.dir))
-        binary = arguments.binaries[name]
-        self.process = ServerProcess(binary, flags_of(name, binary, arguments.memory, data),
-                                     folder=folder, tls=False, start=False, ready_timeout_s=600,
-                                     wrapper=self.cache.wrapper() if self.cache else ())
+        self.process = process_type(arguments.binaries[name], flags, folder=folder, tls=False,
+                                    start=False, ready_timeout_s=600,
+                                    wrapper=self.cache.wrapper() if self.cache else ())
         stack.callback(lambda: self.process.process and self.process.kill())
         self.process.start()
         os.kill(self.pid, signal.SIGSTOP)

@@ -50,6 +50,7 @@ constexpr uint64_t kHashes = 240;
 constexpr uint64_t kFieldsOfSmallHash = 10;
 constexpr uint64_t kRangeLength = 10;
 constexpr uint64_t kElementsPerFillCommand = 100;
+constexpr uint64_t kShortestTtlSeconds = 43'200;  // No key expires during a benchmark.
 
 // The reply that a command must get.
 struct Expected {
@@ -74,6 +75,11 @@ class Commands {
   Expected FillStrings() { return SetString(added_++); }
   Expected GetAnyString() { return GetString(Below(elements_)); }
   Expected SetAnyString() { return SetString(Below(elements_)); }
+  Expected SetAnyStringWithTtl() {
+    Append({"SET", "key:" + std::to_string(Below(elements_)), NewDocument().text(), "EX",
+            std::to_string(kShortestTtlSeconds + Below(kShortestTtlSeconds))});
+    return {'+', 0};
+  }
   Expected UsePopularString() {
     // The factor is a prime that scatters the popular keys, so that they were not added together.
     const uint64_t element = zipf_.Rank(NextRandom(random_)) * 2'654'435'761 % elements_;
@@ -224,6 +230,7 @@ constexpr auto kWorks = std::to_array<Work>({
     {"zipf", &Commands::UsePopularString},
     {"get", &Commands::GetAnyString},
     {"set", &Commands::SetAnyString},
+    {"set-ttl", &Commands::SetAnyStringWithTtl},
     {"hot-get", &Commands::GetHotString},
     {"hot-incr", &Commands::IncrementHotCounter},
     {"fill-small-hashes", &Commands::FillSmallHashes},

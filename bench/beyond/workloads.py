@@ -45,7 +45,10 @@ DATA_SETS = [
                  1.2, 1.2, writes=False, batch=1, load="get"),
         Workload("set", "SET, uniform over {size} strings", 1.5),
         Workload("hot-keys", "The p99 of INCR; GET on hot keys, beside that SET", None,
-                 load="set", beside=("hot-incr", "hot-get"))],
+                 load="set", beside=("hot-incr", "hot-get")),
+        # This comes last so that the other rows meet no TTLs. A TTL may add 20% to a SET's cost.
+        Workload("set-ttl", "SET with a TTL of 12 to 24 hours, uniform over {size} strings",
+                 1.25)],
             write_buffer_mb=16, fill_clients=CLIENTS),
     DataSet(1, 120_000, "fill-small-hashes", [
         Workload("hset-small", "HSET, uniform over {size} hashes of 10 fields", 1.3)],

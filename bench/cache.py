@@ -1,0 +1,381 @@
+#!/usr/bin/env python3
+"""Measures a cache on a limited disk in Holdfast, memcached with extstore, and Kvrocks.
+
+  bench/cache.py --kvrocks PATH                         runs all loads for 3 rounds
+  bench/cache.py --baseline OLD --only 8kb kill         compares with another build of Holdfast
+  bench/cache.py --scale 10                             uses ten times the data and the disk
+  bench/cache.py --config appendonly=no                 changes a parameter of Holdfast
+  bench/cache.py --scale 0.125 --memory 16 --seconds 2  is a short run
+
+The load comes from bench/cache_load.cc (`tools/build bench` builds it). A request is a GET and,
+after a miss, a SET with a TTL of 12 to 24 hours. There are 16 clients without pipelining, and the
+keys follow Zipf 0.8 over 2 GB of values. Every value that is read is verified, and a wrong value or
+a failed GET ends the benchmark. A key always gets the same value, so a stale one is not detected.
+
+  1kb, 8kb, 100kb  The values are random bytes, from half to one and a half times that size.
+  text             The values of 8 KB consist of words, so they compress.
+  mixed            The values are random bytes, with log-uniform sizes from 128 bytes to 128 KB.
+  short-ttl        This is 8kb with TTLs of seconds, so a faster server also has more hits.
+  kill             This is 8kb, and before each round the server gets kill -9 under load.
+
+Each server has 64 MB of memory. Holdfast has `max-disk 512mb`, `max-disk-policy drop-coldest`, and
+otherwise its defaults. memcached has an extstore file of 512 MB. It has no log, may discard items
+instead of writing them, and starts empty after a kill. Kvrocks has the settings of
+bench/beyond_memory.py and blob files. It never evicts, so it has more hits and takes more disk.
+
+Each load starts new servers, and warms each up with as many requests as there are keys. The rounds
+are interleaved, and the servers that wait are suspended, as in bench/beyond_memory.py.
+"""
+
+import argparse
+import contextlib
+import json
+import math
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+from statistics import median
+from typing import NamedTuple
+
+from beyond.disk_use import DiskUse
+from beyond.report import MB, progress
+from beyond.server import BASELINE, HOLDFAST, KVROCKS, Counters, Server, flags_of
+from beyond.workloads import DATA_SETS
+from compare import in_turn, machine, ratio, table, version
+from harness.checks import wait_until
+from harness.page_cache import CannotLimit, PageCache
+from harness.server_process import (ServerFailed, ServerProcess, add_server_argument, built,
+                                    server_under_test)
+
+MEMCACHED = "memcached"
+SERVERS = {name.lower(): name for name in (HOLDFAST, BASELINE, KVROCKS, MEMCACHED)}
+CLIENTS = 16
+KB = 1024
+DATA_MB = 2048
+DISK_MB = 512
+SMALLEST_SCALE = 0.125  # memcached needs a file of several pages of 8 MB.
+LONG_TTL_SECONDS = 86400
+# The hits after a restart are counted over few requests, because every miss refills the cache.
+KEYS_PER_REQUEST_AFTER_RESTART = 50
+
+
+class Load(NamedTuple):
+    title: str
+    smallest_bytes: int = 4 * KB
+    largest_bytes: int = 12 * KB
+    content: str = "random"
+    sizes: str = "uniform"
+    short_ttl: bool = False
+    kill: bool = False
+
+    def keys(self, scale: float) -> int:
+        low, high = self.smallest_bytes, self.largest_bytes
+        mean = (low + high) / 2 if self.sizes == "uniform" else (high - low) / math.log(high / low)
+        return round(DATA_MB * MB * scale / mean)
+
+
+LOADS = {
+    "1kb": Load("1 KB, random", KB // 2, 3 * KB // 2),
+    "8kb": Load("8 KB, random"),
+    "100kb": Load("100 KB, random", 50 * KB, 150 * KB),
+    "text": Load("8 KB, text", content="text"),
+    "mixed": Load("Mixed sizes, random", 128, 128 * KB, sizes="log-uniform"),
+    "short-ttl": Load("8 KB, short TTLs", short_ttl=True),
+    "kill": Load("8 KB, after a kill", kill=True),
+}
+
+
+class Result(NamedTuple):
+    """What one run of cache_load prints."""
+    requests: int
+    hits: int
+    refused: int
+    set_bytes: int  # These are the bytes of the values that the server accepted.
+    seconds: float
+    p999_seconds: float
+    longest_seconds: float
+    disconnected: bool
+
+    @property
+    def rate(self) -> float:
+        return self.requests / self.seconds
+
+    @property
+    def hit_ratio(self) -> float:
+        return self.hits / max(1, self.requests)
+
+
+class Restart(NamedTuple):
+    before: Result
+    seconds: float
+    after: Result
+
+
+class MemcachedProcess(ServerProcess):
+    """memcached has other options than the Redis-compatible servers, and has no PING."""
+
+    def _spawn(self) -> None:
+        # memcached needs --user when root starts it, and otherwise ignores it.
+        command = [*self.wrapper, self.binary, "--listen=127.0.0.1", f"--port={self.port}",
+                   "--user=root", *self.flags]
+        with open(self.log_path, "ab") as log:
+            self.log_start = log.tell()
+            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,
+                                            stdin=subprocess.DEVNULL, cwd=self.folder)
+
+    def answers(self) -> bool:
+        if not self.alive():
+            raise ServerFailed(f"{self.binary} exited:\n{self.output()}")
+        with socket.create_connection(("127.0.0.1", self.port), self.ready_timeout_s) as client:
+            client.sendall(b"version\r\n")
+            return client.recv(100).startswith(b"VERSION")
+
+    def wait_ready(self) -> None:
+        if not wait_until(self.answers, self.ready_timeout_s, ignoring=OSError,
+                          longest_pause_s=0.005):
+            raise ServerFailed(f"{self.binary} did not answer:\n{self.output()}")
+
+
+def cache_flags(name: str, arguments: argparse.Namespace) -> list[object]:
+    disk_mb = round(DISK_MB * arguments.scale)
+    if name == MEMCACHED:
+        return ["-t", os.cpu_count(), "-m", arguments.memory,
+                "-o", f"ext_page_size=8,ext_wbuf_size=2,ext_path=extstore:{disk_mb}m"]
+    if name == KVROCKS:
+        return [*flags_of(name, arguments.kvrocks, arguments.memory, DATA_SETS[0]),
+                "--rocksdb.enable_blob_files", "yes"]
+    flags = ["--maxmemory", arguments.memory * MB, "--max-disk", disk_mb * MB,
+             "--max-disk-policy", "drop-coldest"]
+    if arguments.maxmemory_policy:
+        flags += ["--maxmemory-policy", arguments.maxmemory_policy]
+    for setting in arguments.config:
+        parameter, value = setting.split("=", 1)
+        flags += ["--" + parameter, value]
+    return flags
+
+
+class CacheServer(Server):
+    """A server under one load, and what has been measured of it."""
+
+    def __init__(self, name: str, arguments: argparse.Namespace, load: Load,
+                 stack: contextlib.ExitStack) -> None:
+        super().__init__(name, arguments, cache_flags(name, arguments), stack,
+                         MemcachedProcess if name == MEMCACHED else ServerProcess)
+        self.load = load
+        self.keys = load.keys(arguments.scale)
+        self.rounds: list[tuple[Result, Counters]] = []
+        self.restarts: list[Restart] = []
+        self.refused = 0
+        self.peak_disk_bytes = 0
+
+    def log(self, text: str) -> None:
+        progress(f"{self.load.title}, {self.name}: {text}")
+
+    def note_disk(self) -> DiskUse:
+        # The log and the other files reach their peaks at different times, so the sum has its own.
+        now = super().note_disk()
+        self.peak_disk_bytes = max(self.peak_disk_bytes, now.tier + now.log)
+        return now
+
+    def send_requests(self, seconds: float, requests: int = 0, kill_after: float = 0) -> Result:
+        """Runs cache_load once. The server must not be suspended."""
+        self.loads += 1  # This is the seed, so all servers get the same keys in the same round.
+        load = self.load
+        words = [self.arguments.load_program, self.process.port,
+                 "memcached" if self.name == MEMCACHED else "resp", CLIENTS, self.keys,
+                 load.content, load.sizes, load.smallest_bytes, load.largest_bytes,
+                 self.arguments.short_ttl if load.short_ttl else LONG_TTL_SECONDS,
+                 requests, seconds, self.loads]
+        program = subprocess.Popen([str(word) for word in words], text=True,
+                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        killed = False
+        try:
+            program.wait(kill_after or None)
+        except subprocess.TimeoutExpired:
+            killed = True
+            self.process.kill()
+        output, errors = program.communicate()
+        result = None if program.returncode else Result(**json.loads(output))
+        if result is None or (result.disconnected and not killed):
+            why = "The server closed a connection." if result else errors.strip()
+            sys.exit(f"The load '{load.title}' failed on {self.name}. {why}\nThe server's status "
+                     f"is {self.process.process.poll()}, and its last output was:\n"
+                     + self.process.output(1500))
+        if result.refused:
+            self.refused += result.refused
+            self.log(f"{result.refused:,} writes were refused, the first with {errors.strip()}")
+        return result
+
+    def warm_up(self) -> None:
+        self.limit_page_cache()
+        if self.load.short_ttl:  # Each round has a warm-up of its own.
+            return
+        with self.turn():
+            result = self.send_requests(self.arguments.warm_up_seconds, self.keys)
+        self.log(f"the warm-up sent {result.requests:,} of {self.keys:,} requests "
+                 f"in {result.seconds:.1f} s")
+
+    def kill_and_restart(self) -> Restart:
+        seconds = self.arguments.seconds
+        before = self.send_requests(seconds + 60, kill_after=seconds / 2)
+        started = time.monotonic()
+        self.process.start()
+        start_seconds = time.monotonic() - started
+        after = self.send_requests(seconds, self.keys // KEYS_PER_REQUEST_AFTER_RESTART)
+        self.log(f"the start after kill -9 took {start_seconds:.2f} s")
+        return Restart(before, start_seconds, after)
+
+    def run_round(self) -> None:
+        os.sync()  # Otherwise the previous server's dirty pages would slow this one's syncs.
+        with self.turn():
+            if self.load.kill:
+                self.restarts.append(self.kill_and_restart())
+            if self.load.short_ttl:  # Keys have expired while the server was suspended.
+                self.send_requests(self.arguments.short_ttl)
+            before = self.counters()
+            result = self.send_requests(self.arguments.seconds)
+            self.rounds.append((result, self.counters().since(before)))
+        self.log(f"{result.rate:,.0f} requests a second, {result.hit_ratio:.1%} hits, "
+                 f"and a longest wait of {result.longest_seconds * 1e3:,.0f} ms")
+
+    def round_cells(self) -> list[str]:
+        results = [result for result, _ in self.rounds]
+        cpu_seconds = median(used.cpu_seconds / result.requests for result, used in self.rounds)
+        return [f"{median(one.rate for one in results):,.0f}",
+                f"{median(one.hit_ratio for one in results):.1%}",
+                f"{cpu_seconds * 1e6:,.0f}",
+                f"{median(one.p999_seconds for one in results) * 1e3:,.1f}",
+                f"{max(one.longest_seconds for one in results) * 1e3:,.0f}",
+                ratio(sum(used.written_bytes for _, used in self.rounds),
+                      sum(one.set_bytes for one in results)),
+                f"{self.peak_disk_bytes / MB:,.0f}", f"{self.refused:,}"]
+
+    def restart_cells(self) -> list[str]:
+        return [f"{median(one.seconds for one in self.restarts):.2f}",
+                f"{max(one.seconds for one in self.restarts):.2f}",
+                f"{median(one.before.hit_ratio for one in self.restarts):.1%}",
+                f"{median(one.after.hit_ratio for one in self.restarts):.1%}",
+                f"{max(one.after.longest_seconds for one in self.restarts) * 1e3:,.0f}"]
+
+
+def run_load(arguments: argparse.Namespace, load: Load) -> list[list[str]]:
+    """Prints the load's rows of the main table, and returns its rows for the table of restarts."""
+    with contextlib.ExitStack() as stack:
+        servers = [CacheServer(name, arguments, load, stack) for name in arguments.binaries]
+        for server in servers:
+            server.warm_up()
+        for number in range(arguments.rounds):
+            for server in in_turn(servers, number):
+                server.run_round()
+    for server in servers:
+        cells = [load.title if server is servers[0] else "", server.name, *server.round_cells()]
+        print("| " + " | ".join(cells) + " |", flush=True)
+    return [[server.name, *server.restart_cells()] for server in servers if server.restarts]
+
+
+def make_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_server_argument(parser)
+    parser.add_argument("--baseline", metavar="PATH", help="another Holdfast to compare with")
+    parser.add_argument("--kvrocks", metavar="PATH", help="a Kvrocks binary to compare with")
+    parser.add_argument("--memcached", metavar="PATH", default=shutil.which("memcached"),
+                        help="the memcached binary (default: the installed one)")
+    parser.add_argument("--servers", nargs="+", choices=list(SERVERS),
+                        help="runs only these (default: Holdfast, memcached and those given)")
+    parser.add_argument("--only", nargs="+", choices=list(LOADS), help="runs only these loads")
+    parser.add_argument("--seconds", type=float, default=10,
+                        help="how long each server runs in a round (default: 10)")
+    parser.add_argument("--rounds", type=int, default=3, help="the number of rounds (default: 3)")
+    parser.add_argument("--warm-up-seconds", type=float, default=1800,
+                        help="ends a server's warm-up early after this time (default: 1800)")
+    parser.add_argument("--scale", type=float, default=1,
+                        help="multiplies the data and the disk limit, not the memory (default: 1)")
+    parser.add_argument("--memory", type=int, default=64, metavar="MB",
+                        help="each server's memory, a multiple of 8 (default: 64)")
+    parser.add_argument("--page-cache", type=int, default=0, metavar="MB",
+                        help="limits each server's page cache (default: no limit)")
+    parser.add_argument("--short-ttl", type=int, default=10, metavar="SECONDS",
+                        help="the longest TTL of short-ttl, and the warm-up before each of its "
+                        "rounds; the shortest TTL is half as long (default: 10)")
+    parser.add_argument("--maxmemory-policy", metavar="POLICY",
+                        help="the policy of both Holdfast builds (default: their own)")
+    parser.add_argument("--config", nargs="+", default=[], metavar="NAME=VALUE",
+                        help="sets or overrides parameters of both Holdfast builds")
+    parser.add_argument("--dir", help="where the servers store data; on tmpfs, no written bytes "
+                        "are counted (default: the temporary directory)")
+    parser.add_argument("--load-program", metavar="PATH", default=built("bench", "cache_load"),
+                        help="the load generator (default: the built cache_load)")
+    return parser
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = make_parser()
+    arguments = parser.parse_args()
+    if min(arguments.seconds, arguments.rounds, arguments.warm_up_seconds,
+           arguments.short_ttl) <= 0:
+        parser.error("--seconds, --rounds, --warm-up-seconds and --short-ttl must be positive")
+    if arguments.scale < SMALLEST_SCALE:
+        parser.error(f"--scale must be at least {SMALLEST_SCALE}")
+    if arguments.memory <= 0 or arguments.memory % 8:
+        parser.error("--memory must be a positive multiple of 8")
+    if arguments.page_cache < 0:
+        parser.error("--page-cache must not be negative")
+    if not all("=" in setting for setting in arguments.config):
+        parser.error("--config needs settings of the form NAME=VALUE")
+    if arguments.page_cache:
+        try:
+            PageCache(0, 0).remove()
+        except CannotLimit as error:
+            parser.error(f"--page-cache needs a memory cgroup, but none can be made: {error}")
+    if not arguments.load_program or not os.access(arguments.load_program, os.X_OK):
+        parser.error("cache_load was not found: run `tools/build bench cache_load`")
+    arguments.load_program = os.path.abspath(arguments.load_program)
+    arguments.dir = arguments.dir and os.path.abspath(arguments.dir)
+    chosen = arguments.servers or [option for option, name in SERVERS.items()
+                                   if name in (HOLDFAST, MEMCACHED) or getattr(arguments, option)]
+    arguments.binaries = {}
+    for option in chosen:
+        name = SERVERS[option]
+        path = server_under_test(arguments) if name == HOLDFAST else getattr(arguments, option)
+        if not path or not os.access(path, os.X_OK):
+            parser.error(f"{name} was not found: give --{option} PATH, or leave it out with "
+                         "--servers")
+        arguments.binaries[name] = os.path.abspath(path)
+    return arguments
+
+
+def main() -> None:
+    arguments = parse_arguments()
+    # A suspended server cannot handle a signal itself, so this script must live to end it.
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit("The benchmark was interrupted."))
+    print(f"The machine has {machine()}.\n")
+    for name, binary in arguments.binaries.items():
+        print(f"- {name}: {version(binary)}")
+    table(f"A cache of {DISK_MB * arguments.scale:,.0f} MB on disk and {arguments.memory} MB in "
+          f"memory, for {DATA_MB * arguments.scale:,.0f} MB of values",
+          ["Values", "Server", "Requests a second", "Hits", "CPU, µs", "p99.9, ms", "Longest, ms",
+           "Bytes written for a byte set", "Peak disk, MB", "Refused writes"], [])
+    restart_rows = []
+    for name, load in LOADS.items():
+        if not arguments.only or name in arguments.only:
+            restart_rows += run_load(arguments, load)
+    print(f"\nThe rate, the hits, the CPU time of a request and the p99.9 are medians of "
+          f"{arguments.rounds} rounds of {arguments.seconds:g} s. The longest wait and the bytes "
+          "cover all rounds, and the peak and the refusals also cover the warm-up. The waits are "
+          "those of single commands.")
+    if restart_rows:
+        table(f"Restarts after kill -9, medians of {arguments.rounds}",
+              ["Server", "Seconds until it serves", "Slowest start, s", "Hits before the kill",
+               "Hits of the first requests", "Their longest wait, ms"], restart_rows)
+        print(f"\nThe first requests are one for every {KEYS_PER_REQUEST_AFTER_RESTART} keys. "
+              "Their misses refill the cache, so even a server that starts empty has some hits.")
+
+
+if __name__ == "__main__":
+    main()

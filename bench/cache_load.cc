@@ -1,0 +1,325 @@
+// The load generator of bench/cache.py. A request is a GET and, after a miss, a SET with a TTL.
+// Each client sends one command at a time, and the keys follow a Zipf distribution with exponent
+// 0.8.
+//
+//   cache_load PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS SEED
+//
+// PROTOCOL is resp or memcached, and CONTENT is random or text. The values have from SMALLEST to
+// LARGEST bytes, and SIZES is their distribution: uniform or log-uniform. The TTLs lie between half
+// of TTL and TTL seconds. The load ends after REQUESTS requests or SECONDS seconds, whichever comes
+// first, or when the server closes a connection. REQUESTS may be 0 for no limit.
+//
+// The output is one line of JSON with the fields of Result in bench/cache.py. A refused SET is
+// counted, and the first refusal goes to the standard error. The program exits with status 2 at the
+// first wrong value, failed GET or unexpected reply.
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cinttypes>
+#include <cmath>
+#include <cstdint>
+#include <cstdio>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "bench/load_support.h"
+#include "bench/load_values.h"
+
+namespace holdfast::bench {
+namespace {
+
+constexpr size_t kPoolBytes = size_t{16} << 20;
+constexpr size_t kSmallestValueBytes = 32;  // A value begins with its key.
+
+struct Options {
+  uint16_t port;
+  bool memcached;
+  size_t clients;
+  uint64_t keys;
+  bool text;
+  bool log_uniform;
+  size_t smallest_bytes;
+  size_t largest_bytes;
+  uint64_t ttl_seconds;
+  uint64_t requests;
+  double seconds;
+  uint64_t seed;
+};
+
+std::string MakeRandomPool() {
+  std::string pool;
+  for (uint64_t state = 0; pool.size() < kPoolBytes;) {
+    const uint64_t bits = NextRandom(state);
+    pool.append(reinterpret_cast<const char*>(&bits), sizeof(bits));
+  }
+  return pool;
+}
+
+// The words are made up, and their frequencies follow Zipf's law as those of a language do.
+std::string MakeTextPool() {
+  uint64_t state = 0;
+  std::vector<std::string> words(4096);
+  for (std::string& word : words) {
+    word.resize(2 + NextRandom(state) % 9);
+    for (char& letter : word) letter = static_cast<char>('a' + NextRandom(state) % 26);
+  }
+  const Zipf zipf(words.size(), 1.07);
+  std::string pool;
+  while (pool.size() < kPoolBytes) pool.append(words[zipf.Rank(NextRandom(state))]).append(" ");
+  return pool;
+}
+
+// A value is its key followed by a slice of a pool of bytes, so it costs little to make or compare.
+// It depends only on the key, so that one run can verify what an earlier run has stored.
+struct Item {
+  std::string key;
+  std::string_view slice;
+
+  size_t value_size() const { return key.size() + slice.size(); }
+  bool HasValue(std::string_view value) const {
+    return value.starts_with(key) && value.substr(key.size()) == slice;
+  }
+};
+
+Item MakeItem(const Options& options, std::string_view pool, uint64_t rank) {
+  Item item{.key = "page:" + std::to_string(rank), .slice = {}};
+  uint64_t state = rank;
+  const double share = std::ldexp(static_cast<double>(NextRandom(state)), -64);
+  const auto smallest = static_cast<double>(options.smallest_bytes);
+  const auto largest = static_cast<double>(options.largest_bytes);
+  const auto size =
+      static_cast<size_t>(options.log_uniform ? smallest * std::pow(largest / smallest, share)
+                                              : std::lerp(smallest, largest, share));
+  item.slice = pool.substr(NextRandom(state) % (pool.size() - size), size - item.key.size());
+  return item;
+}
+
+enum class Reply : uint8_t { kIncomplete, kHit, kMiss, kStored, kRefused, kDisconnected };
+
+// One connection, which has at most one command in flight.
+class Client {
+ public:
+  Client(uint16_t port, bool memcached) : socket_(ConnectToLoopback(port)), memcached_(memcached) {}
+  ~Client() { ::close(socket_); }
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  const Item& item() const { return item_; }
+  const std::string& refusal() const { return refusal_; }
+  Clock::time_point sent_at() const { return sent_at_; }
+  pollfd events() const {
+    return {socket_, static_cast<short>(sent_ < output_.size() ? POLLOUT : POLLIN), 0};
+  }
+
+  void Get(const Item& item) {
+    item_ = item;
+    output_.assign(memcached_ ? "get " : "*2\r\n$3\r\nGET\r\n" + BulkHeader(item_.key.size()));
+    output_.append(item_.key).append("\r\n");
+    Start(false);
+  }
+
+  // Stores the item of the last GET.
+  void Set(uint64_t ttl_seconds) {
+    const std::string ttl = std::to_string(ttl_seconds);
+    const size_t size = item_.value_size();
+    output_.assign(memcached_
+                       ? "set " + item_.key + " 0 " + ttl + " " + std::to_string(size) + "\r\n"
+                       : "*5\r\n$3\r\nSET\r\n" + Bulk(item_.key) + BulkHeader(size));
+    output_.append(item_.key).append(item_.slice).append("\r\n");
+    if (!memcached_) output_.append(Bulk("EX")).append(Bulk(ttl));
+    Start(true);
+  }
+
+  // Sends or receives what it can without blocking, so that one connection delays no other.
+  Reply Advance() {
+    if (sent_ < output_.size()) return Send() ? Reply::kIncomplete : Reply::kDisconnected;
+    std::array<char, 256 << 10> bytes;
+    const ssize_t got = ::recv(socket_, bytes.data(), bytes.size(), 0);
+    if (got <= 0) return Reply::kDisconnected;
+    input_.append(bytes.data(), static_cast<size_t>(got));
+    const size_t line_end = input_.find("\r\n");
+    if (line_end == std::string::npos) return Reply::kIncomplete;
+    const std::string_view line(input_.data(), line_end);
+    const std::string_view rest = std::string_view(input_).substr(line_end + 2);
+    return setting_ ? CheckSetReply(line, rest) : CheckGetReply(line, rest);
+  }
+
+ private:
+  static std::string BulkHeader(size_t size) { return "$" + std::to_string(size) + "\r\n"; }
+  static std::string Bulk(const std::string& text) {
+    return BulkHeader(text.size()) + text + "\r\n";
+  }
+
+  void Start(bool setting) {
+    setting_ = setting;
+    input_.clear();
+    sent_ = 0;
+    sent_at_ = Clock::now();
+    Send();  // After a failure, Advance() tries again and reports it.
+  }
+
+  bool Send() {
+    const ssize_t sent = ::send(socket_, output_.data() + sent_, output_.size() - sent_,
+                                MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent > 0) sent_ += static_cast<size_t>(sent);
+    return sent > 0 || errno == EAGAIN;
+  }
+
+  Reply CheckSetReply(std::string_view line, std::string_view rest) {
+    if (rest.empty() && line == (memcached_ ? "STORED" : "+OK")) return Reply::kStored;
+    if (!rest.empty() || !line.starts_with(memcached_ ? "SERVER_ERROR" : "-"))
+      Die("the SET of " + item_.key + " got the unexpected reply " + std::string(line));
+    refusal_ = line;
+    return Reply::kRefused;
+  }
+
+  Reply CheckGetReply(std::string_view line, std::string_view rest) const {
+    if (rest.empty() && line == (memcached_ ? "END" : "$-1")) return Reply::kMiss;
+    const size_t size = item_.value_size();
+    const std::string expected =
+        (memcached_ ? "VALUE " + item_.key + " 0 " : "$") + std::to_string(size);
+    if (line != expected)
+      Die("the GET of " + item_.key + " got " + std::string(line) + " instead of " + expected);
+    const std::string_view ending = memcached_ ? "\r\nEND\r\n" : "\r\n";
+    if (rest.size() < size + ending.size()) return Reply::kIncomplete;
+    if (!item_.HasValue(rest.substr(0, size)) || rest.substr(size) != ending)
+      Die("the GET of " + item_.key + " got a wrong value");
+    return Reply::kHit;
+  }
+
+  const int socket_;
+  const bool memcached_;
+  Item item_;
+  bool setting_ = false;
+  std::string output_;
+  size_t sent_ = 0;  // So many bytes of output_ have been sent.
+  std::string input_;
+  std::string refusal_;
+  Clock::time_point sent_at_;
+};
+
+class Load {
+ public:
+  explicit Load(const Options& options)
+      : options_(options),
+        pool_(options.text ? MakeTextPool() : MakeRandomPool()),
+        zipf_(options.keys, 0.8, 1),
+        random_(options.seed) {
+    random_ = NextRandom(random_);
+    for (size_t i = 0; i < options.clients; ++i)
+      clients_.emplace_back(options.port, options.memcached);
+  }
+
+  void Run() {
+    start_ = Clock::now();
+    for (Client& client : clients_) StartRequest(client);
+    std::vector<pollfd> polled(clients_.size());
+    while (finished_ < started_ && !disconnected_) {
+      std::ranges::transform(clients_, polled.begin(), &Client::events);
+      if (::poll(polled.data(), polled.size(), kReplyTimeoutMs) <= 0)
+        Die("the server stopped replying");
+      for (size_t i = 0; i < clients_.size(); ++i) {
+        if (polled[i].revents != 0) Handle(clients_[i], clients_[i].Advance());
+      }
+    }
+    Print(SecondsSince(start_));
+  }
+
+ private:
+  void StartRequest(Client& client) {
+    if (options_.requests != 0 && started_ == options_.requests) return;
+    if (started_ != 0 && SecondsSince(start_) >= options_.seconds) return;
+    ++started_;
+    client.Get(MakeItem(options_, pool_, zipf_.Rank(NextRandom(random_))));
+  }
+
+  void Handle(Client& client, Reply reply) {
+    if (reply == Reply::kDisconnected) disconnected_ = true;
+    if (reply == Reply::kIncomplete || disconnected_) return;
+    latencies_.push_back(static_cast<float>(SecondsSince(client.sent_at())));
+    if (reply == Reply::kMiss) {
+      // The TTL has its own generator, so that every server gets the same sequence of keys.
+      const uint64_t ttl = options_.ttl_seconds;
+      return client.Set(ttl - NextRandom(ttl_random_) % (ttl / 2 + 1));
+    }
+    if (reply == Reply::kHit) ++hits_;
+    if (reply == Reply::kStored) set_bytes_ += client.item().value_size();
+    if (reply == Reply::kRefused && refused_++ == 0)
+      std::fprintf(stderr, "%s\n", client.refusal().c_str());
+    ++finished_;
+    StartRequest(client);
+  }
+
+  void Print(double seconds) {
+    if (latencies_.empty()) latencies_.push_back(0);
+    const auto p999 = latencies_.begin() + static_cast<ptrdiff_t>(latencies_.size() * 999 / 1000);
+    std::ranges::nth_element(latencies_, p999);
+    std::printf(R"({"requests":%)" PRIu64 R"(,"hits":%)" PRIu64 R"(,"refused":%)" PRIu64
+                R"(,"set_bytes":%)" PRIu64,
+                finished_, hits_, refused_, set_bytes_);
+    std::printf(R"(,"seconds":%f,"p999_seconds":%f,"longest_seconds":%f,"disconnected":%s})"
+                "\n",
+                seconds, *p999, *std::max_element(p999, latencies_.end()),
+                disconnected_ ? "true" : "false");
+  }
+
+  const Options options_;
+  const std::string pool_;
+  const Zipf zipf_;
+  uint64_t random_;
+  uint64_t ttl_random_ = 0;
+  std::deque<Client> clients_;
+  std::deque<float> latencies_;  // Each GET and each SET has one.
+  uint64_t started_ = 0;
+  uint64_t finished_ = 0;
+  uint64_t hits_ = 0;
+  uint64_t refused_ = 0;
+  uint64_t set_bytes_ = 0;
+  bool disconnected_ = false;
+  Clock::time_point start_;
+};
+
+// Returns whether `word` is the second of two choices.
+bool IsSecondChoice(const std::string& word, const std::string& first, const std::string& second) {
+  if (word != first && word != second)
+    Die("expected " + first + " or " + second + ", but got '" + word + "'");
+  return word == second;
+}
+
+Options ParseOptions(int argc, char** argv) {
+  if (argc != 13)
+    Die("usage: PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS "
+        "SEED");
+  const Options options{.port = Parse<uint16_t>(argv[1]),
+                        .memcached = IsSecondChoice(argv[2], "resp", "memcached"),
+                        .clients = Parse<size_t>(argv[3]),
+                        .keys = Parse<uint64_t>(argv[4]),
+                        .text = IsSecondChoice(argv[5], "random", "text"),
+                        .log_uniform = IsSecondChoice(argv[6], "uniform", "log-uniform"),
+                        .smallest_bytes = Parse<size_t>(argv[7]),
+                        .largest_bytes = Parse<size_t>(argv[8]),
+                        .ttl_seconds = Parse<uint64_t>(argv[9]),
+                        .requests = Parse<uint64_t>(argv[10]),
+                        .seconds = Parse<double>(argv[11]),
+                        .seed = Parse<uint64_t>(argv[12])};
+  if (options.clients == 0 || options.keys == 0 || options.ttl_seconds == 0)
+    Die("CLIENTS, KEYS and TTL must be at least 1");
+  if (options.smallest_bytes < kSmallestValueBytes ||
+      options.smallest_bytes > options.largest_bytes || options.largest_bytes > kPoolBytes / 2)
+    Die("SMALLEST and LARGEST must be in order, and between 32 bytes and 8 MiB");
+  return options;
+}
+
+}  // namespace
+}  // namespace holdfast::bench
+
+int main(int argc, char** argv) {
+  holdfast::bench::Load(holdfast::bench::ParseOptions(argc, argv)).Run();
+  return 0;
+}

@@ -432,7 +432,11 @@ bool KeyRemover::DropCold(keyspace::SpaceId space, std::string_view name) {
   if (LockWithHeader(key, space, /*only_cold=*/true, locks) == Lookup::kLocked &&
       IsInServedShard(key)) {
     KeyAccess access(thread_.keyspace, OwnAccess(thread_));
-    if (memtable::Entry* header = access.ForWrite(key)) {
+    const uint64_t expired = key.shard->counters.expired;
+    memtable::Entry* header = access.ForWrite(key);  // The lookup deletes a key that has expired.
+    dropped = key.shard->counters.expired != expired;
+    if (header != nullptr &&
+        (header->Has(memtable::kHasExpiry) || !thread_.batch.rules().policy.expiring_only)) {
       access.EraseEvicted(key, header);
       thread_.stats.counters().changes.Add(1);
       dropped = true;

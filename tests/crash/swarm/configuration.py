@@ -126,7 +126,7 @@ class Configuration(dict):
     @property
     def drops(self):
         if self["max-disk"] and self["max-disk-policy"] == "drop-coldest":
-            return DROPS_ALL
+            return DROPS_EXPIRING if self["maxmemory-policy"].startswith("volatile") else DROPS_ALL
         if (self["eviction-action"] == "spill" or not self["maxmemory"]
                 or self["maxmemory-policy"] == "noeviction"):
             return DROPS_NONE

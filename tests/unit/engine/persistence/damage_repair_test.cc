@@ -65,6 +65,16 @@ TEST_F(DamageRepairTest, ACacheCountsTheKeysThatItGivesUpAsEvicted) {
   EXPECT_EQ(field("stats", "evicted_keys"), discarded);
 }
 
+TEST_F(DamageRepairTest, AVolatilePolicyGivesUpNoKeys) {
+  DrivenStore store(disk_, folder_,
+                    {{"max-disk", "1gb"},
+                     {"max-disk-policy", "drop-coldest"},
+                     {"maxmemory-policy", "volatile-lru"}});
+  DamageColdKeys(store);
+  EXPECT_FALSE(store.store().log().damage_repair().Scrub());
+  EXPECT_FALSE(store.logger().Has("damaged keys are given up"));
+}
+
 TEST_F(DamageRepairTest, AFailedRebuildAsksForOneFullSynchronization) {
   DrivenStore store(disk_, folder_, {});
   DamageColdKeys(store);

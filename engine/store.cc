@@ -290,11 +290,11 @@ void Store::FollowConfig() {
   subscriptions_.push_back(config().AfterChange(
       {"notify-keyspace-events"}, [this](const config::Config&) { FollowEventClasses(); }));
   FollowEventClasses();
-  subscriptions_.push_back(
-      config().AfterChange({"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor",
-                            "lfu-decay-time", "maxmemory-eviction-tenacity", "eviction-action",
-                            "replicaof", "replica-ignore-maxmemory", "cache-advice"},
-                           [this](const config::Config&) { FollowMemoryConfig(true); }));
+  subscriptions_.push_back(config().AfterChange(
+      {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time",
+       "maxmemory-eviction-tenacity", "eviction-action", "replicaof", "replica-ignore-maxmemory",
+       "cache-advice", "max-disk-policy"},
+      [this](const config::Config&) { FollowMemoryConfig(true); }));
 }
 
 void Store::MakeReplication() {
@@ -414,7 +414,11 @@ void Store::FollowEventClasses() {
 
 void Store::TellTimeForRanks() {
   const EvictionRules rules = core_.eviction_rules().Get();
-  keyspace().SetRankRule(eviction::AccessRule::At(clock().NowMs(), rules.use, rules.tuning));
+  const auto rule = eviction::AccessRule::At(clock().NowMs(), rules.use, rules.tuning);
+  keyspace().SetRankRule(rule);
+  const auto at_disk_limit = config().Enum<config::MaxDiskPolicy>("max-disk-policy");
+  keyspace().use_history().Configure(
+      rules.spills && at_disk_limit == config::MaxDiskPolicy::kDropColdest, rule);
 }
 
 void Store::SampleFigures() {

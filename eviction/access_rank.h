@@ -96,6 +96,10 @@ class SharedRule {
     bits_.store((use + 1) | uint64_t{rule.clock} << 8 | uint64_t{rule.minutes} << 32 | decay << 48,
                 std::memory_order_relaxed);
   }
+  AccessRule Get() const {
+    const uint64_t bits = bits_.load(std::memory_order_relaxed);
+    return bits == 0 ? AccessRule() : RuleOf(bits);
+  }
   // 0 if no rule was set.
   uint8_t RankOf(uint32_t state) const {
     const uint64_t bits = bits_.load(std::memory_order_relaxed);

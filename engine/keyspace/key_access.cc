@@ -264,6 +264,10 @@ void KeyAccess::CountByTier(const KeyHandle& key, const Entry* found, bool touch
   const bool cold = options_.fetched && found != nullptr && residency != nullptr &&
                     residency->Pinned(keyspace_.space(key.database), key.ref);
   if (cold) ++key.shard->counters.cold_hits;
+  // Commands such as TOUCH and STRLEN read only the header, which has no place in the queues.
+  if (touches && found != nullptr && found->form() == memtable::ValueForm::kElsewhere)
+    keyspace_.RecordUse(key,
+                        rule_.use == eviction::StateUse::kQueueBits ? 0 : found->eviction_state());
   if (keyspace_.advice().active())
     keyspace_.advice().NoteLookup(key, found, cold || found == nullptr, touches, options_.now_ms);
 }

@@ -27,6 +27,12 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
                           const eviction::AccessRule& rule) {
   Shard& shard = keyspace_.shards()[load->shard];
   std::vector<std::shared_ptr<LoadSet>> waiting;
+  // The counter in a row does not include the reads since it was written.
+  if (rule.use == eviction::StateUse::kCounter && keyspace_.use_history().active() && found &&
+      *found && load->pieces == nullptr) {
+    if (const auto state = keyspace_.use_history().Find({load->space, load->ref.order()}, rule))
+      (*found)->facts.rank = eviction::RankOf(rule, *state);
+  }
   shard.lock.Lock();
   HF_CHECK(load->state == Load::State::kReading);
   if (load->pieces == nullptr) ++shard.counters.cold_reads;

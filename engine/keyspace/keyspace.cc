@@ -193,7 +193,7 @@ uint64_t Keyspace::AllocatedBytes(LockedShards& locks) {
 }
 
 uint64_t Keyspace::PolicyBytes(LockedShards& locks) {
-  uint64_t sum = advice_.allocated_bytes();
+  uint64_t sum = advice_.allocated_bytes() + use_history_.allocated_bytes();
   for (Shard& shard : shards())
     locks.With(shard, [&](const Shard& locked) { sum += locked.queues.allocated_bytes(); });
   return sum;

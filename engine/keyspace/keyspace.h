@@ -25,6 +25,7 @@
 #include "eviction/access_rank.h"
 #include "eviction/access_rule.h"
 #include "eviction/memory_budget.h"
+#include "eviction/use_history.h"
 #include "memtable/reclaimer.h"
 #include "memtable/table.h"
 #include "memtable/tree/discards.h"
@@ -63,6 +64,7 @@ class Keyspace {
   eviction::MemoryBudget& budget() { return budget_; }
   ReadAheadAllowance& read_ahead() { return read_ahead_; }
   CacheAdvice& advice() { return advice_; }
+  eviction::UseHistory& use_history() { return use_history_; }
   Paging& paging() { return paging_; }
   DefragCounters& defrag() { return defrag_; }
   WriteBack& write_back() { return write_back_; }
@@ -105,6 +107,12 @@ class Keyspace {
   void SetRankRule(const eviction::AccessRule& rule) { rank_rule_.Set(rule); }
   uint8_t RankOf(const memtable::Entry& entry) const {
     return rank_rule_.RankOf(entry.eviction_state());
+  }
+  // The key leaves memory with this eviction state, or was used without entering it. The caller
+  // holds its lock.
+  void RecordUse(const KeyHandle& key, uint32_t state) {
+    if (use_history_.active())
+      use_history_.Record({space(key.database), key.ref.order()}, state, rank_rule_.Get());
   }
 
   // ---- executions of many steps, as scripts are: one at a time (steps.cc). Between its steps such
@@ -167,6 +175,7 @@ class Keyspace {
   uint32_t slot_shift_;
   eviction::MemoryBudget budget_;
   CacheAdvice advice_{budget_};
+  eviction::UseHistory use_history_{budget_};
   ReadAheadAllowance read_ahead_;
   eviction::SharedRule rank_rule_;
   Paging paging_{*this};  // It outlives all collections.

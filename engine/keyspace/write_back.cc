@@ -140,6 +140,7 @@ void WriteBack::DropClean(const KeyHandle& key, Entry* entry) {
   shard.residency->cold_key_flag->Raise();
   if (entry->Has(memtable::kHasExpiry)) ++cold.expiring;
   ++shard.counters.spilled;
+  keyspace_.RecordUse(key, entry->eviction_state());
   shard.residency->NoteLeft(key.ref.order());
   shard.table(key.database)->Erase(key.ref, entry);
   keyspace_.CountBytes(shard, key.database);

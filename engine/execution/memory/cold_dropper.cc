@@ -9,9 +9,6 @@
 #include "engine/execution/execution.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
-#include "engine/keyspace/shard_size.h"
-#include "engine/session/clients.h"
-#include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
 #include "memtable/tree/tree_residency.h"
 #include "memtable/value_reference.h"
@@ -19,151 +16,256 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kRowsPerSample = 64;
-// So many samples in a row of which nothing could be deleted: what there is is in memory.
-constexpr int kFruitless = 64;
-// After so many fruitless samples of rows, the next one is taken from memory.
-constexpr int kFruitlessRowSamples = 7;
-constexpr auto kHeldLogPause = std::chrono::milliseconds(15);
+constexpr size_t kKeysPerDropStep = 256;
+constexpr size_t kKeysPerDropBatch = 4096;
+constexpr size_t kMostBatchNameBytes = size_t{1} << 20;
 
-uint64_t ColdBytesOfEntry(const memtable::Entry& entry) {
+uint64_t BytesOfPartlyCold(const memtable::Entry& entry) {
   if (const CountedBlock* reference = entry.reference())
     return memtable::ReferenceIn(*reference).payload_bytes;
-  return memtable::ColdBytes(entry.object()->pages) + memtable::ColdBytes(entry.object()->second);
+  return entry.AllocatedBytes() + memtable::ColdBytes(entry.object()->pages) +
+         memtable::ColdBytes(entry.object()->second);
+}
+
+// Hash tags can put many keys into one shard. The first shards of a walk then say little about the
+// others.
+bool KeysAreSpreadEvenly(keyspace::Keyspace& keyspace) {
+  constexpr uint64_t kToleratedKeys = 64;
+  keyspace::LockedShards locks(keyspace);
+  uint64_t sum = 0;
+  uint64_t most = 0;
+  for (keyspace::Shard& shard : keyspace.shards()) {
+    locks.With(shard, [&](const keyspace::Shard& locked) {
+      sum += locked.cold_keys;
+      most = std::max(most, locked.cold_keys);
+    });
+  }
+  return most <= 2 * sum / keyspace.shards().size() + kToleratedKeys;
 }
 
 }  // namespace
 
-ColdDropper::ColdDropper(Execution& execution)
-    : core_(execution.core()),
-      tier_(*execution.cold_tier()),
-      random_(core_.random().NextRandom()),
+ColdDropper::ColdDropper(Execution& execution, Progress progress)
+    : keyspace_(execution.core().keyspace()),
+      progress_(std::move(progress)),
+      random_(execution.core().random().NextRandom()),
       writer_(execution) {}
 
-// Each database contributes to a sample in proportion to its cold and partly cold keys.
-std::vector<ColdDropper::Share> ColdDropper::Shares() {
-  keyspace::Keyspace& keyspace = core_.keyspace();
-  std::vector<Share> shares;
-  size_t all = 0;
-  for (int database = 0; database < keyspace.databases(); ++database) {
-    keyspace::LockedShards none(keyspace);
-    const keyspace::DatabaseSize size = keyspace.SizeOf(none, database);
-    const size_t cold = size.cold + size.partial + size.references;
-    if (cold > 0) shares.push_back({.space = keyspace.SpaceNow(database), .rows = cold});
-    all += cold;
+bool ColdDropper::MayHaveCandidates(Core& core) {
+  const bool needs_ttl = core.eviction_rules().Get().policy.expiring_only;
+  keyspace::Keyspace& keyspace = core.keyspace();
+  for (keyspace::Shard& shard : keyspace.shards()) {
+    keyspace::LockedShards locks(keyspace);
+    locks.LockOne(shard);
+    if (shard.state != keyspace::ShardState::kServed) continue;
+    for (int database = 0; database < keyspace.databases(); ++database) {
+      const keyspace::ColdCount& cold = shard.residency->cold(database);
+      if ((needs_ttl ? cold.expiring : cold.keys) > 0) return true;
+      if (cold.partial + cold.references > 0 &&
+          (!needs_ttl || shard.table(database)->expiring() > 0))
+        return true;
+    }
   }
-  if (all == 0) return shares;
-  const uint64_t keys = keyspace::CountStoredKeys(keyspace);
-  average_bytes_ = tier_.live_tier().Layout().bytes / std::max<uint64_t>(keys, 1) + 1;
-  for (Share& share : shares) share.rows = (share.rows * kRowsPerSample + all - 1) / all;
-  return shares;
+  return false;
 }
 
-Status ColdDropper::Sample(std::span<const Share> shares, std::vector<Candidate>& candidates) {
-  candidates.clear();
-  const memtable::KeyOrder from = random_.Below(memtable::kOrderEnd);
-  for (const auto& [space, rows] : shares) {
-    size_t taken = 0;
-    const auto take = [&](const keyspace::ColdAddress& key, const keyspace::ColdFacts& facts) {
-      ++taken;
-      candidates.push_back({key.space, std::string(key.name), facts.rank, facts.stored_bytes});
-    };
-    HF_TRY(tier_.List(space, from, memtable::kOrderEnd, rows, take));
-    if (taken < rows) HF_TRY(tier_.List(space, 0, from, rows - taken, take));
+// One pass is normally enough, because the keys that it has seen are a random sample of all keys.
+// Otherwise the threshold has to be known before the first key is deleted.
+Status ColdDropper::Drop(double share) {
+  HF_CHECK(share > 0 && share <= 1 && share_ == 0);
+  share_ = share;
+  if (!MayHaveCandidates(writer_.thread.core) || !AwaitPermission()) return {};
+  policy_ = writer_.thread.batch.rules().policy;
+  rule_ = writer_.thread.batch.access_rule();
+  now_ms_ = writer_.thread.batch.now_ms();
+  writer_.thread.EndTurn();
+  if (KeysAreSpreadEvenly(keyspace_)) {
+    HF_TRY_STATUS(Walk({.counts = true, .deletes = true}));
+    if (has_given_up_ || outcome().is_enough || deleted_bytes_ >= counts_.candidates.bytes())
+      return {};
   }
-  UpdateRanks(candidates);
+  HF_TRY_STATUS(Walk({.counts = true}));
+  return Walk({.deletes = true});
+}
+
+double ColdDropper::GoalBytes() const {
+  return share_ * static_cast<double>(counts_.bytes + counts_.missing_bytes);
+}
+
+ColdDropper::Outcome ColdDropper::outcome() const {
+  constexpr double kShareThatIsEnough = 0.875;
+  if (deleted_keys_ == 0) return {};
+  const auto deleted = static_cast<double>(deleted_bytes_);
+  const auto bytes = static_cast<double>(counts_.bytes + counts_.missing_bytes);
+  const auto keys = static_cast<double>(counts_.keys + counts_.missing_keys);
+  return {.is_enough = !has_given_up_ && deleted >= kShareThatIsEnough * GoalBytes(),
+          .keys = deleted_keys_,
+          .share = std::min(deleted / bytes, 1.0) * counts_.share_of_shards,
+          .relative_size = deleted / static_cast<double>(deleted_keys_) / (bytes / keys)};
+}
+
+Status ColdDropper::Walk(Pass pass) {
+  pass_ = pass;
+  quota_bytes_ = 0;
+  if (pass.counts) counts_ = {.missing_keys = deleted_keys_, .missing_bytes = deleted_bytes_};
+  // A pass that ends early would otherwise always take its keys from the same shards.
+  const std::span<keyspace::Shard> shards = keyspace_.shards();
+  const size_t first = random_.Below(shards.size());
+  for (size_t done = 0; done < shards.size() && !has_given_up_; ++done) {
+    keyspace::Shard& shard = shards[(first + done) % shards.size()];
+    if (pass.counts)
+      counts_.share_of_shards = static_cast<double>(done + 1) / static_cast<double>(shards.size());
+    for (int database = 0; database < keyspace_.databases(); ++database) {
+      HF_TRY_STATUS(WalkRows(shard, database));
+      HF_TRY_STATUS(WalkMemory(shard, database));
+    }
+  }
+  DeleteFromBatch();
   return {};
 }
 
-// The row of a key that is in memory has the rank from when it was written.
-void ColdDropper::UpdateRanks(std::span<Candidate> candidates) {
-  keyspace::Keyspace& keyspace = core_.keyspace();
-  for (Candidate& candidate : candidates) {
-    const keyspace::KeyHandle key = keyspace.Handle(0, candidate.name);
-    keyspace::LockedShards locks(keyspace);
-    locks.LockOne(*key.shard);
-    const int database = keyspace.DatabaseOf(candidate.space);
-    const memtable::Table* table = database >= 0 ? key.shard->table(database) : nullptr;
-    const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
-    if (entry == nullptr || !KeyRemover::IsPartlyCold(*entry)) continue;
-    candidate.rank = keyspace.RankOf(*entry);
-    candidate.in_memory = true;
-  }
-}
-
-// The rows seldom show a few partly cold keys among many that are in memory. They never show one
-// that was renamed since it was written.
-void ColdDropper::SampleMemory(std::vector<Candidate>& candidates) {
-  candidates.clear();
-  keyspace::Keyspace& keyspace = core_.keyspace();
-  const size_t shards = keyspace.shards().size();
-  const size_t first = random_.Below(shards);
-  for (size_t i = 0; i < shards && candidates.size() < kRowsPerSample; ++i) {
-    for (int database = 0; database < keyspace.databases(); ++database)
-      SampleTable(keyspace.shards()[(first + i) % shards], database, candidates);
-  }
-}
-
-void ColdDropper::SampleTable(keyspace::Shard& shard, int database,
-                              std::vector<Candidate>& candidates) {
-  constexpr size_t kEntriesPerScan = 128;
-  keyspace::Keyspace& keyspace = core_.keyspace();
-  for (memtable::KeyOrder at = 0; at < memtable::kOrderEnd && candidates.size() < kRowsPerSample;) {
-    keyspace::LockedShards locks(keyspace);
+// The tier learns of a failed read itself, and repairs what it can.
+Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
+  keyspace::LockedShards locks(keyspace_);
+  locks.LockOne(shard);
+  const keyspace::SpaceId space = keyspace_.space(database);
+  const memtable::Table* table = shard.table(database);
+  if (shard.residency->cold(database).keys == 0 && (table == nullptr || table->size() == 0))
+    return {};
+  locks.Release();
+  const memtable::KeyOrder width = memtable::kOrderEnd / keyspace_.shards().size();
+  const memtable::KeyOrder end = width * (shard.index + 1);
+  std::vector<Candidate> rows;
+  const auto take = [&](const keyspace::ColdAddress& key, const keyspace::ColdFacts& facts) {
+    rows.push_back({space, std::string(key.name), facts.expiry_ms, facts.stored_bytes});
+  };
+  for (memtable::KeyOrder next = end - width; next < end && !has_given_up_; rows.clear()) {
+    next = keyspace_.cold_store()->List(space, next, end, kKeysPerDropStep, take).value_or(end);
     locks.LockOne(shard);
-    const keyspace::ColdCount& count = shard.residency->cold(database);
-    if (count.partial + count.references == 0 || shard.state != keyspace::ShardState::kServed)
-      return;
-    at = shard.table(database)->Scan(at, kEntriesPerScan, [&](const memtable::Entry& entry) {
+    const int current = keyspace_.DatabaseOf(space);
+    if (current < 0) return {};
+    table = shard.table(current);
+    for (Candidate& row : rows) {
+      const memtable::KeyRef ref = memtable::MakeKeyRef(keyspace_.seed(), row.name);
+      const memtable::Entry* entry = table != nullptr ? table->Find(ref) : nullptr;
+      if (entry == nullptr ||
+          !(entry->Has(memtable::kTombstone) || KeyRemover::IsPartlyCold(*entry)))
+        Consider(shard, std::move(row), ref.order(), entry);
+    }
+    locks.Release();
+    HF_TRY_STATUS(EndStep(rows.size()));
+  }
+  return {};
+}
+
+// A partly cold key is taken from memory, because it may have been renamed since it was written.
+Status ColdDropper::WalkMemory(keyspace::Shard& shard, int database) {
+  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd && !has_given_up_;) {
+    keyspace::LockedShards locks(keyspace_);
+    locks.LockOne(shard);
+    const keyspace::ColdCount& cold = shard.residency->cold(database);
+    if (cold.partial + cold.references == 0) break;
+    next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
       if (!KeyRemover::IsPartlyCold(entry)) return;
-      candidates.push_back({keyspace.space(database), std::string(entry.key()),
-                            keyspace.RankOf(entry), ColdBytesOfEntry(entry), true});
+      Consider(shard,
+               {keyspace_.space(database), std::string(entry.key()), entry.expiry_ms(),
+                BytesOfPartlyCold(entry)},
+               entry.order(), &entry);
     });
+    locks.Release();
+    HF_TRY_STATUS(EndStep(kKeysPerDropStep));
   }
+  return {};
 }
 
-// A key that is far larger than the average counts as many, or all large keys would go when a part
-// of the data has to. Its size is known only before compression, so too few may go in one round.
-uint64_t ColdDropper::WeightOf(const Candidate& candidate) const {
-  constexpr uint64_t kLeastWeight = 64;
-  const uint64_t weight = candidate.bytes / average_bytes_;
-  return candidate.bytes > keyspace::Paging::kMostRowBytes && weight >= kLeastWeight ? weight : 1;
+// The entry is null if the key is wholly cold.
+void ColdDropper::Consider(const keyspace::Shard& shard, Candidate key, memtable::KeyOrder order,
+                           const memtable::Entry* entry) {
+  constexpr uint64_t kRowOverheadBytes = 16;
+  HF_DCHECK(shard.lock.Held());
+  key.bytes += key.name.size() + kRowOverheadBytes;
+  if (pass_.counts) {
+    ++counts_.keys;
+    counts_.bytes += key.bytes;
+  }
+  if ((entry != nullptr && !KeyRemover::IsPartlyCold(*entry)) ||
+      (policy_.expiring_only && key.expiry_ms == memtable::kNoExpiry) ||
+      shard.state != keyspace::ShardState::kServed)
+    return;
+  key.worth = WorthOf(key, order, entry);
+  if (pass_.counts) counts_.candidates.Add(key.worth, key.bytes);
+  if (!pass_.deletes) return;
+  key.tie_breaker = random_.Next();
+  batch_name_bytes_ += key.name.size();
+  batch_.push_back(std::move(key));
 }
 
-Result<uint64_t> ColdDropper::Drop(uint64_t keys) {
-  const std::vector<Share> shares = Shares();
-  std::vector<Candidate> candidates;
-  for (int fruitless = 0; credit_ < keys && fruitless < kFruitless;) {
-    HF_TRY_STATUS(Sample(shares, candidates));
-    if (candidates.empty() || fruitless % (kFruitlessRowSamples + 1) == kFruitlessRowSamples) {
-      const bool has_rows = !candidates.empty();
-      SampleMemory(candidates);
-      if (candidates.empty() && !has_rows) break;
-    }
-    std::ranges::stable_sort(candidates, {}, [](const Candidate& candidate) {
-      return std::pair(candidate.rank, candidate.in_memory);
-    });
-    // If the colder half is in memory or already deleted again and again, the rest has to do.
-    if (fruitless < kFruitless / 2) candidates.resize((candidates.size() + 1) / 2);
-    writer_.thread.BeginTurn();
-    ++fruitless;
-    for (const Candidate& candidate : candidates) {
-      if (credit_ >= keys || !writer_.remover.MayDrop()) break;
-      if (!writer_.remover.DropCold(candidate.space, candidate.name)) continue;
-      credit_ += WeightOf(candidate);
-      ++deleted_;
-      fruitless = 0;
-    }
-    const bool held = !writer_.remover.MayDrop();
-    writer_.thread.EndTurn();
-    if (held) std::this_thread::sleep_for(kHeldLogPause);
+double ColdDropper::WorthOf(const Candidate& key, memtable::KeyOrder order,
+                            const memtable::Entry* entry) const {
+  if (key.expiry_ms != memtable::kNoExpiry && key.expiry_ms <= now_ms_) return 0;
+  if (policy_.rank == eviction::Rank::kRandom) return 1;
+  if (policy_.rank == eviction::Rank::kTtl) return static_cast<double>(key.expiry_ms - now_ms_);
+  const eviction::UseHistory& history = keyspace_.use_history();
+  if (entry != nullptr) return history.ScoreOfEntry(entry->eviction_state(), rule_);
+  const double score = history.ScoreOf({key.space, order}, rule_);
+  const bool weighs_size = rule_.use == eviction::StateUse::kQueueBits;
+  return weighs_size ? score / static_cast<double>(key.bytes) : score;
+}
+
+Status ColdDropper::EndStep(size_t keys) {
+  keys_since_progress_ += keys;
+  if (batch_.size() >= kKeysPerDropBatch || batch_name_bytes_ >= kMostBatchNameBytes) {
+    DeleteFromBatch();
+  } else if (keys_since_progress_ < kKeysPerDropBatch) {
+    return {};
   }
+  keys_since_progress_ = 0;
+  return progress_(deleted_keys_);
+}
+
+// The threshold says how many of the batch's bytes go, and the exact worths say which.
+void ColdDropper::DeleteFromBatch() {
+  constexpr size_t kDeletionsPerTurn = 32;
+  const double goal_bytes = GoalBytes();
+  const auto threshold =
+      counts_.candidates.ThresholdFor(goal_bytes - static_cast<double>(counts_.missing_bytes));
+  std::erase_if(batch_, [&](const Candidate& key) { return threshold.ShareOf(key.worth) == 0; });
+  for (const Candidate& key : batch_)
+    quota_bytes_ += threshold.ShareOf(key.worth) * static_cast<double>(key.bytes);
+  std::ranges::sort(batch_, {},
+                    [](const Candidate& key) { return std::pair(key.worth, key.tie_breaker); });
+  size_t attempts = 0;
+  for (const Candidate& key : batch_) {
+    if (quota_bytes_ <= 0 || static_cast<double>(deleted_bytes_) >= goal_bytes) break;
+    if (attempts++ % kDeletionsPerTurn == 0 || !writer_.remover.MayDrop()) {
+      writer_.thread.EndTurn();
+      if (!AwaitPermission()) break;
+    }
+    if (!writer_.remover.DropCold(key.space, key.name)) continue;
+    quota_bytes_ -= static_cast<double>(key.bytes);
+    deleted_bytes_ += key.bytes;
+    ++deleted_keys_;
+  }
+  writer_.thread.EndTurn();
+  batch_.clear();
+  batch_name_bytes_ = 0;
   // A deleted collection holds its pieces on disk until its memory has been freed.
-  core_.keyspace().FreeDiscarded();
-  const uint64_t dropped = std::min(credit_, keys);
-  credit_ -= dropped;
-  HF_CHECK(dropped == keys || credit_ == 0);
-  return dropped;
+  keyspace_.FreeDiscarded();
+}
+
+// Begins a turn in which keys may be deleted. A pause or a full log forbids that for a while, and
+// a follower may never do it.
+bool ColdDropper::AwaitPermission() {
+  constexpr int kMostAttempts = 64;
+  constexpr std::chrono::milliseconds kPause{15};
+  for (int attempt = 0; attempt < kMostAttempts && !has_given_up_; ++attempt) {
+    writer_.thread.BeginTurn();
+    if (writer_.remover.MayDrop()) return true;
+    writer_.thread.EndTurn();
+    std::this_thread::sleep_for(kPause);
+  }
+  has_given_up_ = true;
+  return false;
 }
 
 }  // namespace holdfast

@@ -1,64 +1,106 @@
-// max-disk-policy drop-coldest: deletes cold keys, like any deletion, with a DEL in the log. The
-// coldest are looked for as eviction looks for victims: of a few dozen rows at a random place the
-// half goes that was least used when it was written (ColdFacts::rank). Keys that are wholly in
-// memory stay. A partly cold key can be deleted, and competes with the rank that it has now.
+// Deletes cold keys for `max-disk-policy drop-coldest`, each with a DEL in the log.
 //
-// On one thread, under no lock; reads the tier.
+// Every key has a worth, which follows from `maxmemory-policy` and the UseHistory. The dropper
+// walks through the shards, counts the bytes by their worth, and deletes the keys below a
+// threshold. Keys that are wholly in memory stay, and so do keys without a TTL under a volatile
+// policy. resources.md, "Choosing the keys to delete", has the rules.
+//
+// An object serves one call of Drop, on a thread that holds no lock. It reads the tier, and skips
+// the rows that it cannot read.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "engine/execution/memory/background_writer.h"
 #include "engine/keyspace/cold_store.h"
+#include "eviction/worth_histogram.h"
 #include "holdfast/random.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
 
-class ColdTier;
 class Core;
 
 class ColdDropper {
  public:
-  explicit ColdDropper(Execution& execution);
+  // It is called regularly with the number of keys that were deleted so far. An error ends Drop.
+  using Progress = std::function<Status(uint64_t deleted_keys)>;
+  struct Outcome {
+    // This is false if too few keys may be deleted, or if the log accepts no deletions for a
+    // second.
+    bool is_enough = false;
+    uint64_t keys = 0;
+    double share = 0;          // This share of the bytes was deleted.
+    double relative_size = 1;  // The deleted keys were so many times as large as the average key.
+  };
 
-  // Deletes the equivalent of up to `keys` keys of average size, and returns how many of those it
-  // has achieved. That is fewer if hardly any key is cold, or if the log does not accept deletions
-  // for about a second.
-  Result<uint64_t> Drop(uint64_t keys);
-  // The number of keys that all calls have really deleted.
-  uint64_t deleted() const { return deleted_; }
+  ColdDropper(Execution& execution, Progress progress);
+
+  // Whether the store may have keys that Drop can delete. It does not read the tier.
+  static bool MayHaveCandidates(Core& core);
+  // Deletes the keys of the lowest worth that make up this share of the stored bytes.
+  Status Drop(double share);
+  // It is also valid after an error.
+  Outcome outcome() const;
 
  private:
   struct Candidate {
-    keyspace::SpaceId space;
+    keyspace::SpaceId space = 0;
     std::string name;
-    uint8_t rank;
-    uint64_t bytes;
-    bool in_memory = false;
+    UnixMs expiry_ms = memtable::kNoExpiry;
+    uint64_t bytes = 0;  // This is the size before compression.
+    double worth = 0;
+    uint64_t tie_breaker = 0;
   };
-  struct Share {
-    keyspace::SpaceId space;
-    size_t rows;  // in each sample
+  struct Pass {
+    bool counts = false;
+    bool deletes = false;
   };
-  std::vector<Share> Shares();
-  Status Sample(std::span<const Share> shares, std::vector<Candidate>& candidates);
-  void UpdateRanks(std::span<Candidate> candidates);
-  void SampleMemory(std::vector<Candidate>& candidates);
-  void SampleTable(keyspace::Shard& shard, int database, std::vector<Candidate>& candidates);
-  uint64_t WeightOf(const Candidate& candidate) const;
+  // What the last pass that counts has found. Keys that an earlier pass has deleted are missing.
+  struct Counts {
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    uint64_t missing_keys = 0;
+    uint64_t missing_bytes = 0;
+    double share_of_shards = 0;  // It is below 1 until the pass has ended.
+    eviction::WorthHistogram candidates = {};
+  };
 
-  Core& core_;
-  ColdTier& tier_;
+  Status Walk(Pass pass);
+  Status WalkRows(keyspace::Shard& shard, int database);
+  Status WalkMemory(keyspace::Shard& shard, int database);
+  void Consider(const keyspace::Shard& shard, Candidate key, memtable::KeyOrder order,
+                const memtable::Entry* entry);
+  double WorthOf(const Candidate& key, memtable::KeyOrder order,
+                 const memtable::Entry* entry) const;
+  Status EndStep(size_t keys);
+  void DeleteFromBatch();
+  bool AwaitPermission();
+  double GoalBytes() const;
+
+  keyspace::Keyspace& keyspace_;
+  const Progress progress_;
   SeededRandom random_;
   BackgroundWriter writer_;
-  uint64_t average_bytes_ = 1;
-  uint64_t credit_ = 0;  // The equivalent of so many keys was deleted, but not reported yet.
-  uint64_t deleted_ = 0;
+  // Worths have to be comparable, so these stay as they were when Drop began.
+  eviction::Policy policy_;
+  eviction::AccessRule rule_;
+  UnixMs now_ms_ = 0;
+  double share_ = 0;
+
+  Pass pass_;
+  Counts counts_;
+  std::vector<Candidate> batch_;
+  size_t batch_name_bytes_ = 0;
+  size_t keys_since_progress_ = 0;
+  double quota_bytes_ = 0;  // So much of what the pass has seen is still to be deleted.
+  uint64_t deleted_keys_ = 0;
+  uint64_t deleted_bytes_ = 0;
+  bool has_given_up_ = false;
 };
 
 }  // namespace holdfast

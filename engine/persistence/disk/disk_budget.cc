@@ -1,7 +1,6 @@
 #include "engine/persistence/disk/disk_budget.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "holdfast/check.h"
 
@@ -111,12 +110,11 @@ bool DiskBudget::SnapshotDue(bool compacting) const {
   return released > kept + (worth_waiting ? PercentOf(Scale(), kUrgentSnapshotPercent) : 0);
 }
 
-uint64_t DiskBudget::KeysToDrop(uint64_t keys, uint64_t live_bytes) const {
+double DiskBudget::ShareToDrop(uint64_t live_bytes) const {
   if (!drops || live_bytes <= PercentOf(Room(), kDropAbovePercent)) return 0;
   const uint64_t excess = live_bytes - PercentOf(Room(), kDropDownToPercent);
   HF_CHECK(excess <= live_bytes);
-  return static_cast<uint64_t>(std::ceil(static_cast<double>(keys) * static_cast<double>(excess) /
-                                         static_cast<double>(live_bytes)));
+  return static_cast<double>(excess) / static_cast<double>(live_bytes);
 }
 
 // Until they are compacted, it is not known how many older rows the unmerged tables replace.

@@ -1,5 +1,5 @@
 // The arithmetic of a disk limit for a store with a cold tier: when to compact, when to take a
-// snapshot, how many keys to delete, and when writers have to wait or are refused. The limit is
+// snapshot, how much data to delete, and when writers have to wait or are refused. The limit is
 // `max-disk`, or it follows from the size of the volume (volume_budget.h).
 //
 // Room is made ahead of the limit. With drop-coldest the live data varies between three and four
@@ -70,8 +70,8 @@ struct DiskBudget {
   bool CompactionDue() const;
   // `compacting`: the live tier has temporary files, which no snapshot removes.
   bool SnapshotDue(bool compacting) const;
-  // How many of `keys` have to go, if together they take `live_bytes` in the tier.
-  uint64_t KeysToDrop(uint64_t keys, uint64_t live_bytes) const;
+  // Returns the share of the live data that has to be deleted, if it takes so much in the tier.
+  double ShareToDrop(uint64_t live_bytes) const;
   DiskAdmission Admission() const;
   // Commands of so many bytes may be admitted before the next measurement.
   uint64_t Allowance() const;

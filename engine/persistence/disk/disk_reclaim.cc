@@ -9,6 +9,7 @@
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
+#include "engine/execution/memory/cold_dropper.h"
 #include "engine/persistence/disk/disk_limit.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/tier_reclaimer.h"
@@ -207,7 +208,8 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
                     .drops = configured.drops};
   // A pause, or keys that were still in memory, may have kept the last round from dropping. A
   // follower never drops keys.
-  const bool may_drop_now = configured.drops && !can_drop() && reclaimer->HasColdKeys() &&
+  const bool may_drop_now = configured.drops && !can_drop() &&
+                            ColdDropper::MayHaveCandidates(core_) &&
                             (core_.role() == nullptr || core_.role()->TryPermit() != nullptr);
   const bool unchanged = std::exchange(attempted_, state) == state;
   return unchanged && configured.can_reclaim && !may_drop_now ? Round::kNone : round;

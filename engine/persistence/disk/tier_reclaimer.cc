@@ -49,15 +49,6 @@ TierReclaimer::TierReclaimer(Execution& execution)
 
 uint64_t TierReclaimer::Keys() const { return keyspace::CountStoredKeys(core_.keyspace()); }
 
-bool TierReclaimer::HasColdKeys() const {
-  keyspace::LockedShards none(core_.keyspace());
-  for (int database = 0; database < core_.keyspace().databases(); ++database) {
-    const keyspace::DatabaseSize size = core_.keyspace().SizeOf(none, database);
-    if (size.cold + size.partial + size.references > 0) return true;
-  }
-  return false;
-}
-
 // Without this estimate, writers would fill a restarted cache until its compactions had no room.
 // Long values and pages may have reached the bottom before their rows, so only the rows are assumed
 // to grow with the keys, and only by half.
@@ -70,10 +61,13 @@ TierReclaimer::Compacted TierReclaimer::EstimateFromBottom(uint64_t keys) const 
           .bytes = layout.bytes - layout.unmerged_bytes + rows.bytes / rows.count * newer_keys};
 }
 
+// A policy that weighs size keeps the small keys. In a steady state, the keys that arrive are as
+// large as those that were deleted.
 uint64_t TierReclaimer::LiveBytes(uint64_t keys, const DiskBudget& budget) const {
   if (!compacted_ || compacted_->keys == 0) return 0;
-  const double estimate = static_cast<double>(compacted_->bytes) * static_cast<double>(keys) /
-                          static_cast<double>(compacted_->keys);
+  const double growth = static_cast<double>(keys) / static_cast<double>(compacted_->keys) - 1;
+  const double estimate = static_cast<double>(compacted_->bytes) *
+                          (1 + growth * (growth > 0 ? relative_size_of_new_keys_ : 1));
   return static_cast<uint64_t>(std::min(estimate, static_cast<double>(budget.usage.tier)));
 }
 
@@ -88,10 +82,8 @@ Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) 
     HF_TRY_STATUS(hooks.go_on());
     return compaction.KeepUp();
   };
-  const uint64_t before = Keys();
-  if (!compacted_ && budget.drops) compacted_ = EstimateFromBottom(before);
-  const bool enough = HF_TRY(Drop(budget.KeysToDrop(before, LiveBytes(before, budget)), step));
   // On a disk that is too full for these steps, the compaction may still free something.
+  const bool enough = HF_TRY(Drop(budget, step));
   Status swept = LandDeletions(step);
   if (swept || swept.error().code == ErrorCode::kNoSpace)
     swept = Sweep(hooks.sweeps_hints ? 0 : budget.limit / kHintsPartOfLimit, step);
@@ -105,19 +97,33 @@ Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) 
   return enough;
 }
 
-Result<bool> TierReclaimer::Drop(uint64_t keys, const std::function<Status()>& step) {
-  if (keys == 0) return true;
-  ColdDropper dropper(execution_);
-  uint64_t dropped = 0;
-  while (dropped < keys) {
-    const uint64_t more = HF_TRY(dropper.Drop(std::min(keys - dropped, kDropsPerLanding)));
-    if (more == 0) break;
-    dropped += more;
-    HF_TRY_STATUS(LandDeletions(step));
-  }
+// The estimate of the live data follows the deletions at once. Otherwise a round whose compaction
+// fails would have the next one delete the same share again.
+Result<bool> TierReclaimer::Drop(const DiskBudget& budget, const std::function<Status()>& step) {
+  if (!budget.drops) return true;
+  core_.keyspace().use_history().Age();
+  if (!compacted_) compacted_ = EstimateFromBottom(Keys());
+  const uint64_t live_bytes = LiveBytes(Keys(), budget);
+  const double share = budget.ShareToDrop(live_bytes);
+  if (share == 0) return true;
+  uint64_t landed_keys = 0;
+  ColdDropper dropper(execution_, [&](uint64_t deleted_keys) {
+    if (deleted_keys - landed_keys < kDropsPerLanding) return step();
+    landed_keys = deleted_keys;
+    return LandDeletions(step);
+  });
+  const Status dropped = dropper.Drop(share);
+  const ColdDropper::Outcome outcome = dropper.outcome();
   core_.Report(LogLevel::kNotice,
-               fmt::format("max-disk: {} cold keys were deleted", dropper.deleted()));
-  return dropped >= keys;
+               fmt::format("max-disk-policy: {} cold keys were deleted", outcome.keys));
+  if (outcome.keys > 0) {
+    const double left_bytes = static_cast<double>(live_bytes) * (1 - outcome.share);
+    compacted_ = {.keys = Keys(), .bytes = static_cast<uint64_t>(left_bytes)};
+    relative_size_of_new_keys_ = std::max(outcome.relative_size, 1.0);
+  }
+  if (!dropped && dropped.error().code != ErrorCode::kNoSpace)
+    return std::unexpected(dropped.error());
+  return outcome.is_enough;
 }
 
 // Clients may delete keys all the time. So a shard is finished once it was seen without deletions

@@ -2,7 +2,7 @@
 // for it, frees the long values and expiry hints that no key needs, and compacts the tier piece by
 // piece (snapshot/rocks/piecewise_compaction.h).
 //
-// Only a compaction shows how much of the tier is live. So the number of keys to delete follows
+// Only a compaction shows how much of the tier is live. So the amount of data to delete follows
 // from the bytes per key that the previous round found. The first round after a start takes them
 // from the tier's bottom level, which earlier compactions have written.
 //
@@ -39,7 +39,6 @@ class TierReclaimer {
   Result<bool> Round(const DiskBudget& budget, const Hooks& hooks);
   // The keys of all databases, in memory or not.
   uint64_t Keys() const;
-  bool HasColdKeys() const;
   // The previous round found more live data than the budget's policy keeps.
   bool LeftTooMuch(const DiskBudget& budget) const;
 
@@ -50,7 +49,7 @@ class TierReclaimer {
   };
   Compacted EstimateFromBottom(uint64_t keys) const;
   uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
-  Result<bool> Drop(uint64_t keys, const std::function<Status()>& step);
+  Result<bool> Drop(const DiskBudget& budget, const std::function<Status()>& step);
   Status LandDeletions(const std::function<Status()>& step);
   Status Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step);
 
@@ -58,6 +57,7 @@ class TierReclaimer {
   Core& core_;
   ColdTier& tier_;
   std::optional<Compacted> compacted_;  // by the previous round
+  double relative_size_of_new_keys_ = 1;
 };
 
 }  // namespace holdfast

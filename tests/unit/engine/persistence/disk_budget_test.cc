@@ -47,9 +47,9 @@ TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {
 }
 
 TEST(DiskBudget, KeysAreDroppedOnlyForLiveDataAndOnlyByThePolicy) {
-  EXPECT_EQ(BudgetWith(true, 900, 200, 0).KeysToDrop(1000, 700 * kMb), 0u);
-  EXPECT_EQ(BudgetWith(true, 900, 200, 0).KeysToDrop(1000, 800 * kMb), 250u);
-  EXPECT_EQ(BudgetWith(false, 900, 200, 0).KeysToDrop(1000, 800 * kMb), 0u);
+  EXPECT_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(700 * kMb), 0);
+  EXPECT_DOUBLE_EQ(BudgetWith(true, 900, 200, 0).ShareToDrop(800 * kMb), 0.25);
+  EXPECT_EQ(BudgetWith(false, 900, 200, 0).ShareToDrop(800 * kMb), 0);
 }
 
 TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
@@ -217,7 +217,7 @@ TEST(DiskBudget, KeptCheckpointsLeaveLessRoomAndCauseNoSnapshots) {
   DiskBudget budget = BudgetWith(true, 600, 0, 300);
   budget.kept = budget.outside_after_snapshot = 300 * kMb;
   EXPECT_FALSE(budget.SnapshotDue(false));
-  EXPECT_EQ(budget.KeysToDrop(600, 600 * kMb), 180u);
+  EXPECT_DOUBLE_EQ(budget.ShareToDrop(600 * kMb), 0.3);
 }
 
 }  // namespace

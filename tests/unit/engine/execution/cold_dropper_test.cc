@@ -1,0 +1,217 @@
+// Which keys `max-disk-policy drop-coldest` deletes under each policy. The keys of a test belong to
+// groups that share a prefix. tests/crash/disk_limit_test.py checks when and how much is deleted.
+#include "engine/execution/memory/cold_dropper.h"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "engine/keyspace/locked_shards.h"
+#include "tests/unit/engine/persistence/hooked_disk.h"
+
+namespace holdfast::engine_test {
+namespace {
+
+class ColdDropperTest : public testing::Test {
+ protected:
+  static constexpr int kKeys = 200;
+  // So many keys of a group may be misjudged, because they share a slot of the history.
+  static constexpr int kNoise = 6;
+
+  void TearDown() override {
+    store_.reset();
+    std::filesystem::remove_all(folder_);
+  }
+  void Open(const std::string& policy) {
+    store_.emplace(disk_, folder_,
+                   Settings{{"maxmemory", "64mb"},
+                            {"maxmemory-policy", policy},
+                            {"max-disk-policy", "drop-coldest"},
+                            {"lfu-log-factor", "0"},
+                            {"lfu-decay-time", "0"},
+                            {"appendonly", "no"}});
+    Run("DEBUG SET-ACTIVE-EXPIRE 0");
+  }
+  std::string Run(std::string_view line) { return store_->Run(line); }
+  void ForEach(std::string_view command, std::string_view group, std::string_view rest = "") {
+    for (int n = 0; n < kKeys; ++n) Run(fmt::format("{} {}:{}{}", command, group, n, rest));
+  }
+  void Fill(std::string_view group, std::string_view options = "", size_t bytes = 100) {
+    ForEach("SET", group, fmt::format(" {}{}", std::string(bytes, 'v'), options));
+  }
+  void Spill() { ASSERT_EQ(Run("DEBUG SPILL"), "OK"); }
+  template <typename Change>
+  void ChangeEntries(std::string_view group, int keys, const Change& change) {
+    keyspace::Keyspace& keyspace = store_->store().keyspace();
+    for (int n = 0; n < keys; ++n) {
+      const std::string name = fmt::format("{}:{}", group, n);
+      const keyspace::KeyHandle key = keyspace.Handle(0, name);
+      keyspace::LockedShards locks(keyspace);
+      locks.LockOne(*key.shard);
+      change(key, *key.shard->table(0)->Find(key.ref));
+    }
+  }
+  void MakeIdle(std::string_view group, uint32_t seconds, int keys = kKeys) {
+    ChangeEntries(group, keys, [&](const keyspace::KeyHandle&, memtable::Entry& entry) {
+      entry.set_eviction_state((entry.eviction_state() - seconds) & eviction::kStateMask);
+    });
+  }
+  ColdDropper::Outcome Drop(double share) {
+    ColdDropper dropper(store_->store().execution(), [this](uint64_t) {
+      if (meanwhile_) std::exchange(meanwhile_, nullptr)();
+      return Status();
+    });
+    EXPECT_TRUE(dropper.Drop(share));
+    return dropper.outcome();
+  }
+  int Left(std::string_view group, int keys = kKeys) {
+    int left = 0;
+    for (int first = 0; first < keys; first += kKeys) {
+      std::string command = "EXISTS";
+      for (int n = first; n < first + kKeys; ++n) command += fmt::format(" {}:{}", group, n);
+      left += std::stoi(Run(command));
+    }
+    return left;
+  }
+
+  HookedDisk disk_;
+  const std::filesystem::path folder_ =
+      std::filesystem::temp_directory_path() / fmt::format("holdfast-dropper-{}", getpid());
+  std::optional<DrivenStore> store_;
+  std::function<void()> meanwhile_;  // It runs once, in the middle of a walk.
+};
+
+TEST_F(ColdDropperTest, LruGoesByTheLastUseEvenIfTheRowIsOlder) {
+  Open("allkeys-lru");
+  for (const char* group : {"read", "peek", "idle", "late"}) Fill(group);
+  for (const char* group : {"read", "peek", "idle"}) MakeIdle(group, 9000);
+  MakeIdle("late", 3000);
+  Spill();
+  ForEach("GET", "read");
+  ForEach("TOUCH", "peek");
+  ForEach("EXISTS", "idle");
+  Spill();
+  EXPECT_TRUE(Drop(0.375).is_enough);
+  EXPECT_LE(Left("idle"), kNoise);
+  EXPECT_NEAR(Left("late"), 100, 2 * kNoise);
+  EXPECT_GE(Left("read") + Left("peek"), 2 * kKeys - kNoise);
+}
+
+TEST_F(ColdDropperTest, ReadsOfColdKeysAddUp) {
+  for (const char* policy : {"allkeys-lfu", "allkeys-s3fifo"}) {
+    SCOPED_TRACE(policy);
+    Open(policy);
+    Fill("many");
+    Fill("once");
+    for (const char* group : {"many", "many", "many", "many", "once"}) {
+      Spill();
+      ForEach("GET", group);
+    }
+    Spill();
+    Drop(0.5);
+    EXPECT_GE(Left("many"), kKeys - kNoise);
+    EXPECT_LE(Left("once"), kNoise);
+    TearDown();
+  }
+}
+
+TEST_F(ColdDropperTest, TheDefaultPolicyDeletesLargeValuesFirstAndCountsTheirBytes) {
+  Open("allkeys-s3fifo");
+  Fill("small");
+  Fill("large", "", 10'000);
+  Spill();
+  const ColdDropper::Outcome outcome = Drop(0.25);
+  EXPECT_EQ(Left("small"), kKeys);
+  EXPECT_EQ(Left("large"), 149);
+  EXPECT_NEAR(outcome.share, 0.25, 0.01);
+  EXPECT_NEAR(outcome.relative_size, 2, 0.1);
+}
+
+TEST_F(ColdDropperTest, AVolatilePolicyDeletesOnlyKeysWithATtl) {
+  for (const char* policy : {"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"}) {
+    SCOPED_TRACE(policy);
+    Open(policy);
+    Fill("job");
+    Fill("page", " EX 9000");
+    Spill();
+    EXPECT_FALSE(Drop(0.9).is_enough);
+    EXPECT_EQ(Left("job"), kKeys);
+    EXPECT_EQ(Left("page"), 0);
+    EXPECT_FALSE(ColdDropper::MayHaveCandidates(store_->store().core()));
+    TearDown();
+  }
+}
+
+TEST_F(ColdDropperTest, AKeyThatLosesItsTtlAfterItWasChosenStays) {
+  Open("volatile-lru");
+  Run("DEBUG POPULATE 6000 job");
+  Fill("page", " EX 9000");
+  Spill();
+  meanwhile_ = [this] {
+    ForEach("PERSIST", "page");
+    Spill();
+  };
+  EXPECT_EQ(Drop(0.9).keys, 0U);
+  EXPECT_EQ(Left("page"), kKeys);
+}
+
+TEST_F(ColdDropperTest, VolatileTtlDeletesWhatExpiresSoonest) {
+  Open("volatile-ttl");
+  Fill("late", " EX 1001000");
+  Fill("soon", " EX 1000000");
+  Spill();
+  Drop(0.49);
+  EXPECT_EQ(Left("late"), kKeys);
+  EXPECT_LE(Left("soon"), kNoise);
+}
+
+TEST_F(ColdDropperTest, ExpiredKeysGoBeforeLiveOnes) {
+  Open("allkeys-lru");
+  Fill("live");
+  Fill("dead", " EX 9000");
+  MakeIdle("live", 9000);
+  ChangeEntries("dead", kKeys, [](const keyspace::KeyHandle& key, memtable::Entry& entry) {
+    key.shard->table(0)->SetExpiry(key.ref, &entry, 1);
+  });
+  Spill();
+  EXPECT_TRUE(Drop(0.49).is_enough);
+  EXPECT_EQ(Left("live"), kKeys);
+  EXPECT_TRUE(Run("INFO stats").contains("\nevicted_keys:0\r"));
+}
+
+TEST_F(ColdDropperTest, ManyKeysAreJudgedTogetherWhateverTheirShards) {
+  constexpr int kMany = 6000;
+  for (const std::string_view idle : {"idle", "{id}"}) {
+    SCOPED_TRACE(idle);
+    Open("allkeys-lru");
+    for (const std::string_view group : {idle, std::string_view("used")})
+      Run(fmt::format("DEBUG POPULATE {} {} 100", kMany, group));
+    MakeIdle(idle, 9000, kMany);
+    Spill();
+    EXPECT_TRUE(Drop(0.4).is_enough);
+    EXPECT_NEAR(Left(idle, kMany), 1200, 200);
+    EXPECT_GE(Left("used", kMany), kMany - 30);
+    TearDown();
+  }
+}
+
+TEST_F(ColdDropperTest, KeysOfEqualWorthHaveEqualChances) {
+  constexpr int kMany = 5000;
+  Open("allkeys-random");
+  for (const char* group : {"{id}", "page"})
+    Run(fmt::format("DEBUG POPULATE {} {} 100", kMany, group));
+  Spill();
+  Drop(0.5);
+  EXPECT_NEAR(Left("{id}", kMany), 2500, 200);
+  EXPECT_NEAR(Left("page", kMany), 2500, 200);
+}
+
+}  // namespace
+}  // namespace holdfast::engine_test

@@ -50,6 +50,7 @@ struct LogFigures {
   bool save_scheduled = false;
   uint64_t disk_bytes = 0;  // of the log, the checkpoints and the tier, when last looked at
   bool disk_full = false;   // more than max-disk, or than the volume can take
+  uint64_t disk_limit_bytes = 0;
   uint64_t disk_reserve_bytes = 0;
   // These describe the compactions of the whole tier that COMPACT or a disk limit starts.
   bool compaction_in_progress = false;

@@ -318,8 +318,8 @@ inline constexpr ConfigRow kRows[] = {
            "`max-disk-policy` applies. 0 means no limit. The units `t` and `tb` are allowed too.",
            ConfigRule::kTerabytes),
     Enum("max-disk-policy", "", kMaxDiskPolicyNames, V(MaxDiskPolicy::kRefuse), kShared,
-         "What happens above `max-disk`: `refuse` rejects writes that add data, and `drop-coldest` "
-         "deletes the coldest keys from the cold tier."),
+         "What happens at `max-disk` or when the volume is full: `refuse` rejects writes that add "
+         "data, and `drop-coldest` deletes cold keys in the order of `maxmemory-policy`."),
     Memory(
         "compaction-rate-limit", "", 0, 100'000'000, 0,
         "Maximum bytes per second that compactions of the cold tier may write. 0 means no limit."),

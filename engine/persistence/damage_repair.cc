@@ -163,7 +163,7 @@ Status DamageRepair::Rebuild() {
 // A volatile policy protects the keys without a TTL, and the TTL of a damaged key is not known.
 bool DamageRepair::IsCache() const {
   const config::Config& config = core_.config();
-  return config.Integer("max-disk") != 0 && !core_.write_verdict().HasPrimary() &&
+  return !core_.write_verdict().HasPrimary() &&
          !core_.eviction_rules().Get().policy.expiring_only &&
          config.Enum<config::MaxDiskPolicy>("max-disk-policy") ==
              config::MaxDiskPolicy::kDropColdest;

@@ -81,6 +81,11 @@ bool PolicyEvicts(const config::Config& config) {
          config::MaxmemoryPolicy::kNoEviction;
 }
 
+bool DropsColdKeys(const config::Config& config) {
+  return config.Enum<config::MaxDiskPolicy>("max-disk-policy") ==
+         config::MaxDiskPolicy::kDropColdest;
+}
+
 std::string MaxmemorySummary(const config::Config& config) {
   const int64_t limit = config.Integer("maxmemory");
   if (limit == 0) return "0 (no limit)";
@@ -95,6 +100,7 @@ std::string EvictionSummary(const config::Config& config) {
   if (!PolicyEvicts(config)) return "nothing is evicted, and writes are refused at maxmemory";
   if (!SpillsEvictedKeys(config)) return "evicted keys are deleted";
   const int64_t disk = config.Integer("max-disk");
+  if (disk == 0 && DropsColdKeys(config)) return "evicted keys move to disk, up to its size";
   if (disk == 0) return "evicted keys move to disk, without a limit";
   return fmt::format("evicted keys move to disk, up to max-disk {} with max-disk-policy {}",
                      SizeSettingText(disk), SettingText(config, "max-disk-policy"));
@@ -107,11 +113,24 @@ void WarnOfImplicitSpill(const config::Config& config, Logger& log) {
   log.Write(LogLevel::kWarning,
             fmt::format("maxmemory-policy is {}, but eviction-action is not set, so evicted keys "
                         "move to disk. Set 'eviction-action drop' to delete them as Redis does, or "
-                        "set 'eviction-action spill' to keep them{}.",
+                        "set 'eviction-action spill' to keep them{}.{}",
                         SettingText(config, "maxmemory-policy"),
                         config.Integer("max-disk") == 0
                             ? " and 'max-disk' to limit the disk space that they use"
-                            : ""));
+                            : "",
+                        DropsColdKeys(config) ? ""
+                                              : " Writes are refused when the disk is full, unless "
+                                                "you set 'max-disk-policy drop-coldest'."));
+}
+
+void ReportDiskPolicy(const config::Config& config, const StartFacts& facts, Logger& log) {
+  if (!facts.has_cold_tier || !DropsColdKeys(config)) return;
+  const int64_t disk = config.Integer("max-disk");
+  log.Write(
+      LogLevel::kNotice,
+      fmt::format("max-disk-policy is drop-coldest, so cold keys are deleted before the files "
+                  "{}fill the volume",
+                  disk == 0 ? "" : "reach max-disk " + SizeSettingText(disk) + " or "));
 }
 
 void WarnOfTinyMaxmemory(const config::Config& config, Logger& log) {
@@ -133,6 +152,7 @@ void WriteStartSummary(const config::Config& config, const StartFacts& facts, Lo
                         DurabilitySummary(config, facts), MaxmemorySummary(config),
                         SettingText(config, "maxmemory-policy"),
                         SettingText(config, "eviction-action"), EvictionSummary(config)));
+  ReportDiskPolicy(config, facts, log);
   WarnOfImplicitSpill(config, log);
   WarnOfTinyMaxmemory(config, log);
 }

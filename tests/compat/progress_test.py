@@ -44,7 +44,7 @@ def case_start_line(binary, folder):
                   % (server.port, path, folder),
                   "; maxmemory 20mb; maxmemory-policy allkeys-lru; eviction-action spill "
                   "(evicted keys move to disk, without a limit)\n",
-                  HINT, "'eviction-action drop'", "'max-disk'")
+                  HINT, "'eviction-action drop'", "'max-disk'", "'max-disk-policy drop-coldest'")
     metrics = free_port()
     with ServerProcess(binary, ["--metrics-port", metrics], tls=True) as server:
         expect_in(server.output(), "Listening on TLS port %d, metrics port %d of 127.0.0.1;"
@@ -55,6 +55,7 @@ def case_start_warnings(binary, _):
     for flags, part in [
             ("", "nothing is evicted without maxmemory"),
             ("--appendonly no --maxmemory 1gb --max-disk 2gb", "up to max-disk 2gb"),
+            ("--max-disk-policy drop-coldest", "are deleted before the files fill the volume"),
             ("--maxmemory 50% --maxmemory-policy noeviction", "maxmemory 50% of"),
             ("--maxmemory 1gb --eviction-action drop", "writes are refused at maxmemory"),
             ("--maxmemory 1gb --maxmemory-policy allkeys-lru --eviction-action spill", "to disk"),

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Deleting always frees the disk. Each case fills a small volume until writes are refused, deletes
-most of the data in one way, and expects writes to resume without any other action.
+most of the data in one way, and expects writes to resume without any other action. A cache with
+`drop-coldest` has to delete keys by itself.
 
 It mounts file systems, so without root it is skipped.
 
@@ -364,6 +365,36 @@ def case_cycles(store):
                   % (cycle, len(numbers), used // MEGABYTE, time.monotonic() - started), flush=True)
         if time.monotonic() > deadline:
             return
+
+
+def write_as_a_cache(store, first, *options):
+    """Writes more than the volume holds. Keys are deleted for that, and no write is refused."""
+    count = 5 * store.capacity // 4 // (4 * SIZE)
+    ran = store.send([("SET", key(first + n), os.urandom(4 * SIZE), *options) for n in range(count)],
+                     batch=20)
+    expect("%d writes were refused: %r" % (ran.count(False), store.refusal), all(ran))
+    expect("the cache stays filled", store.client.must("DBSIZE") * 4 * SIZE > store.capacity // 4)
+    expect("the limit is below the size of the volume",
+           store.capacity // 2 < store.field("disk_limit_bytes") < store.capacity)
+
+
+def case_a_cache_needs_no_max_disk(store):
+    store.start("--max-disk-policy", "drop-coldest", "--maxmemory-policy", "volatile-lru")
+    jobs = ["job:%d" % n for n in range(200)]
+    store.send([("HSET", job, "payload", os.urandom(SIZE)) for job in jobs])
+    store.client.must("COMPACT")
+    store.restart()  # The jobs are cold now.
+    write_as_a_cache(store, 0, "EX", 86400)
+    expect("no key without a TTL is deleted", store.client.must("EXISTS", *jobs) == len(jobs))
+
+
+def case_the_refusal_names_the_policy_for_a_cache(store):
+    store.start("--max-disk", 2 * store.capacity)
+    count = len(store.fill(lambda n: ("SET", key(n), os.urandom(SIZE))))
+    expect("the refusal is %r" % store.refusal, b"max-disk-policy drop-coldest" in store.refusal)
+    store.client.must("CONFIG", "SET", "max-disk-policy", "drop-coldest")
+    eventually("keys are deleted", lambda: store.client.must("DBSIZE") < count, PATIENCE_S)
+    store.expect_writes()
 
 
 def run(case, options, folder):

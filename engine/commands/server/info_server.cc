@@ -76,7 +76,7 @@ std::string PolicyName(View v) {
   const config::Config& config = ConfigOf(v);
   const std::string chosen = config.Get({{"maxmemory-policy"}}).front().second;
   const bool drops_from_disk =
-      config.Integer("max-disk") != 0 &&
+      v.services->keyspace->cold_store() != nullptr &&
       config.Enum<config::MaxDiskPolicy>("max-disk-policy") == config::MaxDiskPolicy::kDropColdest;
   if (drops_from_disk) return chosen == "noeviction" ? "allkeys-lru" : chosen;
   const bool spills =

@@ -47,6 +47,7 @@ constexpr InfoFieldSpec kTiering[] = {
     {"coalesced_loads", kEventCounter, [](View v) { return v.counters.coalesced; }},
     {"disk_bytes", kBytesGauge, [](View v) { return v.log.disk_bytes; }},
     {"disk_full", kFlagGauge, [](View v) { return v.log.disk_full; }},
+    {"disk_limit_bytes", kBytesGauge, [](View v) { return v.log.disk_limit_bytes; }},
     {"disk_reserve_bytes", kBytesGauge, [](View v) { return v.log.disk_reserve_bytes; }},
     {"compaction_in_progress", kFlagGauge, [](View v) { return v.log.compaction_in_progress; }},
     {"compaction_current_perc", kPercentGauge, [](View v) { return v.log.compaction_percent; }},

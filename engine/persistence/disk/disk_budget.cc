@@ -40,6 +40,9 @@ bool CompactionLags(const DiskBudget& budget) {
          usage.unmerged + usage.pending > PercentOf(budget.limit, kMostUnmergedPercent);
 }
 
+// A cache may exceed max-disk while it makes room. The space beyond a volume's limit is reserved.
+bool MayExceedLimit(const DiskBudget& budget) { return budget.drops && budget.spare == 0; }
+
 }  // namespace
 
 uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
@@ -104,7 +107,9 @@ bool DiskBudget::SnapshotDue(bool compacting) const {
   if (usage.outside >= outside_after_snapshot + PercentOf(Scale(), kSnapshotPercent)) return true;
   if (Used() <= limit || !RoomIsComing()) return false;
   // A compaction waits for each snapshot, so it gets extra ones only if writers wait as well.
-  if (compacting && drops && usage.total <= PercentOf(limit, kDroppingSlowedPercent)) return false;
+  if (compacting && MayExceedLimit(*this) &&
+      usage.total <= PercentOf(limit, kDroppingSlowedPercent))
+    return false;
   const bool worth_waiting = compacting || Overfull();
   const uint64_t released = usage.outside + (spare == 0 ? 0 : usage.pending);
   return released > kept + (worth_waiting ? PercentOf(Scale(), kUrgentSnapshotPercent) : 0);
@@ -127,9 +132,10 @@ bool DiskBudget::RoomIsComing() const {
 
 DiskAdmission DiskBudget::Admission() const {
   HF_CHECK(limit > 0);
-  const bool over = Used() > (drops ? PercentOf(limit, kDroppingSlowedPercent) : limit);
+  const bool may_exceed = MayExceedLimit(*this);
+  const bool over = Used() > (may_exceed ? PercentOf(limit, kDroppingSlowedPercent) : limit);
   if (!RoomIsComing()) return over ? DiskAdmission::kRefused : DiskAdmission::kOpen;
-  if (Committed() > Ceiling() || (over && !drops)) return DiskAdmission::kHeld;
+  if (Committed() > Ceiling() || (over && !may_exceed)) return DiskAdmission::kHeld;
   return over || CompactionLags(*this) ? DiskAdmission::kSlowed : DiskAdmission::kOpen;
 }
 

@@ -75,6 +75,10 @@ uint64_t DiskLimit::Limit() const {
 void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   const DiskUsage usage = meter_->usage();
   figures.disk_bytes = usage.total;
+  const uint64_t configured = Limit();
+  const uint64_t on_volume = usage.free == DiskUsage::kUnlimited ? 0 : VolumeBudget{usage}.Limit();
+  const auto [smaller, larger] = std::minmax(configured, on_volume);
+  figures.disk_limit_bytes = smaller != 0 ? smaller : larger;
   figures.disk_full =
       full() || volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
   figures.disk_reserve_bytes = usage.reserve;
@@ -90,6 +94,7 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
   const auto policy = core_.config().Enum<config::MaxDiskPolicy>("max-disk-policy");
   const VolumeBudget volume{meter_->usage()};
   DiskBudget budget{
+      .drops = tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest,
       .usage = volume.usage,
       .outside_after_snapshot = outside_after_snapshots_.front(),
       .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
@@ -98,7 +103,6 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
       .can_drop = reclaim_->can_drop()};
   DiskBudgets budgets{.configured = budget, .volume = budget};
   budgets.configured.limit = Limit();
-  budgets.configured.drops = tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest;
   if (tier_ == nullptr) budgets.configured.usage.pending = 0;
   if (!volume.Tight() || core_.loading()) return budgets;
   budgets.volume.limit = volume.Limit();

@@ -1,6 +1,7 @@
 // Keeps the files of a store within `max-disk`, and leaves enough free space on the volume for
 // deletions to succeed (volume_budget.h). Each of the two limits has a DiskBudget. The stricter one
-// decides whether writes are admitted, and space is freed when either one asks for it.
+// decides whether writes are admitted and keys are deleted, and space is freed when either one asks
+// for it.
 //
 // It starts two threads when a limit first matters. One measures the disk often, requests
 // snapshots, and makes writers wait while space is being freed. The other runs the TierReclaimer,

@@ -191,10 +191,9 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
     return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
   }
   const Round round = IsStuck(budgets.volume) ? Round::kThorough : Round::kRoutine;
-  const bool promising =
-      (tight && budgets.volume.CompactionDue()) ||
-      (configured.limit != 0 &&
-       (configured.CompactionDue() || (can_drop() && reclaimer->LeftTooMuch(configured))));
+  const bool promising = (tight && budgets.volume.CompactionDue()) ||
+                         (configured.limit != 0 && configured.CompactionDue()) ||
+                         (can_drop() && reclaimer->LeftTooMuch(budgets.Smaller()));
   if (promising && configured.can_reclaim) return round;
   if (!IsStuck(configured) && !IsStuck(budgets.volume)) return Round::kNone;
   const bool urgent = tight && works() && volume.DeletionsMustWait() && attempted_ &&
@@ -218,8 +217,7 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
 // A collection gives up its removed pages only when it is written, so a thorough round begins with
 // a snapshot. If that finds no room, the compaction may still make some.
 Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
-  const DiskBudgets budgets = limit_.Budgets();
-  const DiskBudget sizes = budgets.Smaller();
+  const DiskBudget sizes = limit_.Budgets().Smaller();
   const snapshot::LiveTierFigures figures = tier_->live_tier().Figures();
   {
     const MutexLock lock(mutex_);
@@ -230,12 +228,11 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   const bool thorough = round == Round::kThorough;
   if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
   const Result<bool> dropped_enough =
-      reclaimer.Round(budgets.configured.limit != 0 ? budgets.configured : sizes,
-                      {.piece_bytes = sizes.PieceBytes(),
-                       .sweeps_hints = thorough,
-                       .go_on = [this] { return GoOn(); },
-                       .between = [this] { return AwaitSnapshots(); },
-                       .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
+      reclaimer.Round(sizes, {.piece_bytes = sizes.PieceBytes(),
+                              .sweeps_hints = thorough,
+                              .go_on = [this] { return GoOn(); },
+                              .between = [this] { return AwaitSnapshots(); },
+                              .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
   can_drop_.store(dropped_enough.value_or(can_drop()));
   Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
   if (outcome && thorough) outcome = Snapshot();

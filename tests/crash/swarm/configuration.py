@@ -125,6 +125,7 @@ class Configuration(dict):
 
     @property
     def drops(self):
+        """The volume is taken to be ample. An incident that fills it chooses the disk's policy."""
         if self["max-disk"] and self["max-disk-policy"] == "drop-coldest":
             return DROPS_EXPIRING if self["maxmemory-policy"].startswith("volatile") else DROPS_ALL
         if (self["eviction-action"] == "spill" or not self["maxmemory"]

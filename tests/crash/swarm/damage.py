@@ -16,7 +16,8 @@ from swarm.population import random_bytes
 from swarm.service import require_service, require_snapshot, require_writes
 from swarm.traffic import Traffic
 
-SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0}
+SETTINGS = {"eviction-action": "spill", "maxmemory-policy": "allkeys-lru", "max-disk": 0,
+            "max-disk-policy": "refuse"}
 LONG_LOG = {"appendonly": "yes", "save": "", "max-replay-time": 0, "auto-aof-rewrite-percentage": 0}
 VARIANTS = ({},) * 3 + (LONG_LOG,) * 5 + (
     {"max-disk": 96 * MB, "max-disk-policy": "drop-coldest", "appendonly": "no"}, NO_TIER)

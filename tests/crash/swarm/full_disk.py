@@ -21,8 +21,9 @@ PIPELINE_BYTES = 256 << 10
 # has refused this many pipelines in a row.
 REFUSED_PIPELINES, PAUSE_S = 3, 0.2
 
-SETTINGS = {"max-disk": 0, "snapshot-keep": 1, "maxmemory-policy": "allkeys-lfu",
-            "maxmemory": 8 * MB, "eviction-action": "spill", "appendonly": "yes"}
+SETTINGS = {"max-disk": 0, "max-disk-policy": "refuse", "snapshot-keep": 1,
+            "maxmemory-policy": "allkeys-lfu", "maxmemory": 8 * MB, "eviction-action": "spill",
+            "appendonly": "yes"}
 VARIANTS = ({},) * 6 + ({"maxmemory": 16 * MB}, {"appendonly": "no"})
 
 

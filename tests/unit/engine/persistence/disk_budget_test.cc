@@ -110,6 +110,16 @@ TEST(VolumeBudget, WritesStopWhileTheReserveIsWhole) {
   EXPECT_GT(full.RoomForCompaction(), 40 * kMb);
 }
 
+TEST(VolumeBudget, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
+  const VolumeBudget full = VolumeWith(800, 0, 0);
+  DiskBudget cache{
+      .limit = full.Limit(), .drops = true, .usage = full.usage, .spare = full.Spare()};
+  EXPECT_GT(cache.ShareToDrop(800 * kMb), 0.4);
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kHeld);
+  cache.can_drop = false;
+  EXPECT_EQ(cache.Admission(), DiskAdmission::kRefused);
+}
+
 TEST(VolumeBudget, ALoanCoversTheSnapshotButNotTheRoomForDeletions) {
   const VolumeBudget full = VolumeWith(800, 200, 0);
   EXPECT_GT(full.usage.reserve - full.ReserveTarget(ReserveLoan::kRepair), 300 * kMb);

@@ -694,6 +694,8 @@ TEST_F(TierTest, InfoNamesThePolicyByWhichKeysAreLost) {
   EXPECT_EQ(Run("CONFIG SET maxmemory-policy noeviction"), "OK");
   EXPECT_EQ(policy(), "allkeys-lru");
   EXPECT_EQ(Run("CONFIG SET max-disk 0 maxmemory-policy volatile-lfu"), "OK");
+  EXPECT_EQ(policy(), "volatile-lfu") << "the volume is a limit too";
+  EXPECT_EQ(Run("CONFIG SET max-disk-policy refuse"), "OK");
   EXPECT_EQ(policy(), "noeviction");
   EXPECT_EQ(Run("CONFIG SET eviction-action drop"), "OK");
   EXPECT_EQ(policy(), "volatile-lfu");

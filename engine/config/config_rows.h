@@ -161,7 +161,7 @@ inline constexpr ConfigRow kRows[] = {
          "Output buffer limits for each client class: the hard limit in bytes, the soft limit in "
          "bytes, and the seconds that a client may stay above the soft limit."),
     Memory("client-query-buffer-limit", "", 1024 * 1024, 1024 * 1024 * 1024, 0,
-           "Maximum size of one client's unprocessed requests."),
+           "Maximum size of one client's unparsed input and queued transaction."),
     Memory("proto-max-bulk-len", "", 1024 * 1024, 512ll * 1024 * 1024, kShared,
            "Maximum size of one string in a request."),
     Scalar("maxmemory-clients", ConfigKind::kMemoryOrPercent, ConfigRule::kNone, -100, LLONG_MAX, 0,

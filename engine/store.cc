@@ -417,8 +417,10 @@ void Store::TellTimeForRanks() {
   const auto rule = eviction::AccessRule::At(clock().NowMs(), rules.use, rules.tuning);
   keyspace().SetRankRule(rule);
   const auto at_disk_limit = config().Enum<config::MaxDiskPolicy>("max-disk-policy");
+  const bool ranks_by_use =
+      rules.policy.rank != eviction::Rank::kRandom && rules.policy.rank != eviction::Rank::kTtl;
   keyspace().use_history().Configure(
-      rules.spills && at_disk_limit == config::MaxDiskPolicy::kDropColdest, rule);
+      rules.spills && ranks_by_use && at_disk_limit == config::MaxDiskPolicy::kDropColdest, rule);
 }
 
 void Store::SampleFigures() {

@@ -15,6 +15,8 @@ constexpr int kHistoryTagShift = 24;
 constexpr int kHistoryAgeShift = 8;
 constexpr uint32_t kMostUsePoints = 255;
 constexpr double kPointsPerUse = 24;
+// Even the smallest key is worth less with this score than any large one that was used.
+constexpr double kScoreWithoutUse = 1e-12;
 
 // After these many steps of aging, less than one point is left of any count.
 constexpr auto kUseDecay = [] {
@@ -58,8 +60,9 @@ void UseHistory::Configure(bool is_needed, const AccessRule& rule) {
   if (buckets != wanted_buckets_ || rule.use != wanted_use_) configured_stripes_ = 0;
   wanted_buckets_ = buckets;
   wanted_use_ = rule.use;
+  const size_t stripe_bytes = std::max(buckets * sizeof(Bucket), allocated_bytes() / kStripes);
   for (size_t bytes = 0; configured_stripes_ < kStripes && bytes < kMostBytesPerCall;
-       bytes += buckets * sizeof(Bucket))
+       bytes += stripe_bytes)
     Resize(stripes_[configured_stripes_++], buckets, rule);
 }
 
@@ -99,6 +102,7 @@ uint32_t& UseHistory::SlotFor(Bucket& bucket, uint32_t tag, const AccessRule& ru
 // Under the queues, a stay in memory counts as one use, or as two if the key was used again there.
 void UseHistory::Record(Key key, uint32_t entry_state, const AccessRule& rule) {
   HF_DCHECK(entry_state <= kStateMask);
+  if (rule.use == StateUse::kQueueBits && IsUnused(entry_state)) return;
   const HistoryPlace place(key);
   Stripe& stripe = stripes_[place.stripe()];
   const MutexLock lock(stripe.mutex);
@@ -139,7 +143,7 @@ double UseHistory::ScoreOfSlot(uint32_t slot, const AccessRule& rule) const {
 
 // LFU counters decay to 0 within minutes, so the time of the last use decides between equal ones.
 double UseHistory::ScoreOfState(uint32_t state, const AccessRule& rule) const {
-  if (rule.use == StateUse::kQueueBits) return DecayedUses(state) + 1 / kPointsPerUse;
+  if (rule.use == StateUse::kQueueBits) return DecayedUses(state) + kScoreWithoutUse;
   if (rule.use == StateUse::kClock) return 1.0 / (1 + IdleSeconds(state, rule.clock));
   const auto elapsed_min = static_cast<uint16_t>(rule.minutes - (state >> 8));
   const uint32_t idle_min = elapsed_min > UINT16_MAX - kMinutesAhead ? 0 : elapsed_min;
@@ -147,9 +151,8 @@ double UseHistory::ScoreOfState(uint32_t state, const AccessRule& rule) const {
 }
 
 double UseHistory::ScoreOf(Key key, const AccessRule& rule) const {
-  constexpr double kBeforeAnyTime = 1e-9;
-  if (const std::optional<uint32_t> state = Find(key, rule)) return ScoreOfState(*state, rule);
-  return rule.use == StateUse::kQueueBits ? ScoreOfState(0, rule) : kBeforeAnyTime;
+  const std::optional<uint32_t> state = Find(key, rule);
+  return state ? ScoreOfState(*state, rule) : kScoreWithoutUse;
 }
 
 // The queues count only three hits, which says little about a key that has never left memory. Such

@@ -27,8 +27,8 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
                           const eviction::AccessRule& rule) {
   Shard& shard = keyspace_.shards()[load->shard];
   std::vector<std::shared_ptr<LoadSet>> waiting;
-  // The counter in a row does not include the reads since it was written.
-  if (rule.use == eviction::StateUse::kCounter && keyspace_.use_history().active() && found &&
+  // The rank in a row does not include the reads since it was written.
+  if (rule.use != eviction::StateUse::kQueueBits && keyspace_.use_history().active() && found &&
       *found && load->pieces == nullptr) {
     if (const auto state = keyspace_.use_history().Find({load->space, load->ref.order()}, rule))
       (*found)->facts.rank = eviction::RankOf(rule, *state);

@@ -100,7 +100,8 @@ std::string EvictionSummary(const config::Config& config) {
   if (!PolicyEvicts(config)) return "nothing is evicted, and writes are refused at maxmemory";
   if (!SpillsEvictedKeys(config)) return "evicted keys are deleted";
   const int64_t disk = config.Integer("max-disk");
-  if (disk == 0 && DropsColdKeys(config)) return "evicted keys move to disk, up to its size";
+  if (disk == 0 && DropsColdKeys(config))
+    return "evicted keys move to disk, and are deleted when the volume is nearly full";
   if (disk == 0) return "evicted keys move to disk, without a limit";
   return fmt::format("evicted keys move to disk, up to max-disk {} with max-disk-policy {}",
                      SizeSettingText(disk), SettingText(config, "max-disk-policy"));

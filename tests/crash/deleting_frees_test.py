@@ -379,11 +379,12 @@ def write_as_a_cache(store, first, *options):
 
 
 def case_a_cache_needs_no_max_disk(store):
-    store.start("--max-disk-policy", "drop-coldest", "--maxmemory-policy", "volatile-lru")
+    store.start("--max-disk-policy", "drop-coldest", "--maxmemory-policy", "volatile-lru",
+                "--warmup", "no")
     jobs = ["job:%d" % n for n in range(200)]
     store.send([("HSET", job, "payload", os.urandom(SIZE)) for job in jobs])
     store.client.must("COMPACT")
-    store.restart()  # The jobs are cold now.
+    expect("the jobs are cold after a restart", store.restart().field("cold_keys") == len(jobs))
     write_as_a_cache(store, 0, "EX", 86400)
     expect("no key without a TTL is deleted", store.client.must("EXISTS", *jobs) == len(jobs))
 

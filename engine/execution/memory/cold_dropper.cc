@@ -43,6 +43,25 @@ bool KeysAreSpreadEvenly(keyspace::Keyspace& keyspace) {
   return most <= 2 * sum / keyspace.shards().size() + kToleratedKeys;
 }
 
+// The counts of a shard do not say whether its partly cold keys are those that have a TTL.
+bool HasDroppableKey(keyspace::Keyspace& keyspace, keyspace::Shard& shard, int database,
+                     bool needs_ttl) {
+  bool found = false;
+  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd && !found;) {
+    keyspace::LockedShards locks(keyspace);
+    locks.LockOne(shard);
+    if (shard.state != keyspace::ShardState::kServed) return false;
+    const keyspace::ColdCount& cold = shard.residency->cold(database);
+    if ((needs_ttl ? cold.expiring : cold.keys) > 0) return true;
+    if (cold.partial + cold.references == 0) return false;
+    if (!needs_ttl) return true;
+    next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
+      found = found || (KeyRemover::IsPartlyCold(entry) && entry.Has(memtable::kHasExpiry));
+    });
+  }
+  return found;
+}
+
 }  // namespace
 
 ColdDropper::ColdDropper(Execution& execution, Progress progress)
@@ -55,15 +74,8 @@ bool ColdDropper::MayHaveCandidates(Core& core) {
   const bool needs_ttl = core.eviction_rules().Get().policy.expiring_only;
   keyspace::Keyspace& keyspace = core.keyspace();
   for (keyspace::Shard& shard : keyspace.shards()) {
-    keyspace::LockedShards locks(keyspace);
-    locks.LockOne(shard);
-    if (shard.state != keyspace::ShardState::kServed) continue;
     for (int database = 0; database < keyspace.databases(); ++database) {
-      const keyspace::ColdCount& cold = shard.residency->cold(database);
-      if ((needs_ttl ? cold.expiring : cold.keys) > 0) return true;
-      if (cold.partial + cold.references > 0 &&
-          (!needs_ttl || shard.table(database)->expiring() > 0))
-        return true;
+      if (HasDroppableKey(keyspace, shard, database, needs_ttl)) return true;
     }
   }
   return false;
@@ -71,9 +83,12 @@ bool ColdDropper::MayHaveCandidates(Core& core) {
 
 // One pass is normally enough, because the keys that it has seen are a random sample of all keys.
 // Otherwise the threshold has to be known before the first key is deleted.
-Status ColdDropper::Drop(double share) {
+Status ColdDropper::Drop(double share, uint64_t live_bytes) {
+  constexpr uint64_t kLargestPartOfKey = 8;
   HF_CHECK(share > 0 && share <= 1 && share_ == 0);
   share_ = share;
+  // A sparse bitmap can be far larger than the whole tier, and would inflate the goal.
+  most_key_bytes_ = live_bytes / kLargestPartOfKey + 1;
   if (!MayHaveCandidates(writer_.thread.core) || !AwaitPermission()) return {};
   policy_ = writer_.thread.batch.rules().policy;
   rule_ = writer_.thread.batch.access_rule();
@@ -81,7 +96,9 @@ Status ColdDropper::Drop(double share) {
   writer_.thread.EndTurn();
   if (KeysAreSpreadEvenly(keyspace_)) {
     HF_TRY_STATUS(Walk({.counts = true, .deletes = true}));
-    if (has_given_up_ || outcome().is_enough || deleted_bytes_ >= counts_.candidates.bytes())
+    const bool is_complete = pass_.counts;
+    if (has_given_up_ ||
+        (is_complete && (outcome().is_enough || deleted_bytes_ >= counts_.candidates.bytes())))
       return {};
   }
   HF_TRY_STATUS(Walk({.counts = true}));
@@ -98,7 +115,7 @@ ColdDropper::Outcome ColdDropper::outcome() const {
   const auto deleted = static_cast<double>(deleted_bytes_);
   const auto bytes = static_cast<double>(counts_.bytes + counts_.missing_bytes);
   const auto keys = static_cast<double>(counts_.keys + counts_.missing_keys);
-  return {.is_enough = !has_given_up_ && deleted >= kShareThatIsEnough * GoalBytes(),
+  return {.is_enough = has_given_up_ || deleted >= kShareThatIsEnough * GoalBytes(),
           .keys = deleted_keys_,
           .share = std::min(deleted / bytes, 1.0) * counts_.share_of_shards,
           .relative_size = deleted / static_cast<double>(deleted_keys_) / (bytes / keys)};
@@ -111,7 +128,7 @@ Status ColdDropper::Walk(Pass pass) {
   // A pass that ends early would otherwise always take its keys from the same shards.
   const std::span<keyspace::Shard> shards = keyspace_.shards();
   const size_t first = random_.Below(shards.size());
-  for (size_t done = 0; done < shards.size() && !has_given_up_; ++done) {
+  for (size_t done = 0; done < shards.size() && IsWalking(); ++done) {
     keyspace::Shard& shard = shards[(first + done) % shards.size()];
     if (pass.counts)
       counts_.share_of_shards = static_cast<double>(done + 1) / static_cast<double>(shards.size());
@@ -120,11 +137,13 @@ Status ColdDropper::Walk(Pass pass) {
       HF_TRY_STATUS(WalkMemory(shard, database));
     }
   }
+  HF_TRY_STATUS(progress_(deleted_keys_));
   DeleteFromBatch();
   return {};
 }
 
-// The tier learns of a failed read itself, and repairs what it can.
+// The tier learns of a failed read itself, and repairs what it can. Where the names of damaged keys
+// are lost, a list fails after it has shown the other rows.
 Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
   keyspace::LockedShards locks(keyspace_);
   locks.LockOne(shard);
@@ -136,11 +155,14 @@ Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
   const memtable::KeyOrder width = memtable::kOrderEnd / keyspace_.shards().size();
   const memtable::KeyOrder end = width * (shard.index + 1);
   std::vector<Candidate> rows;
+  memtable::KeyOrder after_rows = 0;
   const auto take = [&](const keyspace::ColdAddress& key, const keyspace::ColdFacts& facts) {
+    after_rows = key.order + 1;
     rows.push_back({space, std::string(key.name), facts.expiry_ms, facts.stored_bytes});
   };
-  for (memtable::KeyOrder next = end - width; next < end && !has_given_up_; rows.clear()) {
-    next = keyspace_.cold_store()->List(space, next, end, kKeysPerDropStep, take).value_or(end);
+  for (memtable::KeyOrder next = end - width; next < end && IsWalking(); rows.clear()) {
+    const auto listed = keyspace_.cold_store()->List(space, next, end, kKeysPerDropStep, take);
+    next = listed.value_or(rows.empty() ? end : after_rows);
     locks.LockOne(shard);
     const int current = keyspace_.DatabaseOf(space);
     if (current < 0) return {};
@@ -160,7 +182,7 @@ Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
 
 // A partly cold key is taken from memory, because it may have been renamed since it was written.
 Status ColdDropper::WalkMemory(keyspace::Shard& shard, int database) {
-  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd && !has_given_up_;) {
+  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd && IsWalking();) {
     keyspace::LockedShards locks(keyspace_);
     locks.LockOne(shard);
     const keyspace::ColdCount& cold = shard.residency->cold(database);
@@ -183,10 +205,11 @@ void ColdDropper::Consider(const keyspace::Shard& shard, Candidate key, memtable
                            const memtable::Entry* entry) {
   constexpr uint64_t kRowOverheadBytes = 16;
   HF_DCHECK(shard.lock.Held());
-  key.bytes += key.name.size() + kRowOverheadBytes;
+  key.bytes = std::min(key.bytes + key.name.size() + kRowOverheadBytes, most_key_bytes_);
   if (pass_.counts) {
     ++counts_.keys;
     counts_.bytes += key.bytes;
+    counts_.largest_key_bytes = std::max(counts_.largest_key_bytes, key.bytes);
   }
   if ((entry != nullptr && !KeyRemover::IsPartlyCold(*entry)) ||
       (policy_.expiring_only && key.expiry_ms == memtable::kNoExpiry) ||
@@ -212,15 +235,23 @@ double ColdDropper::WorthOf(const Candidate& key, memtable::KeyOrder order,
   return weighs_size ? score / static_cast<double>(key.bytes) : score;
 }
 
+// A key that is a large part of all that was counted distorts the threshold, so it ends a pass that
+// has not seen all keys yet.
 Status ColdDropper::EndStep(size_t keys) {
+  constexpr uint64_t kDistortingPart = 4;
   keys_since_progress_ += keys;
-  if (batch_.size() >= kKeysPerDropBatch || batch_name_bytes_ >= kMostBatchNameBytes) {
-    DeleteFromBatch();
-  } else if (keys_since_progress_ < kKeysPerDropBatch) {
-    return {};
-  }
+  const bool is_full =
+      batch_.size() >= kKeysPerDropBatch || batch_name_bytes_ >= kMostBatchNameBytes;
+  if (!is_full && keys_since_progress_ < kKeysPerDropBatch) return {};
   keys_since_progress_ = 0;
-  return progress_(deleted_keys_);
+  HF_TRY_STATUS(progress_(deleted_keys_));
+  if (!is_full) return {};
+  if (pass_.counts && counts_.largest_key_bytes > counts_.bytes / kDistortingPart) {
+    pass_ = {};
+    batch_.clear();
+  }
+  DeleteFromBatch();
+  return {};
 }
 
 // The threshold says how many of the batch's bytes go, and the exact worths say which.
@@ -253,18 +284,19 @@ void ColdDropper::DeleteFromBatch() {
   keyspace_.FreeDiscarded();
 }
 
-// Begins a turn in which keys may be deleted. A pause or a full log forbids that for a while, and
-// a follower may never do it.
+// Begins a turn in which keys may be deleted. A pause or the log may forbid that for a while, and a
+// full volume admits deletions only once a second. All waits together are limited, because only the
+// compaction that follows frees any space.
 bool ColdDropper::AwaitPermission() {
-  constexpr int kMostAttempts = 64;
-  constexpr std::chrono::milliseconds kPause{15};
-  for (int attempt = 0; attempt < kMostAttempts && !has_given_up_; ++attempt) {
+  constexpr int kMostPauses = 1000;
+  constexpr std::chrono::milliseconds kPause{5};
+  while (!has_given_up_) {
     writer_.thread.BeginTurn();
     if (writer_.remover.MayDrop()) return true;
+    has_given_up_ = !writer_.thread.role.TryLead() || ++pauses_ > kMostPauses;
     writer_.thread.EndTurn();
     std::this_thread::sleep_for(kPause);
   }
-  has_given_up_ = true;
   return false;
 }
 

@@ -5,8 +5,8 @@
 // threshold. Keys that are wholly in memory stay, and so do keys without a TTL under a volatile
 // policy. resources.md, "Choosing the keys to delete", has the rules.
 //
-// An object serves one call of Drop, on a thread that holds no lock. It reads the tier, and skips
-// the rows that it cannot read.
+// An object serves one call of Drop, on a thread that holds no lock. It reads the tier. If a row
+// cannot be read, it skips the rest of that shard.
 #pragma once
 
 #include <cstddef>
@@ -30,8 +30,7 @@ class ColdDropper {
   // It is called regularly with the number of keys that were deleted so far. An error ends Drop.
   using Progress = std::function<Status(uint64_t deleted_keys)>;
   struct Outcome {
-    // This is false if too few keys may be deleted, or if the log accepts no deletions for a
-    // second.
+    // This is false if too few keys may be deleted, or if the log has accepted no deletion.
     bool is_enough = false;
     uint64_t keys = 0;
     double share = 0;          // This share of the bytes was deleted.
@@ -42,8 +41,9 @@ class ColdDropper {
 
   // Whether the store may have keys that Drop can delete. It does not read the tier.
   static bool MayHaveCandidates(Core& core);
-  // Deletes the keys of the lowest worth that make up this share of the stored bytes.
-  Status Drop(double share);
+  // Deletes the keys of the lowest worth that make up this share of the data, which takes about
+  // `live_bytes` on disk.
+  Status Drop(double share, uint64_t live_bytes);
   // It is also valid after an error.
   Outcome outcome() const;
 
@@ -64,6 +64,7 @@ class ColdDropper {
   struct Counts {
     uint64_t keys = 0;
     uint64_t bytes = 0;
+    uint64_t largest_key_bytes = 0;
     uint64_t missing_keys = 0;
     uint64_t missing_bytes = 0;
     double share_of_shards = 0;  // It is below 1 until the pass has ended.
@@ -78,6 +79,7 @@ class ColdDropper {
   double WorthOf(const Candidate& key, memtable::KeyOrder order,
                  const memtable::Entry* entry) const;
   Status EndStep(size_t keys);
+  bool IsWalking() const { return !has_given_up_ && (pass_.counts || pass_.deletes); }
   void DeleteFromBatch();
   bool AwaitPermission();
   double GoalBytes() const;
@@ -91,6 +93,7 @@ class ColdDropper {
   eviction::AccessRule rule_;
   UnixMs now_ms_ = 0;
   double share_ = 0;
+  uint64_t most_key_bytes_ = 0;
 
   Pass pass_;
   Counts counts_;
@@ -100,6 +103,7 @@ class ColdDropper {
   double quota_bytes_ = 0;  // So much of what the pass has seen is still to be deleted.
   uint64_t deleted_keys_ = 0;
   uint64_t deleted_bytes_ = 0;
+  int pauses_ = 0;
   bool has_given_up_ = false;
 };
 

@@ -25,6 +25,10 @@ constexpr uint64_t kCompactionCeilingPercent = 120;
 constexpr uint64_t kCeilingSnapshotPercent = 6;
 constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
 
+// A volume may be full only for a moment, and its limit rises when a compaction has split the
+// largest tables. It is therefore measured again before more than this is deleted.
+constexpr double kMostDroppedShareOnVolume = 0.3;
+
 constexpr uint64_t kTablesPerLimit = 64;
 constexpr uint64_t kLeastScaleBytes = uint64_t{2} << 20;
 constexpr uint64_t kLargestTableBytes = uint64_t{32} << 20;
@@ -119,7 +123,8 @@ double DiskBudget::ShareToDrop(uint64_t live_bytes) const {
   if (!drops || live_bytes <= PercentOf(Room(), kDropAbovePercent)) return 0;
   const uint64_t excess = live_bytes - PercentOf(Room(), kDropDownToPercent);
   HF_CHECK(excess <= live_bytes);
-  return static_cast<double>(excess) / static_cast<double>(live_bytes);
+  const double share = static_cast<double>(excess) / static_cast<double>(live_bytes);
+  return spare == 0 ? share : std::min(share, kMostDroppedShareOnVolume);
 }
 
 // Until they are compacted, it is not known how many older rows the unmerged tables replace.

@@ -107,6 +107,8 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
   if (!volume.Tight() || core_.loading()) return budgets;
   budgets.volume.limit = volume.Limit();
   budgets.volume.spare = volume.Spare();
+  // A replica keeps what its primary has, and a full synchronization fills the volume for a while.
+  if (core_.write_verdict().HasPrimary() || suspensions_ > 0) budgets.volume.drops = false;
   if (tier_ == nullptr)
     budgets.volume.can_reclaim = reclaim_->works() && !stop_ && volume.RewriteDue();
   return budgets;

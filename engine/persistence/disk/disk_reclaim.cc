@@ -228,11 +228,12 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   const bool thorough = round == Round::kThorough;
   if (thorough && scheduler_.HasUnsavedChanges()) static_cast<void>(Snapshot());
   const Result<bool> dropped_enough =
-      reclaimer.Round(sizes, {.piece_bytes = sizes.PieceBytes(),
-                              .sweeps_hints = thorough,
-                              .go_on = [this] { return GoOn(); },
-                              .between = [this] { return AwaitSnapshots(); },
-                              .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
+      reclaimer.Round({.piece_bytes = sizes.PieceBytes(),
+                       .sweeps_hints = thorough,
+                       .budget = [this] { return limit_.Budgets().Smaller(); },
+                       .go_on = [this] { return GoOn(); },
+                       .between = [this] { return AwaitSnapshots(); },
+                       .room = [this](uint64_t wanted) { return PrepareStep(wanted); }});
   can_drop_.store(dropped_enough.value_or(can_drop()));
   Status outcome = dropped_enough ? Status() : std::unexpected(dropped_enough.error());
   if (outcome && thorough) outcome = Snapshot();

@@ -76,17 +76,17 @@ bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
          std::min(compacted_->bytes, budget.usage.tier) > budget.Room() - budget.Room() / 8;
 }
 
-Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) {
+Result<bool> TierReclaimer::Round(const Hooks& hooks) {
   snapshot::PiecewiseCompaction compaction(tier_.live_tier(), hooks.room);
   const auto step = [&]() -> Status {
     HF_TRY_STATUS(hooks.go_on());
     return compaction.KeepUp();
   };
   // On a disk that is too full for these steps, the compaction may still free something.
-  const bool enough = HF_TRY(Drop(budget, step));
+  const bool enough = HF_TRY(Drop(hooks, step));
   Status swept = LandDeletions(step);
   if (swept || swept.error().code == ErrorCode::kNoSpace)
-    swept = Sweep(hooks.sweeps_hints ? 0 : budget.limit / kHintsPartOfLimit, step);
+    swept = Sweep(hooks.sweeps_hints ? 0 : hooks.budget().limit / kHintsPartOfLimit, step);
   if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
   const uint64_t keys = Keys();
   HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, hooks.between));
@@ -99,7 +99,8 @@ Result<bool> TierReclaimer::Round(const DiskBudget& budget, const Hooks& hooks) 
 
 // The estimate of the live data follows the deletions at once. Otherwise a round whose compaction
 // fails would have the next one delete the same share again.
-Result<bool> TierReclaimer::Drop(const DiskBudget& budget, const std::function<Status()>& step) {
+Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status()>& step) {
+  const DiskBudget budget = hooks.budget();
   if (!budget.drops) return true;
   core_.keyspace().use_history().Age();
   if (!compacted_) compacted_ = EstimateFromBottom(Keys());
@@ -107,12 +108,18 @@ Result<bool> TierReclaimer::Drop(const DiskBudget& budget, const std::function<S
   const double share = budget.ShareToDrop(live_bytes);
   if (share == 0) return true;
   uint64_t landed_keys = 0;
-  ColdDropper dropper(execution_, [&](uint64_t deleted_keys) {
+  bool is_needless = false;
+  ColdDropper dropper(execution_, [&](uint64_t deleted_keys) -> Status {
+    // The operator may have changed the policy or made room. A volume's limit always varies a
+    // little.
+    const DiskBudget now = hooks.budget();
+    is_needless = !now.drops || now.limit - now.limit / 8 > budget.limit;
+    if (is_needless) return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
     if (deleted_keys - landed_keys < kDropsPerLanding) return step();
     landed_keys = deleted_keys;
     return LandDeletions(step);
   });
-  const Status dropped = dropper.Drop(share);
+  const Status dropped = dropper.Drop(share, live_bytes);
   const ColdDropper::Outcome outcome = dropper.outcome();
   core_.Report(LogLevel::kNotice,
                fmt::format("max-disk-policy: {} cold keys were deleted", outcome.keys));
@@ -121,6 +128,7 @@ Result<bool> TierReclaimer::Drop(const DiskBudget& budget, const std::function<S
     compacted_ = {.keys = Keys(), .bytes = static_cast<uint64_t>(left_bytes)};
     relative_size_of_new_keys_ = std::max(outcome.relative_size, 1.0);
   }
+  if (is_needless) return true;
   if (!dropped && dropped.error().code != ErrorCode::kNoSpace)
     return std::unexpected(dropped.error());
   return outcome.is_enough;

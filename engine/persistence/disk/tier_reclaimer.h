@@ -26,17 +26,18 @@ class Execution;
 class TierReclaimer {
  public:
   struct Hooks {
-    uint64_t piece_bytes = 0;         // One step of the compaction rewrites about so much.
-    bool sweeps_hints = false;        // Expiry hints are checked even if they take little space.
-    std::function<Status()> go_on;    // called often; an error ends the round
-    std::function<Status()> between;  // called after each piece, and may wait for a snapshot
+    uint64_t piece_bytes = 0;            // One step of the compaction rewrites about so much.
+    bool sweeps_hints = false;           // Expiry hints are checked even if they take little space.
+    std::function<DiskBudget()> budget;  // It returns the current budget with the lower limit.
+    std::function<Status()> go_on;       // called often; an error ends the round
+    std::function<Status()> between;     // called after each piece, and may wait for a snapshot
     std::function<Result<uint64_t>(uint64_t)> room;  // See PiecewiseCompaction::MakeRoom.
   };
 
   explicit TierReclaimer(Execution& execution);
 
   // Returns false if it found fewer cold keys than it had to delete.
-  Result<bool> Round(const DiskBudget& budget, const Hooks& hooks);
+  Result<bool> Round(const Hooks& hooks);
   // The keys of all databases, in memory or not.
   uint64_t Keys() const;
   // The previous round found more live data than the budget's policy keeps.
@@ -49,7 +50,7 @@ class TierReclaimer {
   };
   Compacted EstimateFromBottom(uint64_t keys) const;
   uint64_t LiveBytes(uint64_t keys, const DiskBudget& budget) const;
-  Result<bool> Drop(const DiskBudget& budget, const std::function<Status()>& step);
+  Result<bool> Drop(const Hooks& hooks, const std::function<Status()>& step);
   Status LandDeletions(const std::function<Status()>& step);
   Status Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step);
 

@@ -63,12 +63,12 @@ class ColdDropperTest : public testing::Test {
       entry.set_eviction_state((entry.eviction_state() - seconds) & eviction::kStateMask);
     });
   }
-  ColdDropper::Outcome Drop(double share) {
+  ColdDropper::Outcome Drop(double share, uint64_t live_bytes = 100'000'000) {
     ColdDropper dropper(store_->store().execution(), [this](uint64_t) {
       if (meanwhile_) std::exchange(meanwhile_, nullptr)();
       return Status();
     });
-    EXPECT_TRUE(dropper.Drop(share));
+    EXPECT_TRUE(dropper.Drop(share, live_bytes));
     return dropper.outcome();
   }
   int Left(std::string_view group, int keys = kKeys) {
@@ -200,6 +200,51 @@ TEST_F(ColdDropperTest, ManyKeysAreJudgedTogetherWhateverTheirShards) {
     EXPECT_GE(Left("used", kMany), kMany - 30);
     TearDown();
   }
+}
+
+TEST_F(ColdDropperTest, AHugeKeyInUseStaysWhereverTheWalkMeetsIt) {
+  constexpr int kMany = 20'000;
+  Open("allkeys-lru");
+  Run(fmt::format("DEBUG POPULATE {} idle 80", kMany));
+  MakeIdle("idle", 9000, kMany);
+  for (int round = 0; round < 2; ++round) {
+    Run("SETRANGE huge 2000000 x");
+    Spill();
+    EXPECT_TRUE(Drop(0.2).is_enough);
+    EXPECT_EQ(Run("EXISTS huge"), "1");
+  }
+  EXPECT_NEAR(Left("idle", kMany), 6000, 1500);
+}
+
+TEST_F(ColdDropperTest, ASparseBitmapCountsForLittle) {
+  Open("volatile-lru");
+  Fill("page", " EX 9000");
+  Run("SETBIT sparse 8000000 1");
+  Spill();
+  Drop(0.2, 25'000);
+  EXPECT_NEAR(Left("page"), 155, 2);
+}
+
+TEST_F(ColdDropperTest, APartlyColdKeyWithoutATtlIsNoReasonForAnotherRound) {
+  Open("volatile-lru");
+  Run("SETRANGE {tag}long 200000 x");
+  Spill();
+  Run("GETBIT {tag}long 0");
+  Run("SET {tag}hot value EX 9000");
+  EXPECT_FALSE(ColdDropper::MayHaveCandidates(store_->store().core()));
+  Run("EXPIRE {tag}long 9000");
+  EXPECT_TRUE(ColdDropper::MayHaveCandidates(store_->store().core()));
+}
+
+TEST_F(ColdDropperTest, SmallKeysThatAreNoLongerUsedGoBeforeLargeOnes) {
+  Open("allkeys-s3fifo");
+  Fill("small");
+  Spill();
+  for (int round = 0; round < 60; ++round) store_->store().keyspace().use_history().Age();
+  Fill("large", "", 10'000);
+  Spill();
+  Drop(0.02);
+  EXPECT_LE(Left("small"), kNoise);
 }
 
 TEST_F(ColdDropperTest, KeysOfEqualWorthHaveEqualChances) {

@@ -114,7 +114,7 @@ TEST(VolumeBudget, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
   const VolumeBudget full = VolumeWith(800, 0, 0);
   DiskBudget cache{
       .limit = full.Limit(), .drops = true, .usage = full.usage, .spare = full.Spare()};
-  EXPECT_GT(cache.ShareToDrop(800 * kMb), 0.4);
+  EXPECT_EQ(cache.ShareToDrop(800 * kMb), 0.3);
   EXPECT_EQ(cache.Admission(), DiskAdmission::kHeld);
   cache.can_drop = false;
   EXPECT_EQ(cache.Admission(), DiskAdmission::kRefused);

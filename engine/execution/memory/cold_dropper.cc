@@ -231,8 +231,10 @@ double ColdDropper::WorthOf(const Candidate& key, memtable::KeyOrder order,
   const eviction::UseHistory& history = keyspace_.use_history();
   if (entry != nullptr) return history.ScoreOfEntry(entry->eviction_state(), rule_);
   const double score = history.ScoreOf({key.space, order}, rule_);
-  const bool weighs_size = rule_.use == eviction::StateUse::kQueueBits;
-  return weighs_size ? score / static_cast<double>(key.bytes) : score;
+  if (rule_.use != eviction::StateUse::kQueueBits) return score;
+  // The key's hash blurs its size by an eighth, so that a slightly longer prefix dooms no group.
+  const double blur = 1 + static_cast<double>(order % 1024) / 8192;
+  return score / (static_cast<double>(key.bytes) * blur);
 }
 
 // A key that is a large part of all that was counted distorts the threshold, so it ends a pass that

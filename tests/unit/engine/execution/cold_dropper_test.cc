@@ -247,15 +247,19 @@ TEST_F(ColdDropperTest, SmallKeysThatAreNoLongerUsedGoBeforeLargeOnes) {
   EXPECT_LE(Left("small"), kNoise);
 }
 
-TEST_F(ColdDropperTest, KeysOfEqualWorthHaveEqualChances) {
+TEST_F(ColdDropperTest, KeysOfAboutEqualWorthHaveEqualChances) {
   constexpr int kMany = 5000;
-  Open("allkeys-random");
-  for (const char* group : {"{id}", "page"})
-    Run(fmt::format("DEBUG POPULATE {} {} 100", kMany, group));
-  Spill();
-  Drop(0.5);
-  EXPECT_NEAR(Left("{id}", kMany), 2500, 200);
-  EXPECT_NEAR(Left("page", kMany), 2500, 200);
+  for (const char* policy : {"allkeys-random", "allkeys-s3fifo"}) {
+    SCOPED_TRACE(policy);
+    Open(policy);
+    for (const char* group : {"{tag}", "page"})
+      Run(fmt::format("DEBUG POPULATE {} {} 1000", kMany, group));
+    Spill();
+    Drop(0.5);
+    EXPECT_NEAR(Left("{tag}", kMany), 2500, 250);
+    EXPECT_NEAR(Left("page", kMany), 2500, 250);
+    TearDown();
+  }
 }
 
 }  // namespace

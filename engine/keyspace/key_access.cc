@@ -23,6 +23,14 @@ constexpr UnixMs kLongAgoMs = 1;  // the time of keys that somebody has found ex
 bool HasNoRoom(Keyspace& keyspace, const KeyHandle& key) {
   return key.shard->residency != nullptr && keyspace.budget().FarAboveLimit();
 }
+// Commands such as TOUCH and STRLEN read only the header of a cold key. It never enters memory, so
+// it has no place in the queues.
+void RecordUseOfHeader(Keyspace& keyspace, const KeyHandle& key, const Entry& entry,
+                       const eviction::AccessRule& rule) {
+  if (entry.form() != memtable::ValueForm::kElsewhere) return;
+  keyspace.RecordUse(key, rule.use == eviction::StateUse::kQueueBits ? 0 : entry.eviction_state());
+}
+
 }  // namespace
 
 inline Entry* KeyAccess::Find(const KeyHandle& key) {
@@ -135,6 +143,7 @@ Entry* KeyAccess::Read(const KeyHandle& key) {
 
 void KeyAccess::Touch(const KeyHandle& key, Entry& entry) {
   Renew(key, entry);
+  RecordUseOfHeader(keyspace_, key, entry, rule_);
   if (keyspace_.advice().active()) keyspace_.advice().NoteWrite(key, entry, true, options_.now_ms);
 }
 
@@ -264,10 +273,7 @@ void KeyAccess::CountByTier(const KeyHandle& key, const Entry* found, bool touch
   const bool cold = options_.fetched && found != nullptr && residency != nullptr &&
                     residency->Pinned(keyspace_.space(key.database), key.ref);
   if (cold) ++key.shard->counters.cold_hits;
-  // Commands such as TOUCH and STRLEN read only the header, which has no place in the queues.
-  if (touches && found != nullptr && found->form() == memtable::ValueForm::kElsewhere)
-    keyspace_.RecordUse(key,
-                        rule_.use == eviction::StateUse::kQueueBits ? 0 : found->eviction_state());
+  if (touches && found != nullptr) RecordUseOfHeader(keyspace_, key, *found, rule_);
   if (keyspace_.advice().active())
     keyspace_.advice().NoteLookup(key, found, cold || found == nullptr, touches, options_.now_ms);
 }

@@ -95,7 +95,7 @@ TEST_F(ColdDropperTest, LruGoesByTheLastUseEvenIfTheRowIsOlder) {
   MakeIdle("late", 3000);
   Spill();
   ForEach("GET", "read");
-  ForEach("TOUCH", "peek");
+  for (int n = 0; n < kKeys; ++n) Run(fmt::format("{} peek:{}", n % 2 ? "TOUCH" : "STRLEN", n));
   ForEach("EXISTS", "idle");
   Spill();
   EXPECT_TRUE(Drop(0.375).is_enough);

@@ -153,6 +153,12 @@ Result<memtable::KeyOrder> LiveTier::List(SpaceId space, memtable::KeyOrder from
   return ListRows(RowStore(*database_), space, from, end, enough, take);
 }
 
+Result<memtable::KeyOrder> LiveTier::ListSizes(SpaceId space, memtable::KeyOrder from,
+                                               memtable::KeyOrder end, size_t enough,
+                                               const TakeSizedRow& take) {
+  return ListRowSizes(RowStore(*database_), space, from, end, enough, take);
+}
+
 Result<std::optional<SpaceId>> LiveTier::NextSpace(SpaceId from) {
   return FirstSpaceWithRows(RowStore(*database_), from);
 }

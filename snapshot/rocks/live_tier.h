@@ -98,6 +98,11 @@ class LiveTier {
   using TakeRow = TakeColdHeader;
   Result<memtable::KeyOrder> List(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
                                   size_t enough, const TakeRow& take);
+  // The same, and `take` also learns about how much the key takes on disk.
+  using TakeSizedRow = std::function<void(const ColdKey&, const ColdHeader&, uint64_t disk_bytes)>;
+  Result<memtable::KeyOrder> ListSizes(SpaceId space, memtable::KeyOrder from,
+                                       memtable::KeyOrder end, size_t enough,
+                                       const TakeSizedRow& take);
 
   // The first space from `from` on that has rows; null: none has.
   Result<std::optional<SpaceId>> NextSpace(SpaceId from);

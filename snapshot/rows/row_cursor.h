@@ -37,11 +37,11 @@ class RowCursor {
   std::string_view place() const;
   Result<ColdKey> Key() const;
   Result<ColdRow> Row();
-  Result<ColdRow> Header();  // The payload of this result must not be used.
+  Result<ColdRow> Header();         // The payload of this result must not be used.
+  std::string_view Stored() const;  // These are the row's bytes, which may be compressed.
 
  private:
   void Settle();
-  std::string_view Stored() const;
 
   const RowStore& rows_;
   const std::string end_;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "holdfast/check.h"
+#include "snapshot/format/column_families.h"
 #include "snapshot/rows/row_cursor.h"
 #include "snapshot/rows/row_database.h"
 
@@ -44,10 +45,9 @@ Result<KeyOrder> UnlessNamesAreLost(const RowStore& rows, SpaceId space, KeyOrde
   return end;
 }
 
-}  // namespace
-
-Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
-                          size_t enough, const TakeColdHeader& take) {
+template <typename Take>
+Result<KeyOrder> VisitHeaders(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
+                              size_t enough, const Take& take) {
   HF_CHECK(from <= end && end <= memtable::kOrderEnd);
   RowCursor cursor(rows, space, end);
   KeyOrder last = from;
@@ -59,12 +59,42 @@ Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, Ke
       return UnlessNamesAreLost(rows, space, from, key.order);
     const auto row = cursor.Header();
     if (!row) return std::unexpected(WithKey(row.error(), key));
-    take(WholeKey(key, *row), row->header);
+    take(WholeKey(key, *row), row->header, cursor);
     last = key.order;
     ++taken;
   }
   HF_TRY_STATUS(cursor.Finish("listing cold keys"));
   return UnlessNamesAreLost(rows, space, from, end);
+}
+
+// The pieces of a collection lie among those of others, so only their size before compression is
+// known.
+uint64_t DiskBytesOutsideRow(const RowStore& rows, const ColdHeader& header) {
+  if (header.value_id == 0 || IsMarker(header)) return 0;
+  if (header.paged) return header.payload_bytes;
+  HF_CHECK(header.value_id < UINT64_MAX);
+  return rows.database().BytesBetween(kChunks, BigEndianKey(header.value_id),
+                                      BigEndianKey(header.value_id + 1));
+}
+
+}  // namespace
+
+Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
+                          size_t enough, const TakeColdHeader& take) {
+  return VisitHeaders(
+      rows, space, from, end, enough,
+      [&](const ColdKey& key, const ColdHeader& header, const RowCursor&) { take(key, header); });
+}
+
+Result<KeyOrder> ListRowSizes(
+    const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end, size_t enough,
+    const std::function<void(const ColdKey&, const ColdHeader&, uint64_t disk_bytes)>& take) {
+  return VisitHeaders(
+      rows, space, from, end, enough,
+      [&](const ColdKey& key, const ColdHeader& header, const RowCursor& cursor) {
+        take(key, header,
+             cursor.place().size() + cursor.Stored().size() + DiskBytesOutsideRow(rows, header));
+      });
 }
 
 Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId from) {

@@ -9,6 +9,8 @@
 #include "engine/execution/execution.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/keyspace/shard_residency.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
 #include "memtable/tree/tree_residency.h"
 #include "memtable/value_reference.h"
@@ -66,6 +68,7 @@ bool HasDroppableKey(keyspace::Keyspace& keyspace, keyspace::Shard& shard, int d
 
 ColdDropper::ColdDropper(Execution& execution, Progress progress)
     : keyspace_(execution.core().keyspace()),
+      tier_(*execution.cold_tier()),
       progress_(std::move(progress)),
       random_(execution.core().random().NextRandom()),
       writer_(execution) {}
@@ -87,13 +90,14 @@ Status ColdDropper::Drop(double share, uint64_t live_bytes) {
   constexpr uint64_t kLargestPartOfKey = 8;
   HF_CHECK(share > 0 && share <= 1 && share_ == 0);
   share_ = share;
-  // A sparse bitmap can be far larger than the whole tier, and would inflate the goal.
+  // A sparse bitmap is counted before compression, and can be far larger than the whole tier.
   most_key_bytes_ = live_bytes / kLargestPartOfKey + 1;
   if (!MayHaveCandidates(writer_.thread.core) || !AwaitPermission()) return {};
   policy_ = writer_.thread.batch.rules().policy;
   rule_ = writer_.thread.batch.access_rule();
   now_ms_ = writer_.thread.batch.now_ms();
   writer_.thread.EndTurn();
+  static_cast<void>(tier_.live_tier().Flush());  // The rows of the spill log are not compressed.
   if (KeysAreSpreadEvenly(keyspace_)) {
     HF_TRY_STATUS(Walk({.counts = true, .deletes = true}));
     const bool is_complete = pass_.counts;
@@ -142,8 +146,7 @@ Status ColdDropper::Walk(Pass pass) {
   return {};
 }
 
-// The tier learns of a failed read itself, and repairs what it can. Where the names of damaged keys
-// are lost, a list fails after it has shown the other rows.
+// Where the names of damaged keys are lost, a list fails after it has shown the other rows.
 Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
   keyspace::LockedShards locks(keyspace_);
   locks.LockOne(shard);
@@ -156,12 +159,13 @@ Status ColdDropper::WalkRows(keyspace::Shard& shard, int database) {
   const memtable::KeyOrder end = width * (shard.index + 1);
   std::vector<Candidate> rows;
   memtable::KeyOrder after_rows = 0;
-  const auto take = [&](const keyspace::ColdAddress& key, const keyspace::ColdFacts& facts) {
+  const auto take = [&](const auto& key, const auto& header, uint64_t disk_bytes) {
     after_rows = key.order + 1;
-    rows.push_back({space, std::string(key.name), facts.expiry_ms, facts.stored_bytes});
+    rows.push_back({space, std::string(key.name), header.expiry_ms, disk_bytes});
   };
   for (memtable::KeyOrder next = end - width; next < end && IsWalking(); rows.clear()) {
-    const auto listed = keyspace_.cold_store()->List(space, next, end, kKeysPerDropStep, take);
+    const auto listed = tier_.live_tier().ListSizes(space, next, end, kKeysPerDropStep, take);
+    if (!listed) tier_.repair().NoteFailure(listed.error());
     next = listed.value_or(rows.empty() ? end : after_rows);
     locks.LockOne(shard);
     const int current = keyspace_.DatabaseOf(space);
@@ -203,9 +207,8 @@ Status ColdDropper::WalkMemory(keyspace::Shard& shard, int database) {
 // The entry is null if the key is wholly cold.
 void ColdDropper::Consider(const keyspace::Shard& shard, Candidate key, memtable::KeyOrder order,
                            const memtable::Entry* entry) {
-  constexpr uint64_t kRowOverheadBytes = 16;
   HF_DCHECK(shard.lock.Held());
-  key.bytes = std::min(key.bytes + key.name.size() + kRowOverheadBytes, most_key_bytes_);
+  key.bytes = std::min(key.bytes, most_key_bytes_);
   if (pass_.counts) {
     ++counts_.keys;
     counts_.bytes += key.bytes;

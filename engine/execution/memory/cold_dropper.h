@@ -23,6 +23,7 @@
 
 namespace holdfast {
 
+class ColdTier;
 class Core;
 
 class ColdDropper {
@@ -52,7 +53,7 @@ class ColdDropper {
     keyspace::SpaceId space = 0;
     std::string name;
     UnixMs expiry_ms = memtable::kNoExpiry;
-    uint64_t bytes = 0;  // This is the size before compression.
+    uint64_t bytes = 0;  // The key takes about so much on disk.
     double worth = 0;
     uint64_t tie_breaker = 0;
   };
@@ -85,6 +86,7 @@ class ColdDropper {
   double GoalBytes() const;
 
   keyspace::Keyspace& keyspace_;
+  ColdTier& tier_;
   const Progress progress_;
   SeededRandom random_;
   BackgroundWriter writer_;

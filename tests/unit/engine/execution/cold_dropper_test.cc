@@ -29,13 +29,15 @@ class ColdDropperTest : public testing::Test {
     store_.reset();
     std::filesystem::remove_all(folder_);
   }
-  void Open(const std::string& policy) {
+  // With lz4, rows are not compressed one by one, so their sizes are predictable.
+  void Open(const std::string& policy, const std::string& compression = "lz4") {
     store_.emplace(disk_, folder_,
                    Settings{{"maxmemory", "64mb"},
                             {"maxmemory-policy", policy},
                             {"max-disk-policy", "drop-coldest"},
                             {"lfu-log-factor", "0"},
                             {"lfu-decay-time", "0"},
+                            {"cold-compression", compression},
                             {"appendonly", "no"}});
     Run("DEBUG SET-ACTIVE-EXPIRE 0");
   }
@@ -44,7 +46,14 @@ class ColdDropperTest : public testing::Test {
     for (int n = 0; n < kKeys; ++n) Run(fmt::format("{} {}:{}{}", command, group, n, rest));
   }
   void Fill(std::string_view group, std::string_view options = "", size_t bytes = 100) {
-    ForEach("SET", group, fmt::format(" {}{}", std::string(bytes, 'v'), options));
+    ForEach("SET", group, fmt::format(" {}{}", Noise(bytes), options));
+  }
+  // These bytes hardly compress, and need no quotes.
+  static std::string Noise(size_t bytes) {
+    SeededRandom random(bytes);
+    std::string noise(bytes, 'v');
+    for (char& byte : noise) byte = static_cast<char>(128 + random.Below(128));
+    return noise;
   }
   void Spill() { ASSERT_EQ(Run("DEBUG SPILL"), "OK"); }
   template <typename Change>
@@ -129,7 +138,7 @@ TEST_F(ColdDropperTest, TheDefaultPolicyDeletesLargeValuesFirstAndCountsTheirByt
   Spill();
   const ColdDropper::Outcome outcome = Drop(0.25);
   EXPECT_EQ(Left("small"), kKeys);
-  EXPECT_EQ(Left("large"), 149);
+  EXPECT_NEAR(Left("large"), 149, 1);
   EXPECT_NEAR(outcome.share, 0.25, 0.01);
   EXPECT_NEAR(outcome.relative_size, 2, 0.1);
 }
@@ -208,7 +217,7 @@ TEST_F(ColdDropperTest, AHugeKeyInUseStaysWhereverTheWalkMeetsIt) {
   Run(fmt::format("DEBUG POPULATE {} idle 80", kMany));
   MakeIdle("idle", 9000, kMany);
   for (int round = 0; round < 2; ++round) {
-    Run("SETRANGE huge 2000000 x");
+    Run("SET huge " + Noise(2'000'000));
     Spill();
     EXPECT_TRUE(Drop(0.2).is_enough);
     EXPECT_EQ(Run("EXISTS huge"), "1");
@@ -221,8 +230,22 @@ TEST_F(ColdDropperTest, ASparseBitmapCountsForLittle) {
   Fill("page", " EX 9000");
   Run("SETBIT sparse 8000000 1");
   Spill();
+  Run("GETBIT sparse 0");
   Drop(0.2, 25'000);
-  EXPECT_NEAR(Left("page"), 155, 2);
+  EXPECT_NEAR(Left("page"), 155, 3);
+}
+
+TEST_F(ColdDropperTest, KeysCountWithTheirSizeAfterCompression) {
+  for (const size_t text_bytes : {20'000, 100'000}) {
+    SCOPED_TRACE(text_bytes);
+    Open("volatile-lru", "zstd");
+    Fill("image", " EX 9000", 4000);
+    ForEach("SET", "text", " " + std::string(text_bytes, 't'));
+    Spill();
+    Drop(0.2);
+    EXPECT_NEAR(Left("image"), 150, 12);
+    TearDown();
+  }
 }
 
 TEST_F(ColdDropperTest, APartlyColdKeyWithoutATtlIsNoReasonForAnotherRound) {

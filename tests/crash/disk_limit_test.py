@@ -138,6 +138,20 @@ def case_keys_that_turn_cold_later(binary, folder):
             eventually("writes go on", lambda: client.command("SET", "a", "b") == "OK", 60)
 
 
+def case_a_replica_leaves_the_deletions_to_its_primary(binary, folder):
+    with ServerProcess(binary, []) as primary, primary.connect() as writer:
+        writer.pipeline([new_string(n) for n in range(1500)])
+        flags = DROPS + ["--replicaof", "127.0.0.1", str(primary.port)]
+        with start(binary, folder, flags, 0) as replica, replica.connect(timeout_s=60) as client:
+            eventually("the replica has all keys", lambda: client.command("DBSIZE") == 1500)
+            client.must("CONFIG", "SET", "max-disk", 8 * MEGABYTE)
+            for _ in range(2):
+                client.must("COMPACT")
+            expect("the replica keeps all keys", client.must("DBSIZE") == 1500)
+            client.must("CONFIG", "SET", "replica-ignore-maxmemory", "no")
+            eventually("it drops keys on request", lambda: client.must("DBSIZE") < 1500)
+
+
 def case_log_without_a_tier(binary, folder):
     with start(binary, folder, ["--eviction-action", "drop"], limit=4 * MEGABYTE) as server:
         with server.connect() as client:

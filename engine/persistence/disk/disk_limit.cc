@@ -92,9 +92,13 @@ DiskBudgets DiskLimit::Budgets() const {
 
 DiskBudgets DiskLimit::BudgetsLocked() const {
   const auto policy = core_.config().Enum<config::MaxDiskPolicy>("max-disk-policy");
+  // A replica that lacked a key would compute wrong values from its primary's next changes to it.
+  const bool mirrors_primary =
+      core_.write_verdict().HasPrimary() && core_.config().Bool("replica-ignore-maxmemory");
   const VolumeBudget volume{meter_->usage()};
   DiskBudget budget{
-      .drops = tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest,
+      .drops =
+          tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest && !mirrors_primary,
       .usage = volume.usage,
       .outside_after_snapshot = outside_after_snapshots_.front(),
       .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
@@ -107,8 +111,8 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
   if (!volume.Tight() || core_.loading()) return budgets;
   budgets.volume.limit = volume.Limit();
   budgets.volume.spare = volume.Spare();
-  // A replica keeps what its primary has, and a full synchronization fills the volume for a while.
-  if (core_.write_verdict().HasPrimary() || suspensions_ > 0) budgets.volume.drops = false;
+  // A full synchronization fills the volume only for a while.
+  if (suspensions_ > 0) budgets.volume.drops = false;
   if (tier_ == nullptr)
     budgets.volume.can_reclaim = reclaim_->works() && !stop_ && volume.RewriteDue();
   return budgets;

@@ -124,7 +124,7 @@ double DiskBudget::ShareToDrop(uint64_t live_bytes) const {
   const uint64_t excess = live_bytes - PercentOf(Room(), kDropDownToPercent);
   HF_CHECK(excess <= live_bytes);
   const double share = static_cast<double>(excess) / static_cast<double>(live_bytes);
-  return spare == 0 ? share : std::min(share, kMostDroppedShareOnVolume);
+  return follows_volume ? std::min(share, kMostDroppedShareOnVolume) : share;
 }
 
 // Until they are compacted, it is not known how many older rows the unmerged tables replace.

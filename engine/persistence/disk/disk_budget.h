@@ -60,6 +60,7 @@ struct DiskBudget {
   bool can_drop = true;                 // the last attempt found enough cold keys
   // Only the budget of the volume has this, which is VolumeBudget::Spare.
   uint64_t spare = 0;
+  bool follows_volume = false;  // The limit is VolumeBudget::CacheLimit instead of `max-disk`.
 
   // What is compared with the limit. On a volume it includes what the next snapshot adds.
   uint64_t Used() const;
@@ -90,7 +91,7 @@ struct DiskBudget {
 };
 
 struct DiskBudgets {
-  DiskBudget configured;  // This one has `max-disk` as its limit.
+  DiskBudget configured;  // Its limit is `max-disk`, or a lower one for a cache on a small volume.
   DiskBudget volume;
 
   bool Any() const { return configured.limit != 0 || volume.limit != 0; }

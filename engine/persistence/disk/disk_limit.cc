@@ -72,11 +72,21 @@ uint64_t DiskLimit::Limit() const {
   return core_.in_memory() ? 0 : static_cast<uint64_t>(core_.config().Integer("max-disk"));
 }
 
+// A replica that lacked a key would compute wrong values from its primary's next changes to it.
+bool DiskLimit::DropsKeys() const {
+  const config::Config& config = core_.config();
+  return tier_ != nullptr &&
+         config.Enum<config::MaxDiskPolicy>("max-disk-policy") ==
+             config::MaxDiskPolicy::kDropColdest &&
+         !(core_.write_verdict().HasPrimary() && config.Bool("replica-ignore-maxmemory"));
+}
+
 void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   const DiskUsage usage = meter_->usage();
   figures.disk_bytes = usage.total;
   const uint64_t configured = Limit();
-  const uint64_t on_volume = usage.free == DiskUsage::kUnlimited ? 0 : VolumeBudget{usage}.Limit();
+  uint64_t on_volume = DropsKeys() ? VolumeBudget{usage}.CacheLimit() : VolumeBudget{usage}.Limit();
+  if (usage.free == DiskUsage::kUnlimited) on_volume = 0;
   const auto [smaller, larger] = std::minmax(configured, on_volume);
   figures.disk_limit_bytes = smaller != 0 ? smaller : larger;
   figures.disk_full =
@@ -91,14 +101,9 @@ DiskBudgets DiskLimit::Budgets() const {
 }
 
 DiskBudgets DiskLimit::BudgetsLocked() const {
-  const auto policy = core_.config().Enum<config::MaxDiskPolicy>("max-disk-policy");
-  // A replica that lacked a key would compute wrong values from its primary's next changes to it.
-  const bool mirrors_primary =
-      core_.write_verdict().HasPrimary() && core_.config().Bool("replica-ignore-maxmemory");
   const VolumeBudget volume{meter_->usage()};
   DiskBudget budget{
-      .drops =
-          tier_ != nullptr && policy == config::MaxDiskPolicy::kDropColdest && !mirrors_primary,
+      .drops = DropsKeys(),
       .usage = volume.usage,
       .outside_after_snapshot = outside_after_snapshots_.front(),
       .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
@@ -112,7 +117,11 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
   budgets.volume.limit = volume.Limit();
   budgets.volume.spare = volume.Spare();
   // A full synchronization fills the volume only for a while.
-  if (suspensions_ > 0) budgets.volume.drops = false;
+  budgets.volume.drops = budget.drops && suspensions_ == 0;
+  DiskBudget& configured = budgets.configured;
+  configured.follows_volume =
+      budgets.volume.drops && (configured.limit == 0 || volume.CacheLimit() < configured.limit);
+  if (configured.follows_volume) configured.limit = volume.CacheLimit();
   if (tier_ == nullptr)
     budgets.volume.can_reclaim = reclaim_->works() && !stop_ && volume.RewriteDue();
   return budgets;
@@ -129,8 +138,10 @@ void DiskLimit::Follow() {
   const auto admission_by = [this](const DiskBudget& budget) {
     return budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
   };
-  const DiskAdmission by_volume = admission_by(budgets.volume);
-  const DiskAdmission by_max_disk = admission_by(budgets.configured);
+  DiskAdmission by_volume = admission_by(budgets.volume);
+  DiskAdmission by_max_disk = admission_by(budgets.configured);
+  if (budgets.configured.follows_volume)
+    by_volume = std::max(by_volume, std::exchange(by_max_disk, DiskAdmission::kOpen));
   DiskAdmission admission = std::max(by_volume, by_max_disk);
   const Steady::time_point now = Steady::now();
   const Steady::duration waited = now - waiting_since_.value_or(now);

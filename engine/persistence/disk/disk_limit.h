@@ -63,7 +63,7 @@ class DiskLimit {
   void Stop();
 
   uint64_t Limit() const;  // The value of max-disk. It is 0 if there is none.
-  // Whether the files exceed max-disk.
+  // Whether the files exceed max-disk, or the limit that a cache takes from its volume.
   bool full() const { return full_.load(std::memory_order_relaxed); }
   void FillFigures(commands::LogFigures& figures) const;
   // The budgets as of the last measurement.
@@ -83,6 +83,7 @@ class DiskLimit {
   // The smallest of this many figures shows what snapshots cannot release.
   static constexpr size_t kSnapshotsRemembered = 4;
 
+  bool DropsKeys() const;
   void CountSuspension(int change);
   DiskBudgets BudgetsLocked() const HF_REQUIRES(mutex_);
   void SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses) HF_REQUIRES(mutex_);

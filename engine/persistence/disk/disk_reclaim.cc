@@ -203,7 +203,7 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
   const State state{.changes = core_.statistics().Sum().changes,
                     .keys = reclaimer->Keys(),
                     .values_freed = tier_->live_tier().ValuesFreed(),
-                    .limit = configured.limit,
+                    .limit = limit_.Limit(),
                     .drops = configured.drops};
   // A pause, or keys that were still in memory, may have kept the last round from dropping. A
   // follower never drops keys.

@@ -49,6 +49,11 @@ uint64_t VolumeBudget::Limit() const {
   return std::max<uint64_t>(ExcessOver(usage.total + Available(), kept_free), 1);
 }
 
+// A cache is always at its limit, which its files exceed by up to a quarter. Beyond Limit,
+// snapshots and compactions would compete with the log for the last free space, and writes would be
+// refused.
+uint64_t VolumeBudget::CacheLimit() const { return Limit() - Limit() / 5; }
+
 uint64_t VolumeBudget::Spare() const { return ForCompaction() / 2; }
 
 uint64_t VolumeBudget::RoomForCompaction() const {

@@ -29,6 +29,8 @@ struct VolumeBudget {
   bool Tight() const;
   // The store's files, with what the next snapshot adds, may take so much. It is never 0.
   uint64_t Limit() const;
+  // A cache works as if this were its `max-disk`. It is never 0.
+  uint64_t CacheLimit() const;
   // Compactions may use so much beyond that limit before writers have to wait for them.
   uint64_t Spare() const;
   // So many bytes may one step of a compaction write now.

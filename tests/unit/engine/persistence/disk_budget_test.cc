@@ -114,7 +114,10 @@ TEST(VolumeBudget, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
   const VolumeBudget full = VolumeWith(800, 0, 0);
   DiskBudget cache{
       .limit = full.Limit(), .drops = true, .usage = full.usage, .spare = full.Spare()};
-  EXPECT_EQ(cache.ShareToDrop(800 * kMb), 0.3);
+  const DiskBudget by_size{
+      .limit = full.CacheLimit(), .drops = true, .usage = full.usage, .follows_volume = true};
+  EXPECT_EQ(by_size.ShareToDrop(800 * kMb), 0.3);
+  EXPECT_LE(by_size.limit / 4 * 5, full.Limit());
   EXPECT_EQ(cache.Admission(), DiskAdmission::kHeld);
   cache.can_drop = false;
   EXPECT_EQ(cache.Admission(), DiskAdmission::kRefused);

@@ -367,11 +367,10 @@ def case_cycles(store):
             return
 
 
-def write_as_a_cache(store, first, *options):
+def write_as_a_cache(store, *options):
     """Writes more than the volume holds. Keys are deleted for that, and no write is refused."""
     count = 5 * store.capacity // 4 // (4 * SIZE)
-    ran = store.send([("SET", key(first + n), os.urandom(4 * SIZE), *options) for n in range(count)],
-                     batch=20)
+    ran = store.send([("SET", key(n), os.urandom(4 * SIZE), *options) for n in range(count)], 20)
     expect("%d writes were refused: %r" % (ran.count(False), store.refusal), all(ran))
     expect("the cache stays filled", store.client.must("DBSIZE") * 4 * SIZE > store.capacity // 4)
     expect("the limit is below the size of the volume",
@@ -385,7 +384,7 @@ def case_a_cache_needs_no_max_disk(store):
     store.send([("HSET", job, "payload", os.urandom(SIZE)) for job in jobs])
     store.client.must("COMPACT")
     expect("the jobs are cold after a restart", store.restart().field("cold_keys") == len(jobs))
-    write_as_a_cache(store, 0, "EX", 86400)
+    write_as_a_cache(store, "EX", 86400)
     expect("no key without a TTL is deleted", store.client.must("EXISTS", *jobs) == len(jobs))
 
 

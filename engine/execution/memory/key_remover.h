@@ -64,8 +64,8 @@ class KeyRemover {
   // a deletion now, the expire cycle does it later. In a cluster, RoleGate has this job.
   void DeleteFoundExpired();
 
-  // Deletes a key that is cold or partly cold. Returns false if it is neither, if it cannot be read,
-  // or if it has no TTL under a volatile policy.
+  // Deletes a key that is cold or partly cold. Returns false if it is neither, if it cannot be
+  // read, or if it has no TTL under a volatile policy.
   bool DropCold(keyspace::SpaceId space, std::string_view name);
   // Whether the entry is a collection with cold pages, or only a reference to a long value.
   static bool IsPartlyCold(const memtable::Entry& entry) {

@@ -173,6 +173,15 @@ def case_moving_unevictable_keys(start):
         expect("the value is kept", client.must("GET", "k999") == VALUE)
 
 
+def case_moving_unevictable_keys_during_a_snapshot(start):
+    """A changed key cannot return to the tier while a snapshot writes the many other ones."""
+    with with_cold_keys(start, "--maxmemory-policy", "noeviction", *POPULATES).connect() as client:
+        client.must("DEBUG", "POPULATE", 60000)
+        client.command("BGSAVE")
+        _, peak = run_all(client, [["MOVE", "k%d" % n, 1] for n in range(COLD_KEYS)], 50)
+        expect_near_limit("MOVE", peak)
+
+
 def case_deleting_from_a_full_store(start):
     """Memory stays far above the limit, but deletes do not wait for each other's writes."""
     with with_cold_keys(start, "--maxmemory-policy", "noeviction").connect() as client:

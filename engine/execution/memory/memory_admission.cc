@@ -90,13 +90,18 @@ MemoryVerdict MemoryAdmission::AdmitUnderLimit(const Session& session,
                      (session.transaction.open && !EndsTransaction(entry) && !IgnoresLimit());
   if (!grows && (execution.cold_tier() == nullptr || !MayDirtyKeys(session, entry)))
     return MemoryVerdict::kGranted;
-  const MemoryVerdict verdict = MakeRoom(session, command.args);
+  MemoryVerdict verdict = MakeRoom(session, command.args);
+  // While a snapshot holds back new writes to the tier (R8), no changed key can return there.
+  const bool piles_up =
+      verdict != MemoryVerdict::kGranted && !grows && !entry.Has(commands::kFrees) &&
+      thread_.keyspace.write_back().HoldsNewWrites() && thread_.batch.budget().BeyondLeeway();
+  if (piles_up && verdict == MemoryVerdict::kRefused) verdict = MemoryVerdict::kWait;
   if (verdict != MemoryVerdict::kWait) [[likely]]
     return grows ? verdict : MemoryVerdict::kGranted;
   if (HoldsItsValue(session, command)) return MemoryVerdict::kGranted;
   // If nothing can be evicted, memory may stay above the limit for good. A write that adds nothing
   // then waits only while the queue of cold writes is filling up.
-  if (!grows && (!thread_.batch.evicts() || execution.eviction_cycle().Exhausted()) &&
+  if (!grows && !piles_up && (!thread_.batch.evicts() || execution.eviction_cycle().Exhausted()) &&
       !execution.cold_tier()->Congested())
     return Grant();
   const MemoryVerdict waited = WaitOrGiveUp();

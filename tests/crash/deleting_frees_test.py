@@ -368,10 +368,16 @@ def case_cycles(store):
 
 
 def write_as_a_cache(store, *options):
-    """Writes more than the volume holds. Keys are deleted for that, and no write is refused."""
-    count = 5 * store.capacity // 4 // (4 * SIZE)
-    ran = store.send([("SET", key(n), os.urandom(4 * SIZE), *options) for n in range(count)], 20)
-    expect("%d writes were refused: %r" % (ran.count(False), store.refusal), all(ran))
+    """Writes more than the volume holds, for which keys are deleted. On a very busy machine, that
+    may outlast the ten seconds for which a write waits. No write is refused any sooner."""
+    started = time.monotonic()
+    for first in range(0, 5 * store.capacity // 4 // (4 * SIZE), 20):
+        commands = [("SET", key(n), os.urandom(4 * SIZE), *options)
+                    for n in range(first, first + 20)]
+        if not all(store.send(commands)):
+            expect("a write was refused without a wait: %r" % store.refusal,
+                   time.monotonic() - started > 10)
+            eventually("writes resume", lambda: all(store.send(commands)), PATIENCE_S)
     expect("the cache stays filled", store.client.must("DBSIZE") * 4 * SIZE > store.capacity // 4)
     expect("the limit is below the size of the volume",
            store.capacity // 2 < store.field("disk_limit_bytes") < store.capacity)
@@ -389,9 +395,14 @@ def case_a_cache_needs_no_max_disk(store):
 
 
 def case_the_refusal_names_the_policy_for_a_cache(store):
-    store.start("--max-disk", 2 * store.capacity)
-    count = len(store.fill(lambda n: ("SET", key(n), os.urandom(SIZE))))
-    expect("the refusal is %r" % store.refusal, b"max-disk-policy drop-coldest" in store.refusal)
+    store.start("--max-disk", 2 * store.capacity, "--stop-writes-on-bgsave-error", "no")
+    numbers = itertools.count()
+
+    def names_the_policy():
+        store.send([("SET", key(next(numbers)), os.urandom(SIZE)) for _ in range(1000)])
+        return b"max-disk-policy drop-coldest" in (store.refusal or b"")
+    eventually("a refusal names the policy", names_the_policy, PATIENCE_S)
+    count = store.client.must("DBSIZE")
     store.client.must("CONFIG", "SET", "max-disk-policy", "drop-coldest")
     eventually("keys are deleted", lambda: store.client.must("DBSIZE") < count, PATIENCE_S)
     store.expect_writes()

@@ -369,13 +369,14 @@ def case_cycles(store):
 
 def write_as_a_cache(store, *options):
     """Writes more than the volume holds, for which keys are deleted. On a very busy machine, that
-    may outlast the ten seconds for which a write waits. No write is refused any sooner."""
+    may outlast the ten seconds for which a write waits. So a refusal is a failure only in the first
+    ten seconds of the fill, and after a later one the writes have to resume."""
     started = time.monotonic()
     for first in range(0, 5 * store.capacity // 4 // (4 * SIZE), 20):
         commands = [("SET", key(n), os.urandom(4 * SIZE), *options)
                     for n in range(first, first + 20)]
         if not all(store.send(commands)):
-            expect("a write was refused without a wait: %r" % store.refusal,
+            expect("a write was refused early: %r" % store.refusal,
                    time.monotonic() - started > 10)
             eventually("writes resume", lambda: all(store.send(commands)), PATIENCE_S)
     expect("the cache stays filled", store.client.must("DBSIZE") * 4 * SIZE > store.capacity // 4)

@@ -17,8 +17,9 @@
 namespace holdfast::aof {
 
 // Wraps a file that writes under a policy. `around(bytes, write)` calls `write`, which writes that
-// many bytes, and returns its status. Other calls are only passed on: in particular, a sync that
-// has failed must not be repeated.
+// many bytes, and returns its status. Allocate is not offered, so all space is taken under the
+// policy. Other calls are only passed on: in particular, a sync that has failed must not be
+// repeated.
 template <typename Around>
 class FileWithWritePolicy final : public File {
  public:

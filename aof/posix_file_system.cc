@@ -163,6 +163,17 @@ class PosixFile final : public File {
     return static_cast<uint64_t>(info.st_size);
   }
 
+  // Where the file system lacks this call, posix_fallocate would write to every block instead.
+  Status Allocate(uint64_t offset, uint64_t bytes) override {
+    if (!OffsetFits(offset, bytes)) return SystemErrorAt("extend", path_, offset, EFBIG);
+    const int result = Retry([&] {
+      return ::fallocate(fd_.get(), 0, static_cast<off_t>(offset), static_cast<off_t>(bytes));
+    });
+    if (result == 0) return {};
+    if (errno == EOPNOTSUPP || errno == ENOSYS) return File::Allocate(offset, bytes);
+    return SystemErrorAt("extend", path_, offset, errno);
+  }
+
  private:
   // Writes all the parts (at most kPartsPerCall); the offset after them.
   Result<uint64_t> WriteBatch(uint64_t offset, std::span<const std::string_view> parts) {

@@ -451,7 +451,7 @@ bool LogFiles::AtRest() const {
 
 // ---- fill role
 
-Result<bool> LogFiles::Fill() {
+Result<bool> LogFiles::Fill(FillMethod method) {
   std::shared_ptr<Segment> segment;
   {
     const std::lock_guard lock(state_mutex_);
@@ -468,7 +468,8 @@ Result<bool> LogFiles::Fill() {
   LookAtDisk();
   const uint64_t target = room_.Target(ahead);
   bool sync_failed = false;
-  auto more = segment->FillAhead(target, PieceOf(target - std::min(target, ahead)), sync_failed);
+  const uint64_t piece = PieceOf(target - std::min(target, ahead));
+  auto more = segment->FillAhead(target, piece, method, sync_failed);
   // The kernel reports a lost page once, to whoever syncs next: it may have been a frame's.
   if (!more && sync_failed) return Fail(std::move(more).error(), true);
   if (more && *more) return more;
@@ -522,7 +523,7 @@ void LogFiles::WantPlace(uint64_t bytes, bool frees) {
 
 // ---- rotation
 
-Status LogFiles::PrepareRotation() {
+Status LogFiles::PrepareRotation(FillMethod method) {
   const std::lock_guard files_lock(files_mutex_);
   {
     const std::lock_guard lock(state_mutex_);
@@ -533,7 +534,7 @@ Status LogFiles::PrepareRotation() {
     }
   }
   const std::string name = environment_.catalog->NextName();
-  auto made = MakeNext(name);
+  auto made = MakeNext(name, method);
   // On a full disk it would keep what others need.
   if (!made) static_cast<void>(environment_.file_system->Unlink(PathOf(name)));
   auto fresh = HF_TRY(std::move(made));
@@ -548,7 +549,7 @@ Status LogFiles::PrepareRotation() {
 // With a reserve in it: on a disk that has no room for one the log stays where its reserve is.
 // Where little is free that may be a small one, which the file gets before the other gives up its
 // own: half is left for what is made at the cut, as it may be all that can make room.
-Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name) {
+Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name, FillMethod method) {
   const uint64_t free =
       environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX);
   const uint64_t least = std::min(room_.Least(), std::max(free / 2, kLeastNextBytes));
@@ -557,7 +558,7 @@ Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name) {
   bool sync_failed = false;
   // A piece ends at a page boundary, so a second one of the full size would double the file.
   while (fresh->FilledAhead() < least)
-    HF_TRY(fresh->FillAhead(least, PieceOf(least - fresh->FilledAhead()), sync_failed));
+    HF_TRY(fresh->FillAhead(least, PieceOf(least - fresh->FilledAhead()), method, sync_failed));
   HF_TRY_STATUS(environment_.file_system->SyncDirectory(environment_.directory));
   return fresh;
 }

@@ -86,10 +86,10 @@ class LogFiles {
   Status Rest();
 
   // Fill role. Looks at the disk and fills one piece; true if more is wanted.
-  Result<bool> Fill();
+  Result<bool> Fill(FillMethod method);
 
   // Makes the next file ready. Blocks on the disk.
-  Status PrepareRotation();
+  Status PrepareRotation(FillMethod method);
   // Under the gate, after PrepareRotation: no record is being appended. No I/O, no waiting.
   // kUnavailable if the prepared file was lost to a failure meanwhile.
   Status Rotate();
@@ -170,7 +170,7 @@ class LogFiles {
   Status WriteFrame(LogPosition end);
   Status WriteTo(Segment& segment, const Frame& frame, uint64_t synced_frame);
   void LookAtDisk();
-  Result<std::shared_ptr<Segment>> MakeNext(const std::string& name);
+  Result<std::shared_ptr<Segment>> MakeNext(const std::string& name, FillMethod method);
   void SwitchSegment();
   Status FinishSealing(const SyncMark& old);
   void CommitSync(const SyncMark& mark);

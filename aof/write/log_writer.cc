@@ -24,6 +24,11 @@ constexpr std::chrono::milliseconds kFillInterval{500};
 // More pending than this is the writer thread's work: an I/O thread has clients to serve.
 constexpr uint64_t kHandOverBytes = uint64_t{256} << 10;
 
+// Written zeros make each sync cheaper, which is worth their cost only if replies wait for syncs.
+FillMethod FillMethodFor(SyncPolicy policy) {
+  return policy == SyncPolicy::kAlways ? FillMethod::kWriteZeros : FillMethod::kAllocate;
+}
+
 }  // namespace
 
 LogWriter::LogWriter(LogWriterOptions options)
@@ -313,6 +318,8 @@ bool LogWriter::SyncInline(LogPosition position) {
 
 // ---- rotation
 
+Status LogWriter::PrepareRotation() { return files_.PrepareRotation(FillMethodFor(policy())); }
+
 Status LogWriter::Rotate() {
   HF_TRY_STATUS(files_.Rotate());
   sync_wakeup_.Notify();
@@ -499,7 +506,7 @@ std::chrono::nanoseconds LogWriter::SyncTimeout() const {
 }
 
 void LogWriter::FillTurn() {
-  const auto more = files_.Fill();
+  const auto more = files_.Fill(FillMethodFor(policy()));
   if (more && *more) fill_wakeup_.Notify();
   if (files_.failing()) sync_wakeup_.Notify();
   UpdateAdmission();

@@ -79,7 +79,7 @@ class LogWriter final : public LogFront {
   bool KeepsUncoveredChanges() const override { return true; }
 
   // ---- rotation
-  Status PrepareRotation() override { return files_.PrepareRotation(); }
+  Status PrepareRotation() override;
   Status Rotate() override;
   // It also waits until the new file is listed.
   Result<RotationPoint> FinishRotation() override;

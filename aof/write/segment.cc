@@ -92,7 +92,8 @@ uint64_t Segment::FilledAhead() const {
   return filled > end ? filled - end : 0;
 }
 
-Result<bool> Segment::FillAhead(uint64_t wanted, uint64_t piece, bool& sync_failed) {
+Result<bool> Segment::FillAhead(uint64_t wanted, uint64_t piece, FillMethod method,
+                                bool& sync_failed) {
   HF_CHECK(piece >= kPageBytes);
   sync_failed = false;
   {
@@ -100,8 +101,12 @@ Result<bool> Segment::FillAhead(uint64_t wanted, uint64_t piece, bool& sync_fail
     if (sealed_.load(std::memory_order_acquire) || FilledAhead() >= wanted) return false;
     const uint64_t begin = filled_.load(std::memory_order_relaxed);
     const uint64_t end = (begin + piece) / kPageBytes * kPageBytes;  // whole pages from then on
+    // Zeros follow every failure, not only a lack of support. On a nearly full disk they claim the
+    // part of the piece that fits, including what the failed call has allocated.
+    if (method == FillMethod::kAllocate && file_->Allocate(begin, end - begin))
+      filled_.store(end, std::memory_order_release);
     // One call each: the kernel lets no frame be written beside one.
-    for (uint64_t at = begin; at < end;) {
+    for (uint64_t at = filled_.load(std::memory_order_relaxed); at < end;) {
       const std::string_view parts[] = {{kZeros.data(), std::min<uint64_t>(kZeroBytes, end - at)}};
       HF_TRY_STATUS(file_->WriteAt(at, parts));
       at += parts[0].size();
@@ -109,6 +114,7 @@ Result<bool> Segment::FillAhead(uint64_t wanted, uint64_t piece, bool& sync_fail
     }
   }
   // Synced here, in small pieces: otherwise the next sync of a frame would pay for all the zeros.
+  // Allocated space is synced too, because a new file's header becomes durable here.
   if (auto status = fill_file_->Sync(); !status) {
     sync_failed = true;
     return std::unexpected(std::move(status).error());

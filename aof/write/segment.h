@@ -18,6 +18,12 @@
 
 namespace holdfast::aof {
 
+// How the space ahead of the frames is reserved. It reads as zeros either way, also after a crash.
+enum class FillMethod {
+  kWriteZeros,  // Every block is written twice, but the sync of a frame has no metadata to update.
+  kAllocate,    // File::Allocate is tried first, and zeros are written only if it fails.
+};
+
 class Segment {
  public:
   // A new file with its header line, not synced. What an earlier crash left under that name goes.
@@ -36,9 +42,9 @@ class Segment {
   // payload. Moves end() only when everything was written.
   Status WriteFrame(const FrameHeader& header, std::span<std::string_view> parts);
   Status Sync() { return file_->Sync(); }
-  // Writes about `piece` more zeros and syncs them. False: FilledAhead() is `wanted` or more
+  // Adds about `piece` more zeros and syncs them. False: FilledAhead() is `wanted` or more
   // already. `sync_failed` tells a failed sync (frames may be lost too) from a full disk.
-  Result<bool> FillAhead(uint64_t wanted, uint64_t piece, bool& sync_failed);
+  Result<bool> FillAhead(uint64_t wanted, uint64_t piece, FillMethod method, bool& sync_failed);
   // Cuts the file to `size` (frames behind it and zeros go) and syncs it. Nothing can be written
   // to the segment afterwards. May be repeated after an error, with the same size.
   Status Seal(uint64_t size);

@@ -30,6 +30,13 @@ class File {
   virtual Status Sync() = 0;
   virtual Status Truncate(uint64_t size) = 0;
   virtual Result<uint64_t> Size() = 0;
+  // Reserves disk space for `bytes` (more than 0) at `offset` without writing them, as fallocate
+  // does in mode 0. The file grows to include them, existing bytes are kept, and new ones read as
+  // zeros. It may run on another thread beside WriteAt and Sync. On an error a part of the space
+  // may have been reserved. Implementing it is optional: after any error the store writes zeros.
+  virtual Status Allocate(uint64_t /*offset*/, uint64_t /*bytes*/) {
+    return MakeError(ErrorCode::kUnsupported, "this file cannot allocate space");
+  }
 };
 
 // Held until destroyed; the lock of a data directory.

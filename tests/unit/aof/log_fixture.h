@@ -177,6 +177,10 @@ class DiskWrapper : public FileSystem {
  protected:
   // Before a write of `file` up to `end`.
   virtual Status BeforeWrite(File& file, uint64_t end) = 0;
+  // The simulated disk cannot allocate, so the log writes zeros unless this is overridden.
+  virtual Status Allocate(File& file, uint64_t offset, uint64_t bytes) {
+    return file.Allocate(offset, bytes);
+  }
 
  private:
   class WrappedFile final : public File {
@@ -195,6 +199,9 @@ class DiskWrapper : public FileSystem {
     Status Sync() override { return file_->Sync(); }
     Status Truncate(uint64_t size) override { return file_->Truncate(size); }
     Result<uint64_t> Size() override { return file_->Size(); }
+    Status Allocate(uint64_t offset, uint64_t bytes) override {
+      return disk_.Allocate(*file_, offset, bytes);
+    }
 
    private:
     DiskWrapper& disk_;

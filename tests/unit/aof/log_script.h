@@ -22,6 +22,9 @@ class ScriptRun {
  public:
   ScriptRun(sim::SimulatedFileSystem& disk, SyncPolicy policy)
       : disk_(disk), harness_(disk, policy) {}
+  // The log reaches `disk` through `wrapper`.
+  ScriptRun(sim::SimulatedFileSystem& disk, FileSystem& wrapper, SyncPolicy policy)
+      : disk_(disk), harness_(wrapper, policy) {}
 
   // What was promised when `operations` had been done.
   struct Promise {

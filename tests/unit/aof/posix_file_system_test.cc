@@ -49,6 +49,23 @@ TEST_F(PosixFileSystemTest, WritesManyPartsAndReadsThemBack) {
   EXPECT_EQ(*(*file)->ReadAt(12, back), 0U);
 }
 
+TEST_F(PosixFileSystemTest, AllocatedSpaceExtendsTheFileAndReadsAsZeros) {
+  constexpr uint64_t kBytes = uint64_t{256} << 10;
+  auto file = fs_.Open(Path("a"), {.write = true, .create = true});
+  ASSERT_TRUE(file);
+  const std::string_view parts[] = {"kept"};
+  ASSERT_TRUE((*file)->WriteAt(0, parts));
+  EXPECT_FALSE((*file)->Allocate(UINT64_MAX, 1));
+  // The temporary folder may be on a file system that lacks fallocate.
+  const Status allocated = (*file)->Allocate(2, kBytes - 2);
+  ASSERT_TRUE(allocated || allocated.error().code == ErrorCode::kUnsupported);
+  std::string expected = "kept";
+  if (allocated) expected.resize(kBytes);
+  std::string back(kBytes + 1, 'x');
+  back.resize((*file)->ReadAt(0, back).value_or(0));
+  EXPECT_EQ(back, expected);
+}
+
 // Or what the program prints, having closed its output as daemons do, lands in a log.
 TEST_F(PosixFileSystemTest, NoFileGetsAStandardDescriptor) {
   const int input = ::dup(STDIN_FILENO);

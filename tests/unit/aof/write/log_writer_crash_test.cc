@@ -5,6 +5,7 @@
 
 #include "tests/sim/test_size.h"
 #include "tests/unit/aof/log_script.h"
+#include "tests/unit/aof/small_disk.h"
 
 namespace holdfast::aof {
 namespace {
@@ -87,6 +88,23 @@ TEST(LogWriterCrashTest, EveryOperationOfEveryWorkload) {
   }
   EXPECT_GT(counts.cuts_with_less, TestRounds(1000u));
   RecordProperty("cut_points", static_cast<int>(counts.points));
+}
+
+TEST(LogWriterCrashTest, EveryOperationWithAllocatedSpace) {
+  Counts counts;
+  for (const Workload& workload : kWorkloads) {
+    SCOPED_TRACE(workload.name);
+    SimulatedFileSystem disk;
+    SmallDisk allocating(disk, uint64_t{4} << 30);
+    allocating.SupportAllocation();
+    ScriptRun run(disk, allocating, SyncPolicy::kEverysec);
+    ASSERT_TRUE(run.Open());
+    run.Run(workload.script);
+    ASSERT_TRUE(run.Close());
+    CheckEveryCut(disk, run, true, counts);
+    if (HasFatalFailure()) return;
+  }
+  EXPECT_GT(counts.cuts_with_less, 0u);
 }
 
 // The same while the log repairs itself: one call failed, then perhaps one that names files (which

@@ -122,6 +122,24 @@ TEST_F(LogWriterFullDiskTest, AWaitForSpaceThatIsTakenEndsInARefusal) {
   EXPECT_EQ(log().Admission(false, uint64_t{1} << 20), AdmissionState::kRefused);
 }
 
+TEST_F(LogWriterFullDiskTest, ThePartOfAFailedAllocationThatFitsIsUsed) {
+  constexpr uint64_t kPiece = uint64_t{1} << 20;
+  small_.SupportAllocation();
+  small_.set_capacity(small_.Used() + (uint64_t{200} << 10));
+  const auto created = Segment::Create(small_, "/data/other", 1);
+  ASSERT_TRUE(created);
+  Segment& segment = **created;
+  bool sync_failed = false;
+  const auto more = segment.FillAhead(kPiece, kPiece, FillMethod::kAllocate, sync_failed);
+  ASSERT_FALSE(more);
+  EXPECT_EQ(more.error().code, ErrorCode::kNoSpace);
+  EXPECT_FALSE(sync_failed);
+  EXPECT_EQ(segment.FilledAhead(), uint64_t{192} << 10);
+  small_.set_capacity(kRoomy);
+  ASSERT_TRUE(segment.FillAhead(kPiece, kPiece, FillMethod::kAllocate, sync_failed));
+  EXPECT_EQ(segment.end() + segment.FilledAhead(), disk_.Contents("/data/other")->size());
+}
+
 // A new file without a reserve would be no place to go on in.
 TEST_F(LogWriterFullDiskTest, TheLogStaysWhereItsReserveIs) {
   const size_t files = disk_.Paths().size();

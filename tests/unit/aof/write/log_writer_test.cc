@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tests/unit/aof/log_fixture.h"
+#include "tests/unit/aof/small_disk.h"
 
 namespace holdfast::aof {
 namespace {
@@ -199,6 +200,41 @@ TEST(LogWriterTest, CloseLeavesAFileWithoutZeros) {
   EXPECT_EQ(ReadLog(*cut).frames.back().bytes, 0u);  // the closing frame
   EXPECT_TRUE(cut->Contents(path)->ends_with("\r\n"));
   EXPECT_FALSE(harness.log->WaitFor(harness.log->tail() + 1));
+}
+
+TEST(LogWriterTest, OnlyAlwaysWritesZerosOnADiskThatCanAllocate) {
+  SimulatedFileSystem disk;
+  SmallDisk allocating(disk, uint64_t{1} << 30);
+  allocating.SupportAllocation();
+  LogHarness harness(allocating, SyncPolicy::kEverysec, uint64_t{4} << 20);
+  ASSERT_TRUE(harness.Open());
+  LogWriter& log = *harness.log;
+  for (const SyncPolicy policy : {SyncPolicy::kEverysec, SyncPolicy::kAlways, SyncPolicy::kNo}) {
+    log.SetPolicy(policy);
+    harness.Append(std::string(100'000, 'x'));
+    ASSERT_TRUE(log.WaitFor(log.tail()));
+    const uint64_t filled = log.Stats().filled_bytes;
+    const uint64_t writes = disk.CallCount(sim::kWrite);
+    log.FillTurn();
+    EXPECT_GT(log.Stats().filled_bytes, filled);
+    EXPECT_EQ(disk.CallCount(sim::kWrite) > writes, policy == SyncPolicy::kAlways);
+    EXPECT_EQ(allocating.Used() - disk.Contents(kManifestPath)->size(),
+              log.Stats().current_bytes + log.Stats().filled_bytes);
+  }
+  const uint64_t writes = disk.CallCount(sim::kWrite);
+  ASSERT_TRUE(log.PrepareRotation());
+  EXPECT_EQ(disk.CallCount(sim::kWrite), writes + 1);  // Only the header is written.
+}
+
+TEST(LogWriterTest, ZerosAreWrittenOnADiskThatCannotAllocate) {
+  SimulatedFileSystem disk;
+  LogHarness harness(disk);
+  ASSERT_TRUE(harness.Open());
+  const uint64_t writes = disk.CallCount(sim::kWrite);
+  harness.log->FillTurn();
+  EXPECT_GT(disk.CallCount(sim::kWrite), writes);
+  EXPECT_GT(harness.log->Stats().filled_bytes, 100'000u);
+  EXPECT_EQ(harness.log->Stats().last_error, "");
 }
 
 TEST(LogWriterTest, OpenGoesOnWhereRecoveryEnded) {

@@ -23,10 +23,10 @@ namespace {
 
 constexpr int64_t kLimitedLookNs = 1'000'000'000;
 constexpr int64_t kUnlimitedLookNs = 10 * kLimitedLookNs;
+// This is also the time between two steps of slowed writers.
 constexpr std::chrono::milliseconds kWaitingWatchPause{40};
 constexpr std::chrono::milliseconds kIdleWatchPause{100};
-// Slowed writers are admitted for a moment this often. Held writers are refused in the end.
-constexpr std::chrono::seconds kLongestSlowedWait{1};
+constexpr std::chrono::seconds kLongestDeletionWait{1};
 constexpr std::chrono::seconds kLongestHeldWait{10};
 // Writers cannot use this much between two measurements, so their bytes need not be counted.
 constexpr uint64_t kUncountedAllowanceBytes = uint64_t{512} << 20;
@@ -145,14 +145,8 @@ void DiskLimit::Follow() {
   DiskAdmission admission = std::max(by_volume, by_max_disk);
   const Steady::time_point now = Steady::now();
   const Steady::duration waited = now - waiting_since_.value_or(now);
-  if (admission == DiskAdmission::kSlowed && waited >= kLongestSlowedWait)
-    admission = DiskAdmission::kOpen;
-  bool waits = admission == DiskAdmission::kSlowed || admission == DiskAdmission::kHeld;
-  waiting_since_ = waits ? std::optional(now - waited) : std::nullopt;
-  if (waits && waited >= kLongestHeldWait) {
-    admission = DiskAdmission::kRefused;
-    waits = false;
-  }
+  waiting_since_ = admission == DiskAdmission::kHeld ? std::optional(now - waited) : std::nullopt;
+  if (waiting_since_ && waited >= kLongestHeldWait) admission = DiskAdmission::kRefused;
   const bool refuses = admission == DiskAdmission::kRefused;
   const bool volume_refuses = refuses && by_volume >= by_max_disk;
   const DiskUsage& usage = budgets.volume.usage;
@@ -164,26 +158,25 @@ void DiskLimit::Follow() {
   verdict.Set(WriteVerdict::kNoRoom, refuses && by_max_disk >= by_volume);
   verdict.Set(WriteVerdict::kVolumeIsFull, volume_refuses);
   verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && VolumeBudget{usage}.Exhausted());
-  SetAllowances(budgets, waits, refuses);
-  if (tier_ != nullptr) tier_->HoldWriters(waits);
+  SetAllowances(budgets, pacer_.Allowance(admission, budgets.Allowance(), usage.admitted, now),
+                refuses);
+  if (tier_ != nullptr) tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
 }
 
 // The deletions have their bound while the store loads, so that the first clients cannot outrun it.
-void DiskLimit::SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses) {
+void DiskLimit::SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses) {
   const VolumeBudget volume{budgets.volume.usage};
   const bool applies = !stop_ && suspensions_ == 0;
-  const uint64_t allowance = waits || refuses || core_.loading() ? 0 : budgets.Allowance();
+  if (core_.loading()) allowance = 0;
   const bool counts =
       applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
   const uint64_t for_deletions = volume.DeletionAllowance();
   const bool counts_deletions =
       applies && volume.Tight() && std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
-  const uint64_t bound = waits ? 0 : volume.usage.admitted + allowance;
-  core_.write_verdict().AdmitUpTo(counts ? bound : WriteVerdict::kAnyBytes,
-                                  counts_deletions
-                                      ? volume.usage.admitted + allowance + for_deletions
-                                      : WriteVerdict::kAnyBytes,
-                                  volume.DeletionBurst());
+  const uint64_t bound = volume.usage.admitted + allowance;
+  core_.write_verdict().AdmitUpTo(
+      counts ? bound : WriteVerdict::kAnyBytes,
+      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, volume.DeletionBurst());
 }
 
 void DiskLimit::NoteSnapshot() {
@@ -278,6 +271,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
   std::chrono::milliseconds pause = WatchPause(budgets);
   if (!written) pause = std::max(pause, active ? kWaitingWatchPause : kIdleWatchPause);
   if (tier_ != nullptr) {
+    if (tier_->HoldsWriters()) pause = kWaitingWatchPause;
     HoldDeletions(budgets.volume.limit != 0 && meter_->HasBorrower() &&
                   VolumeBudget{budgets.volume.usage}.DeletionsMustWait());
   }
@@ -290,7 +284,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
 // because the next one may be FLUSHALL.
 void DiskLimit::HoldDeletions(bool hold) {
   const Steady::time_point now = Steady::now();
-  if (hold && now - deletions_held_since_.value_or(now) >= kLongestSlowedWait) hold = false;
+  if (hold && now - deletions_held_since_.value_or(now) >= kLongestDeletionWait) hold = false;
   if (hold == deletions_held_since_.has_value()) return;
   deletions_held_since_ = hold ? std::optional(now) : std::nullopt;
   core_.log().congested().store(hold, std::memory_order_relaxed);

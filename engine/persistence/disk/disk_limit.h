@@ -20,6 +20,8 @@
 #include <memory>
 #include <optional>
 
+#include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/writer_pacer.h"
 #include "engine/support/mutex.h"
 #include "engine/support/periodic_thread.h"
 #include "holdfast/result.h"
@@ -37,7 +39,6 @@ class DiskMeter;
 class DiskReclaim;
 class Execution;
 class SaveScheduler;
-struct DiskBudgets;
 
 class DiskLimit {
  public:
@@ -86,7 +87,8 @@ class DiskLimit {
   bool DropsKeys() const;
   void CountSuspension(int change);
   DiskBudgets BudgetsLocked() const HF_REQUIRES(mutex_);
-  void SetAllowances(const DiskBudgets& budgets, bool waits, bool refuses) HF_REQUIRES(mutex_);
+  void SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses)
+      HF_REQUIRES(mutex_);
   void Announce();
   bool StartThreads();
   PeriodicThread::Duration Watch();
@@ -116,6 +118,7 @@ class DiskLimit {
   std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_ HF_GUARDED_BY(mutex_) = {};
   // Writers have been waiting since this time.
   std::optional<Steady::time_point> waiting_since_ HF_GUARDED_BY(mutex_);
+  WriterPacer pacer_ HF_GUARDED_BY(mutex_);
   PeriodicThread watcher_;  // It is started under the mutex.
 };
 

@@ -1,0 +1,43 @@
+#include "engine/persistence/disk/writer_pacer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "holdfast/check.h"
+
+namespace holdfast {
+
+uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted,
+                                Time now) {
+  // The allowance of a large limit would slow nobody.
+  constexpr uint64_t kMostPacedAllowanceBytes = uint64_t{64} << 20;
+  // Credit that is not used does not pile up beyond what this time earns.
+  constexpr std::chrono::microseconds kLongestStep{125'000};
+  constexpr std::chrono::microseconds kTimePerAllowance{800'000};
+  // Otherwise a huge command, or a stream of deletions, would stop all writers for long.
+  constexpr std::chrono::seconds kLongestDebt{1};
+
+  HF_CHECK(admitted >= admitted_);
+  const uint64_t used = admitted - std::exchange(admitted_, admitted);
+  const auto elapsed =
+      std::chrono::duration_cast<std::chrono::microseconds>(now - std::exchange(last_call_, now));
+  const bool is_open = admission == DiskAdmission::kOpen;
+  if (std::exchange(was_open_, is_open)) {
+    credit_bytes_ = 0;
+    last_credit_ = now;
+  } else {
+    credit_bytes_ -= static_cast<int64_t>(used);
+  }
+  if (admission != DiskAdmission::kSlowed) return is_open ? allowance : 0;
+
+  const auto paced = static_cast<int64_t>(std::min(allowance, kMostPacedAllowanceBytes));
+  const int64_t most = paced * kLongestStep / kTimePerAllowance;
+  const int64_t earned = paced * std::min(elapsed, kLongestStep) / kTimePerAllowance;
+  credit_bytes_ =
+      now - last_credit_ >= kLongestDebt ? most : std::min(credit_bytes_ + earned, most);
+  if (credit_bytes_ <= 0) return 0;
+  last_credit_ = now;
+  return static_cast<uint64_t>(credit_bytes_);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,31 @@
+// Decides how many bytes slowed writers may write until the next measurement of the disk. They earn
+// a little more than one allowance of the DiskBudget each second, in as many steps as there are
+// calls. A command that is larger than a step is admitted whole, and later steps pay for it.
+//
+// The DiskLimit owns it, and calls it under its mutex. It has no clock, and nothing here can fail.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "engine/persistence/disk/disk_budget.h"
+
+namespace holdfast {
+
+class WriterPacer {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+
+  // Returns the bytes that may be admitted beyond `admitted`, which is DiskUsage::admitted. It is
+  // called for every admission, and the result is never more than `allowance`.
+  uint64_t Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted, Time now);
+
+ private:
+  bool was_open_ = true;
+  uint64_t admitted_ = 0;
+  int64_t credit_bytes_ = 0;  // It is negative after a command that was larger than the credit.
+  Time last_call_;
+  Time last_credit_;  // Writers were last allowed something at this time.
+};
+
+}  // namespace holdfast

@@ -1,0 +1,84 @@
+// The steps in which writers advance while the disk limit slows them.
+#include "engine/persistence/disk/writer_pacer.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+namespace holdfast {
+namespace {
+
+class WriterPacerTest : public testing::Test {
+ protected:
+  static constexpr int kStepMs = 40;
+  static constexpr uint64_t kAllowance = 800'000;
+  static constexpr uint64_t kStepBytes = 40'000;
+
+  uint64_t Step(DiskAdmission admission, int after_ms = kStepMs, uint64_t allowance = kAllowance) {
+    now_ += std::chrono::milliseconds(after_ms);
+    return pacer_.Allowance(admission, allowance, admitted_, now_);
+  }
+
+  // Admits commands as WriteVerdict does, for ten seconds. Returns the longest wait.
+  int LongestWaitMs(uint64_t command_bytes) {
+    int longest_ms = 0;
+    int waited_ms = 0;
+    for (int ms = 0; ms < 10'000; ms += kStepMs) {
+      const uint64_t bound = admitted_ + Step(DiskAdmission::kSlowed);
+      waited_ms += kStepMs;
+      longest_ms = std::max(longest_ms, waited_ms);
+      for (; admitted_ < bound; admitted_ += command_bytes) waited_ms = 0;
+    }
+    return longest_ms;
+  }
+
+  void SetUp() override { EXPECT_EQ(Step(DiskAdmission::kOpen), kAllowance); }
+
+  WriterPacer pacer_;
+  WriterPacer::Time now_;
+  uint64_t admitted_ = 0;
+};
+
+TEST_F(WriterPacerTest, SmallCommandsAdvanceInEveryStep) {
+  EXPECT_EQ(LongestWaitMs(8000), kStepMs);
+  EXPECT_EQ(admitted_, 10'000'000U);
+}
+
+TEST_F(WriterPacerTest, CommandsLargerThanAStepGetTheSameRate) {
+  EXPECT_EQ(LongestWaitMs(100'000), 3 * kStepMs);
+  EXPECT_EQ(admitted_, 10'000'000U);
+}
+
+TEST_F(WriterPacerTest, AHugeCommandStopsWritersForOneSecond) {
+  EXPECT_EQ(LongestWaitMs(100 * kAllowance), 1000);
+  EXPECT_EQ(admitted_, 1000 * kAllowance);
+}
+
+TEST_F(WriterPacerTest, TheNumberOfCallsDoesNotChangeTheRate) {
+  for (int i = 1; i < kStepMs; ++i) Step(DiskAdmission::kSlowed, 1);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed, 1), kStepBytes);
+}
+
+TEST_F(WriterPacerTest, UnusedCreditIsBounded) {
+  for (int i = 0; i < 100; ++i) Step(DiskAdmission::kSlowed);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed, 60'000), 125'000U);
+  EXPECT_LT(Step(DiskAdmission::kSlowed, 60'000, UINT64_MAX), uint64_t{16} << 20);
+}
+
+TEST_F(WriterPacerTest, WritesBeforeTheSlowdownAreNoDebt) {
+  admitted_ += kAllowance;
+  EXPECT_EQ(Step(DiskAdmission::kSlowed), kStepBytes);
+}
+
+TEST_F(WriterPacerTest, HeldWritersGetNothingAndKeepTheirDebt) {
+  admitted_ += Step(DiskAdmission::kSlowed) + kStepBytes;
+  EXPECT_EQ(Step(DiskAdmission::kHeld), 0U);
+  EXPECT_EQ(Step(DiskAdmission::kRefused), 0U);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed), 0U);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed), kStepBytes);
+}
+
+}  // namespace
+}  // namespace holdfast

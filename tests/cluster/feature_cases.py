@@ -73,7 +73,7 @@ def case_max_disk_refuses_only_live_data(stage):
 def case_only_the_leader_drops_cold_keys(stage):
     cluster = stage.own_cluster(flags=LIMITED + ["--max-disk-policy", "drop-coldest"])
     leader = cluster.leader()
-    # On a busy machine, making room can take longer than the ten seconds for which a write waits.
+    # On a busy machine, the work that makes room can stand still until a write is refused.
     count = fill(leader, stage.size(16, 64), VALUE_SIZE, passing=(*TRANSIENT, "MAXDISK"))
     wait_for("cold keys are dropped", lambda: leader.retry("DBSIZE") < count)
     cluster.expect_equal_digests()

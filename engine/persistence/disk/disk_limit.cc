@@ -27,7 +27,6 @@ constexpr int64_t kUnlimitedLookNs = 10 * kLimitedLookNs;
 constexpr std::chrono::milliseconds kWaitingWatchPause{40};
 constexpr std::chrono::milliseconds kIdleWatchPause{100};
 constexpr std::chrono::seconds kLongestDeletionWait{1};
-constexpr std::chrono::seconds kLongestHeldWait{10};
 // Writers cannot use this much between two measurements, so their bytes need not be counted.
 constexpr uint64_t kUncountedAllowanceBytes = uint64_t{512} << 20;
 
@@ -144,12 +143,11 @@ void DiskLimit::Follow() {
     by_volume = std::max(by_volume, std::exchange(by_max_disk, DiskAdmission::kOpen));
   DiskAdmission admission = std::max(by_volume, by_max_disk);
   const Steady::time_point now = Steady::now();
-  const Steady::duration waited = now - waiting_since_.value_or(now);
-  waiting_since_ = admission == DiskAdmission::kHeld ? std::optional(now - waited) : std::nullopt;
-  if (waiting_since_ && waited >= kLongestHeldWait) admission = DiskAdmission::kRefused;
+  const DiskUsage& usage = budgets.volume.usage;
+  if (timeout_.Expired(admission, usage, meter_->finished_jobs(), now))
+    admission = DiskAdmission::kRefused;
   const bool refuses = admission == DiskAdmission::kRefused;
   const bool volume_refuses = refuses && by_volume >= by_max_disk;
-  const DiskUsage& usage = budgets.volume.usage;
   full_.store(budgets.configured.limit != 0 && usage.total > budgets.configured.limit,
               std::memory_order_relaxed);
   refuses_.store(refuses && by_max_disk >= by_volume, std::memory_order_relaxed);

@@ -21,6 +21,7 @@
 #include <optional>
 
 #include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/hold_timeout.h"
 #include "engine/persistence/disk/writer_pacer.h"
 #include "engine/support/mutex.h"
 #include "engine/support/periodic_thread.h"
@@ -116,8 +117,7 @@ class DiskLimit {
   bool stop_ HF_GUARDED_BY(mutex_) = false;
   // The newest figure comes first.
   std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_ HF_GUARDED_BY(mutex_) = {};
-  // Writers have been waiting since this time.
-  std::optional<Steady::time_point> waiting_since_ HF_GUARDED_BY(mutex_);
+  HoldTimeout timeout_ HF_GUARDED_BY(mutex_);
   WriterPacer pacer_ HF_GUARDED_BY(mutex_);
   PeriodicThread watcher_;  // It is started under the mutex.
 };

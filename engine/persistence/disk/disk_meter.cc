@@ -250,6 +250,7 @@ bool DiskMeter::LendForStep(uint64_t bytes) {
 void DiskMeter::EndLoan(Borrower borrower) {
   const MutexLock lock(loan_mutex_);
   HF_CHECK(loans_ > 0);
+  if (borrower == Borrower::kCompaction || loans_ == 1) ++finished_jobs_;
   if (borrower == Borrower::kCompaction) {
     kept_from_step_.store(0);
   } else {

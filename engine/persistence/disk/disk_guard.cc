@@ -1,12 +1,9 @@
 #include "engine/persistence/disk/disk_guard.h"
 
 #include <fmt/core.h>
-#include <sys/stat.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <set>
-#include <system_error>
+#include <string>
 #include <utility>
 
 #include "aof/write/log_front.h"
@@ -20,8 +17,6 @@
 namespace holdfast {
 namespace {
 
-namespace fs = std::filesystem;
-
 constexpr int64_t kSecondNs = 1'000'000'000;
 constexpr int64_t kRetryPauseNs = 5 * kSecondNs;
 constexpr uint64_t kMoreRoom = uint64_t{1} << 20;  // what a failed snapshot leaves comes and goes
@@ -29,28 +24,6 @@ constexpr uint64_t kSmallLog = uint64_t{1} << 20;
 constexpr uint64_t kMorePart = 8;
 
 }  // namespace
-
-std::optional<std::vector<uint64_t>> BytesInEach(std::span<const std::string> directories) {
-  std::vector<uint64_t> each;
-  std::set<std::pair<dev_t, ino_t>> shared;
-  for (const std::string& directory : directories) {
-    uint64_t& bytes = each.emplace_back();
-    std::error_code error;
-    // Only root may read the lost+found of a directory that is a file system of its own.
-    fs::recursive_directory_iterator at(directory, fs::directory_options::skip_permission_denied,
-                                        error);
-    if (error == std::errc::no_such_file_or_directory) continue;
-    for (; !error && at != fs::recursive_directory_iterator(); at.increment(error)) {
-      struct stat facts = {};
-      if (::lstat(at->path().c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) continue;
-      // A snapshot may add or remove a link during the walk, so the link count is not consulted.
-      if (!shared.emplace(facts.st_dev, facts.st_ino).second) continue;
-      bytes += static_cast<uint64_t>(facts.st_size);
-    }
-    if (error) return std::nullopt;
-  }
-  return each;
-}
 
 // As in Redis, without rules for snapshots one that failed was the client's own wish.
 void DiskGuard::Follow() {

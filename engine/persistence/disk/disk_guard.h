@@ -16,10 +16,8 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "engine/persistence/disk/disk_limit.h"
 #include "holdfast/result.h"
@@ -29,10 +27,6 @@ namespace holdfast {
 class Core;
 class DataDirectory;
 class SaveScheduler;
-
-// Returns the size of the files below each directory, or 0 for a missing directory. A shared file
-// counts for the first directory that has it. Returns nullopt if a file vanished during the scan.
-std::optional<std::vector<uint64_t>> BytesInEach(std::span<const std::string> directories);
 
 class DiskGuard {
  public:

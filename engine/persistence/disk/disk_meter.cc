@@ -10,7 +10,6 @@
 #include "engine/core/core.h"
 #include "engine/keyspace/shard_residency.h"
 #include "engine/persistence/directory/data_directory.h"
-#include "engine/persistence/disk/disk_guard.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
@@ -68,10 +67,10 @@ bool DiskMeter::SnapshotsHelp(const DiskUsage& usage) const {
 //
 // Of a node's Raft log, only the part after the newest snapshot counts, as with an AOF. The rest is
 // kept for other members, so neither a snapshot nor the deletion of keys would free it.
-std::optional<DiskUsage> DiskMeter::MeasureFiles() const {
+std::optional<DiskUsage> DiskMeter::MeasureFiles() {
   const std::string logs = directory_.LogDirectory();
   const std::string directories[] = {directory_.TierDirectory(), logs + "/raft", logs};
-  const auto found = BytesInEach(directories);
+  const auto found = files_.BytesInEach(directories, std::chrono::steady_clock::now());
   if (!found) return std::nullopt;
   HF_CHECK(found->size() == std::size(directories));
   const aof::LogFront* log = core_.log().writer();

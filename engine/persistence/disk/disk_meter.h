@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/file_counter.h"
 #include "engine/persistence/disk/volume_budget.h"
 #include "engine/support/mutex.h"
 
@@ -52,7 +53,7 @@ class DiskMeter {
 
  private:
   uint64_t PendingBytes() const;
-  std::optional<DiskUsage> MeasureFiles() const;
+  std::optional<DiskUsage> MeasureFiles() HF_REQUIRES(measuring_mutex_);
   DiskUsage EstimateFiles(uint64_t admitted) const HF_EXCLUDES(mutex_);
   void MeasureVolume(DiskUsage& usage) const;
   ReserveLoan CurrentLoan(const DiskUsage& usage) const;
@@ -76,6 +77,7 @@ class DiskMeter {
   // Another program has taken the space of the last loan.
   bool loan_was_taken_ HF_GUARDED_BY(loan_mutex_) = false;
   Mutex measuring_mutex_;  // It keeps an older measurement from replacing a newer one.
+  FileCounter files_ HF_GUARDED_BY(measuring_mutex_);
   mutable Mutex mutex_;
   DiskUsage usage_ HF_GUARDED_BY(mutex_);
 };

@@ -11,7 +11,6 @@
 #include <thread>
 
 #include "aof/posix_file_system.h"
-#include "engine/persistence/disk/disk_guard.h"
 #include "tests/sim/test_seed.h"
 #include "tests/unit/engine/persistence/log_switch.h"
 #include "tests/unit/engine/tier_fixture.h"
@@ -307,20 +306,6 @@ TEST_F(TierTest, AboveMaxDiskTheColdestKeysGoIfThatIsWanted) {
   Open();
   EXPECT_EQ(std::stoi(Run("DBSIZE")), left + 1);
   Close();
-}
-
-TEST(BytesInEach, CountsAFileOnceHoweverManyShareIt) {
-  const fs::path folder = fs::temp_directory_path() / ("holdfast-disk-" + std::to_string(getpid()));
-  fs::remove_all(folder);
-  fs::create_directories(folder / "one/deep");
-  fs::create_directories(folder / "two");
-  std::ofstream(folder / "one/deep/file") << std::string(1000, 'x');
-  std::ofstream(folder / "two/other") << std::string(50, 'x');
-  fs::create_hard_link(folder / "one/deep/file", folder / "two/link");
-  const std::string paths[] = {folder / "one", folder / "none", folder / "two"};
-  EXPECT_EQ(BytesInEach(paths), (std::vector<uint64_t>{1000, 0, 50}));
-  EXPECT_EQ(BytesInEach(std::span(paths).last(1)), std::vector<uint64_t>{1050});
-  fs::remove_all(folder);
 }
 
 TEST_F(TierTest, ATierWhoseSyncFailedMakesNoCheckpointUntilTheNextStart) {

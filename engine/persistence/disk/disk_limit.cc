@@ -88,8 +88,8 @@ void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   if (usage.free == DiskUsage::kUnlimited) on_volume = 0;
   const auto [smaller, larger] = std::minmax(configured, on_volume);
   figures.disk_limit_bytes = smaller != 0 ? smaller : larger;
-  figures.disk_full =
-      full() || volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
+  figures.disk_full = exceeds_max_disk_.load(std::memory_order_relaxed) ||
+                      volume_refuses_.load(std::memory_order_relaxed) || usage.lacks_inodes;
   figures.disk_reserve_bytes = usage.reserve;
   reclaim_->FillFigures(figures);
 }
@@ -150,6 +150,8 @@ void DiskLimit::Follow() {
   const bool volume_refuses = refuses && by_volume >= by_max_disk;
   full_.store(budgets.configured.limit != 0 && usage.total > budgets.configured.limit,
               std::memory_order_relaxed);
+  const uint64_t max_disk = Limit();
+  exceeds_max_disk_.store(max_disk != 0 && usage.total > max_disk, std::memory_order_relaxed);
   refuses_.store(refuses && by_max_disk >= by_volume, std::memory_order_relaxed);
   volume_refuses_.store(volume_refuses, std::memory_order_relaxed);
   WriteVerdict& verdict = core_.write_verdict();

@@ -102,6 +102,7 @@ class DiskLimit {
   const std::unique_ptr<DiskReclaim> reclaim_;
   ColdTier* tier_ = nullptr;  // null: the store has none
   std::atomic<bool> full_{false};
+  std::atomic<bool> exceeds_max_disk_{false};
   std::atomic<bool> refuses_{false};
   std::atomic<bool> volume_refuses_{false};
   std::atomic<int> suspensions_{0};

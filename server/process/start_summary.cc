@@ -86,6 +86,10 @@ bool DropsColdKeys(const config::Config& config) {
          config::MaxDiskPolicy::kDropColdest;
 }
 
+bool LeavesDeletionsToPrimary(const config::Config& config) {
+  return config.Bool("replica-ignore-maxmemory") && !config.Text("replicaof").empty();
+}
+
 std::string MaxmemorySummary(const config::Config& config) {
   const int64_t limit = config.Integer("maxmemory");
   if (limit == 0) return "0 (no limit)";
@@ -94,14 +98,13 @@ std::string MaxmemorySummary(const config::Config& config) {
 
 std::string EvictionSummary(const config::Config& config) {
   if (config.Integer("maxmemory") == 0) return "nothing is evicted without maxmemory";
-  if (!SpillsEvictedKeys(config) && config.Bool("replica-ignore-maxmemory") &&
-      !config.Text("replicaof").empty())
+  if (!SpillsEvictedKeys(config) && LeavesDeletionsToPrimary(config))
     return "nothing is evicted while this server is a replica";
   if (!PolicyEvicts(config)) return "nothing is evicted, and writes are refused at maxmemory";
   if (!SpillsEvictedKeys(config)) return "evicted keys are deleted";
   const int64_t disk = config.Integer("max-disk");
-  if (disk == 0 && DropsColdKeys(config))
-    return "evicted keys move to disk, and are deleted when the volume is nearly full";
+  if (disk == 0 && DropsColdKeys(config) && !LeavesDeletionsToPrimary(config))
+    return "evicted keys move to disk, up to a limit that depends on the volume's free space";
   if (disk == 0) return "evicted keys move to disk, without a limit";
   return fmt::format("evicted keys move to disk, up to max-disk {} with max-disk-policy {}",
                      SizeSettingText(disk), SettingText(config, "max-disk-policy"));
@@ -126,6 +129,12 @@ void WarnOfImplicitSpill(const config::Config& config, Logger& log) {
 
 void ReportDiskPolicy(const config::Config& config, const StartFacts& facts, Logger& log) {
   if (!facts.has_cold_tier || !DropsColdKeys(config)) return;
+  if (LeavesDeletionsToPrimary(config)) {
+    log.Write(LogLevel::kNotice,
+              "max-disk-policy is drop-coldest, but it deletes no keys while this server is a "
+              "replica");
+    return;
+  }
   const int64_t disk = config.Integer("max-disk");
   log.Write(
       LogLevel::kNotice,

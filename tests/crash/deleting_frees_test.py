@@ -369,16 +369,25 @@ def case_cycles(store):
 
 def write_as_a_cache(store, *options):
     """Writes more than the volume holds, for which keys are deleted. On a very busy machine, that
-    may outlast the ten seconds for which a write waits. So a refusal is a failure only in the first
-    ten seconds of the fill, and after a later one the writes have to resume."""
-    started = time.monotonic()
+    work may stand still for the ten seconds after which a write is refused. So a refusal is a
+    failure only if a write was accepted in the last ten seconds. After a later one, the writes
+    have to resume."""
+    accepted_at = time.monotonic()
+
+    def accepts(commands):
+        nonlocal accepted_at
+        sent_at = time.monotonic()  # The server may begin to hold writers before its reply arrives.
+        ran = store.send(commands)
+        if any(ran):
+            accepted_at = sent_at
+        return all(ran)
     for first in range(0, 5 * store.capacity // 4 // (4 * SIZE), 20):
         commands = [("SET", key(n), os.urandom(4 * SIZE), *options)
                     for n in range(first, first + 20)]
-        if not all(store.send(commands)):
+        if not accepts(commands):
             expect("a write was refused early: %r" % store.refusal,
-                   time.monotonic() - started > 10)
-            eventually("writes resume", lambda: all(store.send(commands)), PATIENCE_S)
+                   time.monotonic() - accepted_at > 10)
+            eventually("writes resume", lambda: accepts(commands), PATIENCE_S)
     expect("the cache stays filled", store.client.must("DBSIZE") * 4 * SIZE > store.capacity // 4)
     expect("the limit is below the size of the volume",
            store.capacity // 2 < store.field("disk_limit_bytes") < store.capacity)

@@ -58,7 +58,7 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
       tier_(std::move(tier)),
       repair_(std::make_unique<TierRepair>(core, *tier_, *this)),
       rows_(*tier_),
-      collector_(*tier_) {
+      collector_(*tier_, [this](uint64_t value_id) { return references_.Held(value_id); }) {
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
@@ -295,10 +295,6 @@ Status ColdTier::ForgetHints(std::span<const ColdHint> hints) {
   return tier_->ForgetHints(rows);
 }
 
-Status ColdTier::LinkCheckpoint(const std::string& path) {
-  return snapshot::LinkCheckpoint(*tier_, core_.file_system(), path);
-}
-
 // They take room, and nothing else: if they cannot be looked for the next start does.
 void ColdTier::ForgetDeadSpaces() {
   for (SpaceId from = 0;;) {
@@ -413,13 +409,12 @@ void ColdTier::Housekeep() {
   static_cast<void>(Damage());  // is reported once it is known
 }
 
-// Twice as many as are new, so that it comes round however fast they come; and more as long as most
-// are found dead, as after FLUSHALL.
+// The collector keeps up with new values and deletions. This finds the values that have died in
+// other ways or before the start, and checks more as long as many are dead.
 void ColdTier::SweepSome() {
   constexpr int64_t kMostNs = 50'000'000;
   const int64_t started_ns = core_.clock().MonotonicNs();
-  const uint64_t given = tier_->ValuesGiven();
-  uint64_t left = kValuesPerSweep + 2 * (given - std::exchange(values_given_, given));
+  uint64_t left = kValuesPerSweep;
   const bool changed = value_sweep_.Look({writes_->Figures().landings, tier_->Figures().disk_bytes,
                                           tier_->ValuesReleased(), references_.CountHeld()});
   while (!value_sweep_.resting() &&
@@ -430,7 +425,7 @@ void ColdTier::SweepSome() {
     if (!next) return;
     value_sweep_.Advance(*next);
     if (*next == 0 && changed) return;  // all were seen
-    if (tier_->ValuesFreed() - freed > kValuesPerSweep / 2) continue;
+    if (tier_->ValuesFreed() - freed > kValuesPerSweep / 8) continue;
     left -= std::min<uint64_t>(left, kValuesPerSweep);
   }
 }

@@ -102,7 +102,6 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   bool Congested() const { return writes_->Congested(); }
   void KeepSpaces() { writes_->KeepSpaces(); }
   void LetSpacesGo() { writes_->LetSpacesGo(); }
-  Status LinkCheckpoint(const std::string& path);
   StoredTypes& stored_types() { return stored_types_; }
 
   // The damage that has been met and is not contained yet. No checkpoint is made meanwhile, because
@@ -188,8 +187,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
   std::atomic<bool> counted_{false};
   std::atomic<bool> holds_writers_{false};
-  ValueSweepSchedule value_sweep_;  // Housekeep's, like the next
-  uint64_t values_given_ = 0;
+  ValueSweepSchedule value_sweep_;  // Only Housekeep uses it.
   eviction::SpillPace spill_pace_;
 };
 

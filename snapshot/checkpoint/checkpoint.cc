@@ -12,6 +12,8 @@
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
 #include "snapshot/checkpoint/spare_file.h"
+#include "snapshot/checkpoint/strings_file.h"
+#include "snapshot/checkpoint/text_file.h"
 #include "snapshot/format/dictionary_file.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -86,7 +88,11 @@ memtable::HashSeed SeedOf(const aof::HashKey& key) {
 Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path) {
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, path + ".tmp"));
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, path));
-  return tier.Checkpoint(path);
+  // The tier may gain its first such table, or lose its last one, while the tables are linked.
+  const bool had_separate_strings = tier.HasSeparateStrings();
+  HF_TRY_STATUS(tier.Checkpoint(path));
+  if (!had_separate_strings && !tier.HasSeparateStrings()) return {};
+  return PutTextFile(files, path, kStringsFile, kSeparateStringsFeature);
 }
 
 Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path) {

@@ -15,6 +15,7 @@
 #include "snapshot/checkpoint/checkpoint.h"
 #include "snapshot/checkpoint/map_file.h"
 #include "snapshot/checkpoint/settings_file.h"
+#include "snapshot/checkpoint/strings_file.h"
 #include "snapshot/checkpoint/text_file.h"
 #include "snapshot/checkpoint/type_files.h"
 #include "snapshot/format/byte_coding.h"
@@ -82,7 +83,8 @@ std::optional<std::vector<std::string_view>> TakeUnknownFeatures(ByteParser& par
         name <= previous)
       return std::nullopt;
     if (!std::ranges::binary_search(kCheckpointFeatures, name) && name != kLostKeysFeature &&
-        name != kSharedSettingsFeature && name != kSlotMapFeature && !IsTypeFeature(name))
+        name != kSharedSettingsFeature && name != kSlotMapFeature &&
+        name != kSeparateStringsFeature && !IsTypeFeature(name))
       unknown.push_back(name);
     previous = name;
   }
@@ -175,6 +177,7 @@ std::string FormatCheckpoint(const CheckpointMetadata& metadata) {
   if (HasDamagedKeys(metadata)) features.insert(kLostKeysFeature);
   if (HasSharedSettings(metadata)) features.insert(kSharedSettingsFeature);
   if (ListsTextFile(metadata, kMapFile)) features.insert(kSlotMapFeature);
+  if (ListsTextFile(metadata, kStringsFile)) features.insert(kSeparateStringsFeature);
   for (const std::string_view feature : TypeFeaturesOf(metadata)) features.insert(feature);
   AppendVarint(out, features.size());
   for (const std::string_view feature : features) {

@@ -220,6 +220,10 @@ Status CheckpointReader::ReadStored(const CheckpointDatabase& database, const Ta
       const auto value = HF_TRY(PieceStore::Open(header, holds));
       return take({.name = key.name, .header = header, .paged = value.get()});
     }
+    if (IsShortAndSeparate(header)) {
+      const std::string string = HF_TRY(rows_->database->ReadShortString(header));
+      return take({.name = key.name, .header = header, .value = string});
+    }
     if (header.paged || header.value_id != 0) {
       const auto parts = [&](const auto& take_part) { return ReadParts(row, take_part); };
       return take({.name = key.name, .header = header, .parts = parts});

@@ -43,7 +43,8 @@ Status CheckSizes(const ColdRow& row) {
   if (header.value_id != 0 && !header.paged && IsModuleType(header.type))
     return Broken("an external value in a form that its type never has");
   const bool is_string = IsPlainBytes(header.type);
-  if (is_string && header.value_id != 0 && header.payload_bytes <= kInlineBytes)
+  if (is_string && header.value_id != 0 &&
+      header.payload_bytes <= (header.paged ? kInlineBytes : 0))
     return Broken("an external value that is too short");
   if (header.value_id == 0 && header.payload_bytes > kInlineBytes)
     return Broken("an inline value that is too long");

@@ -3,7 +3,8 @@
 // names a value id, whose bytes lie in immutable chunks, so that MOVE, COPY, RENAME and EXPIRE of a
 // huge value write a row of some bytes. The row of a large collection is *paged*: it names the
 // roots of its trees, whose pages and nodes are pieces. So is that of a long string after a part of
-// it was used.
+// it was used. A shorter string may have a value id too, if it is *separate*: its chunks lie in a
+// piece table, so that compactions and scans move only its small row.
 //
 // Plain values and functions; any thread. Decoding trusts no byte: kCorruption, or kUnsupported for
 // a row of a newer version, with a reason that lacks key and file (the caller knows them).
@@ -27,6 +28,10 @@ inline constexpr uint8_t kColdRowVersion = 2;
 inline constexpr uint8_t kPagedRowVersion = 3;
 inline constexpr size_t kInlineBytes = size_t{64} << 10;
 inline constexpr size_t kChunkBytes = size_t{64} << 10;
+// Stored on disk: never lower. A piece table is rewritten as a whole, so longer strings lie in the
+// column family `chunks`, whose tables are cut to size.
+inline constexpr size_t kMostSeparateBytes = size_t{1} << 20;
+constexpr uint64_t ChunksOf(uint64_t bytes) { return (bytes + kChunkBytes - 1) / kChunkBytes; }
 // Of a row, what is not payload: four bytes, two numbers of 8, two of up to 10, and what it says of
 // pieces.
 inline constexpr size_t kMostRowHeaderBytes = 4 + 2 * 8 + 2 * 10 + 9;
@@ -50,6 +55,13 @@ struct ColdHeader {
 
   friend bool operator==(const ColdHeader&, const ColdHeader&) = default;
 };
+
+// The string lies outside its row, although it would fit. Readers get it as if the row held it, so
+// nothing but its row ever names it.
+inline bool IsShortAndSeparate(const ColdHeader& header) {
+  return header.value_id != 0 && !header.paged && IsPlainBytes(header.type) &&
+         header.payload_bytes <= kInlineBytes;
+}
 
 // The row of a damaged key.
 inline ColdHeader MarkerHeader() {

@@ -126,6 +126,11 @@ struct LiveTierLayout {
   uint64_t bytes = 0;
   uint64_t unmerged_bytes = 0;  // This part has not reached the bottom level.
   uint64_t hint_bytes = 0;      // This part holds expiry hints.
+  uint64_t piece_bytes = 0;     // This part lies in piece tables.
+  // This part of `unmerged_bytes` lies in piece tables, which are cleaned one by one.
+  uint64_t unmerged_piece_bytes = 0;
+  // This part of the rest is dead pieces, which the last cleaning has left.
+  uint64_t tolerated_bytes = 0;
 };
 
 }  // namespace holdfast::snapshot

@@ -25,6 +25,8 @@ constexpr uint64_t kLeastCountedPieceBytes = 256;
 // emptiest tables are rewritten until that is no longer so.
 constexpr double kBusyLiveShare = 0.3;
 constexpr double kBusyOverallLiveShare = 0.75;
+// A cache soon deletes more values, and a table is cheaper to clean the longer it waits.
+constexpr double kSteadyOverallLiveShare = 0.875;
 constexpr double kIdleLiveShare = 0.875;
 constexpr double kRoomLiveShare = 0.97;
 
@@ -82,11 +84,12 @@ CleaningRules PieceCleaner::RulesFor(Effort effort) const {
   if (effort == Effort::kIdle) rules.least_live_share = kIdleLiveShare;
   if (effort == Effort::kRoom) rules.least_live_share = kRoomLiveShare;
   if (effort == Effort::kAll) rules.least_live_share = 1;
-  if (effort != Effort::kBusy) return rules;
+  if (effort != Effort::kBusy && effort != Effort::kSteady) return rules;
   const PieceTables::Totals totals = tables_.Sum();
   const uint64_t bytes = totals.bytes - std::min(totals.bytes, stuck_bytes_.load());
+  const double overall = effort == Effort::kBusy ? kBusyOverallLiveShare : kSteadyOverallLiveShare;
   const bool wasteful =
-      static_cast<double>(totals.live_bytes) < kBusyOverallLiveShare * static_cast<double>(bytes);
+      static_cast<double>(totals.live_bytes) < overall * static_cast<double>(bytes);
   rules.least_live_share = wasteful ? kBusyOverallLiveShare : kBusyLiveShare;
   rules.most_tables =
       std::clamp<uint64_t>(tables_.most_open_files() / 2, kFewSmallTables, kManySmallTables) +

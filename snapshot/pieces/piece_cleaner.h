@@ -30,9 +30,10 @@ class PieceCleaner {
  public:
   using Clock = std::chrono::steady_clock;
   enum class Effort : uint8_t {
-    kBusy,  // Pieces are landing, so it copies as little as it can.
-    kIdle,  // It leaves an eighth of a table dead at most, and recompresses.
-    kRoom,  // The disk is short of room, so it leaves 3% at most.
+    kBusy,    // Pieces are landing, so it copies as little as it can.
+    kIdle,    // It leaves an eighth of a table dead at most, and recompresses.
+    kSteady,  // A cache is making room, so it begins when an eighth of all bytes is dead.
+    kRoom,    // The disk is short of room, so it leaves 3% at most.
     kAll,
   };
 

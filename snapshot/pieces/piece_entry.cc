@@ -6,6 +6,7 @@
 #include "aof/format/crc32c.h"
 #include "holdfast/check.h"
 #include "snapshot/format/byte_coding.h"
+#include "snapshot/pieces/piece_marks.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -49,7 +50,7 @@ void StorePiece(RecordCompressor& compressor, const PieceEntryKey& key, std::str
   HF_CHECK(!piece.empty() && key.value_id() != PieceEntryKey::kOffsetsId);
   stored.clear();
   compressor.Compress(piece, piece.size() < kLeastCompressedBytes ? RecordMethod::kPlain : method,
-                      stored);
+                      stored, /*group=*/IsChunkOwner(key.value_id()) ? 1 : 0);
   AppendFixed(stored, SumOfPiece(key, stored), kPieceSumBytes);
 }
 

@@ -201,7 +201,7 @@ Result<std::optional<std::string>> PieceFamily::Get(const PieceEntryKey& key) co
   std::string stored;
   const rocksdb::Status found = db_->Get({}, handle_, ToSlice(key.view()), &stored);
   if (found.IsNotFound()) return std::nullopt;
-  HF_TRY_STATUS(FromRocks(found, "reading a large cold collection"));
+  HF_TRY_STATUS(FromRocks(found, "reading a piece of a cold value"));
   return stored;
 }
 

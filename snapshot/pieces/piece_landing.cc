@@ -18,10 +18,40 @@ constexpr size_t kPiecesPerSample = 128;
 constexpr size_t kLeastPieceSamples = 4;
 constexpr uint64_t kLeastZstdSavingPercent = 8;
 
+// A page may soon be replaced, so it gets LZ4 at first. A string is written only once, so it gets
+// zstd at once. After a chunk that did not shrink, the faster LZ4 finds the next one that does.
+class FirstCompression {
+ public:
+  explicit FirstCompression(RecordCompressor& compressor) : compressor_(compressor) {}
+
+  // The result is valid until the next call.
+  const std::string& Store(const PieceEntryKey& key, std::string_view piece) {
+    constexpr uint64_t kChunksPerZstdTrial = 32;  // Only zstd shrinks texts such as Base64.
+    const bool is_chunk = IsChunkOwner(key.value_id());
+    if (!is_chunk || incompressible_chunks_ % kChunksPerZstdTrial != 0) {
+      StorePiece(compressor_, key, piece, RecordMethod::kLz4, stored_);
+      if (!is_chunk) return stored_;
+      if (HasShrunk()) incompressible_chunks_ = 0;
+    }
+    if (incompressible_chunks_ % kChunksPerZstdTrial == 0)
+      StorePiece(compressor_, key, piece, RecordMethod::kZstd, stored_);
+    incompressible_chunks_ = HasShrunk() ? 0 : incompressible_chunks_ + 1;
+    return stored_;
+  }
+
+ private:
+  bool HasShrunk() const { return RecordCompressor::MethodOf(stored_) != RecordMethod::kPlain; }
+
+  RecordCompressor& compressor_;
+  uint64_t incompressible_chunks_ = 0;  // So many have not shrunk since the last one that did.
+  std::string stored_;
+};
+
 }  // namespace
 
 // Recompressing a table of encrypted or compressed values would only write it a second time.
 bool PieceLanding::GainsFromZstd() const {
+  if (std::ranges::all_of(pieces_, IsChunkOwner, &Piece::value_id)) return false;
   if (pieces_.size() < kLeastPieceSamples * kPiecesPerSample) return true;
   uint64_t lz4_bytes = 0;
   uint64_t zstd_bytes = 0;
@@ -58,12 +88,11 @@ Status PieceLanding::Write(const std::string& path) {
   options.table_properties_collector_factories = {indexes};
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, family_.handle(), false);
   rocksdb::Status status = file.Open(path);
-  std::string stored;
+  FirstCompression compression(family_.compressor());
   for (const Piece& piece : pieces_) {
     if (!status.ok()) break;
     const PieceEntryKey key(piece.number, piece.value_id);
-    StorePiece(family_.compressor(), key, piece.bytes, RecordMethod::kLz4, stored);
-    status = file.Put(ToSlice(key.view()), stored);
+    status = file.Put(ToSlice(key.view()), compression.Store(key, piece.bytes));
   }
   const PieceEntryKey last(pieces_.back().number, PieceEntryKey::kOffsetsId);
   if (status.ok()) status = file.Put(ToSlice(last.view()), index.EncodeOffsets());

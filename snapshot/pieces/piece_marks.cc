@@ -102,11 +102,12 @@ bool PieceMarks::Index(uint64_t last, uint64_t most_pieces) {
       piece_bytes_ += bytes;
       return number <= last;
     };
-    if (group.value_id <= highest_value_id_ || group.value_id > uint64_t{INT64_MAX} ||
+    if (group.value_id <= last_listed_id_ || group.value_id > uint64_t{INT64_MAX} ||
         group.pieces == 0 || group.pieces > most_pieces - pieces_ || !ForEachPiece(group, count))
       return false;
     if (groups++ % kGroupsPerIndexEntry == 0) index_.push_back(group);
-    highest_value_id_ = group.value_id;
+    last_listed_id_ = group.value_id;
+    highest_value_id_ = std::max(highest_value_id_, ValueIdOf(group.value_id));
     pieces_ += group.pieces;
     parsed = EndOf(group);
   }
@@ -133,7 +134,7 @@ PieceMarks::Group PieceMarks::After(const Group& group) const {
 }
 
 PieceMarks::Group PieceMarks::From(uint64_t value_id) const {
-  if (value_id > highest_value_id_) return {};
+  if (value_id > last_listed_id_) return {};
   HF_DCHECK(!index_.empty());
   const auto above = std::ranges::upper_bound(index_, value_id, {}, &Group::value_id);
   Group group = above == index_.begin() ? *above : *(above - 1);

@@ -15,6 +15,13 @@
 
 namespace holdfast::snapshot {
 
+// Stored on disk: the chunks of a separate string are listed under its value id with this bit. The
+// pages that a change of the string adds have the id alone, so a sweep of them meets no chunk.
+inline constexpr uint64_t kChunkOwnerBit = uint64_t{1} << 62;
+constexpr uint64_t ChunkOwnerOf(uint64_t value_id) { return value_id | kChunkOwnerBit; }
+constexpr bool IsChunkOwner(uint64_t listed_id) { return listed_id >= kChunkOwnerBit; }
+constexpr uint64_t ValueIdOf(uint64_t listed_id) { return listed_id & ~kChunkOwnerBit; }
+
 struct ListedPiece {
   uint64_t number = 0;
   uint64_t value_id = 0;
@@ -31,6 +38,9 @@ class PieceMarks {
   static std::unique_ptr<PieceMarks> Parse(std::string_view bytes, uint64_t first, uint64_t last,
                                            uint64_t most_pieces);
 
+  // Returns true if the table has pieces with this id, whether or not they are marked.
+  bool Lists(uint64_t value_id) const { return From(value_id).value_id == value_id; }
+  bool ListsChunks() const { return IsChunkOwner(last_listed_id_); }
   // Appends the pieces of a value that are not marked, in the order of their numbers.
   void AppendLive(uint64_t value_id, std::vector<ListedPiece>& pieces) const;
   // Appends the numbers of all pieces that are not marked, in no particular order.
@@ -75,7 +85,8 @@ class PieceMarks {
   const std::string_view bytes_;
   const uint64_t first_;
   std::vector<Group> index_;  // It has some of the groups, and searches start from them.
-  uint64_t highest_value_id_ = 0;
+  uint64_t last_listed_id_ = 0;
+  uint64_t highest_value_id_ = 0;  // It does not have kChunkOwnerBit.
   uint64_t pieces_ = 0;
   uint64_t piece_bytes_ = 0;
   std::vector<std::atomic<uint64_t>> marks_;

@@ -34,9 +34,10 @@ Result<std::optional<std::string_view>> PieceReader::Read(
       record ? family_.compressor().Decompress(*record, plain_)
              : MakeError(ErrorCode::kCorruption, "its checksum does not match");
   if (plain) return *plain;
-  return MakeError(ErrorCode::kCorruption,
-                   fmt::format("the piece {} of the cold collection {} in {} is damaged: {}",
-                               key.number(), value_id_, table_->path(), plain.error().message));
+  return MakeError(
+      ErrorCode::kCorruption,
+      fmt::format("the piece {} of the cold value {} in {} is damaged: {}", key.number(),
+                  ValueIdOf(value_id_), table_->path(), plain.error().message));
 }
 
 bool PieceReader::UseTableOf(uint64_t number) {

@@ -9,6 +9,7 @@
 
 #include <rocksdb/file_system.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -77,6 +78,10 @@ class PieceTable {
   bool settled() const { return settled_live_bytes_.load() != kNotSettled; }
   // The whole table, or what has died in it since it was settled.
   uint64_t UnsettledBytes() const;
+  // What was dead when it was settled.
+  uint64_t ToleratedBytes() const {
+    return bytes() - std::min(bytes(), settled_live_bytes_.load());
+  }
   // Set if the newest checkpoint links the file.
   bool linked() const { return linked_.load(); }
   void SetLinked() { linked_.store(true); }

@@ -136,13 +136,17 @@ std::shared_ptr<const PieceTables::List> PieceTables::All() const {
   return tables_;
 }
 
-PieceTables::Table PieceTables::Find(uint64_t number) const {
+PieceTables::Table PieceTables::FirstNotBelow(uint64_t number) const {
   const MutexLock lock(mutex_);
   const auto found = std::ranges::lower_bound(last_numbers_, number);
   HF_DCHECK(last_numbers_.size() == tables_->size());
   if (found == last_numbers_.end()) return nullptr;
-  const Table& table = (*tables_)[static_cast<size_t>(found - last_numbers_.begin())];
-  return table->first() <= number ? table : nullptr;
+  return (*tables_)[static_cast<size_t>(found - last_numbers_.begin())];
+}
+
+PieceTables::Table PieceTables::Find(uint64_t number) const {
+  const Table table = FirstNotBelow(number);
+  return table != nullptr && table->first() <= number ? table : nullptr;
 }
 
 PieceTable::File PieceTables::Open(PieceTable& table, bool only_cached) {
@@ -178,14 +182,52 @@ uint64_t PieceTables::HighestValueId() const {
   return highest;
 }
 
+// A repair may have removed the first chunk, so the table's range can begin above the id.
+PieceTables::Table PieceTables::TableOfString(uint64_t value_id) const {
+  const Table table = FirstNotBelow(value_id);
+  return table != nullptr && table->marks().Lists(ChunkOwnerOf(value_id)) ? table : nullptr;
+}
+
+uint64_t PieceTables::NextString(uint64_t from) const {
+  const auto tables = All();
+  for (auto table = std::ranges::lower_bound(*tables, from, {}, &PieceTable::last);
+       table != tables->end(); ++table) {
+    const uint64_t owner = (*table)->marks().NextLiveValue(ChunkOwnerOf(from), UINT64_MAX);
+    if (owner == UINT64_MAX) continue;
+    HF_CHECK(IsChunkOwner(owner) && ValueIdOf(owner) >= from);
+    return ValueIdOf(owner);
+  }
+  return 0;
+}
+
+std::vector<ListedPiece> PieceTables::ChunksOfString(uint64_t value_id) const {
+  std::vector<ListedPiece> chunks;
+  if (const Table table = TableOfString(value_id))
+    table->marks().AppendLive(ChunkOwnerOf(value_id), chunks);
+  return chunks;
+}
+
+void PieceTables::MarkString(uint64_t value_id) {
+  HF_CHECK(value_id != 0 && !IsChunkOwner(value_id));
+  const MutexLock lock(changing_);
+  if (const Table table = TableOfString(value_id))
+    table->marks().MarkValues(ChunkOwnerOf(value_id), ChunkOwnerOf(value_id) + 1);
+}
+
+bool PieceTables::HasStrings() const {
+  const auto tables = All();
+  return std::ranges::any_of(*tables,
+                             [](const Table& table) { return table->marks().ListsChunks(); });
+}
+
 uint64_t PieceTables::NextValue(uint64_t from) const {
-  uint64_t lowest = UINT64_MAX;
+  uint64_t lowest = kChunkOwnerBit;
   const auto tables = All();
   for (const Table& table : *tables) {
     lowest = table->marks().NextLiveValue(from, lowest);
     if (lowest == from) break;
   }
-  return lowest == UINT64_MAX ? 0 : lowest;
+  return lowest == kChunkOwnerBit ? 0 : lowest;
 }
 
 std::unique_ptr<PieceSweep::Cursor> PieceTables::CursorOf(uint64_t value_id) const {
@@ -205,7 +247,7 @@ void PieceTables::Mark(uint64_t value_id, std::span<const uint64_t> numbers) {
 }
 
 void PieceTables::MarkValues(uint64_t first_id, uint64_t end_id) {
-  HF_CHECK(first_id < end_id);
+  HF_CHECK(first_id < end_id && !IsChunkOwner(end_id - 1));
   const MutexLock lock(changing_);
   const auto tables = All();
   for (const Table& table : *tables) table->marks().MarkValues(first_id, end_id);
@@ -242,8 +284,10 @@ PieceTables::Totals PieceTables::Sum() const {
     totals.bytes += table->bytes();
     totals.live_bytes += table->LiveBytes();
     totals.unsettled_bytes += table->UnsettledBytes();
+    totals.tolerated_bytes += table->ToleratedBytes();
   }
   HF_CHECK(totals.live_bytes <= totals.bytes);
+  HF_CHECK(totals.tolerated_bytes <= totals.bytes);
   return totals;
 }
 

@@ -30,6 +30,7 @@ class PieceTables {
     uint64_t bytes = 0;
     uint64_t live_bytes = 0;
     uint64_t unsettled_bytes = 0;
+    uint64_t tolerated_bytes = 0;  // These were dead when their tables were settled.
   };
 
   PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);
@@ -53,7 +54,18 @@ class PieceTables {
   uint64_t last_number() const { return last_number_.load(); }
   uint64_t HighestValueId() const;
 
-  // Returns the lowest id from `from` on that has a piece without a mark, or 0.
+  // The number of a separate string's first chunk is its value id (N11).
+  //
+  // Returns the table that lists the chunks of this value, or null if it is no separate string.
+  Table TableOfString(uint64_t value_id) const;
+  // Returns the lowest id from `from` on that has a chunk without a mark, or 0.
+  uint64_t NextString(uint64_t from) const;
+  // Returns those that have no mark.
+  std::vector<ListedPiece> ChunksOfString(uint64_t value_id) const;
+  void MarkString(uint64_t value_id);
+  bool HasStrings() const;
+
+  // Returns the lowest id from `from` on that has a page or a node without a mark, or 0.
   uint64_t NextValue(uint64_t from) const;
   // The cursor gives the value's pieces that have no mark, with estimates of their plain sizes.
   std::unique_ptr<PieceSweep::Cursor> CursorOf(uint64_t value_id) const;
@@ -75,6 +87,8 @@ class PieceTables {
 
  private:
   void Publish(List tables) HF_REQUIRES(changing_);
+  // Returns the first table whose last number is not below this one, or null.
+  Table FirstNotBelow(uint64_t number) const;
   void CloseSurplusFiles();
 
   const std::shared_ptr<rocksdb::FileSystem> disk_;

@@ -52,6 +52,12 @@ class RocksCursor final : public PieceSweep::Cursor {
   bool placed_ = false;
 };
 
+std::unexpected<Error> MissingChunk(uint64_t value_id, uint64_t index) {
+  return MakeError(
+      ErrorCode::kCorruption,
+      fmt::format("the chunk {} of the long cold value {} is missing", index, value_id));
+}
+
 }  // namespace
 
 std::string NumberedPieceKey(uint64_t value_id, uint64_t number) {
@@ -135,15 +141,32 @@ Result<std::string> RocksPieces::GetChunk(uint64_t value_id, uint64_t index) {
   rocksdb::DB* db = db_.load();
   if (db == nullptr) return MakeError(ErrorCode::kUnavailable, "the store is closing");
   std::string chunk;
+  const auto take = [&chunk](std::string_view bytes) {
+    chunk = bytes;
+    return Status();
+  };
+  if (HF_TRY(ReadSeparate(value_id, index, 1, /*only_cached=*/false, take))) return chunk;
   const rocksdb::Status found =
       db->Get({}, chunks_, BigEndianKey(value_id, BigEndianKey(index)), &chunk);
-  if (found.IsNotFound()) {
-    return MakeError(
-        ErrorCode::kCorruption,
-        fmt::format("the chunk {} of the long cold value {} is missing", index, value_id));
-  }
+  if (found.IsNotFound()) return MissingChunk(value_id, index);
   HF_TRY_STATUS(NoteReadError(FromRocks(found, "reading a long cold value")));
   return chunk;
+}
+
+Result<bool> RocksPieces::ReadSeparate(uint64_t value_id, uint64_t first, uint64_t count,
+                                       bool only_cached, const TakeChunk& take) {
+  HF_CHECK(value_id != 0 && count > 0);
+  if (family_.tables().TableOfString(value_id) == nullptr) return false;
+  std::vector<memtable::PieceRef> chunks(count);
+  for (uint64_t i = 0; i < count; ++i) chunks[i].number = value_id + first + i;
+  PieceReader reader(family_, ChunkOwnerOf(value_id), only_cached);
+  for (uint64_t i = 0; i < count; ++i) {
+    const Result<std::optional<std::string_view>> chunk = reader.Read(std::span(chunks).subspan(i));
+    if (!chunk) return std::unexpected(NoteReadError(std::unexpected(chunk.error())).error());
+    if (!*chunk) return MissingChunk(value_id, first + i);
+    HF_TRY_STATUS(take(**chunk));
+  }
+  return true;
 }
 
 std::unique_ptr<PieceSweep::Cursor> RocksPieces::CursorInChunks(uint64_t value_id) const {

@@ -50,6 +50,12 @@ class RocksPieces final : public PieceStore {
   Status GetCached(uint64_t value_id, std::span<const memtable::PieceRef> pieces,
                    const TakeBytes& take) override;
   Result<std::string> GetChunk(uint64_t value_id, uint64_t index) override;
+  // Calls `take` for `count` chunks of a separate string, from the index `first` on. It returns
+  // false if the piece tables have no such string. A missing chunk is kCorruption, and so is one
+  // that `only_cached` kept from being read.
+  using TakeChunk = std::function<Status(std::string_view chunk)>;
+  Result<bool> ReadSeparate(uint64_t value_id, uint64_t first, uint64_t count, bool only_cached,
+                            const TakeChunk& take);
   // The cursor gives the value's pieces in `chunks`.
   std::unique_ptr<PieceSweep::Cursor> CursorInChunks(uint64_t value_id) const;
 

@@ -43,6 +43,8 @@ Result<std::string> SettleOnHint(rocksdb::Iterator& hints, std::string_view end)
 }  // namespace
 
 Result<std::vector<LiveTier::ExpiryHint>> ExpiryIndex::DueHints(UnixMs now_ms, size_t at_most) {
+  // On a full disk, the hints that are in tables still let keys expire.
+  if (database_.hint_buffer.HasDueHints(now_ms)) static_cast<void>(database_.FlushHints());
   const MutexLock lock(database_.expiry.search_mutex());
   ExpiryCursor& cursor = database_.expiry.cursor();
   std::vector<ExpiryHint> hints;
@@ -81,6 +83,11 @@ Result<std::string> ExpiryIndex::WithWholeName(std::string_view cold_key) {
 }
 
 Status ExpiryIndex::ForgetHints(std::span<const ExpiryHint> hints) {
+  // A hint that has landed again is in the buffer too. If it stays there, it is only stale.
+  if (std::ranges::any_of(hints, [this](const ExpiryHint& hint) {
+        return database_.hint_buffer.HasDueHints(hint.expiry_ms);
+      }))
+    static_cast<void>(database_.FlushHints());
   Landing landing(database_);
   for (const ExpiryHint& hint : hints) {
     const auto key = DecodeColdKey(hint.cold_key);
@@ -145,6 +152,7 @@ std::vector<size_t> ExpiryIndex::StaleAmong(std::span<const std::string> hints) 
 }
 
 Result<std::string> ExpiryIndex::SweepHints(const std::string& from, size_t at_most) {
+  if (from.empty()) static_cast<void>(database_.FlushHints());
   return HF_TRY(Sweep(from, at_most)).next;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <rocksdb/sst_file_writer.h>
 
+#include <algorithm>
 #include <mutex>
 
 #include "engine/support/mutex.h"
@@ -85,6 +86,19 @@ void Landing::PutPiece(uint64_t value_id, uint64_t number, std::string_view byte
   has_pieces_in_chunks_ = true;
 }
 
+uint64_t Landing::PutString(std::string_view string) {
+  HF_CHECK(string.size() <= kMostSeparateBytes);
+  const uint64_t chunks = ChunksOf(string.size());
+  const uint64_t value_id = database_.NewStringId(chunks);
+  for (uint64_t i = 0; i < chunks; ++i) {
+    const std::string_view chunk = string.substr(i * kChunkBytes, kChunkBytes);
+    const bool added = piece_table_.Add(ChunkOwnerOf(value_id), value_id + i, chunk);
+    HF_CHECK(added);
+  }
+  string_bytes_ += string.size();
+  return value_id;
+}
+
 void Landing::PutPieceCounter() {
   HF_CHECK(counter_.empty());
   counter_ = BigEndianKey(database_.pieces->NextNumber());
@@ -161,6 +175,10 @@ Status Landing::Ingest() {
                     ? ingest_files()
                     : database_.spill->Append(rows_, urgent_, ingest_files, answered_));
   NoteRowsLanded();
+  database_.hint_buffer.Add(hints_);
+  database_.list_read_ahead.Invalidate();
+  database_.sweep_debt.NoteErasedRows(
+      static_cast<uint64_t>(std::ranges::count_if(rows_.changes(), &KeyBatch::Change::erase)));
   database_.damage.NoteLanded(rows_);
   return {};
 }
@@ -184,9 +202,10 @@ void Landing::NoteIngested() {
     database_.known_references.NoteIngested(pending_[kReferences].batch);
   if (piece_table_path_.empty() && !has_pieces_in_chunks_) return;
   if (!piece_table_path_.empty()) piece_table_.NoteIngested();
-  HF_CHECK(pieces_.bytes() > 0 && !written_.empty());
+  HF_CHECK(string_bytes_ > 0 || (pieces_.bytes() > 0 && !written_.empty()));
   pieces_.MarkLanded();
   database_.piece_bytes_landed.fetch_add(pieces_.bytes());
+  database_.piece_and_string_bytes_landed.fetch_add(pieces_.bytes() + string_bytes_);
   for (const Written& written : written_)
     database_.garbage->NotePieces(written.image->pages.hold()->value()->id(), written.piece_bytes);
 }

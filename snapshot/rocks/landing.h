@@ -1,6 +1,7 @@
-// One atomic write to the live tier. Its rows are appended to the spill log. Its other changes are
-// sorted into one file for each column family, and RocksDB ingests these files together before the
-// rows become visible (N7). Files that were not ingested are removed.
+// One atomic write to the live tier. Its rows are appended to the spill log, and their expiry hints
+// to the HintBuffer. Its other changes are sorted into one file for each column family, and RocksDB
+// ingests these files together before the rows become visible (N7). Files that were not ingested
+// are removed.
 //
 // One thread at a time uses a landing, and the database outlives it. Errors are those of LiveTier.
 // It is private to snapshot/.
@@ -41,6 +42,8 @@ class Landing {
   Landing& operator=(const Landing&) = delete;
 
   KeyBatch& rows() { return rows_; }
+  // The expiry hints of the rows go to the HintBuffer.
+  KeyBatch& hints() { return hints_; }
   // Keys are copied, but a value must stay where it is until the landing is over.
   void Put(Family family, std::string_view key, std::string_view value = {});
   // Keeps a value that has no other owner until the landing is over.
@@ -50,6 +53,8 @@ class Landing {
   void EraseRange(Family family, std::string from, std::string end);
   // N7: stores the next piece number.
   void PutPieceCounter();
+  // Puts a separate string, and returns its value id. The landing must be one that has pieces.
+  uint64_t PutString(std::string_view string);
   // See PieceWriter::Add.
   bool PutPieces(const memtable::CollectionImage& image, uint64_t most_bytes);
   // Puts the pieces, completes the header, and returns the payload of the row.
@@ -85,6 +90,7 @@ class Landing {
   TierDatabase& database_;
   std::array<Pending, kFamilies> pending_;
   KeyBatch rows_;
+  KeyBatch hints_;
   std::deque<std::string> kept_;
   bool urgent_ = false;
   ProbeTally answered_;
@@ -92,6 +98,7 @@ class Landing {
   PieceLanding piece_table_;
   std::string piece_table_path_;
   bool has_pieces_in_chunks_ = false;
+  uint64_t string_bytes_ = 0;
   std::vector<Written> written_;
   std::string counter_;
 };

@@ -76,7 +76,7 @@ Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const Col
 }
 
 std::vector<Result<std::optional<ColdValue>>> LiveTier::ReadCached(std::span<const ColdKey> keys) {
-  return RowStore(*database_).ReadCached(keys);
+  return ValueReader(*database_).ReadCached(keys);
 }
 
 Result<std::optional<ColdValue>> LiveTier::ReadCached(const ColdKey& key) {
@@ -111,12 +111,20 @@ std::shared_ptr<memtable::Collection> LiveTier::OpenChunks(uint64_t value_id, ui
 }
 
 Status LiveTier::Land(std::span<const ColdWrite> writes) {
-  const bool has_pieces = std::ranges::any_of(writes, [](const ColdWrite& write) {
-    return write.collection != nullptr && write.collection->InPieces();
-  });
+  const bool separates = HasStringsToSeparate(writes);
+  const bool has_pieces = separates || std::ranges::any_of(writes, [](const ColdWrite& write) {
+                            return write.collection != nullptr && write.collection->InPieces();
+                          });
+  // Deletions must not depend on the room for a table of hints.
+  const auto expires = [](const ColdWrite& write) {
+    return write.header.expiry_ms != memtable::kNoExpiry ||
+           write.first_field_expiry_ms != memtable::kNoExpiry;
+  };
+  if (database_->hint_buffer.full() && std::ranges::any_of(writes, expires))
+    HF_TRY_STATUS(database_->FlushHints());
   if (has_pieces) HF_TRY_STATUS(database_->spill->AwaitRoom());
   return Landing::Run(
-      *database_, [&](Landing& landing) { AddWrites(*database_, landing, writes); },
+      *database_, [&](Landing& landing) { AddWrites(*database_, landing, writes, separates); },
       std::ranges::any_of(writes, &ColdWrite::frees_memory), has_pieces);
 }
 
@@ -135,6 +143,12 @@ bool LiveTier::CheckpointIsStale() const {
          database_->replaced_tables.CheckpointIsStale();
 }
 
+// A table that RocksDB has just ingested is listed only when the lock is released.
+bool LiveTier::HasSeparateStrings() const {
+  const MutexLock lock(database_->ingestion_lock.mutex());
+  return database_->piece_family->tables().HasStrings();
+}
+
 bool LiveTier::Congested() const {
   if (database_->piece_cleaner->Congested()) return true;
   const uint64_t files = database_->NewestFiles();
@@ -145,18 +159,25 @@ bool LiveTier::Congested() const {
 
 void LiveTier::Pace() { database_->spill->Pace(); }
 Status LiveTier::AnswerProbes() { return database_->spill->AnswerProbes(); }
-Status LiveTier::Flush() { return database_->spill->Flush(); }
+
+Status LiveTier::Flush() {
+  HF_TRY_STATUS(database_->spill->Flush());
+  return database_->FlushHints();
+}
 
 Result<memtable::KeyOrder> LiveTier::List(SpaceId space, memtable::KeyOrder from,
                                           memtable::KeyOrder end, size_t enough,
                                           const TakeRow& take) {
-  return ListRows(RowStore(*database_), space, from, end, enough, take);
+  return database_->list_read_ahead.List(RowStore(*database_), space, from, end, enough, take);
 }
 
 Result<memtable::KeyOrder> LiveTier::ListSizes(SpaceId space, memtable::KeyOrder from,
                                                memtable::KeyOrder end, size_t enough,
                                                const TakeSizedRow& take) {
-  return ListRowSizes(RowStore(*database_), space, from, end, enough, take);
+  return ListRowSizes(RowStore(*database_), space, from, end, enough,
+                      [&](const ColdKey& key, const ColdHeader& header, uint64_t row_bytes) {
+                        take(key, header, row_bytes + database_->BytesOutsideRow(header));
+                      });
 }
 
 Result<std::optional<SpaceId>> LiveTier::NextSpace(SpaceId from) {
@@ -197,19 +218,26 @@ Status LiveTier::DropSpace(SpaceId space) {
   HF_TRY_STATUS(FromRocks(
       rocksdb::DeleteFilesInRange(database_->db, database_->family(kRows), &first, &behind, false),
       "removing the files of a flushed database"));
+  database_->list_read_ahead.Invalidate();
   // RocksDB 7.8 gives a file that overlaps nothing the sequence number 0, and an assertion of its
   // compaction fails at a range tombstone with that number: no tombstone where there is no row.
   const auto row = database_->Iterate(kRows, &behind);
   row->Seek(first);
   // What cannot be read is there.
-  if (!row->Valid() && row->status().ok()) return {};
-  database_->full_compaction->NoteDead(kRows, database_->BytesBetween(kRows, from, end));
-  return Landing::Run(*database_, [&](Landing& landing) { landing.EraseRange(kRows, from, end); });
+  if (row->Valid() || !row->status().ok()) {
+    database_->full_compaction->NoteDead(kRows, database_->BytesBetween(kRows, from, end));
+    HF_TRY_STATUS(
+        Landing::Run(*database_, [&](Landing& landing) { landing.EraseRange(kRows, from, end); }));
+  }
+  database_->sweep_debt.NoteDroppedSpace();
+  return {};
 }
 
 Result<uint64_t> LiveTier::SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced) {
   return ValueSweep(*database_).SweepValues(from, at_most, is_referenced);
 }
+
+void LiveTier::NoteSweepOfAll(uint64_t values) { database_->sweep_debt.NoteSweepOfAll(values); }
 
 void LiveTier::SetSpilling(bool spilling) { database_->spilling.store(spilling); }
 
@@ -218,6 +246,7 @@ void LiveTier::SetMemoryLimit(uint64_t bytes) {
   database_->codec->dictionaries().SetMemoryLimit(bytes);
   database_->piece_family->tables().SetMemoryLimit(bytes);
   database_->index_memory->SetMemoryLimit(bytes);
+  database_->hint_buffer.SetMemoryLimit(bytes);
 }
 
 void LiveTier::Freeze() {
@@ -234,6 +263,7 @@ void LiveTier::Thaw() {
 
 Status LiveTier::Checkpoint(const std::string& path) {
   HF_TRY_STATUS(database_->spill->FlushUnfrozen());
+  HF_TRY_STATUS(database_->FlushHints());
   // Then the call is links.
   uint64_t in_memory = 0;
   for (rocksdb::ColumnFamilyHandle* family : database_->families) {
@@ -274,7 +304,6 @@ Status LiveTier::Compact() {
   return database_->full_compaction->Run();
 }
 
-uint64_t LiveTier::ValuesGiven() const { return database_->next_value_id.load() - 1; }
 uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); }
 uint64_t LiveTier::ValuesReleased() const { return database_->pieces->Releases(); }
 
@@ -325,9 +354,13 @@ LiveTierLayout LiveTier::Layout() const {
     if (family == kExpiries) layout.hint_bytes = metadata.size;
   }
   const uint64_t piece_bytes = database_->piece_family->DiskBytes();
+  const PieceTables::Totals pieces = database_->piece_family->tables().Sum();
   layout.bytes += piece_bytes;
-  layout.unmerged_bytes +=
-      std::min(piece_bytes, database_->piece_family->tables().Sum().unsettled_bytes);
+  layout.piece_bytes = piece_bytes;
+  layout.unmerged_piece_bytes = std::min(piece_bytes, pieces.unsettled_bytes);
+  layout.unmerged_bytes += layout.unmerged_piece_bytes;
+  layout.tolerated_bytes =
+      std::min(piece_bytes - layout.unmerged_piece_bytes, pieces.tolerated_bytes);
   return layout;
 }
 
@@ -363,6 +396,7 @@ LiveTierFigures LiveTier::Figures() const {
   figures.memory_bytes +=
       database_->codec->MemoryBytes() + database_->index_memory->ReservedBytes();
   figures.disk_bytes += database_->piece_family->DiskBytes();
+  figures.memory_bytes += database_->hint_buffer.MemoryBytes();
   figures.memory_bytes +=
       database_->piece_family->MemoryBytes() + database_->known_references.MemoryBytes();
   figures.pieces_read = database_->pieces->pieces_read();

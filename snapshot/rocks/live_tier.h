@@ -5,7 +5,8 @@
 //
 //   rows        cold key -> header and value, or value id
 //   chunks      (value id, n) -> 64 KiB of an immutable long value
-//   pieces      (number, value id) -> a page or a node of a large collection
+//   pieces      (number, value id) -> a page or a node of a large collection, or a chunk of a
+//               separate string
 //   expiries    (expiry ms, cold key): which keys may be due; a hint, the row's header decides
 //   references  (value id, cold key): who may name a value; a hint as well
 //
@@ -57,7 +58,7 @@ class LiveTier {
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      ReadDepth depth);
   // Reads one row as Read does with kRow, but only from the kernel's page cache, so an I/O thread
-  // may call it. It fails with kUnavailable if it would have to read the disk or more than the row.
+  // may call it. It fails with kUnavailable if it would have to read the disk or a long value.
   // After any error, Read gives the answer. It can still wait for RocksDB's locks: briefly after
   // the set of tables has changed, and for as long as another thread opens a table that it needs.
   Result<std::optional<ColdValue>> ReadCached(const ColdKey& key);
@@ -90,7 +91,7 @@ class LiveTier {
   void Pace();
   // Reports the answers to the probes of all writes that have landed. It flushes nothing.
   Status AnswerProbes();
-  // Waits until all rows that have landed are in tables.
+  // Waits until all rows that have landed, and their hints, are in tables.
   Status Flush();
 
   // Calls `take` for the rows of [from, end) of a space in order, for `enough` or a few more: rows
@@ -140,8 +141,9 @@ class LiveTier {
   // on, 0: done.
   using IsHeld = std::function<bool(uint64_t value_id)>;
   Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
-  // How many ids were given to long values so far, and how many values were freed.
-  uint64_t ValuesGiven() const;
+  // The caller has had all values checked, which were about so many.
+  void NoteSweepOfAll(uint64_t values);
+  // How many values were freed so far.
   uint64_t ValuesFreed() const;
   // See PieceStore::Releases.
   uint64_t ValuesReleased() const;
@@ -172,6 +174,8 @@ class LiveTier {
   Status Checkpoint(const std::string& path);
   // Returns true if the tier is idle, and the last checkpoint links many tables that were replaced.
   bool CheckpointIsStale() const;
+  // Returns true if a piece table has chunks of a separate string, even if they are dead.
+  bool HasSeparateStrings() const;
   // What work in the background met that nobody was told of: a table that cannot be read right. All
   // else goes on, but for Compact.
   std::optional<Error> Damage();

@@ -52,7 +52,8 @@ bool WasRefused(const Result<SweepResult>& swept) {
 
 }  // namespace
 
-PieceCollector::PieceCollector(LiveTier& tier) : database_(*tier.database_) {}
+PieceCollector::PieceCollector(LiveTier& tier, LiveTier::IsHeld is_referenced)
+    : database_(*tier.database_), is_referenced_(std::move(is_referenced)) {}
 
 // The rate limit could otherwise keep a rewrite waiting for a long time.
 void PieceCollector::Cancel() {
@@ -74,30 +75,60 @@ std::chrono::milliseconds PieceCollector::RunRound() {
   constexpr size_t kOldValuesPerRound = 64;
   constexpr int kJobsPerRound = 4;
   PieceCleaner& cleaner = *database_.piece_cleaner;
-  pace_.Begin(database_.piece_bytes_landed.load());
+  pace_.Begin(database_.piece_and_string_bytes_landed.load());
   const bool short_of_room = cleaner.TakeRoomRequest();
   const bool idle = pace_.idle() && !database_.compacts_piecewise.load();
   database_.piece_family->tables().EvictOffsets();
   bool work_is_left = false;
+  if (backlog_ != Backlog::kUrgent) cleaner.NoteSweepBegun();
+  if (is_referenced_) backlog_ = SweepWholeValues();
   {
     const MutexLock lock(mutex_);
-    cleaner.NoteSweepBegun();
     const bool swept = SweepDue(short_of_room, idle) && SweepOldValues(kOldValuesPerRound);
     work_is_left = Flush() && swept && idle && next_old_value_ != 0;
-    cleaner.NoteSweepEnded();
   }
+  if (backlog_ != Backlog::kUrgent) cleaner.NoteSweepEnded();
+  work_is_left = work_is_left || backlog_ == Backlog::kUrgent;
   // It would be wasteful to recompress tables whose garbage is not known yet.
   Effort effort = idle && !work_is_left ? Effort::kIdle : Effort::kBusy;
   if (short_of_room) effort = Effort::kRoom;
   // The checkpoint still links what is rewritten, so `max-disk` needs time to take snapshots.
   const bool paced = effort == Effort::kIdle && cleaner.HasDiskLimit();
   const int most_jobs = effort == Effort::kIdle ? 1 : kJobsPerRound;
+  // A piecewise compaction cleans the tables itself, and makes sure that each job has room.
+  const bool is_needed =
+      !database_.compacts_piecewise.load() || short_of_room || cleaner.Congested();
   int jobs = 0;
-  while (jobs < most_jobs && !cancelled() &&
+  while (is_needed && jobs < most_jobs && !cancelled() &&
          cleaner.Step(effort, PieceCleaner::Clock::now()).value_or(false))
     ++jobs;
   if (jobs == most_jobs && short_of_room) cleaner.RequestRoom();
-  return pace_.End(work_is_left || (jobs == most_jobs && !paced));
+  const auto pause = pace_.End(work_is_left || (jobs == most_jobs && !paced));
+  return backlog_ == Backlog::kCalm ? std::min(pause, PiecePace::kShortPause) : pause;
+}
+
+// Checks that are not urgent take a small part of a core, unless they find many dead values. After
+// an error, the next round tries again.
+PieceCollector::Backlog PieceCollector::SweepWholeValues() {
+  constexpr uint64_t kValuesPerBatch = 512;
+  constexpr int kMostBatches = 32;
+  constexpr int kCalmBatches = 2;
+  SweepDebt& debt = database_.sweep_debt;
+  if (database_.compacts_piecewise.load()) return Backlog::kNone;  // Its caller checks all values.
+  debt.Update();
+  for (int batch = 0, calm = 0; debt.total() > 0 && !cancelled(); ++batch) {
+    if (batch == kMostBatches) return Backlog::kUrgent;
+    if (calm == kCalmBatches) return Backlog::kCalm;
+    const uint64_t count = std::min(debt.total(), kValuesPerBatch);
+    const uint64_t freed = database_.values_freed.load();
+    const Result<uint64_t> next =
+        ValueSweep(database_).SweepValues(next_whole_value_, count, is_referenced_);
+    if (!next) break;
+    if (debt.urgent() == 0 && database_.values_freed.load() - freed <= count / 2) ++calm;
+    next_whole_value_ = *next;
+    debt.Pay(count, *next == 0);
+  }
+  return Backlog::kNone;
 }
 
 // A refusal by a snapshot is not the value's failure, so the value stays due.

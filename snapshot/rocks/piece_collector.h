@@ -24,7 +24,8 @@ namespace holdfast::snapshot {
 
 class PieceCollector {
  public:
-  explicit PieceCollector(LiveTier& tier);
+  // With `is_referenced`, the rounds also call LiveTier::SweepValues as SweepDebt asks for it.
+  explicit PieceCollector(LiveTier& tier, LiveTier::IsHeld is_referenced = nullptr);
 
   // Sweeps the values that are due. If the disk is `short_of_room`, a value is swept however little
   // garbage it has. The error is kBusy while a snapshot forbids sweeps (N8).
@@ -37,6 +38,9 @@ class PieceCollector {
   uint64_t pieces_deleted() const { return deleted_.load(std::memory_order_relaxed); }
 
  private:
+  enum class Backlog : uint8_t { kNone, kCalm, kUrgent };
+
+  Backlog SweepWholeValues();
   Status SweepDue(bool short_of_room, bool idle) HF_REQUIRES(mutex_);
   Status SweepOldValues(size_t at_most) HF_REQUIRES(mutex_);
   Result<SweepRoots> RootsOf(const memtable::StoredValue& value);
@@ -49,7 +53,11 @@ class PieceCollector {
   TierDatabase& database_;
   std::atomic<bool> cancelled_{false};
   std::atomic<uint64_t> deleted_{0};
-  PiecePace pace_;  // Only RunRound uses it.
+  const LiveTier::IsHeld is_referenced_;
+  // Only RunRound uses these three.
+  PiecePace pace_;
+  Backlog backlog_ = Backlog::kNone;
+  uint64_t next_whole_value_ = 0;
   Mutex mutex_;
   // The values from before the start have been swept up to this id. It is 0 after the last one.
   uint64_t next_old_value_ HF_GUARDED_BY(mutex_) = 1;

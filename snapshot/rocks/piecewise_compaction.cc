@@ -216,7 +216,8 @@ Status PiecewiseCompaction::KeepUp() {
   return {};
 }
 
-Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status()>& between) {
+Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status()>& between,
+                                bool tolerates_dead) {
   HF_CHECK(piece_bytes > 0);
   if (auto damage = tier_.Damage()) return std::unexpected(*std::move(damage));
   // If the disk is too full for the flush, merging the existing tables may make room for it.
@@ -248,7 +249,9 @@ Status PiecewiseCompaction::Run(uint64_t piece_bytes, const std::function<Status
     HF_TRY(RoomFor(std::max(piece_bytes, TablesOf(tier_).largest_bytes)));
     return {};
   };
-  HF_TRY_STATUS(database_.piece_cleaner->Run(PieceCleaner::Effort::kRoom, after_job));
+  using Effort = PieceCleaner::Effort;
+  HF_TRY_STATUS(
+      database_.piece_cleaner->Run(tolerates_dead ? Effort::kSteady : Effort::kRoom, after_job));
   return flushed;
 }
 

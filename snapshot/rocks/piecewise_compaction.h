@@ -54,7 +54,9 @@ class PiecewiseCompaction {
   // Merges the files that have landed, if there are many. Call it often until Run is called.
   Status KeepUp();
   // Calls `between` after each piece of about `piece_bytes`, and stops at its first error.
-  Status Run(uint64_t piece_bytes, const std::function<Status()>& between);
+  // If it `tolerates_dead`, it leaves more dead pieces, and rewrites far fewer live ones.
+  Status Run(uint64_t piece_bytes, const std::function<Status()>& between,
+             bool tolerates_dead = false);
 
  private:
   struct Staged {

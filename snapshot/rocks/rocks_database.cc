@@ -157,6 +157,20 @@ std::shared_ptr<rocksdb::SstFileManager> FileManagerFor(const TierDatabase& data
 uint64_t TierDatabase::NewValueId() {
   const uint64_t value_id = next_value_id.fetch_add(1);
   HF_CHECK(value_id != 0);
+  sweep_debt.NoteNewValue();
+  return value_id;
+}
+
+uint64_t TierDatabase::NewStringId(uint64_t chunks) {
+  const uint64_t next_number = pieces->NextNumber();
+  uint64_t next_id = next_value_id.load();
+  while (!next_value_id.compare_exchange_weak(next_id, std::max(next_id, next_number) + 1))
+    continue;
+  const uint64_t value_id = std::max(next_id, next_number);
+  HF_CHECK(chunks > 0 && value_id < kFirstImpliedPiece - chunks);
+  HF_CHECK(value_id > piece_family->tables().last_number());
+  pieces->RaiseNextNumber(value_id + chunks);
+  sweep_debt.NoteNewValue();
   return value_id;
 }
 
@@ -251,6 +265,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->piece_family =
       std::make_unique<PieceFamily>(database->options, database->codec->pieces());
   database->piece_family->tables().SetMemoryLimit(options.memory_limit);
+  database->hint_buffer.SetMemoryLimit(options.memory_limit);
   // A file that lands is soon compacted: zstd would be most of its cost.
   database->landing = database->options;
   database->landing.bottommost_compression = rocksdb::kDisableCompressionOption;
@@ -270,7 +285,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->garbage = std::make_unique<GarbageLedger>(database->next_value_id.load());
   HF_TRY_STATUS(database->OpenPieces());
   database->piece_cleaner = std::make_unique<PieceCleaner>(*database, *database->piece_family,
-                                                           database->piece_bytes_landed,
+                                                           database->piece_and_string_bytes_landed,
                                                            options.table_bytes, options.zstd);
   database->replaced_tables.NoteCheckpoint(database->LiveTables());
   database->spill = std::make_unique<SpillLog>(*database, options);
@@ -371,11 +386,64 @@ TierDatabase::~TierDatabase() {
   static_cast<void>(db->Close());
 }
 
+Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
+  HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > 0);
+  uint64_t left = header.payload_bytes;
+  const auto take_chunk = [&](std::string_view chunk) -> Status {
+    if (chunk.size() != std::min<uint64_t>(kChunkBytes, left))
+      return NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
+    left -= chunk.size();
+    return take(chunk);
+  };
+  const bool is_separate =
+      header.payload_bytes <= kMostSeparateBytes &&
+      HF_TRY(pieces->ReadSeparate(header.value_id, 0, ChunksOf(header.payload_bytes),
+                                  /*only_cached=*/false, take_chunk));
+  return is_separate ? CheckLastChunk(header) : ReadFromChunks(header, take);
+}
+
+// A last chunk that is full does not show that the separate string ends there.
+Status TierDatabase::CheckLastChunk(const ColdHeader& header) const {
+  if (header.payload_bytes % kChunkBytes != 0 ||
+      piece_family->tables().ChunksOfString(header.value_id).size() <=
+          ChunksOf(header.payload_bytes))
+    return {};
+  return MakeError(ErrorCode::kCorruption, fmt::format("the cold string {} has more than {} bytes",
+                                                       header.value_id, header.payload_bytes));
+}
+
+Result<std::string> TierDatabase::ReadShortString(const ColdHeader& header,
+                                                  bool only_cached) const {
+  HF_CHECK(IsShortAndSeparate(header));
+  std::string string;
+  const auto take = [&string](std::string_view chunk) {
+    string = chunk;
+    return Status();
+  };
+  HF_TRY(pieces->ReadSeparate(header.value_id, 0, 1, only_cached, take));
+  HF_TRY_STATUS(CheckLastChunk(header));
+  if (string.size() == header.payload_bytes) return string;
+  return MakeError(ErrorCode::kCorruption,
+                   fmt::format("the cold string {} is missing or does not have {} bytes",
+                               header.value_id, header.payload_bytes));
+}
+
+// The pieces of a collection lie among those of others, so only their size before compression is
+// known.
+uint64_t TierDatabase::BytesOutsideRow(const ColdHeader& header) const {
+  if (header.value_id == 0 || IsMarker(header)) return 0;
+  if (header.paged) return header.payload_bytes;
+  uint64_t bytes = 0;
+  for (const ListedPiece& chunk : piece_family->tables().ChunksOfString(header.value_id))
+    bytes += chunk.bytes;
+  if (bytes > 0) return bytes;
+  return BytesBetween(kChunks, BigEndianKey(header.value_id), BigEndianKey(header.value_id + 1));
+}
+
 // An iterator would read a chunk of another value from each sorted run. Lookups by key skip those
 // runs, and a batch of them reads neighbouring chunks with one system call.
-Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
+Status TierDatabase::ReadFromChunks(const ColdHeader& header, const TakePiece& take) const {
   constexpr size_t kChunksPerBatch = 8;
-  HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > kInlineBytes);
   // If the last chunk is full, this includes the key after it, which must be absent.
   const uint64_t count = header.payload_bytes / kChunkBytes + 1;
   for (uint64_t first = 0; first < count; first += kChunksPerBatch) {
@@ -396,6 +464,11 @@ Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take)
     }
   }
   return {};
+}
+
+Status TierDatabase::FlushHints() {
+  const MutexLock lock(ingestion_lock.mutex());
+  return hint_buffer.Flush(*this);
 }
 
 ReplacedTables::Tables TierDatabase::LiveTables() const {

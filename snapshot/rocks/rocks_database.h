@@ -31,8 +31,11 @@
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/pieces/rocks_pieces.h"
 #include "snapshot/rocks/expiry_tracker.h"
+#include "snapshot/rocks/hint_buffer.h"
 #include "snapshot/rocks/ingestion_lock.h"
 #include "snapshot/rocks/known_references.h"
+#include "snapshot/rocks/sweep_debt.h"
+#include "snapshot/rows/list_read_ahead.h"
 #include "snapshot/rows/row_database.h"
 
 namespace holdfast::snapshot {
@@ -50,10 +53,20 @@ struct TierDatabase : RowDatabase {
   TierDatabase();
   ~TierDatabase();
 
-  // Reads the chunks of a long value. It fails with kCorruption if they do not match the header.
+  // Reads the chunks of a string that lies outside its row. It fails with kCorruption if they do
+  // not match the header.
   using TakePiece = std::function<Status(std::string_view piece)>;
   Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
+  // Reads a string for which IsShortAndSeparate is true. See RocksPieces::ReadSeparate.
+  Result<std::string> ReadShortString(const ColdHeader& header, bool only_cached = false) const;
+  // Returns about how much a value takes on disk, apart from its row.
+  uint64_t BytesOutsideRow(const ColdHeader& header) const;
   uint64_t NewValueId();
+  // Returns an id that is also the first of so many new piece numbers (N11). The caller holds the
+  // numbering mutex.
+  uint64_t NewStringId(uint64_t chunks);
+  // Takes the ingestion lock, and flushes the buffer of expiry hints.
+  Status FlushHints();
   // Lists the tables of all column families except that of pieces, which keeps its own list.
   ReplacedTables::Tables LiveTables() const;
 
@@ -75,14 +88,18 @@ struct TierDatabase : RowDatabase {
   std::unique_ptr<PieceFamily> piece_family;
   std::unique_ptr<rocksdb::DB> owned_db;  // RocksHandles::db points to it.
   std::atomic<uint64_t> next_value_id{1};
+  SweepDebt sweep_debt;
   std::atomic<uint64_t> values_freed{0};
   std::unique_ptr<FullCompaction> full_compaction;
   std::shared_ptr<RocksPieces> pieces;
   std::unique_ptr<GarbageLedger> garbage;
   KnownReferences known_references;
   ExpiryTracker expiry;
+  HintBuffer hint_buffer;
+  ListReadAhead list_read_ahead;
   std::unique_ptr<PieceCleaner> piece_cleaner;  // It is null in a database that is only read.
   std::atomic<uint64_t> piece_bytes_landed{0};
+  std::atomic<uint64_t> piece_and_string_bytes_landed{0};
   IngestionLock ingestion_lock;
   // A landing holds it from the numbering of its pieces to their ingestion. It is taken first.
   std::mutex numbering_mutex;
@@ -96,6 +113,8 @@ struct TierDatabase : RowDatabase {
   std::vector<rocksdb::ColumnFamilyDescriptor> Descriptors() const;
   Status Opened(const rocksdb::Status& status, rocksdb::DB* opened,
                 const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
+  Status CheckLastChunk(const ColdHeader& header) const;
+  Status ReadFromChunks(const ColdHeader& header, const TakePiece& take) const;
   void FindNextValueId();
   Status OpenPieces();
 };

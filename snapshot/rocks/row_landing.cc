@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/rows/row_store.h"
@@ -9,9 +10,20 @@
 namespace holdfast::snapshot {
 namespace {
 
+// A separate string costs a second read, and some lookups until it is found dead. For a shorter one
+// that is more than compactions spend on copying it.
+constexpr size_t kLeastSeparateBytes = size_t{4} << 10;
+
+bool IsWorthSeparating(const ColdWrite& write) {
+  return !write.erase && IsPlainBytes(write.header.type) && write.header.value_id == 0 &&
+         write.collection == nullptr && write.payload.size() >= kLeastSeparateBytes &&
+         write.payload.size() <= kMostSeparateBytes;
+}
+
 class RowLanding {
  public:
-  RowLanding(TierDatabase& database, Landing& landing) : database_(database), landing_(landing) {}
+  RowLanding(TierDatabase& database, Landing& landing, bool separates_strings)
+      : database_(database), landing_(landing), separates_strings_(separates_strings) {}
 
   void Add(const ColdWrite& write) {
     if (write.erase) {
@@ -30,7 +42,10 @@ class RowLanding {
     }
     HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
     if (header.value_id == 0) header.payload_bytes = payload.size();
-    if (payload.size() > kInlineBytes) {
+    if (separates_strings_ && IsWorthSeparating(write)) {
+      HF_CHECK(header.size == payload.size());
+      header.value_id = landing_.PutString(std::exchange(payload, {}));
+    } else if (payload.size() > kInlineBytes) {
       PutChunks(payload, header);
       payload = {};
     }
@@ -79,23 +94,33 @@ class RowLanding {
     const std::string place = PlaceOf(write.key);
     for (const UnixMs expiry_ms : expiries) {
       if (expiry_ms != memtable::kNoExpiry)
-        landing_.Put(kExpiries, BigEndianKey(static_cast<uint64_t>(expiry_ms), place));
+        landing_.hints().Add(BigEndianKey(static_cast<uint64_t>(expiry_ms), place));
     }
     if (header.value_id != 0) landing_.Put(kReferences, BigEndianKey(header.value_id, place));
   }
 
   TierDatabase& database_;
   Landing& landing_;
+  const bool separates_strings_;
 };
 
 }  // namespace
 
-void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes) {
+// A string that does not fit into its row needs a table in any case.
+bool HasStringsToSeparate(std::span<const ColdWrite> writes) {
+  size_t bytes = 0;
+  for (const ColdWrite& write : writes)
+    bytes += IsWorthSeparating(write) ? write.payload.size() : 0;
+  return bytes > kInlineBytes;
+}
+
+void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes,
+               bool separates_strings) {
   size_t bytes = 0;
   for (const ColdWrite& write : writes)
     bytes += kColdKeyNameOffset + write.key.name.size() + (write.erase ? 0 : kMostRowHeaderBytes);
   landing.rows().Reserve(bytes, writes.size());
-  RowLanding rows(database, landing);
+  RowLanding rows(database, landing, separates_strings);
   for (const ColdWrite& write : writes) rows.Add(write);
 }
 

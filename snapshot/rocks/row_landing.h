@@ -11,7 +11,11 @@
 
 namespace holdfast::snapshot {
 
-// The writes must stay where they are until the landing is over.
-void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes);
+// Returns true if the writes have enough bytes in large strings to be worth a piece table.
+bool HasStringsToSeparate(std::span<const ColdWrite> writes);
+// The writes must stay where they are until the landing is over. Only a landing that has pieces may
+// separate strings.
+void AddWrites(TierDatabase& database, Landing& landing, std::span<const ColdWrite> writes,
+               bool separates_strings = false);
 
 }  // namespace holdfast::snapshot

@@ -26,11 +26,37 @@ Result<std::vector<std::optional<ColdValue>>> ValueReader::Read(std::span<const 
   return values;
 }
 
-// The sweep may remove the pieces of a row that is replaced before they are held. So the row is
-// read again after that, until it is still the same.
+std::vector<Result<std::optional<ColdValue>>> ValueReader::ReadCached(
+    std::span<const ColdKey> keys) {
+  std::vector<Result<std::optional<ColdValue>>> rows = rows_.ReadCached(keys);
+  for (Result<std::optional<ColdValue>>& row : rows) {
+    if (!row || !*row || (*row)->header.value_id == 0) continue;
+    if (!IsShortAndSeparate((*row)->header) || !MoveStringIntoRow(**row, /*only_cached=*/true))
+      row = NotCached();
+  }
+  return rows;
+}
+
+Status ValueReader::MoveStringIntoRow(ColdValue& row, bool only_cached) {
+  HF_CHECK(row.payload.empty());
+  row.payload = HF_TRY(database_.ReadShortString(row.header, only_cached));
+  row.header.value_id = 0;
+  return {};
+}
+
+// The sweep may remove the pieces of a row that is replaced before they are held or read. So the
+// row is read again after that, until it is still the same.
 Status ValueReader::ReadBehindRow(const ColdKey& key, ReadDepth depth,
                                   std::optional<ColdValue>& row) {
-  while (row && row->header.paged) {
+  while (row && (row->header.paged || IsShortAndSeparate(row->header))) {
+    if (!row->header.paged) {
+      Status read = MoveStringIntoRow(*row, /*only_cached=*/false);
+      if (read || read.error().code != ErrorCode::kCorruption) return read;
+      const uint64_t value_id = row->header.value_id;
+      row = HF_TRY(rows_.Read({&key, 1}, true))[0];
+      if (!row || row->header.value_id != value_id) continue;
+      return std::unexpected(WithKey(std::move(read).error(), key));
+    }
     const RootHolds holds = HF_TRY(database_.pieces->Hold(row->header, row->payload));
     const ColdValue held = *std::exchange(row, HF_TRY(rows_.Read({&key, 1}, true))[0]);
     if (!row || row->header.value_id != held.header.value_id || row->payload != held.payload)
@@ -50,6 +76,11 @@ Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
                                                        const ColdHeader& header) {
   if (header.paged) return HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0];
   if (!IsPlainBytes(header.type)) return ReadCollection(key);
+  if (IsShortAndSeparate(header)) {
+    std::optional<ColdValue> row = ColdValue{.header = header, .payload = {}};
+    HF_TRY_STATUS(ReadBehindRow(key, ReadDepth::kValue, row));
+    return row;
+  }
   for (ColdHeader named = header;;) {
     auto block = ReadValue(named);
     if (block) return ColdValue{.header = named, .payload = {}, .block = *std::move(block)};

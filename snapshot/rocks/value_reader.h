@@ -1,4 +1,4 @@
-// Reads rows together with what they name: the chunks of a long string, the roots of a paged
+// Reads rows together with what they name: the chunks of a string, the roots of a paged
 // collection, or pieces of version 2. LiveTier describes each function.
 //
 // It has no state of its own, and the database outlives it. Any thread may call it. Errors are
@@ -22,12 +22,14 @@ class ValueReader {
 
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      ReadDepth depth);
+  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys);
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
   Result<BlockRef> ReadValue(const ColdHeader& header);
   Result<memtable::PageTree> ReadPages(const ColdHeader& header, const rocksdb::Snapshot* moment);
 
  private:
   Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
+  Status MoveStringIntoRow(ColdValue& row, bool only_cached);
   Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
 
   TierDatabase& database_;

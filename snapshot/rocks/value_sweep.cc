@@ -1,7 +1,7 @@
 #include "snapshot/rocks/value_sweep.h"
 
 #include <algorithm>
-#include <memory>
+#include <optional>
 #include <utility>
 
 #include "engine/support/mutex.h"
@@ -11,42 +11,6 @@
 #include "snapshot/rocks/rocks_database.h"
 
 namespace holdfast::snapshot {
-namespace {
-
-// A queue that is being drained begins with the deletions of all its consumed pieces. A plain seek
-// would read all of them, and the pieces under them, until a compaction has removed both.
-constexpr uint64_t kMostSkippedChunks = 16;
-
-// Returns the id of the first value that has a chunk or a piece from this key on, or 0 if there is
-// none. A run of deleted pieces counts too, if the iterator gives up in it.
-Result<uint64_t> SeekValue(rocksdb::Iterator& chunks, std::string_view from) {
-  chunks.Seek(ToSlice(from));
-  if (chunks.Valid()) return FromBigEndian(ToView(chunks.key()));
-  std::string deleted;
-  const rocksdb::Status status = chunks.status().IsIncomplete()
-                                     ? chunks.GetProperty("rocksdb.iterator.internal-key", &deleted)
-                                     : chunks.status();
-  HF_TRY_STATUS(FromRocks(status, "looking for unreferenced long values"));
-  return deleted.empty() ? 0 : FromBigEndian(deleted);
-}
-
-}  // namespace
-
-// The hints of one value, oldest name first; whether one of them is right.
-Result<bool> ValueSweep::Named(uint64_t value_id, std::vector<std::string>& references) {
-  HF_CHECK(value_id != 0 && references.empty());
-  const std::string behind = BigEndianKey(value_id + 1);
-  const rocksdb::Slice bound = ToSlice(behind);
-  const auto row = database_.Iterate(kReferences, &bound);
-  for (row->Seek(ToSlice(BigEndianKey(value_id))); row->Valid(); row->Next()) {
-    references.emplace_back(ToView(row->key()));
-    const ColdKey key = HF_TRY(KeyAtPlace(ToView(row->key()).substr(sizeof(uint64_t))));
-    const auto named = HF_TRY(rows_.Read({&key, 1}, false));
-    if (named[0] && named[0]->header.value_id == value_id) return true;
-  }
-  HF_TRY_STATUS(FromRocks(row->status(), "looking for the keys of a long value"));
-  return false;
-}
 
 Result<ValueSweep::Namers> ValueSweep::NamersOf(uint64_t value_id) {
   HF_CHECK(value_id != 0);
@@ -85,102 +49,127 @@ Status ValueSweep::LookForLostRows(uint64_t value_id) {
   return landing.Ingest();
 }
 
-// What cannot be read stays, and does not keep the others.
-ValueSweep::Found ValueSweep::NextValue(rocksdb::Iterator& chunks, uint64_t from) {
-  const uint64_t in_tables = database_.piece_family->tables().NextValue(from);
-  const uint64_t end = in_tables != 0 ? in_tables + 1 : database_.next_value_id.load();
-  Result<uint64_t> sought = SeekValue(chunks, BigEndianKey(from));
-  if (!sought) database_.errors->Note(sought.error());
-  while (!sought && ++from < end) sought = SeekValue(chunks, BigEndianKey(from));
-  const uint64_t in_chunks = sought.value_or(0);
-  if (in_chunks == 0 || (in_tables != 0 && in_tables < in_chunks))
-    return {.value_id = in_tables, .has_pieces = true};
-  // The chunks of a string come before its pieces.
-  return {.value_id = in_chunks,
-          .in_chunks = true,
-          .has_pieces = in_tables == in_chunks ||
-                        SeekValue(chunks, NumberedPieceKey(in_chunks, 0)).value_or(0) == in_chunks};
+// One iterator serves neighbouring values, because their hints share blocks. It ends before a large
+// gap, which may be full of deleted hints.
+std::vector<std::vector<std::string>> ValueSweep::HintsOf(
+    std::span<const StoredValueList::Value> values, std::span<Verdict> verdicts) {
+  constexpr uint64_t kLargestGap = 512;
+  HF_CHECK(values.size() == verdicts.size());
+  HF_CHECK(std::ranges::is_sorted(values, {}, &StoredValueList::Value::id));
+  std::vector<std::vector<std::string>> hints(values.size());
+  for (size_t i = 0; i < values.size();) {
+    size_t last = i;
+    while (last + 1 < values.size() && values[last + 1].id - values[last].id <= kLargestGap) ++last;
+    const std::string end = BigEndianKey(values[last].id + 1);
+    const rocksdb::Slice bound = ToSlice(end);
+    for (const auto hint = database_.Iterate(kReferences, &bound); i <= last; ++i) {
+      const std::string prefix = BigEndianKey(values[i].id);
+      if (!hint->Valid() || ToView(hint->key()) < prefix) hint->Seek(ToSlice(prefix));
+      for (; hint->Valid() && ToView(hint->key()).starts_with(prefix); hint->Next())
+        hints[i].emplace_back(ToView(hint->key()));
+      const Status read = FromRocks(hint->status(), "looking for the keys of a long value");
+      if (!read) database_.errors->Note(read.error());
+      verdicts[i].is_known = read.has_value();
+    }
+  }
+  return hints;
 }
 
-// What may be nameless, or have names that it lost. Others land meanwhile, so it is asked again.
-uint64_t ValueSweep::FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
-                                  std::vector<Found>& suspects) {
-  rocksdb::ReadOptions options = database_.read;
-  options.max_skippable_internal_keys = kMostSkippedChunks;
-  const std::unique_ptr<rocksdb::Iterator> chunks(
-      database_.db->NewIterator(options, database_.family(kChunks)));
-  const auto skip = [this](const Error& error) { database_.errors->Note(error); };
-  uint64_t next = from;
-  for (size_t looked = 0; looked < at_most; ++looked) {
-    const Found found = NextValue(*chunks, next);
-    const uint64_t value_id = found.value_id;
-    // The deletions that a freed value has left in `chunks` do not reserve its id after a startup.
-    if (value_id == 0 || value_id >= database_.next_value_id.load()) return 0;
-    HF_CHECK(value_id >= next);
-    next = value_id + 1;
-    if (found.has_pieces) {
-      if (const Status looked_for = LookForLostRows(value_id); !looked_for)
-        skip(looked_for.error());
-    }
-    if (is_held(value_id)) continue;
-    std::vector<std::string> references;
-    const Result<bool> named = Named(value_id, references);
-    if (!named) skip(named.error());
-    if (named && (!*named || references.size() > 1)) suspects.push_back(found);
+// What cannot be read stays, and does not keep the others.
+std::vector<ValueSweep::Verdict> ValueSweep::Examine(
+    std::span<const StoredValueList::Value> values) {
+  std::vector<Verdict> verdicts(values.size());
+  if (values.empty()) return verdicts;
+  const std::vector<std::vector<std::string>> hints = HintsOf(values, verdicts);
+  std::vector<std::string> places;
+  for (const std::vector<std::string>& of_value : hints) {
+    for (const std::string& hint : of_value) places.push_back(hint.substr(sizeof(uint64_t)));
   }
-  return next;
+  const auto rows = rows_.ReadHeadersAt(places);
+  HF_CHECK(rows.size() == places.size());
+  auto row = rows.begin();
+  for (size_t i = 0; i < values.size(); ++i) {
+    for (const std::string& hint : hints[i]) {
+      if (!*row) {
+        database_.errors->Note(row->error());
+        verdicts[i].is_known = false;
+      } else if (**row && (**row)->header.value_id == values[i].id) {
+        verdicts[i].is_named = true;
+      } else {
+        verdicts[i].stale_hints.push_back(hint);
+      }
+      ++row;
+    }
+  }
+  HF_CHECK(row == rows.end());
+  return verdicts;
 }
 
 Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
                                          const IsHeld& is_referenced) {
   // The order matters, because the reference to a string may be exchanged for a hold meanwhile.
-  const IsHeld is_held = [&](uint64_t value_id) {
-    return is_referenced(value_id) || database_.pieces->IsHeld(value_id);
+  const auto is_held = [&](const StoredValueList::Value& value) {
+    return is_referenced(value.id) || database_.pieces->IsHeld(value.id);
   };
-  std::vector<Found> suspects;
-  const uint64_t next = FindSuspects(from, at_most, is_held, suspects);
+  std::vector<StoredValueList::Value> values;
+  const uint64_t next = StoredValueList(database_).Append(from, at_most, values);
   HF_CHECK(next == 0 || next > from || at_most == 0);
-  HF_CHECK(std::ranges::is_sorted(suspects, {}, &Found::value_id) && suspects.size() <= at_most);
+  for (const StoredValueList::Value& value : values) {
+    const Status looked = value.has_pieces ? LookForLostRows(value.id) : Status();
+    if (!looked) database_.errors->Note(looked.error());
+  }
+  std::erase_if(values, is_held);
+  std::vector<Verdict> verdicts = Examine(values);
+  std::vector<StoredValueList::Value> suspects;
+  for (size_t i = 0; i < values.size(); ++i) {
+    // The stale hints of a value in pieces tell LookForLostRows that it has garbage.
+    const bool has_old_names = !verdicts[i].stale_hints.empty() && !values[i].has_pieces;
+    if (verdicts[i].is_known && (!verdicts[i].is_named || has_old_names))
+      suspects.push_back(values[i]);
+  }
   if (suspects.empty()) return next;
+  // Others have landed meanwhile, and the chunks of a value arrive before its row. So the suspects
+  // are examined again. The holds come first, because their owners may have read a row just now.
   Landing landing(database_);
-  std::vector<Found> freed;
-  // Or the chunks of a value might be there, and its row and references not yet.
   const MutexLock lock(database_.ingestion_lock.mutex());
   if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
-  for (const Found& suspect : suspects) {
-    const uint64_t value_id = suspect.value_id;
-    std::vector<std::string> references;
-    // Asked first: who is about to name it may have read its row just now.
-    if (is_held(value_id)) continue;
-    const Result<bool> named = Named(value_id, references);
-    if (!named) continue;
-    if (*named) {
-      references.pop_back();  // the one that is right; the others are of former names
-    } else {
-      freed.push_back(suspect);
-    }
-    for (const std::string& reference : references) landing.Erase(kReferences, reference);
+  std::erase_if(suspects, is_held);
+  verdicts = Examine(suspects);
+  std::vector<StoredValueList::Value> freed;
+  for (size_t i = 0; i < suspects.size(); ++i) {
+    if (!verdicts[i].is_known || (verdicts[i].is_named && suspects[i].has_pieces)) continue;
+    if (!verdicts[i].is_named) freed.push_back(suspects[i]);
+    for (const std::string& hint : verdicts[i].stale_hints) landing.Erase(kReferences, hint);
   }
-  HF_TRY_STATUS(Free(freed, landing));
+  Status done = Free(freed, landing);
+  // A full disk does not stop the search, because the marks are what makes room on it.
+  const bool only_hints_remain = !done && done.error().code == ErrorCode::kNoSpace &&
+                                 std::ranges::none_of(freed, &StoredValueList::Value::in_chunks);
+  if (!only_hints_remain) HF_TRY_STATUS(std::move(done));
   return next;
 }
 
 // The marks come first, so that a disk which is too full for the landing still gets their room.
 // Hints that remain after such a failure are harmless.
-Status ValueSweep::Free(std::span<const Found> values, Landing& landing) {
+Status ValueSweep::Free(std::span<const StoredValueList::Value> values, Landing& landing) {
+  HF_CHECK(database_.ingestion_lock.MayDelete());
+  HF_CHECK(std::ranges::is_sorted(values, {}, &StoredValueList::Value::id));
+  PieceTables& tables = database_.piece_family->tables();
   while (!values.empty()) {
-    const Found& first = values.front();
+    const StoredValueList::Value& first = values.front();
     size_t count = 1;
-    while (count < values.size() && values[count].value_id == first.value_id + count &&
+    while (count < values.size() && values[count].id == first.id + count &&
            values[count].in_chunks == first.in_chunks)
       ++count;
-    const uint64_t end_id = first.value_id + count;
-    HF_CHECK(database_.ingestion_lock.MayDelete() && first.value_id != 0);
+    const std::span<const StoredValueList::Value> run = values.first(count);
+    const uint64_t end_id = first.id + count;
     database_.values_freed.fetch_add(count);
-    database_.garbage->Forget(first.value_id, end_id);
-    database_.piece_family->tables().MarkValues(first.value_id, end_id);
+    database_.garbage->Forget(first.id, end_id);
+    if (std::ranges::any_of(run, &StoredValueList::Value::has_pieces))
+      tables.MarkValues(first.id, end_id);
+    for (const StoredValueList::Value& value : run) tables.MarkString(value.id);
     if (first.in_chunks) {
-      const std::string from = BigEndianKey(first.value_id);
+      const std::string from = BigEndianKey(first.id);
       const std::string end = BigEndianKey(end_id);
       database_.full_compaction->NoteDead(kChunks, database_.BytesBetween(kChunks, from, end));
       landing.EraseRange(kChunks, from, end);

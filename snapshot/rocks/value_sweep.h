@@ -1,10 +1,8 @@
-// Finds the rows that name a long value, and frees the values that nothing names any more.
+// Finds the rows that name a value, and frees the values that nothing names any more.
 //
 // It has no state of its own, and the database outlives it. Any thread may call it. Errors are
 // those of LiveTier. It is private to snapshot/.
 #pragma once
-
-#include <rocksdb/iterator.h>
 
 #include <cstdint>
 #include <span>
@@ -15,6 +13,7 @@
 #include "holdfast/result.h"
 #include "snapshot/rocks/live_tier.h"
 #include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/stored_value_list.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
@@ -36,19 +35,19 @@ class ValueSweep {
   Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
 
  private:
-  struct Found {
-    uint64_t value_id = 0;  // It is 0 if there is no further value.
-    bool in_chunks = false;
-    bool has_pieces = false;
+  struct Verdict {
+    bool is_known = true;  // It is false if a hint or a row could not be read.
+    bool is_named = false;
+    std::vector<std::string> stale_hints;
   };
 
-  Found NextValue(rocksdb::Iterator& chunks, uint64_t from);
-  Status Free(std::span<const Found> values, Landing& landing)
+  // Returns one verdict for each value. Their ids ascend.
+  std::vector<Verdict> Examine(std::span<const StoredValueList::Value> values);
+  std::vector<std::vector<std::string>> HintsOf(std::span<const StoredValueList::Value> values,
+                                                std::span<Verdict> verdicts);
+  Status Free(std::span<const StoredValueList::Value> values, Landing& landing)
       HF_REQUIRES(database_.ingestion_lock.mutex());
-  Result<bool> Named(uint64_t value_id, std::vector<std::string>& references);
   Status LookForLostRows(uint64_t value_id);
-  uint64_t FindSuspects(uint64_t from, size_t at_most, const IsHeld& is_held,
-                        std::vector<Found>& suspects);
 
   TierDatabase& database_;
   const RowStore rows_;

@@ -67,16 +67,6 @@ Result<KeyOrder> VisitHeaders(const RowStore& rows, SpaceId space, KeyOrder from
   return UnlessNamesAreLost(rows, space, from, end);
 }
 
-// The pieces of a collection lie among those of others, so only their size before compression is
-// known.
-uint64_t DiskBytesOutsideRow(const RowStore& rows, const ColdHeader& header) {
-  if (header.value_id == 0 || IsMarker(header)) return 0;
-  if (header.paged) return header.payload_bytes;
-  HF_CHECK(header.value_id < UINT64_MAX);
-  return rows.database().BytesBetween(kChunks, BigEndianKey(header.value_id),
-                                      BigEndianKey(header.value_id + 1));
-}
-
 }  // namespace
 
 Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,
@@ -88,13 +78,11 @@ Result<KeyOrder> ListRows(const RowStore& rows, SpaceId space, KeyOrder from, Ke
 
 Result<KeyOrder> ListRowSizes(
     const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end, size_t enough,
-    const std::function<void(const ColdKey&, const ColdHeader&, uint64_t disk_bytes)>& take) {
-  return VisitHeaders(
-      rows, space, from, end, enough,
-      [&](const ColdKey& key, const ColdHeader& header, const RowCursor& cursor) {
-        take(key, header,
-             cursor.place().size() + cursor.Stored().size() + DiskBytesOutsideRow(rows, header));
-      });
+    const std::function<void(const ColdKey&, const ColdHeader&, uint64_t row_bytes)>& take) {
+  return VisitHeaders(rows, space, from, end, enough,
+                      [&](const ColdKey& key, const ColdHeader& header, const RowCursor& cursor) {
+                        take(key, header, cursor.place().size() + cursor.Stored().size());
+                      });
 }
 
 Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId from) {

@@ -22,7 +22,7 @@ Result<memtable::KeyOrder> ListRows(const RowStore& rows, SpaceId space, memtabl
 Result<memtable::KeyOrder> ListRowSizes(
     const RowStore& rows, SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
     size_t enough,
-    const std::function<void(const ColdKey&, const ColdHeader&, uint64_t disk_bytes)>& take);
+    const std::function<void(const ColdKey&, const ColdHeader&, uint64_t row_bytes)>& take);
 Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId from);
 Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const memtable::KeyOrder> orders,
                   memtable::KeyOrder near, const TakeColdRow& take);

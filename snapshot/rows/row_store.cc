@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -13,11 +15,8 @@
 #include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
-namespace {
 
 std::unexpected<Error> NotCached() { return MakeError(ErrorCode::kUnavailable, "not cached"); }
-
-}  // namespace
 
 Result<ColdKey> KeyAtPlace(std::string_view place) {
   if (const auto key = DecodeColdKey(place)) return *key;
@@ -63,9 +62,33 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadCached(
   for (const ColdKey& key : keys) places.push_back(EncodeColdKey(key));
   auto found = ReadEach(keys, places, /*with_payloads=*/true, /*only_cached=*/true);
   for (size_t i = 0; i < keys.size(); ++i) {
-    // A long name may have another place, and a value with an id takes further reads.
-    if (IsCut(keys[i].name) || (found[i] && *found[i] && (*found[i])->header.value_id != 0))
-      found[i] = NotCached();
+    if (IsCut(keys[i].name)) found[i] = NotCached();  // A long name may have another place.
+  }
+  return found;
+}
+
+// In the order of their places, neighbours share the read of a block.
+std::vector<Result<std::optional<ColdValue>>> RowStore::ReadHeadersAt(
+    std::span<const std::string> places) const {
+  constexpr size_t kRowsAtOnce = 64;  // Their blocks are in memory together.
+  std::vector<size_t> order(places.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  std::ranges::sort(order, {}, [&](size_t i) { return std::string_view(places[i]); });
+  std::vector<Result<std::optional<ColdValue>>> found(places.size());
+  for (size_t from = 0; from < order.size(); from += kRowsAtOnce) {
+    const auto some = std::span(order).subspan(from, std::min(kRowsAtOnce, order.size() - from));
+    std::vector<ColdKey> keys;
+    std::vector<std::string> sorted;
+    for (const size_t i : some) {
+      keys.push_back(DecodeColdKey(places[i]).value_or(ColdKey()));
+      sorted.push_back(places[i]);
+    }
+    auto read = ReadEach(keys, sorted, /*with_payloads=*/false, /*only_cached=*/false);
+    for (size_t at = 0; at < some.size(); ++at) found[some[at]] = std::move(read[at]);
+  }
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (const Result<ColdKey> key = KeyAtPlace(places[i]); !key)
+      found[i] = std::unexpected(key.error());
   }
   return found;
 }

@@ -129,7 +129,7 @@ std::optional<std::vector<uint64_t>> KeptPieces::LostValues(
   for (uint64_t id = 0; (id = marks->NextLiveValue(id + 1, UINT64_MAX)) != UINT64_MAX;) {
     std::vector<ListedPiece> listed;
     marks->AppendLive(id, listed);
-    if (std::ranges::any_of(listed, is_lost)) ids.push_back(id);
+    if (std::ranges::any_of(listed, is_lost)) ids.push_back(ValueIdOf(id));
   }
   return ids;
 }

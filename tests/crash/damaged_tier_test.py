@@ -74,19 +74,23 @@ class Store:
     def add_large_values(self, prefix):
         """Adds a value of each kind that is stored outside its row."""
         items = [self.random.randbytes(200) for _ in range(1500)]
-        name = {kind: prefix + kind for kind in (b"list", b"hash", b"zset", b"string", b"bits")}
+        text = b"".join(items)[::-1]
+        kinds = (b"list", b"hash", b"zset", b"string", b"bits", b"huge")
+        name = {kind: prefix + kind for kind in kinds}
         self.must("RPUSH", name[b"list"], *items)
         self.must("HSET", name[b"hash"], *(word for pair in enumerate(items) for word in pair))
         self.must("HEXPIRE", name[b"hash"], 90000, "FIELDS", 1, 7)
         self.must("ZADD", name[b"zset"], *(word for pair in enumerate(items) for word in pair))
         for kind in (b"string", b"bits"):
-            self.must("SET", name[kind], b"".join(items), "EX", 90000)
+            self.must("SET", name[kind], text, "EX", 90000)
+        self.must("SET", name[b"huge"], text * 4)  # It is too long for a piece table.
         for command in (["LRANGE", name[b"list"], 0, -1], ["HVALS", name[b"hash"]],
-                        ["ZRANGE", name[b"zset"], 0, -1], ["GET", name[b"string"]]):
+                        ["ZRANGE", name[b"zset"], 0, -1], ["GET", name[b"string"]],
+                        ["GET", name[b"huge"]]):
             self.reads[command[1]] = (command, self.must(*command))
         self.must("DEBUG", "SPILL")
         self.must("SETRANGE", name[b"bits"], 0, "x")
-        self.reads[name[b"bits"]] = (["GET", name[b"bits"]], b"x" + b"".join(items)[1:])
+        self.reads[name[b"bits"]] = (["GET", name[b"bits"]], b"x" + text[1:])
 
     def tables(self, family, checkpoint=None):
         """Returns the live tables of the family, the largest first. `checkpoint` selects those
@@ -342,8 +346,6 @@ def case_replay_derives_nothing(binary, folder):
             for path in checkpoint_tables(store):
                 with open(path, "rb") as table:
                     data = table.read()
-                if FAMILIES["pieces"] not in data[-8192:]:  # The strings have the item too.
-                    continue
                 at = data.find(first_item)
                 while at >= 0:
                     flip(path, at / len(data) + 1e-9)

@@ -25,6 +25,13 @@ constexpr uint64_t kCompactionCeilingPercent = 120;
 constexpr uint64_t kCeilingSnapshotPercent = 6;
 constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
 
+// A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
+// slowed more and more before that, but keep a small allowance while a snapshot makes room.
+constexpr uint64_t kSteadySlowedPercent = 105;
+constexpr uint64_t kSteadyCompactionCeilingPercent = 117;
+constexpr uint64_t kSteadyHeldPercent = 120;
+constexpr uint64_t kSteadyLeastAdmittedPercent = 3;
+
 // A volume may be full only for a moment, and its limit rises when a compaction has split the
 // largest tables. It is therefore measured again before more than this is deleted.
 constexpr double kMostDroppedShareOnVolume = 0.3;
@@ -38,10 +45,11 @@ constexpr uint64_t PercentOf(uint64_t bytes, uint64_t percent) {
   return bytes / 100 * percent + bytes % 100 * percent / 100;
 }
 
+// Piece tables are cleaned one by one, so a backlog of them needs no more room or work later.
 bool CompactionLags(const DiskBudget& budget) {
   const DiskUsage& usage = budget.usage;
-  return budget.CompactionDue() &&
-         usage.unmerged + usage.pending > PercentOf(budget.limit, kMostUnmergedPercent);
+  return budget.CompactionDue() && usage.unmerged - usage.unmerged_pieces + usage.pending >
+                                       PercentOf(budget.limit, kMostUnmergedPercent);
 }
 
 // A cache may exceed max-disk while it makes room. The space beyond a volume's limit is reserved.
@@ -50,6 +58,10 @@ bool MayExceedLimit(const DiskBudget& budget) { return budget.drops && budget.sp
 }  // namespace
 
 uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
+
+bool DiskBudget::CleansSteadily() const {
+  return MayExceedLimit(*this) && usage.tier - usage.pieces < usage.tier / 8;
+}
 
 uint64_t DiskBudget::Used() const {
   return spare == 0 ? usage.total : usage.tier + usage.outside + usage.pending;
@@ -71,6 +83,8 @@ uint64_t DiskBudget::Allowance() const {
   const uint64_t room = Ceiling() - std::min(Ceiling(), Committed());
   if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
   if (!can_reclaim) return UINT64_MAX;
+  if (CleansSteadily() && !CompactionLags(*this))
+    return std::max({room / 2, PercentOf(limit, kSteadyLeastAdmittedPercent), kLeastBytes});
   // What lands beyond the room of one compaction costs another pass over the whole tier.
   const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);
   return std::max(FarBelowLimit() ? room / 4 : std::min(room / 2, step), kLeastBytes);
@@ -79,9 +93,11 @@ uint64_t DiskBudget::Allowance() const {
 // After the limit was lowered, the files may exceed it by any amount.
 uint64_t DiskBudget::RoomForCompaction() const {
   constexpr uint64_t kPartOfLargeTier = 8;
-  const uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
+  const uint64_t most = PercentOf(
+      limit, CleansSteadily() ? kSteadyCompactionCeilingPercent : kCompactionCeilingPercent);
   if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
-  return most - std::min(most, Committed());
+  // The few rows of a cache that cleans steadily are not worth the wait for a snapshot.
+  return std::max(most - std::min(most, Committed()), CleansSteadily() ? TableBytes() : 0);
 }
 
 bool DiskBudget::FarBelowLimit() const { return Used() < PercentOf(limit, kIdlePercent); }
@@ -140,8 +156,12 @@ DiskAdmission DiskBudget::Admission() const {
   const bool may_exceed = MayExceedLimit(*this);
   const bool over = Used() > (may_exceed ? PercentOf(limit, kDroppingSlowedPercent) : limit);
   if (!RoomIsComing()) return over ? DiskAdmission::kRefused : DiskAdmission::kOpen;
-  if (Committed() > Ceiling() || (over && !may_exceed)) return DiskAdmission::kHeld;
-  return over || CompactionLags(*this) ? DiskAdmission::kSlowed : DiskAdmission::kOpen;
+  const uint64_t most = CleansSteadily() ? PercentOf(limit, kSteadyHeldPercent) : Ceiling();
+  if (Committed() > most || (over && !may_exceed)) return DiskAdmission::kHeld;
+  const bool nears_ceiling =
+      CleansSteadily() && Committed() > PercentOf(limit, kSteadySlowedPercent);
+  return over || nears_ceiling || CompactionLags(*this) ? DiskAdmission::kSlowed
+                                                        : DiskAdmission::kOpen;
 }
 
 DiskBudget DiskBudgets::Smaller() const {

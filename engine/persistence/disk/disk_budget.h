@@ -17,10 +17,12 @@ struct DiskUsage {
   // It stands for free space that is not known. No sum with it overflows.
   static constexpr uint64_t kUnlimited = uint64_t{1} << 60;
 
-  uint64_t total = 0;     // all files; a file with several links counts once
-  uint64_t tier = 0;      // the tables that the live tier uses
-  uint64_t unmerged = 0;  // the part of `tier` above its bottom level
-  uint64_t outside = 0;   // the log, and files that only checkpoints have
+  uint64_t total = 0;            // all files; a file with several links counts once
+  uint64_t tier = 0;             // the tables that the live tier uses
+  uint64_t unmerged = 0;         // the part of `tier` above its bottom level
+  uint64_t pieces = 0;           // the part of `tier` in piece tables
+  uint64_t unmerged_pieces = 0;  // the part of `unmerged` in piece tables
+  uint64_t outside = 0;          // the log, and files that only checkpoints have
 
   uint64_t pending = 0;        // The next snapshot or log rewrite writes about so much.
   uint64_t compacting = 0;     // The running compactions write at most so much.
@@ -68,6 +70,8 @@ struct DiskBudget {
   uint64_t Room() const;
   // The data does not fit, even right after a snapshot.
   bool Overfull() const { return usage.tier + kept > limit; }
+  // Returns true for a cache whose tier is nearly all piece tables. Its rounds rewrite little.
+  bool CleansSteadily() const;
   bool CompactionDue() const;
   // `compacting`: the live tier has temporary files, which no snapshot removes.
   bool SnapshotDue(bool compacting) const;

@@ -258,6 +258,21 @@ Status DiskLimit::Compact() {
   return reclaim_->Compact();
 }
 
+// A measurement lists all tables. It can wait while the writers have used little of what they may
+// write, unless the volume is short of space, which other programs can take too.
+bool DiskLimit::SkipsMeasurement() {
+  constexpr int kMostSkipped = 4;
+  constexpr uint64_t kPartOfAllowance = 8;
+  const DiskBudgets budgets = Budgets();
+  const uint64_t allowance = budgets.Allowance();
+  const uint64_t used = core_.write_verdict().admitted_bytes() - budgets.configured.usage.admitted;
+  const bool skips = skipped_measurements_ < kMostSkipped && budgets.volume.limit == 0 &&
+                     tier_ != nullptr && !tier_->HoldsWriters() && !refuses_.load() &&
+                     allowance < kUncountedAllowanceBytes && used < allowance / kPartOfAllowance;
+  skipped_measurements_ = skips ? skipped_measurements_ + 1 : 0;
+  return skips;
+}
+
 // Returns the pause before the next call.
 PeriodicThread::Duration DiskLimit::Watch() {
   // An idle store is measured by Look, once a second.
@@ -265,7 +280,7 @@ PeriodicThread::Duration DiskLimit::Watch() {
   const bool written = std::exchange(seen_changes_, changes) != changes ||
                        meter_->usage().admitted != core_.write_verdict().admitted_bytes();
   const bool active = written || meter_->lends() || (tier_ != nullptr && tier_->HoldsWriters());
-  if (active && Budgets().Any()) meter_->Measure();
+  if (active && Budgets().Any() && !SkipsMeasurement()) meter_->Measure();
   Follow();
   const DiskBudgets budgets = Budgets();
   std::chrono::milliseconds pause = WatchPause(budgets);

@@ -93,6 +93,7 @@ class DiskLimit {
   void Announce();
   bool StartThreads();
   PeriodicThread::Duration Watch();
+  bool SkipsMeasurement();
   void HoldDeletions(bool hold);
 
   Core& core_;
@@ -110,7 +111,8 @@ class DiskLimit {
   bool announced_full_volume_ = false;
   bool announced_lack_of_inodes_ = false;
   std::optional<int64_t> looked_ns_;
-  // Only the watcher's thread uses these two.
+  // Only the watcher's thread uses these three.
+  int skipped_measurements_ = 0;
   std::optional<uint64_t> seen_changes_;
   std::optional<Steady::time_point> deletions_held_since_;
 

@@ -93,6 +93,8 @@ std::optional<DiskUsage> DiskMeter::MeasureFiles() {
       snapshot::PiecewiseCompaction::TablesOf(tier);
   usage.tier = layout.bytes;
   usage.unmerged = layout.unmerged_bytes;
+  usage.pieces = layout.piece_bytes;
+  usage.unmerged_pieces = layout.unmerged_piece_bytes;
   usage.compacting = tables.compacting_bytes;
   usage.largest_table = tables.largest_bytes;
   return usage;

@@ -68,7 +68,7 @@ int FileCounter::AddDirectory(const std::string& directory, Time now, uint64_t& 
   struct stat facts = {};
   if (::stat(directory.c_str(), &facts) != 0) return errno;
   Listing& listing = listings_[directory];
-  const std::pair<ino_t, int64_t> version(
+  const std::pair<uint64_t, int64_t> version(
       facts.st_ino, facts.st_ctim.tv_sec * kNsPerCtimeSecond + facts.st_ctim.tv_nsec);
   if (listing.version != version) listing = {.names = {}, .version = version, .first_seen = now};
   if (!listing.is_reusable) {
@@ -80,7 +80,7 @@ int FileCounter::AddDirectory(const std::string& directory, Time now, uint64_t& 
   const auto count_once = [&](Inode& inode) {
     if (std::exchange(inode.scan, scan_) != scan_) bytes += inode.bytes;
   };
-  std::unordered_map<ino_t, Inode>& inodes = devices_[facts.st_dev];
+  std::unordered_map<uint64_t, Inode>& inodes = devices_[facts.st_dev];
   for (const Name& name : listing.names) {
     if (const auto known = inodes.find(name.inode);
         known != inodes.end() && known->second.table_name == name.text) {

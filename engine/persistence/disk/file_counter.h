@@ -6,8 +6,6 @@
 // The DiskMeter owns it, and one thread at a time calls it. It has no clock.
 #pragma once
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -33,14 +31,14 @@ class FileCounter {
  private:
   struct Name {
     std::string text;
-    ino_t inode = 0;
+    uint64_t inode = 0;
     bool is_directory = false;
   };
   struct Listing {
     std::vector<Name> names;
-    std::pair<ino_t, int64_t> version;  // These are the directory's inode and its ctime.
-    Time first_seen;                    // The directory has had that version since this time.
-    bool is_sealed = false;             // It is a checkpoint that has its metadata.
+    std::pair<uint64_t, int64_t> version;  // These are the directory's inode and its ctime.
+    Time first_seen;                       // The directory has had that version since this time.
+    bool is_sealed = false;                // It is a checkpoint that has its metadata.
     bool is_reusable = false;
   };
   struct Inode {
@@ -57,7 +55,7 @@ class FileCounter {
   uint64_t scan_ = 0;
   Time forgotten_;
   std::map<std::string, Listing> listings_;
-  std::map<dev_t, std::unordered_map<ino_t, Inode>> devices_;
+  std::map<uint64_t, std::unordered_map<uint64_t, Inode>> devices_;
 };
 
 }  // namespace holdfast

@@ -25,11 +25,16 @@ namespace {
 
 // A deleted key takes memory until its deletion has landed.
 constexpr uint64_t kDropsPerLanding = 4096;
-constexpr size_t kValuesPerStep = 512;
+constexpr size_t kValuesPerStep = 4096;
 constexpr size_t kHintsPerStep = 8192;
 // Checking the expiry hints costs a read for each, so they may take this part of the limit.
 constexpr uint64_t kHintsPartOfLimit = 32;
 constexpr auto kSnapshotHoldPause = std::chrono::milliseconds(2);
+
+uint64_t MergedLiveBytes(const snapshot::LiveTierLayout& layout) {
+  HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
+  return layout.bytes - layout.unmerged_bytes - layout.tolerated_bytes;
+}
 
 // Repeats a sweep for as long as a snapshot keeps it from deleting (N8).
 template <typename Sweep>
@@ -58,7 +63,7 @@ TierReclaimer::Compacted TierReclaimer::EstimateFromBottom(uint64_t keys) const 
   const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
   const uint64_t newer_keys = std::min(keys - std::min(keys, rows.count), rows.count / 2);
   return {.keys = std::max(keys, rows.count),
-          .bytes = layout.bytes - layout.unmerged_bytes + rows.bytes / rows.count * newer_keys};
+          .bytes = MergedLiveBytes(layout) + rows.bytes / rows.count * newer_keys};
 }
 
 // A policy that weighs size keeps the small keys. In a steady state, the keys that arrive are as
@@ -89,11 +94,14 @@ Result<bool> TierReclaimer::Round(const Hooks& hooks) {
     swept = Sweep(hooks.sweeps_hints ? 0 : hooks.budget().limit / kHintsPartOfLimit, step);
   if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
   const uint64_t keys = Keys();
-  HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, hooks.between));
+  // A cache that has dropped enough needs no more room than that.
+  const bool tolerates_dead = !hooks.sweeps_hints && enough && hooks.budget().drops;
+  // Such a cache waits for a snapshot only when a step lacks room.
+  const bool rewrites_little = tolerates_dead && hooks.budget().CleansSteadily();
+  HF_TRY_STATUS(compaction.Run(hooks.piece_bytes, rewrites_little ? hooks.go_on : hooks.between,
+                               tolerates_dead));
   HF_TRY_STATUS(std::move(swept));
-  const snapshot::LiveTierLayout layout = tier_.live_tier().Layout();
-  HF_CHECK(layout.unmerged_bytes <= layout.bytes);
-  compacted_ = {.keys = keys, .bytes = layout.bytes - layout.unmerged_bytes};
+  compacted_ = {.keys = keys, .bytes = MergedLiveBytes(tier_.live_tier().Layout())};
   return enough;
 }
 
@@ -103,7 +111,12 @@ Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status(
   const DiskBudget budget = hooks.budget();
   if (!budget.drops) return true;
   core_.keyspace().use_history().Age();
-  if (!compacted_) compacted_ = EstimateFromBottom(Keys());
+  if (!compacted_) {
+    // After a start, the values that died before it look alive until they are swept (N10).
+    const Status swept = Sweep(UINT64_MAX, step);
+    if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
+    compacted_ = EstimateFromBottom(Keys());
+  }
   const uint64_t live_bytes = LiveBytes(Keys(), budget);
   const double share = budget.ShareToDrop(live_bytes);
   if (share == 0) return true;
@@ -160,10 +173,13 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
 
 Status TierReclaimer::Sweep(uint64_t least_hint_bytes, const std::function<Status()>& step) {
   uint64_t value_id = 0;
+  uint64_t values = 0;
   do {
     value_id = HF_TRY(AfterSnapshot([&] { return tier_.Sweep(value_id, kValuesPerStep); }, step));
     HF_TRY_STATUS(step());
+    values += value_id != 0 ? kValuesPerStep : 0;
   } while (value_id != 0);
+  tier_.live_tier().NoteSweepOfAll(values);
   HF_TRY_STATUS(AfterSnapshot([&] { return tier_.SweepPieces(); }, step));
   if (tier_.live_tier().Layout().hint_bytes <= least_hint_bytes) return {};
   std::string hint;

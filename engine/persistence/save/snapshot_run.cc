@@ -192,7 +192,7 @@ Result<RewriteOutcome> SnapshotRun::Take() {
   });
   HF_TRY_STATUS(CheckTrust());
   const std::string name = environment_.catalog->NextCheckpointName();
-  Status made = tier_.LinkCheckpoint(PathOf(name));
+  Status made = snapshot::LinkCheckpoint(tier_.live_tier(), metadata_files_, PathOf(name));
   if (made) hold->NoteLinked();
   hold.reset();
   if (made) CorrectCounts();

@@ -40,6 +40,26 @@ TEST(DiskBudget, RoomIsMadeAheadOfTheLimit) {
   EXPECT_EQ(BudgetWith(true, 810, 210, 50).Admission(), DiskAdmission::kOpen);
 }
 
+TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
+  const auto cache = [](uint64_t outside_mb, bool drops = true) {
+    DiskBudget budget = BudgetWith(drops, 900, 300, outside_mb);
+    budget.usage.pieces = 890 * kMb;
+    budget.usage.unmerged_pieces = 295 * kMb;
+    return budget;
+  };
+  EXPECT_TRUE(cache(0).CleansSteadily());
+  EXPECT_FALSE(cache(0, /*drops=*/false).CleansSteadily());
+  EXPECT_FALSE(BudgetWith(true, 900, 300, 0).CleansSteadily());
+  EXPECT_EQ(cache(140).Admission(), DiskAdmission::kOpen);
+  EXPECT_EQ(cache(160).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(cache(290).Admission(), DiskAdmission::kSlowed);
+  EXPECT_EQ(cache(310).Admission(), DiskAdmission::kHeld);
+  EXPECT_EQ(cache(160).Allowance(), 45 * kMb);
+  EXPECT_EQ(cache(290).Allowance(), 30 * kMb);
+  EXPECT_EQ(cache(200).RoomForCompaction(), 70 * kMb);
+  EXPECT_EQ(cache(290).RoomForCompaction(), cache(290).TableBytes());
+}
+
 TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {
   EXPECT_FALSE(BudgetWith(true, 950, 200, 100).SnapshotDue(true));
   EXPECT_TRUE(BudgetWith(true, 1050, 200, 100).SnapshotDue(true));

@@ -15,6 +15,8 @@
 #include "aof/read/log_recovery.h"
 #include "holdfast/random.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/spare_file.h"
+#include "snapshot/checkpoint/strings_file.h"
 #include "snapshot/format/byte_coding.h"
 #include "snapshot/rocks/live_tier.h"
 #include "tests/sim/simulated_file_system.h"
@@ -81,6 +83,8 @@ DataSet RandomData(SeededRandom& random) {
       const size_t size = i % 40 == 7 ? 60'000 + random.Below(150'000) : random.Below(100);
       Value& value = keys[fmt::format("key:{}:{}", database, i)];
       value.payload = Bytes(random, size);
+      // This one lies in `chunks`, and the other long strings are separate.
+      if (database == 2 && i == 8) value.payload = std::string(kMostSeparateBytes + 1, 'c');
       if (i % 3 == 0) value.expiry_ms = static_cast<UnixMs>(random.Below(1'000'000));
     }
   }
@@ -285,6 +289,70 @@ TEST_F(CheckpointTest, BeginsByRemovingAnEarlierAttempt) {
   EXPECT_EQ(ErrorOf(), "");
   Write(path_ + "/hot", "a file of someone else'S");
   EXPECT_NE(ErrorOf().find("hot"), std::string::npos);
+}
+
+class SeparateStringsFeatureTest : public testing::Test {
+ protected:
+  void LandStrings(int count, size_t bytes) {
+    Keys keys;
+    for (int i = 0; i < count; ++i)
+      keys[fmt::format("key:{}:{}", bytes, i)].payload = Bytes(random_, bytes);
+    LandKeys(*tier_, SpaceOf(0), keys);
+    data_[0].merge(keys);
+  }
+  void Save(const std::string& path) {
+    ASSERT_TRUE(LinkCheckpoint(*tier_, files_, path));
+    ASSERT_TRUE(SealCheckpoint(files_, path, MetadataOf(data_)));
+  }
+  bool ListsFeature(const std::string& path) {
+    EXPECT_TRUE(ReadCheckpoint(files_, path));
+    const auto contents = Contents(path);
+    const bool is_listed = contents.at("HOLDFAST").contains("separate-strings");
+    EXPECT_EQ(contents.contains("STRINGS"), is_listed);
+    return is_listed;
+  }
+
+  const Folder folder_;
+  const std::string path_ = folder_ / "a.aof.1.checkpoint";
+  aof::PosixFileSystem files_;
+  SeededRandom random_{7};
+  DataSet data_;
+  std::unique_ptr<LiveTier> tier_ =
+      *LiveTier::Open({.directory = folder_ / "tier", .checkpoint = {}});
+};
+
+TEST_F(SeparateStringsFeatureTest, IsListedOnlyIfTheTierHasSuchStrings) {
+  LandStrings(1, 100);
+  Save(path_);
+  EXPECT_FALSE(ListsFeature(path_));
+  LandStrings(20, 8192);
+  Save(path_);
+  EXPECT_TRUE(ListsFeature(path_));
+}
+
+TEST_F(SeparateStringsFeatureTest, IsKeptByATierThatStartsFromTheCheckpoint) {
+  LandStrings(20, 8192);
+  Save(path_);
+  tier_.reset();
+  tier_ = *LiveTier::Open({.directory = folder_ / "tier", .checkpoint = path_});
+  const std::string second = folder_ / "a.aof.2.checkpoint";
+  Save(second);
+  EXPECT_TRUE(ListsFeature(second));
+}
+
+TEST_F(SeparateStringsFeatureTest, IsKeptByRepairs) {
+  LandStrings(20, 8192);
+  Save(path_);
+  for (const std::string_view lost : {kStringsFile, std::string_view("HOLDFAST")}) {
+    ASSERT_TRUE(fs::remove(aof::JoinPath(path_, lost)));
+    EXPECT_FALSE(ReadCheckpoint(files_, path_));
+    ASSERT_TRUE(RestoreFiles(files_, path_, PlanRestoration(files_, path_).files));
+    EXPECT_TRUE(ListsFeature(path_)) << lost;
+  }
+  ASSERT_TRUE(RemoveHotList(files_, path_));
+  EXPECT_TRUE(ListsFeature(path_));
+  ASSERT_TRUE(SealCheckpoint(files_, path_, MetadataOf(data_)));  // A salvage seals it again.
+  EXPECT_TRUE(ListsFeature(path_));
 }
 
 TEST(CheckpointFormatTest, EveryChangedByteIsFound) {

@@ -66,6 +66,8 @@ std::vector<std::pair<ColdHeader, std::string>> Samples() {
   add({.expiry_ms = 0}, std::string(127, 'a'));
   add({.expiry_ms = INT64_MAX}, std::string(128, 'a'));
   add({.rank = 3, .expiry_ms = 1'700'000'000'000}, std::string(kInlineBytes, 'b'));
+  add({.value_id = 1, .payload_bytes = 4096}, "");
+  add({.value_id = 1, .payload_bytes = kInlineBytes}, "");
   add({.value_id = 1, .payload_bytes = kInlineBytes + 1}, "");
   add({.expiry_ms = 5, .value_id = UINT64_MAX, .payload_bytes = uint64_t{1} << 40}, "");
   for (const ValueType type : {ValueType::kList, ValueType::kSet, ValueType::kSortedSet,

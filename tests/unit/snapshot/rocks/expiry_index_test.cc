@@ -112,7 +112,10 @@ TEST_F(ExpiryIndexTest, HintsThatStayDoNotBlockOthersAndAreRetriedRarely) {
 
 TEST_F(ExpiryIndexTest, StaleHintsAreRemovedAndThenNothingIsRead) {
   constexpr uint64_t kKeys = 1500;
-  for (UnixMs expiry_ms = 1000; expiry_ms <= 8000; expiry_ms += 1000) Put(0, kKeys, expiry_ms);
+  for (UnixMs expiry_ms = 1000; expiry_ms <= 8000; expiry_ms += 1000) {
+    Put(0, kKeys, expiry_ms);
+    ASSERT_TRUE(tier_->Flush());
+  }
   const uint64_t bytes = tier_->Layout().hint_bytes;
   ExpirySweep sweep(*tier_);
   const auto step = [&] { return sweep.Step([] { return ExpirySweep::Keys{kKeys, kKeys}; }); };

@@ -421,11 +421,12 @@ TEST_F(LiveTierDiskTest, AValueWhoseNamesCannotBeReadStays) {
   });
   ASSERT_TRUE(tier_->SweepValues(0, 100, nobody));
   EXPECT_TRUE(tier_->ReadValue(header));
+  EXPECT_EQ(tier_->ValuesFreed(), 0U);
 }
 
 TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
   const std::string name = NameOf(1);
-  const std::string value = SeededBytes(1, 1'000'000);
+  const std::string value = SeededBytes(1, kMostSeparateBytes + 1);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
   ASSERT_TRUE(tier_->Land({&write, 1}));
   ASSERT_TRUE(tier_->Compact());
@@ -443,35 +444,40 @@ TEST_F(LiveTierDiskTest, ALongValueThatCannotBeReadIsNotTakenForDamaged) {
 
 // Each value is in a table of its own, and there are too few tables for a compaction.
 TEST_F(LiveTierDiskTest, AReadOfALongValueTouchesOnlyItsOwnTable) {
-  const std::string value = SeededBytes(1, 70'000);
-  std::vector<ColdHeader> headers;
-  for (int i = 0; i < 4; ++i) {
-    const std::string name = NameOf(i);
-    const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
-    ASSERT_TRUE(tier_->Land({&write, 1}));
-    headers.push_back((*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header);
-  }
-  ASSERT_TRUE(tier_->Flush());
-  const std::thread::id reader = std::this_thread::get_id();
-  for (const ColdHeader& header : headers) {
-    std::set<std::string> tables;
-    disk_->Fail([&](DiskCall call, const std::string& path, uint64_t) {
-      if (call == DiskCall::kRead && std::this_thread::get_id() == reader) tables.insert(path);
-      return rocksdb::IOStatus::OK();
-    });
-    const auto read = tier_->ReadValue(header);
-    disk_->Heal();
-    ASSERT_TRUE(read) << read.error().message;
-    EXPECT_TRUE((*read)->view() == value);
-    EXPECT_EQ(tables.size(), 1U) << "value " << header.value_id;
+  for (const size_t size : {size_t{70'000}, kMostSeparateBytes + 1}) {
+    Open({});
+    const std::string value = SeededBytes(1, size);
+    std::vector<ColdHeader> headers;
+    for (int i = 0; i < 4; ++i) {
+      const std::string name = NameOf(i);
+      const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
+      ASSERT_TRUE(tier_->Land({&write, 1}));
+      headers.push_back((*tier_->Read({&write.key, 1}, ReadDepth::kHeader))[0]->header);
+    }
+    ASSERT_TRUE(tier_->Flush());
+    const std::thread::id reader = std::this_thread::get_id();
+    for (const ColdHeader& header : headers) {
+      std::set<std::string> tables;
+      disk_->Fail([&](DiskCall call, const std::string& path, uint64_t) {
+        if (call == DiskCall::kRead && std::this_thread::get_id() == reader) tables.insert(path);
+        return rocksdb::IOStatus::OK();
+      });
+      const auto read = tier_->ReadValue(header);
+      disk_->Heal();
+      ASSERT_TRUE(read) << read.error().message;
+      EXPECT_TRUE((*read)->view() == value);
+      EXPECT_EQ(tables.size(), 1U) << "value " << header.value_id;
+    }
   }
 }
 
-// The lengths lie around the end of a chunk and the end of a batch of lookups.
+// The lengths lie around the end of a chunk and the end of a batch of lookups. The first four
+// strings are separate, and the others lie in `chunks`.
 TEST_F(LiveTierDiskTest, ALongValueMustHaveTheLengthInItsHeader) {
   const std::string name = NameOf(1);
-  for (const size_t size : {2 * kChunkBytes, 8 * kChunkBytes - 1, 8 * kChunkBytes,
-                            8 * kChunkBytes + 1, 17 * kChunkBytes}) {
+  for (const size_t size :
+       {2 * kChunkBytes, 8 * kChunkBytes - 1, 8 * kChunkBytes, 8 * kChunkBytes + 1,
+        17 * kChunkBytes, 24 * kChunkBytes - 1, 24 * kChunkBytes, 24 * kChunkBytes + 1}) {
     const std::string value = SeededBytes(size, size);
     const ColdWrite write{.key = KeyOf(name), .header = {.size = size}, .payload = value};
     ASSERT_TRUE(tier_->Land({&write, 1}));
@@ -498,7 +504,7 @@ TEST_F(LiveTierDiskTest, TheSweepGoesOnBehindWhatItCannotRead) {
   std::vector<ColdHeader> headers;
   for (int i = 0; i < kValues; ++i) {
     const std::string name = NameOf(i);
-    const std::string value = SeededBytes(static_cast<uint64_t>(i), 100'000);
+    const std::string value = SeededBytes(static_cast<uint64_t>(i), kMostSeparateBytes + 1);
     const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
     ASSERT_TRUE(tier_->Land({&write, 1}));
     headers.push_back(header_of(name));
@@ -527,7 +533,7 @@ TEST_F(LiveTierDiskTest, WhatIsDeadLeavesTheDiskThoughACompactionFailed) {
   const std::string name = NameOf(1);
   const ColdWrite write{.key = KeyOf(name), .header = {.size = value.size()}, .payload = value};
   ASSERT_TRUE(tier_->Land({&write, 1}));
-  const std::string small = SeededBytes(2, 100'000);
+  const std::string small = SeededBytes(2, kMostSeparateBytes + 1);
   const std::string other = NameOf(2);
   const ColdWrite stays{.key = KeyOf(other), .header = {.size = small.size()}, .payload = small};
   ASSERT_TRUE(tier_->Land({&stays, 1}));
@@ -545,7 +551,7 @@ TEST_F(LiveTierDiskTest, WhatIsDeadLeavesTheDiskThoughACompactionFailed) {
   disk_->Heal();
   EXPECT_TRUE(Eventually([&] {
     tier_->CompactDead(true);
-    return tier_->Figures().disk_bytes < 1'000'000;
+    return tier_->Figures().disk_bytes < small.size() + 900'000;
   }));
 }
 

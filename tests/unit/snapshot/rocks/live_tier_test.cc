@@ -133,7 +133,10 @@ void ExpectEqual(LiveTier& tier, const Model& model, SpaceId spaces = 3) {
     ASSERT_EQ((*headers)[i].has_value(), expected != model.end());
     if (expected == model.end()) continue;
     EXPECT_EQ(Flat(*(*values)[i]), expected->second) << names[i].text;
-    EXPECT_EQ((*headers)[i]->header, (*values)[i]->header);
+    // A short string that is separate is returned as if its row held it.
+    ColdHeader header = (*headers)[i]->header;
+    if (IsShortAndSeparate(header)) header.value_id = 0;
+    EXPECT_EQ(header, (*values)[i]->header);
     EXPECT_TRUE((*headers)[i]->payload.empty() && !(*headers)[i]->block);
   }
 }
@@ -273,12 +276,12 @@ TEST(LiveTierTest, HintsNameWhatExpires) {
   EXPECT_EQ(fewer->size() + 3, all->size());
 }
 
-TEST(LiveTierTest, LongValuesAreSharedAndFreed) {
+void ExpectValuesSharedAndFreed(size_t payload_bytes, size_t other_bytes) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   SeededRandom random(6);
-  const std::string payload = Bytes(random, 1'000'003);
-  const std::string other = Bytes(random, kInlineBytes + 1);
+  const std::string payload = Bytes(random, payload_bytes);
+  const std::string other = Bytes(random, other_bytes);
   const auto put = [&](std::string_view name, ColdHeader header, std::string_view bytes) {
     const ColdWrite write{.key = {0, 5, name}, .header = header, .payload = bytes};
     return tier->Land({&write, 1}).has_value();
@@ -320,6 +323,9 @@ TEST(LiveTierTest, LongValuesAreSharedAndFreed) {
   const auto next = tier->SweepValues(0, 1, nothing_queued);
   EXPECT_EQ(next, renamed.value_id + 1);
   EXPECT_EQ(tier->SweepValues(*next, 5, nothing_queued), 0u);
+  EXPECT_EQ(tier->ValuesFreed(), 1U);
+  // A separate string that was freed can be read until its table is cleaned.
+  ASSERT_TRUE(payload_bytes > kMostSeparateBytes || tier->Compact());
   EXPECT_EQ(read("other")->block->view(), other);
   EXPECT_EQ((*tier->ReadLong(second, (*row)[0]->header))->payload, "short");
   ASSERT_TRUE(erase("second"));
@@ -334,6 +340,14 @@ TEST(LiveTierTest, LongValuesAreSharedAndFreed) {
   // Its number is not given to another.
   ASSERT_TRUE(put("fresh", {.size = other.size()}, other));
   EXPECT_GT(read("fresh")->header.value_id, renamed.value_id + 1);
+}
+
+TEST(LiveTierTest, LongValuesAreSharedAndFreed) {
+  ExpectValuesSharedAndFreed(2'000'003, kMostSeparateBytes + 1);
+}
+
+TEST(LiveTierTest, SeparateStringsAreSharedAndFreed) {
+  ExpectValuesSharedAndFreed(1'000'003, kInlineBytes + 1);
 }
 
 // Each byte of each table, one at a time, changed on the disk.
@@ -439,11 +453,11 @@ TEST(LiveTierTest, CountsFilesThatAreNotCompactedYet) {
 }
 
 // Its old value was freed while somebody waited to read it.
-TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
+void ExpectStringReadAsItsSuccessor(size_t bytes) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   const ColdKey key{0, 5, "k"};
-  const std::string text(100'000, 'x');
+  const std::string text(bytes, 'x');
   const ColdWrite string{.key = key, .header = {.size = text.size()}, .payload = text};
   ASSERT_TRUE(tier->Land({&string, 1}));
   const ColdHeader header = (*tier->Read({&key, 1}, ReadDepth::kRow))[0]->header;
@@ -454,10 +468,16 @@ TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
   ASSERT_TRUE(tier->Land({&list, 1}));
   EXPECT_EQ(tier->SweepValues(0, 100, [](uint64_t) { return false; }), 0u);
   EXPECT_EQ(tier->ValuesFreed(), 1u);
+  ASSERT_TRUE(bytes > kMostSeparateBytes || tier->Compact());
   const auto read = tier->ReadLong(key, header);
   ASSERT_TRUE(read && *read) << read.error().message;
   ASSERT_NE((*read)->collection, nullptr);
   EXPECT_EQ((*read)->collection->pages.items(), 300u);
+}
+
+TEST(LiveTierTest, AStringThatHasBecomeACollectionIsReadAsOne) {
+  ExpectStringReadAsItsSuccessor(100'000);
+  ExpectStringReadAsItsSuccessor(kMostSeparateBytes + 1);
 }
 
 // RocksDB's own compactions do not know that it is dead.
@@ -465,7 +485,7 @@ TEST(LiveTierTest, WhatWasFreedOrDroppedLeavesTheDisk) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   SeededRandom random(13);
-  const std::string payload = Bytes(random, 1'000'000);
+  const std::string payload = Bytes(random, kMostSeparateBytes + 1);
   const std::string small = Bytes(random, 1000);
   std::vector<ColdWrite> writes;
   for (uint64_t i = 0; i < 20; ++i)
@@ -481,7 +501,7 @@ TEST(LiveTierTest, WhatWasFreedOrDroppedLeavesTheDisk) {
   EXPECT_EQ(tier->Figures().compacted_bytes, 0u) << "nothing was dead yet";
   EXPECT_GT(tier->Figures().disk_bytes, before - 1'000'000);
   tier->CompactDead(false);
-  while (tier->Figures().disk_bytes > before - 19'000'000)
+  while (tier->Figures().disk_bytes > before - 19 * payload.size())
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   ASSERT_TRUE(tier->DropSpace(2));
   do {
@@ -495,7 +515,7 @@ TEST(LiveTierTest, ReplacedTablesOfLongValuesCallForOneCheckpoint) {
   const Folder folder;
   const auto tier = MustOpen(folder / "tier");
   SeededRandom random(14);
-  const std::string payload = Bytes(random, 1'000'000);
+  const std::string payload = Bytes(random, kMostSeparateBytes + 1);
   const auto look = [&] {
     tier->CompactDead(false);
     return tier->CheckpointIsStale();

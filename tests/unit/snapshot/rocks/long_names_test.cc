@@ -161,6 +161,7 @@ TEST_F(LongNamesTest, ThoseOfTheFirstVersionAreRead) {
   const auto rows = tier_->Read({&key, 1}, ReadDepth::kRow);
   ASSERT_TRUE(rows && (*rows)[0]);
   EXPECT_TRUE(tier_->ReadValue((*rows)[0]->header));
+  EXPECT_EQ(tier_->ValuesFreed(), 0U);
   Forget(name);
   Forget(name);
   EXPECT_TRUE(Hinted().empty());

@@ -227,7 +227,7 @@ void PieceTablesTest::RandomStep() {
     tables().MarkValues(first, first + 3);
     std::erase_if(live_, [&](const auto& entry) { return entry.second.value_id - first < 3; });
   } else if (choice < 18) {
-    ASSERT_TRUE(cleaner().Step(static_cast<Effort>(random_.Below(4)), now_));
+    ASSERT_TRUE(cleaner().Step(static_cast<Effort>(random_.Below(5)), now_));
   } else if (choice < 19) {
     ASSERT_TRUE(cleaner().Run(Effort::kRoom));
   } else {
@@ -411,7 +411,7 @@ TEST_F(PieceTablesTest, TooManyTablesCongestTheTierUntilTheyAreMerged) {
 TEST_F(PieceTablesTest, ASlowSweepCongestsTheTier) {
   cleaner().NoteSweepBegun();
   EXPECT_FALSE(cleaner().Congested());
-  database_->piece_bytes_landed += uint64_t{1} << 30;
+  database_->piece_and_string_bytes_landed += uint64_t{1} << 30;
   EXPECT_TRUE(cleaner().Congested());
   cleaner().NoteSweepEnded();
   EXPECT_FALSE(cleaner().Congested());

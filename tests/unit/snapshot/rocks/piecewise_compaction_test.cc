@@ -72,11 +72,11 @@ class PiecewiseCompactionTest : public testing::Test {
     }));
     return most;
   }
-  void ExpectSmallSteps(uint64_t keys, size_t bytes) {
-    // No step is smaller than a table, and RocksDB 9 may put one that lands into the bottom level.
-    constexpr uint64_t kTables = kLandingsBelowLevelZero > 0 ? 8 : 1;
-    for (uint64_t i = 0; i < kTables; ++i)
-      PutRange(keys * i / kTables, keys * (i + 1) / kTables, bytes, memtable::kNoExpiry);
+  // No step is smaller than a table, and RocksDB 9 may put one that lands into the bottom level.
+  void ExpectSmallSteps(uint64_t keys, size_t bytes,
+                        uint64_t tables = kLandingsBelowLevelZero > 0 ? 8 : 1) {
+    for (uint64_t i = 0; i < tables; ++i)
+      PutRange(keys * i / tables, keys * (i + 1) / tables, bytes, memtable::kNoExpiry);
     {
       PiecewiseCompaction first(*tier_);
       Finish(first);
@@ -104,18 +104,23 @@ class PiecewiseCompactionTest : public testing::Test {
   std::unique_ptr<LiveTier> tier_;
 };
 
-TEST_F(PiecewiseCompactionTest, RowsAreRewrittenInSmallSteps) { ExpectSmallSteps(1000, 8000); }
+TEST_F(PiecewiseCompactionTest, RowsAreRewrittenInSmallSteps) { ExpectSmallSteps(2000, 4000); }
 
 TEST_F(PiecewiseCompactionTest, LongValuesAreRewrittenInSmallSteps) {
-  ExpectSmallSteps(100, 90'000);
+  ExpectSmallSteps(16, kMostSeparateBytes + 1);
+}
+
+// A piece table is always rewritten as a whole.
+TEST_F(PiecewiseCompactionTest, SeparateStringsAreRewrittenInSmallSteps) {
+  ExpectSmallSteps(100, 90'000, /*tables=*/10);
 }
 
 // The tables of the staging level that only mark the ends of bottom tables overlap none of those.
 TEST_F(PiecewiseCompactionTest, TablesWithoutChangesAreNotRewritten) {
-  constexpr uint64_t kKeys = 40;
-  constexpr size_t kBytes = 90'000;
-  for (uint64_t from = 0; from < kKeys; from += 5)
-    PutRange(from, from + 5, kBytes, memtable::kNoExpiry);
+  constexpr uint64_t kKeys = 16;
+  constexpr size_t kBytes = kMostSeparateBytes + 1;
+  for (uint64_t from = 0; from < kKeys; from += 2)
+    PutRange(from, from + 2, kBytes, memtable::kNoExpiry);
   {
     PiecewiseCompaction first(*tier_);
     Finish(first);

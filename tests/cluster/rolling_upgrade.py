@@ -23,7 +23,9 @@ from harness.workload import DONE, REFUSED, UNKNOWN, Load, expect_filled, fill
 from settings_cases import expect_login, upgrade as raise_level
 
 VALUE_BYTES = 16 << 10
-OLDEST_VERSION = (0, 3)  # It supports only level 1 and cannot read the snapshots of later versions.
+OLDEST_VERSION = (0, 3)  # It supports only level 1.
+# These versions log this text when they refuse a snapshot that has strings of VALUE_BYTES.
+SNAPSHOT_REFUSALS = {(0, 3): "format version 3", (0, 4): "feature 'separate-strings'"}
 
 
 class Upgrade:
@@ -33,6 +35,7 @@ class Upgrade:
         self.options, self.folder = options, folder
         self.old, self.new = os.path.abspath(options.old_server), options.server
         self.is_from_oldest = version_of(self.old) == OLDEST_VERSION
+        self.snapshot_refusal = SNAPSHOT_REFUSALS.get(version_of(self.old))
         self.maxmemory = "%dmb" % options.maxmemory_mb
         self.addresses = []  # The clients connect to these.
         self.load = Load(self.addresses, rate=options.rate)
@@ -110,15 +113,15 @@ def case_cluster_as_leaders(upgrade):
     upgrade_cluster(upgrade, leader_first=True)
 
 
-def expect_snapshot_refused(old, leader, began):
-    wait_for("the old node tries again", lambda: old.log().count("format version 3") > 1)
-    tries = old.log().count("format version 3")
+def expect_snapshot_refused(old, leader, began, refusal):
+    wait_for("the old node tries again", lambda: old.log().count(refusal) > 1)
+    tries = old.log().count(refusal)
     expect("it pauses between its %d tries" % tries, tries <= time.monotonic() - began)
     expect("the leader's log asks once", leader.log().count("until you upgrade it") == 1)
 
 
 def case_cluster_with_an_old_node_that_falls_behind(upgrade):
-    """Version 0.3.0 must be upgraded before it can catch up. Later versions load the snapshot."""
+    """A version that cannot read the snapshot must be upgraded before it can catch up."""
     flags = ["--maxmemory", upgrade.maxmemory, "--cluster-log-retention", "1mb"]
     with Cluster(upgrade.old, upgrade.folder, flags=flags, names=3) as cluster:
         old = cluster.nodes[-1]
@@ -146,10 +149,10 @@ def case_cluster_with_an_old_node_that_falls_behind(upgrade):
                 return leader.info()["raft_first_index"] > first_index
             wait_for("the leader has cut its log", has_cut_log)
             old.start()
-            if upgrade.is_from_oldest:
+            if upgrade.snapshot_refusal:
                 began = time.monotonic()
                 wait_for("the status asks for an upgrade", asks_for_upgrade)
-                expect_snapshot_refused(old, leader, began)
+                expect_snapshot_refused(old, leader, began, upgrade.snapshot_refusal)
             else:
                 last_index = leader.info()["raft_last_index"]
                 wait_for("the old node catches up",

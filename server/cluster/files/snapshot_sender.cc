@@ -11,6 +11,8 @@
 #include "server/cluster/files/node_files.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
+#include "snapshot/checkpoint/strings_file.h"
+#include "snapshot/checkpoint/text_file.h"
 #include "snapshot/format/dictionary_file.h"
 
 namespace holdfast::cluster {
@@ -45,9 +47,12 @@ class SnapshotSender::OpenCheckpoint {
   explicit OpenCheckpoint(ListedCheckpoint listed) : listed_(std::move(listed)) {}
 
   uint64_t index() const { return IndexOfCut(listed_.metadata.cut_frame); }
-  bool ListsFeatures() const {
-    return snapshot::VersionOfCheckpoint(listed_.metadata_bytes) >=
-           snapshot::kFirstVersionWithFeatures;
+  CheckpointGeneration Generation() const {
+    if (snapshot::VersionOfCheckpoint(listed_.metadata_bytes) < snapshot::kFirstVersionWithFeatures)
+      return CheckpointGeneration::kWithoutFeatures;
+    return snapshot::ListsTextFile(listed_.metadata, snapshot::kStringsFile)
+               ? CheckpointGeneration::kSeparateStrings
+               : CheckpointGeneration::kWithFeatures;
   }
 
   // Fills in the rest of a chunk that has its file and offset.
@@ -153,12 +158,10 @@ std::optional<uint64_t> SnapshotSender::OldestIndex() const {
   return oldest;
 }
 
-std::vector<NodeId> SnapshotSender::PeersAskingForFeatures() const {
-  std::vector<NodeId> peers;
-  for (const auto& [peer, reader] : readers_) {
-    if (reader.checkpoint->ListsFeatures()) peers.push_back(peer);
-  }
-  return peers;
+std::map<NodeId, CheckpointGeneration> SnapshotSender::RequestedGenerations() const {
+  std::map<NodeId, CheckpointGeneration> generations;
+  for (const auto& [peer, reader] : readers_) generations[peer] = reader.checkpoint->Generation();
+  return generations;
 }
 
 }  // namespace holdfast::cluster

@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "engine/core/core.h"
 #include "holdfast/result.h"
@@ -33,8 +32,8 @@ class SnapshotSender {
   void CloseIdle();
   // The index of the oldest open checkpoint.
   std::optional<uint64_t> OldestIndex() const;
-  // The peers whose open checkpoint lists features.
-  std::vector<NodeId> PeersAskingForFeatures() const;
+  // The generation of each peer's open checkpoint.
+  std::map<NodeId, CheckpointGeneration> RequestedGenerations() const;
 
  private:
   class OpenCheckpoint;

@@ -1,12 +1,11 @@
 #include "server/cluster/files/snapshot_transfer.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "engine/support/mutex.h"
 #include "holdfast/start_thread.h"
@@ -65,9 +64,11 @@ class TransferThread final : public SnapshotTransfer {
     return oldest_sent_index_;
   }
 
-  bool AsksForFeatures(NodeId peer) const override {
+  std::optional<CheckpointGeneration> RequestedGeneration(NodeId peer) const override {
     const MutexLock lock(mutex_);
-    return std::ranges::find(asking_for_features_, peer) != asking_for_features_.end();
+    const auto found = requested_generations_.find(peer);
+    if (found == requested_generations_.end()) return std::nullopt;
+    return found->second;
   }
 
  private:
@@ -121,7 +122,7 @@ class TransferThread final : public SnapshotTransfer {
     const MutexLock lock(mutex_);
     progress_ = receiver_.Progress();
     oldest_sent_index_ = sender_.OldestIndex();
-    asking_for_features_ = sender_.PeersAskingForFeatures();
+    requested_generations_ = sender_.RequestedGenerations();
   }
 
   // Only the thread uses these three.
@@ -135,7 +136,7 @@ class TransferThread final : public SnapshotTransfer {
   bool is_stopping_ HF_GUARDED_BY(mutex_) = false;
   TransferProgress progress_ HF_GUARDED_BY(mutex_);
   std::optional<uint64_t> oldest_sent_index_ HF_GUARDED_BY(mutex_);
-  std::vector<NodeId> asking_for_features_ HF_GUARDED_BY(mutex_);
+  std::map<NodeId, CheckpointGeneration> requested_generations_ HF_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

@@ -48,8 +48,8 @@ class SnapshotTransfer {
   // The index of the oldest snapshot that a peer is fetching, or has fetched within the last
   // minute. That peer is going to need the log from there on.
   virtual std::optional<uint64_t> OldestSentIndex() const = 0;
-  // Whether the snapshot that this peer has asked for within the last minute lists features.
-  virtual bool AsksForFeatures(NodeId peer) const = 0;
+  // The generation of the snapshot that this peer has asked for within the last minute, if any.
+  virtual std::optional<CheckpointGeneration> RequestedGeneration(NodeId peer) const = 0;
 };
 
 }  // namespace holdfast::cluster

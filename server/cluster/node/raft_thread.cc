@@ -335,8 +335,9 @@ void RaftThread::OnChunkRequest(NodeId from, ChunkRequest request) {
 // Such a follower reads the snapshot's metadata, logs why it refuses it, and asks again after some
 // seconds. It never asks for the other files.
 bool RaftThread::NeedsUpgrade(NodeId peer) const {
-  return replica_ != nullptr && replica_->LacksCheckpointFeatures(peer) &&
-         transfer_->AsksForFeatures(peer);
+  if (replica_ == nullptr) return false;
+  const std::optional<CheckpointGeneration> requested = transfer_->RequestedGeneration(peer);
+  return requested && replica_->CannotRead(peer, *requested);
 }
 
 void RaftThread::FetchSnapshot(NodeId from, const LogPoint& snapshot) {

@@ -41,8 +41,8 @@ struct Health {
 struct FollowerCondition {
   Impairment impairment = Impairment::kNone;
   bool forces_transfer = false;  // The follower's request for the leadership is a forced one.
-  // Version 0.3.0 lacks this flag, and refuses the checkpoints that list features.
-  bool lacks_checkpoint_features = false;
+  // The follower refuses the checkpoints of later generations.
+  CheckpointGeneration checkpoint_generation = CheckpointGeneration::kNewest;
   bool wants_snapshot = false;
   bool wants_newer_snapshot = false;  // The follower's log begins after the one that was offered.
   uint64_t data_room = UINT64_MAX;    // It is rounded down to a power of two when it is sent.
@@ -57,6 +57,7 @@ inline constexpr uint64_t kReadsCheckpointFeaturesBit = 0x200;
 inline constexpr uint64_t kWantsSnapshotBit = 0x400;
 inline constexpr uint64_t kWantsNewerSnapshotBit = 0x800;
 inline constexpr uint64_t kDiskIsFullBit = 0x1000;
+inline constexpr uint64_t kReadsSeparateStringsBit = 0x2000;
 // These bits are 0 if the room is not limited, and otherwise one more than its number of bits.
 inline constexpr int kDataRoomShift = 16;
 inline constexpr uint64_t kDataRoomBits = 0x3f;
@@ -70,16 +71,27 @@ inline uint64_t DecodeDataRoom(uint64_t code) {
   return code == 0 ? UINT64_MAX : (uint64_t{1} << (code - 1)) / 2;
 }
 
+// A node also sets the bits of the earlier generations, because an older leader knows only those.
+inline uint64_t EncodeCheckpointGeneration(CheckpointGeneration generation) {
+  return (generation >= CheckpointGeneration::kWithFeatures ? kReadsCheckpointFeaturesBit : 0) |
+         (generation >= CheckpointGeneration::kSeparateStrings ? kReadsSeparateStringsBit : 0);
+}
+
+inline CheckpointGeneration DecodeCheckpointGeneration(uint64_t bits) {
+  if ((bits & kReadsCheckpointFeaturesBit) == 0) return CheckpointGeneration::kWithoutFeatures;
+  if ((bits & kReadsSeparateStringsBit) == 0) return CheckpointGeneration::kWithFeatures;
+  return CheckpointGeneration::kSeparateStrings;
+}
+
 inline void AddCondition(FollowerReport& report, const FollowerCondition& condition) {
   if (report.snapshot_total_bytes != 0) return;
-  report.snapshot_done_bytes =
-      static_cast<uint64_t>(condition.impairment) |
-      (condition.forces_transfer ? kForcesTransferBit : 0) |
-      (condition.lacks_checkpoint_features ? 0 : kReadsCheckpointFeaturesBit) |
-      (condition.wants_snapshot ? kWantsSnapshotBit : 0) |
-      (condition.wants_newer_snapshot ? kWantsNewerSnapshotBit : 0) |
-      (condition.disk_is_full ? kDiskIsFullBit : 0) |
-      (EncodeDataRoom(condition.data_room) << kDataRoomShift);
+  report.snapshot_done_bytes = static_cast<uint64_t>(condition.impairment) |
+                               (condition.forces_transfer ? kForcesTransferBit : 0) |
+                               EncodeCheckpointGeneration(condition.checkpoint_generation) |
+                               (condition.wants_snapshot ? kWantsSnapshotBit : 0) |
+                               (condition.wants_newer_snapshot ? kWantsNewerSnapshotBit : 0) |
+                               (condition.disk_is_full ? kDiskIsFullBit : 0) |
+                               (EncodeDataRoom(condition.data_room) << kDataRoomShift);
 }
 
 // Removes the condition from the report, and returns it.
@@ -90,7 +102,7 @@ inline FollowerCondition TakeCondition(FollowerReport& report) {
   constexpr auto kWorst = static_cast<uint64_t>(Impairment::kStalled);
   return {.impairment = static_cast<Impairment>(std::min(bits & kImpairmentBits, kWorst)),
           .forces_transfer = (bits & kForcesTransferBit) != 0,
-          .lacks_checkpoint_features = (bits & kReadsCheckpointFeaturesBit) == 0,
+          .checkpoint_generation = DecodeCheckpointGeneration(bits),
           .wants_snapshot = (bits & kWantsSnapshotBit) != 0,
           .wants_newer_snapshot = (bits & kWantsNewerSnapshotBit) != 0,
           .data_room = DecodeDataRoom((bits >> kDataRoomShift) & kDataRoomBits),

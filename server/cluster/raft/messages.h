@@ -67,6 +67,16 @@ struct ProbeResult {
   uint64_t promised_ms = 0;  // The follower helps to elect no other leader for this long.
 };
 
+// Each release that added features to checkpoints begins a generation. A node reads the checkpoints
+// of its own generation and of all earlier ones. A checkpoint belongs to the earliest generation
+// that can read it.
+enum class CheckpointGeneration : uint8_t {
+  kWithoutFeatures,  // Version 0.3.0 refuses every checkpoint that lists features.
+  kWithFeatures,     // Version 0.4.0 does not know the feature `separate-strings`.
+  kSeparateStrings,
+  kNewest = kSeparateStrings,
+};
+
 // Followers send this periodically. It also carries a FollowerCondition (health.h).
 struct FollowerReport {
   uint64_t term = 0;

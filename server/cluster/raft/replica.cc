@@ -484,8 +484,9 @@ int64_t Replica::NextTurnMs() const {
   return leadership_ ? std::min(next_ms, leadership_->NextTurnMs()) : next_ms;
 }
 
-bool Replica::LacksCheckpointFeatures(NodeId follower) const {
-  return leadership_ && leadership_->roster().Of(follower).condition.lacks_checkpoint_features;
+bool Replica::CannotRead(NodeId follower, CheckpointGeneration generation) const {
+  return leadership_ &&
+         leadership_->roster().Of(follower).condition.checkpoint_generation < generation;
 }
 
 void Replica::Describe(commands::ClusterView& view) const {

@@ -93,8 +93,8 @@ class Replica {
   Requests& requests() { return requests_; }
   // Fills in what the replica knows.
   void Describe(commands::ClusterView& view) const;
-  // Whether this node leads, and that follower cannot read a checkpoint that lists features.
-  bool LacksCheckpointFeatures(NodeId follower) const;
+  // Whether this node leads, and that follower cannot read the checkpoints of that generation.
+  bool CannotRead(NodeId follower, CheckpointGeneration generation) const;
 
  private:
   Replica(ReplicaOptions options, std::shared_ptr<RaftLog> log,

@@ -38,7 +38,10 @@
 #include "server/cluster/files/snapshot_sender.h"
 #include "server/cluster/files/snapshot_transfer.h"
 #include "server/cluster/log/vote_file.h"
+#include "server/cluster/raft/health.h"
 #include "snapshot/checkpoint/checkpoint_reader.h"
+#include "snapshot/checkpoint/strings_file.h"
+#include "snapshot/checkpoint/text_file.h"
 #include "tests/sim/eventually.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/sim/test_size.h"
@@ -1056,6 +1059,42 @@ TEST_F(SnapshotTransferTest, WrongChunksAndRequestsAreRefused) {
   EXPECT_THAT(received_, testing::ElementsAre(10));
 }
 
+TEST_F(SnapshotTransferTest, TheSenderKnowsTheGenerationThatEachPeerAsksFor) {
+  using testing::Pair;
+  constexpr NodeId kThird = 0x33;
+  EXPECT_NE(sender_->Answer(kThird, {10, "HOLDFAST", 0}).checkpoint_id, 0U);
+  leader_.SnapshotAt(20);
+  const ListedCheckpoint newest = leader_.Newest();
+  Must(snapshot::PutTextFile(leader_.files, newest.path, snapshot::kStringsFile, "marker"));
+  Must(snapshot::SealCheckpoint(leader_.files, newest.path, newest.metadata));
+  Offer(20);
+  Pump();
+  EXPECT_THAT(sender_->RequestedGenerations(),
+              testing::ElementsAre(Pair(kSecond, CheckpointGeneration::kSeparateStrings),
+                                   Pair(kThird, CheckpointGeneration::kWithFeatures)));
+  ASSERT_THAT(received_, testing::ElementsAre(20)) << follower_.logger.lines();
+  Must(InstallCheckpoint(follower_.parts, BaseAt(20, 3)));
+  EXPECT_TRUE(follower_.Newest().metadata_bytes.contains(snapshot::kSeparateStringsFeature));
+  Wait(SnapshotSender::kIdleMs);
+  EXPECT_TRUE(sender_->RequestedGenerations().empty());
+}
+
+TEST(CheckpointGenerationTest, TheReportsOfEachReleaseAreUnderstood) {
+  const auto generation_of = [](FollowerReport report) {
+    return TakeCondition(report).checkpoint_generation;
+  };
+  // These are the reports of healthy nodes of versions 0.3.0 and 0.4.0.
+  EXPECT_EQ(generation_of({.snapshot_done_bytes = 0}), CheckpointGeneration::kWithoutFeatures);
+  EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200}), CheckpointGeneration::kWithFeatures);
+  FollowerReport own;
+  AddCondition(own, {});
+  EXPECT_EQ(own.snapshot_done_bytes, 0x2200U);  // A leader of version 0.4.0 looks for 0x200.
+  EXPECT_EQ(generation_of(own), CheckpointGeneration::kNewest);
+  // A node that is receiving the files of a snapshot has accepted its metadata.
+  EXPECT_EQ(generation_of({.snapshot_done_bytes = 0x200, .snapshot_total_bytes = 0x400}),
+            CheckpointGeneration::kNewest);
+}
+
 TEST_F(SnapshotTransferTest, RunsOnItsThreads) {
   std::unique_ptr<SnapshotTransfer> receiving;
   std::atomic<bool> received = false;
@@ -1072,6 +1111,8 @@ TEST_F(SnapshotTransferTest, RunsOnItsThreads) {
   ASSERT_TRUE(sim::Eventually([&] { return received.load(); }));
   EXPECT_GT(receiving->Progress().done_bytes, 3 * kSnapshotChunkBytes);
   EXPECT_EQ(sending->OldestSentIndex(), 10U);
+  EXPECT_EQ(sending->RequestedGeneration(kSecond), CheckpointGeneration::kWithFeatures);
+  EXPECT_EQ(sending->RequestedGeneration(kFirst), std::nullopt);
   receiving->Resume();
   EXPECT_TRUE(sim::Eventually([&] { return receiving->Progress().total_bytes == 0; }));
 }

@@ -31,11 +31,12 @@ bool MayBeLostKey(const TableRepair& repair, std::string_view key) {
 }
 
 // A wrong filter would let a lost key pass for absent, so it must accept the keys that survive.
-std::string TrustedFilterOf(TableSource& source) {
+std::string TrustedFilterOf(TableSource& source, std::string spare_filter) {
   const std::optional<BlockPlace>& place = source.survey.layout.filter;
-  if (!place) return {};
-  std::string filter =
-      UnpackBlock(source.bytes->Read(place->at, place->stored_bytes())).value_or("");
+  std::string filter = std::move(spare_filter);
+  if (filter.empty() && place)
+    filter = UnpackBlock(source.bytes->Read(place->at, place->stored_bytes())).value_or("");
+  if (filter.empty()) return {};
   bool passes = true;
   for (const IntactBlock& block : source.survey.blocks) {
     ReadDataBlock(*source.bytes, block.place, [&](std::string_view key, std::string_view) {
@@ -108,10 +109,10 @@ std::vector<LostSpan> SpansOfGaps(const std::vector<TableGap>& gaps) {
   return spans;
 }
 
-void DescribeLostRows(TableSource& source, TableRepair& repair) {
+void DescribeLostRows(TableSource& source, std::string spare_filter, TableRepair& repair) {
   constexpr int kMostBlocksWithFlips = 64;
   HF_CHECK(repair.family == kRows && !repair.spans.empty());
-  repair.filter = TrustedFilterOf(source);
+  repair.filter = TrustedFilterOf(source, std::move(spare_filter));
   int blocks = 0;
   for (const TableGap& gap : source.survey.gaps) {
     for (const BlockPlace& place : gap.blocks) {

@@ -17,8 +17,9 @@ namespace holdfast::snapshot {
 // Neighbouring gaps become one span.
 std::vector<LostSpan> SpansOfGaps(const std::vector<TableGap>& gaps);
 
-// Sets the filter and the guessed keys of a repair of rows, which has its spans.
-void DescribeLostRows(TableSource& source, TableRepair& repair);
+// Sets the filter and the guessed keys of a repair of rows, which has its spans. The spare filter
+// stands in for the table's own, and may be empty.
+void DescribeLostRows(TableSource& source, std::string spare_filter, TableRepair& repair);
 
 // See TableRepairs::NewerKeys. No file of the listed tables may be deleted meanwhile.
 // Damage in a newer table is skipped, so the keys that it affects stay lost.

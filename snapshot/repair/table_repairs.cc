@@ -19,6 +19,7 @@
 #include "snapshot/repair/table_losses.h"
 #include "snapshot/repair/table_source.h"
 #include "snapshot/rocks/known_references.h"
+#include "snapshot/sstable/spare_filters.h"
 #include "snapshot/sstable/table_pauses.h"
 #include "snapshot/sstable/table_switch.h"
 
@@ -118,7 +119,8 @@ TableRepairs::TableRepairs(Tier tier, const LiveTierOptions& options,
       checkpoint_(options.checkpoint),
       patience_(options.probe_patience),
       files_(std::make_shared<TableSwitch>(disk, options.directory)),
-      pauses_(std::make_shared<TablePauses>()) {}
+      pauses_(std::make_shared<TablePauses>()),
+      spare_filters_(std::make_shared<SpareFilters>(files_)) {}
 
 TableRepairs::~TableRepairs() {
   if (prepared_) RemoveCopy(prepared_->repair.name);
@@ -129,6 +131,18 @@ std::shared_ptr<rocksdb::FileSystem> TableRepairs::FileSystemForRocks() const {
 }
 
 std::shared_ptr<rocksdb::EventListener> TableRepairs::Listener() const { return pauses_; }
+
+std::shared_ptr<rocksdb::EventListener> TableRepairs::SpareFilterListener() const {
+  return spare_filters_;
+}
+
+void TableRepairs::LoadSpareFilters() {
+  if (!checkpoint_.empty()) spare_filters_->Load(checkpoint_, ListTables(*tier_.rocks.db));
+}
+
+void TableRepairs::SaveSpareFilters(const std::string& checkpoint) const {
+  spare_filters_->Save(*tier_.rocks.env, checkpoint, ListTables(*tier_.rocks.db));
+}
 
 void TableRepairs::Suspect(const Error& error) { tier_.rocks.errors->Suspect(error); }
 
@@ -283,7 +297,12 @@ Result<TableRepairs::Prepared> TableRepairs::WriteCopy(const TableFacts& table,
     HF_CHECK(!source.survey.gaps.empty());
     repair.spans = SpansOfGaps(source.survey.gaps);
     repair.spans_may_have_intact_keys = !source.survey.layout.index;
-    if (table.family == kRows) DescribeLostRows(source, repair);
+    // The spare filter accepts the keys that an earlier repair has lost. With an intact index they
+    // could be counted in the place of the keys that are lost now.
+    const bool may_use_spare = repair.spans_may_have_intact_keys ||
+                               !source.survey.layout.properties.contains(kRepairsProperty);
+    if (table.family == kRows)
+      DescribeLostRows(source, may_use_spare ? spare_filters_->Find(table) : std::string(), repair);
     if (plan.lost_values) repair.value_ids = *plan.lost_values;
     prepared.lacks_value_ids = table.family ? table.family == kChunks : !plan.lost_values;
   }
@@ -376,6 +395,7 @@ Status TableRepairs::RepairBeforeOpening(bool has_failed) {
   const Result<std::vector<TableFacts>> tables = ListClosedTables(tier_);
   files_->SetRefusesTables(false);
   if (!tables) return std::unexpected(tables.error());
+  spare_filters_->Load(checkpoint_, *tables);
   for (const TableFacts& table : *tables) {
     const auto bytes = TableBytes::Open(files_->disk(), files_->PathOf(table.name));
     const bool is_intact = ReadTableLayout(*bytes, table).damage.empty();

@@ -30,6 +30,7 @@ namespace holdfast::snapshot {
 class KnownReferences;
 class MergeMode;
 class PieceFamily;
+class SpareFilters;
 class TablePauses;
 class TableSwitch;
 struct LiveTierOptions;
@@ -99,9 +100,13 @@ class TableRepairs {
   // keep their own links to it. After an error, Install or Prepare may be called again.
   Status Install(const TableRepair& repair, const std::string& aside_directory);
 
-  // The rest is for TierDatabase::Open and the scrub.
+  // The rest is for TierDatabase::Open, checkpoints and the scrub.
   std::shared_ptr<rocksdb::FileSystem> FileSystemForRocks() const;
   std::shared_ptr<rocksdb::EventListener> Listener() const;
+  std::shared_ptr<rocksdb::EventListener> SpareFilterListener() const;
+  // The first is called once RocksDB is open, and the second once it has linked a checkpoint.
+  void LoadSpareFilters();
+  void SaveSpareFilters(const std::string& checkpoint) const;
   const TableSwitch& files() const { return *files_; }
   // Before RocksDB opens the tier, this replaces the tables that it could not open. Unless an
   // attempt `has_failed`, it does so only if a footer is damaged. Prepare returns them first.
@@ -141,6 +146,7 @@ class TableRepairs {
   const std::chrono::milliseconds patience_;
   const std::shared_ptr<TableSwitch> files_;
   const std::shared_ptr<TablePauses> pauses_;
+  const std::shared_ptr<SpareFilters> spare_filters_;
   std::deque<Prepared> from_opening_;
   std::optional<Prepared> prepared_;
   std::map<std::string, Waiting> waiting_;

@@ -280,6 +280,7 @@ Status LiveTier::Checkpoint(const std::string& path) {
   // No flush: it would begin by waiting until compactions have merged most new files.
   HF_TRY_STATUS(FromRocks(checkpoint->CreateCheckpoint(path, UINT64_MAX),
                           fmt::format("creating a checkpoint in {}", path)));
+  database_->repairs->SaveSpareFilters(path);
   return database_->codec->WriteDictionaries(*database_->env, path);
 }
 

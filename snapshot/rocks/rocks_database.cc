@@ -262,6 +262,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   database->options.listeners = {LowersCompactions(), database->errors, database->row_compression,
                                  database->index_memory};
   database->options.listeners.push_back(database->repairs->Listener());
+  database->options.listeners.push_back(database->repairs->SpareFilterListener());
   database->piece_family =
       std::make_unique<PieceFamily>(database->options, database->codec->pieces());
   database->piece_family->tables().SetMemoryLimit(options.memory_limit);
@@ -279,6 +280,7 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::TryOpen(const LiveTierOption
   // The next attempt finds the damaged tables without reading all data, as Opened would.
   if (options.repairs_tables && !has_failed) HF_TRY_STATUS(FromRocks(status, options.directory));
   HF_TRY_STATUS(database->Opened(status, opened, handles));
+  database->repairs->LoadSpareFilters();
   database->row_compression->Attach(*database->db, database->family(kRows));
   database->full_compaction = std::make_unique<FullCompaction>(*database->db, database->families);
   database->FindNextValueId();

@@ -13,6 +13,8 @@
 #include "snapshot/format/key_filter.h"
 #include "snapshot/pieces/piece_cleaner.h"
 #include "snapshot/repair/hint_restoration.h"
+#include "snapshot/sstable/spare_filters.h"
+#include "snapshot/sstable/table_switch.h"
 #include "tests/sim/eventually.h"
 #include "tests/sim/test_size.h"
 #include "tests/unit/snapshot/rocks/table_damage.h"
@@ -392,6 +394,48 @@ TEST_F(TableRepairsTest, TheFilterAndTheNewerKeysTellLostKeysFromOthers) {
   const auto passes = [&](const auto& entry) { return FilterMayHave(repair.filter, entry.first); };
   EXPECT_TRUE(std::ranges::all_of(entries_, passes));
   EXPECT_LT(std::ranges::count_if(MakeEntries(kRows, 2200), passes), 210);
+}
+
+TEST_F(TableRepairsTest, ASmallTableThatIsZeroedKeepsItsFilter) {
+  MakeTable(kRows, 20);
+  repairs().SaveSpareFilters(intact_checkpoint_);
+  const Entries others = MakeEntries(kRows, 2000);
+  const auto expect_bounded = [&](const Outcome& outcome) {
+    ExpectReported(outcome.repair, outcome.lost);
+    EXPECT_EQ(outcome.lost.size(), entries_.size());
+    const auto passes = [&](const auto& entry) {
+      return FilterMayHave(outcome.repair.filter, entry.first);
+    };
+    EXPECT_LT(std::ranges::count_if(others, passes), 60);
+  };
+  const Damage zero = [&](const std::string& path) {
+    Overwrite(path, 0, std::string(original_.size(), '\0'));
+  };
+  zero(PathOf(table_));
+  expect_bounded(Repair());
+  expect_bounded(Try(zero, /*while_open=*/false));
+  // Without the file, only a tier that has seen the intact table has a copy.
+  ASSERT_TRUE(std::filesystem::remove(intact_checkpoint_ + '/' + kSpareFiltersFile));
+  expect_bounded(Try(zero, /*while_open=*/true));
+  EXPECT_EQ(Try(zero, /*while_open=*/false).repair.filter, "");
+}
+
+TEST_F(TableRepairsTest, ASpareFilterThatIsDamagedOrOfAnotherTableIsNotUsed) {
+  MakeTable(kRows, 20);
+  repairs().SaveSpareFilters(intact_checkpoint_);
+  Overwrite(PathOf(table_), 0, std::string(original_.size(), '\0'));
+  const auto has_copy = [&](const TableFacts& table) {
+    SpareFilters filters(
+        std::make_shared<TableSwitch>(rocksdb::FileSystem::Default(), options_.directory));
+    filters.Load(intact_checkpoint_, {&table, 1});
+    return !filters.Find(table).empty();
+  };
+  EXPECT_TRUE(has_copy(table_));
+  TableFacts other = table_;
+  ++other.largest_sequence;
+  EXPECT_FALSE(has_copy(other));
+  Flip(intact_checkpoint_ + '/' + kSpareFiltersFile, 40);
+  EXPECT_FALSE(has_copy(table_));
 }
 
 TEST_F(TableRepairsTest, TheDamagedFileIsSetAsideAndCheckpointsKeepTheirs) {

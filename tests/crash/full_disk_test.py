@@ -144,7 +144,9 @@ class Case:
             if client.ask("SET", "more:%d" % keys, self.rng.randbytes(50000)) == "OK":
                 keys += 1
                 return True
-            return b"compaction_in_progress:0" not in client.ask("INFO", "tiering")
+            # While snapshots fail, a compaction is tried every second, and makes no room.
+            info = client.ask("INFO", "tiering", "persistence")
+            return b"compaction_in_progress:1" in info and b"rdb_last_bgsave_status:ok" in info
         while self.clock.wait_until(makes_progress, 1.5):
             pass
         self.neighbour.fill()

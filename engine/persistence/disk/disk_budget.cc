@@ -26,11 +26,13 @@ constexpr uint64_t kCeilingSnapshotPercent = 6;
 constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
 
 // A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
-// slowed more and more before that, but keep a small allowance while a snapshot makes room.
+// slowed more and more before that, but keep a small allowance while a snapshot makes room. A
+// snapshot does not shrink the tier, so that allowance falls as the tier nears a mark of its own.
 constexpr uint64_t kSteadySlowedPercent = 105;
 constexpr uint64_t kSteadyCompactionCeilingPercent = 117;
 constexpr uint64_t kSteadyHeldPercent = 120;
-constexpr uint64_t kSteadyLeastAdmittedPercent = 3;
+constexpr uint64_t kSteadyKeptAllowancePercent = 3;
+constexpr uint64_t kSteadyTierPercent = 110;
 
 // A volume may be full only for a moment, and its limit rises when a compaction has split the
 // largest tables. It is therefore measured again before more than this is deleted.
@@ -83,8 +85,12 @@ uint64_t DiskBudget::Allowance() const {
   const uint64_t room = Ceiling() - std::min(Ceiling(), Committed());
   if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
   if (!can_reclaim) return UINT64_MAX;
-  if (CleansSteadily() && !CompactionLags(*this))
-    return std::max({room / 2, PercentOf(limit, kSteadyLeastAdmittedPercent), kLeastBytes});
+  if (CleansSteadily() && !CompactionLags(*this)) {
+    const uint64_t most = PercentOf(limit, kSteadyTierPercent);
+    const uint64_t for_tier = std::max((most - std::min(most, usage.tier)) / 3, limit / 400);
+    const uint64_t for_files = std::max(room / 2, PercentOf(limit, kSteadyKeptAllowancePercent));
+    return std::max(std::min(for_tier, for_files), kLeastBytes);
+  }
   // What lands beyond the room of one compaction costs another pass over the whole tier.
   const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);
   return std::max(FarBelowLimit() ? room / 4 : std::min(room / 2, step), kLeastBytes);
@@ -93,9 +99,9 @@ uint64_t DiskBudget::Allowance() const {
 // After the limit was lowered, the files may exceed it by any amount.
 uint64_t DiskBudget::RoomForCompaction() const {
   constexpr uint64_t kPartOfLargeTier = 8;
-  const uint64_t most = PercentOf(
-      limit, CleansSteadily() ? kSteadyCompactionCeilingPercent : kCompactionCeilingPercent);
+  uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
   if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
+  if (CleansSteadily()) most = PercentOf(limit, kSteadyCompactionCeilingPercent);
   // The few rows of a cache that cleans steadily are not worth the wait for a snapshot.
   return std::max(most - std::min(most, Committed()), CleansSteadily() ? TableBytes() : 0);
 }

@@ -56,6 +56,12 @@ TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   EXPECT_EQ(cache(310).Admission(), DiskAdmission::kHeld);
   EXPECT_EQ(cache(160).Allowance(), 45 * kMb);
   EXPECT_EQ(cache(290).Allowance(), 30 * kMb);
+  DiskBudget behind = cache(0);
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1070 * kMb;
+  EXPECT_EQ(behind.Allowance(), 10 * kMb);
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1180 * kMb;
+  EXPECT_EQ(behind.Allowance(), 5 * kMb / 2);
+  EXPECT_EQ(behind.RoomForCompaction(), behind.TableBytes());
   EXPECT_EQ(cache(200).RoomForCompaction(), 70 * kMb);
   EXPECT_EQ(cache(290).RoomForCompaction(), cache(290).TableBytes());
 }

@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kRowsReadAhead = 256;
 // A caller that wants more rows spends little of its time on the seek.
 constexpr size_t kMostRowsOfShortList = kRowsReadAhead / 4;
+constexpr memtable::KeyOrder kNarrowOrders = 256;
 // The memory is not counted, so longer names are not kept.
 constexpr size_t kMostNameBytesReadAhead = size_t{64} << 10;
 
@@ -22,7 +23,17 @@ constexpr size_t kMostNameBytesReadAhead = size_t{64} << 10;
 Result<memtable::KeyOrder> ListReadAhead::List(const RowStore& rows, SpaceId space,
                                                memtable::KeyOrder from, memtable::KeyOrder end,
                                                size_t enough, const TakeColdHeader& take) {
-  if (enough == 0 || enough > kMostRowsOfShortList || rows.database().damage.version() != 0)
+  // A SCAN also lists all rows up to its next cursor, which are seldom any.
+  const auto is_narrow_and_known = [&] {
+    const MutexLock lock(mutex_);
+    return end - from <= kNarrowOrders &&
+           std::ranges::any_of(ranges_, [&](const SharedRange& range) {
+             return range != nullptr && range->version == version_.load() &&
+                    range->space == space && range->from <= from && end <= range->end;
+           });
+  };
+  if (enough == 0 || rows.database().damage.version() != 0 ||
+      (enough > kMostRowsOfShortList && !is_narrow_and_known()))
     return ListRows(rows, space, from, end, enough, take);
   size_t taken = 0;
   while (from < end && taken < enough) {

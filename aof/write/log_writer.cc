@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "aof/write/inline_sync.h"
+#include "aof/write/reserve_file.h"
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
@@ -21,6 +22,7 @@ constexpr int kCloseAttempts = 3;
 constexpr std::chrono::milliseconds kWriterInterval{250};
 // Between two looks at the disk: others fill it, and make room.
 constexpr std::chrono::milliseconds kFillInterval{500};
+constexpr std::chrono::milliseconds kFillIntervalWithWaiters{20};
 // More pending than this is the writer thread's work: an I/O thread has clients to serve.
 constexpr uint64_t kHandOverBytes = uint64_t{256} << 10;
 
@@ -114,6 +116,15 @@ AdmissionState LogWriter::Admission(bool frees, uint64_t bytes, PlaceClaim& clai
     return soon ? AdmissionState::kWait : AdmissionState::kRefused;
   }
   const Place place = (bits & kScarce) != 0 ? files_.TakePlace(bytes, frees, claim) : Place::kThere;
+  if (ReserveFile* reserve = options_.environment.reserve_file; reserve != nullptr && !frees) {
+    if (place == Place::kThere) reserve->NoteRoom(bytes);
+    const bool is_first = place == Place::kNone && !reserve->MayHaveWaiters(Now());
+    if (place == Place::kNone && reserve->ShouldWait(bytes, Now())) {
+      // Each fill lets the waiters try again, so they must not wake its thread every time.
+      if (is_first) fill_wakeup_.Notify();
+      return AdmissionState::kWait;
+    }
+  }
   if (place == Place::kNone) return AdmissionState::kRefused;
   if (place == Place::kSoon) {
     files_.WantPlace(bytes, frees);
@@ -534,9 +545,11 @@ void LogWriter::RunSync() {
 
 void LogWriter::RunFill() {
   NameThisThread("log-fill");
+  const ReserveFile* reserve = options_.environment.reserve_file;
   while (!stopping_.load(std::memory_order_acquire)) {
     FillTurn();
-    fill_wakeup_.Wait(kFillInterval);
+    const bool has_waiters = reserve != nullptr && reserve->MayHaveWaiters(Now());
+    fill_wakeup_.Wait(has_waiters ? kFillIntervalWithWaiters : kFillInterval);
   }
 }
 

@@ -19,6 +19,7 @@ namespace {
 
 constexpr uint64_t kReserveBlockBytes = 4096;
 constexpr uint64_t kStatBlockBytes = 512;
+constexpr int64_t kLongestWaitForRoomNs = 2'000'000'000;
 
 // ZFS cannot preallocate, and it stores zeros without using space.
 void WriteIncompressibleBytes(int descriptor, uint64_t from, uint64_t end) {
@@ -116,6 +117,30 @@ void ReserveFile::WriteWithRoom(uint64_t bytes, Share share, const std::function
   }
   Release(std::min(missing, LendableBytes(share)));
   write();
+}
+
+void ReserveFile::NoteRoom(uint64_t bytes) {
+  if (lacks_room_since_ns_.load() != 0 && bytes >= lacking_bytes_.load())
+    lacks_room_since_ns_.store(0);
+}
+
+// The wait is limited because the store may be wrong: a quota does not show in the free space. All
+// waiters are refused in the two seconds after that, and then writes may wait again.
+bool ReserveFile::ShouldWait(uint64_t bytes, int64_t now_ns) {
+  if (bytes >= expected_bytes_.load()) return false;
+  const int64_t since_ns = lacks_room_since_ns_.load();
+  if (since_ns == 0 || now_ns - since_ns >= 2 * kLongestWaitForRoomNs) {
+    lacking_bytes_.store(bytes);
+    lacks_room_since_ns_.store(std::max<int64_t>(now_ns, 1));
+    return true;
+  }
+  if (bytes > lacking_bytes_.load()) lacking_bytes_.store(bytes);
+  return MayHaveWaiters(now_ns);
+}
+
+bool ReserveFile::MayHaveWaiters(int64_t now_ns) const {
+  const int64_t since_ns = lacks_room_since_ns_.load();
+  return since_ns != 0 && now_ns - since_ns < kLongestWaitForRoomNs;
 }
 
 // It needs no file descriptor, so it also works when the process has run out of them.

@@ -53,12 +53,26 @@ class ReserveFile {
   void WriteWithRoom(uint64_t bytes, Share share, const std::function<void()>& write)
       HF_EXCLUDES(mutex_);
 
+  // The store's own evictions, snapshots and compactions can take all free space for a moment. It
+  // says here how long a write may be that will find room again soon. By default none will.
+  void ExpectRoomFor(uint64_t bytes) { expected_bytes_.store(bytes); }
+  // The log reports whether a write has found room. One that has not should wait if ShouldWait is
+  // true. That ends when the longest of such writes has found no room for two seconds.
+  void NoteRoom(uint64_t bytes);
+  bool ShouldWait(uint64_t bytes, int64_t now_ns);
+  bool MayHaveWaiters(int64_t now_ns) const;
+
  private:
   uint64_t FreeBytes() const HF_REQUIRES(mutex_);
   void Shrink(uint64_t bytes) HF_REQUIRES(mutex_);
   void Grow(uint64_t bytes) HF_REQUIRES(mutex_);
 
   std::atomic<uint64_t> loan_floor_{kNoLoan};
+  std::atomic<uint64_t> expected_bytes_{0};
+  // A write of so many bytes has lacked room since this time. The time is 0 if none does. A race
+  // between two writes can only make a wait somewhat shorter or longer.
+  std::atomic<uint64_t> lacking_bytes_{0};
+  std::atomic<int64_t> lacks_room_since_ns_{0};
   Mutex write_mutex_;  // It keeps a write from taking what was released for another.
   Mutex mutex_;        // It is locked after `write_mutex_`.
   std::string path_ HF_GUARDED_BY(mutex_);

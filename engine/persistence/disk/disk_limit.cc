@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "aof/write/log_front.h"
+#include "aof/write/reserve_file.h"
 #include "engine/config/config.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
@@ -160,7 +161,10 @@ void DiskLimit::Follow() {
   verdict.Set(WriteVerdict::kVolumeIsExhausted, volume_refuses && VolumeBudget{usage}.Exhausted());
   SetAllowances(budgets, pacer_.Allowance(admission, budgets.Allowance(), usage.admitted, now),
                 refuses);
-  if (tier_ != nullptr) tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
+  if (tier_ == nullptr) return;
+  tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
+  const uint64_t room = budgets.volume.can_reclaim && !refuses ? budgets.volume.Room() : 0;
+  directory_.reserve().ExpectRoomFor(room - std::min(room, usage.tier));
 }
 
 // The deletions have their bound while the store loads, so that the first clients cannot outrun it.

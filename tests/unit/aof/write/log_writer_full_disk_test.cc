@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "aof/write/reserve_file.h"
 #include "tests/unit/aof/log_fixture.h"
 #include "tests/unit/aof/small_disk.h"
 
@@ -22,6 +23,7 @@ void FillUp(LogWriter& log) {
 class LogWriterFullDiskTest : public testing::Test {
  protected:
   void SetUp() override {
+    harness_.options.environment.reserve_file = &reserve_file_;
     ASSERT_TRUE(harness_.Open());
     FillUp(log());
     ASSERT_TRUE(log().Admits());
@@ -61,6 +63,7 @@ class LogWriterFullDiskTest : public testing::Test {
 
   SimulatedFileSystem disk_;
   SmallDisk small_{disk_, kRoomy};
+  ReserveFile reserve_file_;  // It is not open, so it holds no space.
   LogHarness harness_{small_};
   std::string all_;
 };
@@ -101,6 +104,32 @@ TEST_F(LogWriterFullDiskTest, ALongValueIsRefusedAlone) {
   FillUp(log());
   EXPECT_EQ(log().Admission(false, uint64_t{1} << 20), AdmissionState::kOpen);
   EXPECT_EQ(log().Admission(false, 2 * kRoomy), AdmissionState::kRefused);
+}
+
+TEST_F(LogWriterFullDiskTest, AWriteWaitsForTheRoomThatTheStoreExpects) {
+  constexpr uint64_t kLongBytes = uint64_t{1} << 20;
+  ASSERT_EQ(log().Admission(false, kLongBytes), AdmissionState::kRefused);
+  reserve_file_.ExpectRoomFor(3 * kLongBytes);
+  EXPECT_EQ(log().Admission(false, 4 * kLongBytes), AdmissionState::kRefused);
+  EXPECT_EQ(log().Admission(true, 2 * kLongBytes), AdmissionState::kRefused);
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kWait);
+  small_.set_capacity(kRoomy);
+  FillUp(log());
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kWait);  // It asks for its place.
+  FillUp(log());
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kOpen);
+  EXPECT_FALSE(reserve_file_.MayHaveWaiters(harness_.clock.MonotonicNs()));
+}
+
+TEST_F(LogWriterFullDiskTest, AWaitForExpectedRoomEndsInARefusalAfterTwoSeconds) {
+  constexpr uint64_t kLongBytes = uint64_t{1} << 20;
+  reserve_file_.ExpectRoomFor(kRoomy);
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kWait);
+  harness_.clock.AdvanceMs(1999);
+  EXPECT_EQ(log().Admission(false, 100), AdmissionState::kOpen);
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kWait);
+  harness_.clock.AdvanceMs(1);
+  EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kRefused);
 }
 
 TEST_F(LogWriterFullDiskTest, TwoWritesDoNotGetOnePlace) {

@@ -13,6 +13,7 @@ namespace {
 class ReserveFileTest : public testing::Test {
  protected:
   static constexpr uint64_t kHeldBytes = 8 * ReserveFile::kLastBytes;
+  static constexpr int64_t kSecondNs = 1'000'000'000;
 
   void SetUp() override {
     directory_ = std::filesystem::temp_directory_path() / "holdfast-reserve-XXXXXX";
@@ -43,6 +44,50 @@ TEST_F(ReserveFileTest, OnlyTheMetadataOfASnapshotBorrowsBelowTheFloor) {
   reserve_.LendDownTo(kHeldBytes / 4);
   EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kLent), kHeldBytes / 4);
   EXPECT_EQ(HeldDuringHugeWrite(ReserveFile::Share::kMetadata), ReserveFile::kLastBytes);
+}
+
+TEST_F(ReserveFileTest, AWriteWaitsOnlyIfRoomIsExpectedForIt) {
+  EXPECT_FALSE(reserve_.ShouldWait(0, kSecondNs));
+  reserve_.ExpectRoomFor(1000);
+  EXPECT_FALSE(reserve_.ShouldWait(1001, kSecondNs));
+  EXPECT_FALSE(reserve_.MayHaveWaiters(kSecondNs));
+  EXPECT_TRUE(reserve_.ShouldWait(999, kSecondNs));
+  EXPECT_TRUE(reserve_.MayHaveWaiters(kSecondNs));
+  reserve_.ExpectRoomFor(0);
+  EXPECT_FALSE(reserve_.ShouldWait(999, kSecondNs));
+}
+
+TEST_F(ReserveFileTest, AllWaitsEndTwoSecondsAfterTheFirstOneBegan) {
+  reserve_.ExpectRoomFor(1000);
+  for (const int64_t now_ns : {5 * kSecondNs, 6 * kSecondNs, 7 * kSecondNs - 1}) {
+    EXPECT_TRUE(reserve_.ShouldWait(10, now_ns)) << now_ns;
+    EXPECT_TRUE(reserve_.MayHaveWaiters(now_ns)) << now_ns;
+  }
+  for (const int64_t now_ns : {7 * kSecondNs, 9 * kSecondNs - 1}) {
+    reserve_.ExpectRoomFor(1000);  // The store repeats this after each measurement.
+    EXPECT_FALSE(reserve_.ShouldWait(10, now_ns)) << now_ns;
+    EXPECT_FALSE(reserve_.MayHaveWaiters(now_ns)) << now_ns;
+  }
+  EXPECT_TRUE(reserve_.ShouldWait(10, 9 * kSecondNs)) << "This is a new shortage.";
+}
+
+TEST_F(ReserveFileTest, AWriteThatFindsRoomAllowsANewWait) {
+  reserve_.ExpectRoomFor(1000);
+  ASSERT_TRUE(reserve_.ShouldWait(10, kSecondNs));
+  reserve_.NoteRoom(9);
+  EXPECT_TRUE(reserve_.MayHaveWaiters(kSecondNs)) << "Shorter writes must not extend the wait.";
+  reserve_.NoteRoom(10);
+  EXPECT_FALSE(reserve_.MayHaveWaiters(kSecondNs));
+  EXPECT_TRUE(reserve_.ShouldWait(10, 10 * kSecondNs));
+  EXPECT_TRUE(reserve_.ShouldWait(10, 11 * kSecondNs));
+  EXPECT_FALSE(reserve_.ShouldWait(10, 12 * kSecondNs));
+}
+
+TEST_F(ReserveFileTest, AWaitThatBeginsAtTimeZeroEndsToo) {
+  reserve_.ExpectRoomFor(1000);
+  EXPECT_TRUE(reserve_.ShouldWait(10, 0));
+  EXPECT_TRUE(reserve_.MayHaveWaiters(0));
+  EXPECT_FALSE(reserve_.ShouldWait(10, 3 * kSecondNs));
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
       tier_(std::move(tier)),
       repair_(std::make_unique<TierRepair>(core, *tier_, *this)),
       rows_(*tier_),
-      collector_(*tier_, [this](uint64_t value_id) { return references_.Held(value_id); }) {
+      collector_(*tier_, [this](uint64_t value_id) { return IsReferenced(value_id); }) {
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
@@ -433,7 +433,7 @@ void ColdTier::SweepSome() {
 // A row on its way brings its value along, or holds the reference to it.
 Result<uint64_t> ColdTier::Sweep(uint64_t from, size_t at_most) {
   return tier_->SweepValues(from, at_most,
-                            [this](uint64_t value_id) { return references_.Held(value_id); });
+                            [this](uint64_t value_id) { return IsReferenced(value_id); });
 }
 
 }  // namespace holdfast

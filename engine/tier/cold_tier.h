@@ -123,6 +123,9 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   Result<uint64_t> Sweep(uint64_t from, size_t at_most);
   // Deletes all pieces of collections that are no longer needed. It may take seconds.
   Status SweepPieces() { return collector_.Collect(/*short_of_room=*/true); }
+  // Returns true if memory, or a write on its way, may name this long value.
+  bool IsReferenced(uint64_t value_id) { return references_.Held(value_id); }
+  void BoundLandings(uint64_t bytes) { writes_->BoundLandings(bytes); }
   snapshot::LiveTier& live_tier() { return *tier_; }
   // While this is set, commands that add data wait for room on the disk. Any thread.
   void HoldWriters(bool hold) { holds_writers_.store(hold, std::memory_order_relaxed); }

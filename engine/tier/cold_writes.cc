@@ -140,18 +140,27 @@ void ColdWrites::Count(int64_t bytes) {
   parts_.budget->AddLeaving(bytes);
 }
 
+void ColdWrites::BoundLandings(uint64_t bytes) {
+  bytes = std::clamp(bytes, kLeastBytes, kMostBlockBytes);
+  // Every queued item reads it, so it is written only when it changes.
+  if (bytes != disk_bound_.load(std::memory_order_relaxed))
+    disk_bound_.store(bytes, std::memory_order_relaxed);
+}
+
 uint64_t ColdWrites::ByteBound() const {
-  if (!parts_.budget->limited()) return kMostBytes;
+  const uint64_t most = std::min(kMostBytes, disk_bound_.load(std::memory_order_relaxed));
+  if (!parts_.budget->limited()) return most;
   const uint64_t part = parts_.loading && parts_.loading() ? kLoadingPart : kBytesPart;
   // Of the room that eviction makes ahead of need, half is for the entries and half for their
   // copies.
   const uint64_t bytes = parts_.budget->limit() / part + parts_.budget->ahead() / 2;
-  return std::clamp(bytes, kLeastBytes, kMostBytes);
+  return std::clamp(bytes, kLeastBytes, most);
 }
 
 uint64_t ColdWrites::BlockBound() const {
-  if (!parts_.budget->limited()) return kMostBlockBytes;
-  return std::clamp(parts_.budget->limit() / kBlockPart, kLeastBlockBytes, kMostBlockBytes);
+  const uint64_t most = std::min(kMostBlockBytes, disk_bound_.load(std::memory_order_relaxed));
+  if (!parts_.budget->limited()) return most;
+  return std::min(std::max(parts_.budget->limit() / kBlockPart, kLeastBlockBytes), most);
 }
 
 bool ColdWrites::HasRoom(const keyspace::ColdItem& item) const {

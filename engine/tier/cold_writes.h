@@ -107,6 +107,8 @@ class ColdWrites {
   // ---- no lock held
   // Waits for what is queued no longer than a few milliseconds.
   void Hurry();
+  // A disk that is short of space has room for a landing of only so many bytes.
+  void BoundLandings(uint64_t bytes);
   // Until all that was queued before the call has landed and was reported. The error of a landing
   // that failed meanwhile (it is tried again all the same), kUnavailable if Stop came first.
   Status WaitUntilLanded();
@@ -182,6 +184,7 @@ class ColdWrites {
 
   std::atomic<uint64_t> bytes_{0};  // queued or taken
   std::atomic<uint64_t> block_bytes_{0};
+  std::atomic<uint64_t> disk_bound_{UINT64_MAX};
   std::atomic<uint64_t> items_{0};
   std::atomic<uint64_t> spilled_bytes_{0};
   std::atomic<int64_t> cpu_ns_{0};

@@ -267,6 +267,24 @@ def own_data(case, _):
     client.expect(1, "DBSIZE")
 
 
+def overwrites(case, _):
+    """The store's own work takes all free space again and again. Writes then wait for it."""
+    case.neighbour.fill(left=32 * MEGABYTE)
+    client = case.client()
+    for number in range(200):
+        key = "image:%d" % (number if number < 70 else case.rng.randrange(70))
+        client.expect("OK", "SET", key, case.rng.randbytes(200_000))
+
+
+def dirty_keys(case, _):
+    """The reserve holds their bytes once, so they must not all be in the spill log at a time."""
+    client = case.client()
+    for number in range(4000):
+        client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
+    case.fill(client)
+    client.until("OK", "SAVE")
+
+
 def old_log(case, _):
     """The log of an earlier life fills the disk, and tells mostly of what is gone."""
     client = case.client()
@@ -543,6 +561,8 @@ CASES = {
     "many_snapshots": (many_snapshots, logged("everysec")),
     "long_values": (long_values, logged("everysec")),
     "own_data": (own_data, logged("everysec")),
+    "overwrites": (overwrites, logged("everysec", ["--maxmemory", "12mb"])),
+    "dirty_keys": (dirty_keys, logged("everysec")),
     "old_log": (old_log, logged("everysec")),
     "failed_snapshot": (failed_snapshot, logged("everysec", ["--save", "3600 1"])),
     "read_only": (read_only, logged("everysec")),

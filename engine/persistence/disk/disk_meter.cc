@@ -158,6 +158,7 @@ void DiskMeter::Measure() {
       MeasureVolume(usage);
     }
   }
+  if (directory_.has_tier()) directory_.tier()->BoundLandings(VolumeBudget{usage}.RoomForLanding());
   const MutexLock lock(mutex_);
   usage_ = usage;
 }

@@ -9,6 +9,7 @@
 // It is a plain value, and nothing here fails.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "engine/persistence/disk/disk_budget.h"
@@ -35,6 +36,8 @@ struct VolumeBudget {
   uint64_t Spare() const;
   // So many bytes may one step of a compaction write now.
   uint64_t RoomForCompaction() const;
+  // One landing may have so many bytes. Its rows need room twice, in the spill log and in a table.
+  uint64_t RoomForLanding() const { return std::min(Available(), usage.free_for_tier) / 8; }
   // The space that no other program can take from the store.
   uint64_t Occupied() const;
   // The size that the reserve file should have. During a loan, it gives up what the borrower

@@ -106,6 +106,12 @@ class ColdWritesTest : public testing::Test {
     block->size = bytes;
     return block;
   }
+  // Returns the number of copies that were queued. Nothing may land meanwhile.
+  size_t QueueWhileThereIsRoom(const ColdItem& item) {
+    size_t queued = 0;
+    for (; writes_->HasRoom(item); ++queued) writes_->Queue(item);
+    return queued;
+  }
   // Also when an attempt that fails was under way when the disk came back.
   void AwaitLanded() {
     EXPECT_TRUE(sim::Eventually([&] { return writes_->WaitUntilLanded().has_value(); }));
@@ -457,6 +463,51 @@ TEST_F(ColdWritesTest, WhatIsLongerThanTheBoundGoesAlone) {
   rows_.Open(FakeColdRows::kLandDoor);
   ASSERT_TRUE(writes_->WaitUntilLanded());
   EXPECT_TRUE(writes_->HasRoom(item));
+  ExpectNothingCounted();
+}
+
+TEST_F(ColdWritesTest, TheBoundOfLandingsLimitsCopiedValues) {
+  Make();
+  rows_.Shut(FakeColdRows::kLandDoor);
+  const std::string value(1000, 'v');
+  const auto expect_queue_to_reach = [&](uint64_t bytes) {
+    QueueWhileThereIsRoom(Put("key", value));
+    EXPECT_NEAR(writes_->Figures().queued_bytes, bytes, 16 << 10);
+  };
+  writes_->BoundLandings(0);  // The queue never gets smaller than under a low memory limit.
+  expect_queue_to_reach(kBound);
+  writes_->BoundLandings(2 * kBound);
+  expect_queue_to_reach(2 * kBound);
+  // With a memory limit, the lower of the two bounds counts.
+  budget_.SetLimit(6 * kLimit);
+  writes_->BoundLandings(4 * kBound);
+  expect_queue_to_reach(4 * kBound);
+  writes_->BoundLandings(UINT64_MAX);
+  expect_queue_to_reach(6 * kBound);
+  rows_.Open(FakeColdRows::kLandDoor);
+  AwaitLanded();
+  ExpectNothingCounted();
+}
+
+TEST_F(ColdWritesTest, TheBoundOfLandingsLimitsSharedBlocks) {
+  Make();
+  rows_.Shut(FakeColdRows::kLandDoor);
+  ColdItem item = Put("block", {});
+  item.block = Block(100'000);
+  item.facts.size = item.block->size;
+  writes_->BoundLandings(3 * item.SharedBytes() - 1);
+  EXPECT_EQ(QueueWhileThereIsRoom(item), 2U);
+  EXPECT_TRUE(writes_->HasRoom(Put("short", "v")));
+  // A memory limit alone would allow at least a megabyte.
+  budget_.SetLimit(kLimit);
+  writes_->BoundLandings(5 * item.SharedBytes());
+  EXPECT_EQ(QueueWhileThereIsRoom(item), 3U);
+  writes_->BoundLandings(UINT64_MAX);
+  EXPECT_TRUE(writes_->HasRoom(item));
+  writes_->BoundLandings(0);
+  EXPECT_FALSE(writes_->HasRoom(item));
+  rows_.Open(FakeColdRows::kLandDoor);
+  AwaitLanded();
   ExpectNothingCounted();
 }
 

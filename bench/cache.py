@@ -6,6 +6,7 @@
   bench/cache.py --scale 10                             uses ten times the data and the disk
   bench/cache.py --config appendonly=no                 changes a parameter of Holdfast
   bench/cache.py --scale 0.125 --memory 16 --seconds 2  is a short run
+  bench/cache.py --steady 30 --only 8kb                 runs for 30 minutes at half the highest rate
 
 The load comes from bench/cache_load.cc (`tools/build bench` builds it). A request is a GET and,
 after a miss, a SET with a TTL of 12 to 24 hours. There are 16 clients without pipelining, and the
@@ -25,10 +26,18 @@ bench/beyond_memory.py and blob files. It never evicts, so it has more hits and 
 
 Each load starts new servers, and warms each up with as many requests as there are keys. The rounds
 are interleaved, and the servers that wait are suspended, as in bench/beyond_memory.py.
+
+With --steady, the servers run one after another. After the warm-up, one round finds the server's
+highest rate. It then gets half of that rate for ten equal periods, each of which has a row in the
+table. With --rate, it gets that rate instead, and the round is left out. The clients follow a fixed
+schedule, and the time by which the server has put one behind counts toward its next wait, so a
+stall is not hidden. A period lasts until all of its requests are answered, and the clients connect
+anew for the next one. The load kill has no steady run.
 """
 
 import argparse
 import contextlib
+import itertools
 import json
 import math
 import os
@@ -61,6 +70,7 @@ SMALLEST_SCALE = 0.125  # memcached needs a file of several pages of 8 MB.
 LONG_TTL_SECONDS = 86400
 # The hits after a restart are counted over few requests, because every miss refills the cache.
 KEYS_PER_REQUEST_AFTER_RESTART = 50
+STEADY_PERIODS = 10
 
 
 class Load(NamedTuple):
@@ -158,6 +168,10 @@ def cache_flags(name: str, arguments: argparse.Namespace) -> list[object]:
     return flags
 
 
+def print_row(cells: list[str]) -> None:
+    print("| " + " | ".join(cells) + " |", flush=True)
+
+
 class CacheServer(Server):
     """A server under one load, and what has been measured of it."""
 
@@ -181,7 +195,8 @@ class CacheServer(Server):
         self.peak_disk_bytes = max(self.peak_disk_bytes, now.tier + now.log)
         return now
 
-    def send_requests(self, seconds: float, requests: int = 0, kill_after: float = 0) -> Result:
+    def send_requests(self, seconds: float, requests: int = 0, kill_after: float = 0,
+                      rate: int = 0) -> Result:
         """Runs cache_load once. The server must not be suspended."""
         self.loads += 1  # This is the seed, so all servers get the same keys in the same round.
         load = self.load
@@ -189,7 +204,7 @@ class CacheServer(Server):
                  "memcached" if self.name == MEMCACHED else "resp", CLIENTS, self.keys,
                  load.content, load.sizes, load.smallest_bytes, load.largest_bytes,
                  self.arguments.short_ttl if load.short_ttl else LONG_TTL_SECONDS,
-                 requests, seconds, self.loads]
+                 requests, seconds, self.loads, *([rate] if rate else [])]
         program = subprocess.Popen([str(word) for word in words], text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         killed = False
@@ -229,7 +244,7 @@ class CacheServer(Server):
         self.log(f"the start after kill -9 took {start_seconds:.2f} s")
         return Restart(before, start_seconds, after)
 
-    def run_round(self) -> None:
+    def run_round(self) -> Result:
         os.sync()  # Otherwise the previous server's dirty pages would slow this one's syncs.
         with self.turn():
             if self.load.kill:
@@ -241,6 +256,29 @@ class CacheServer(Server):
             self.rounds.append((result, self.counters().since(before)))
         self.log(f"{result.rate:,.0f} requests a second, {result.hit_ratio:.1%} hits, "
                  f"and a longest wait of {result.longest_seconds * 1e3:,.0f} ms")
+        return result
+
+    def run_steadily(self, rate: int) -> None:
+        """Prints a row of the table after each period."""
+        self.log(f"the steady run sends {rate:,} requests a second")
+        self.peak_disk_bytes = 0  # The peak of the unpaced load would hide a slow growth.
+        with self.turn():
+            if self.load.short_ttl:  # The number of keys that have not expired depends on the rate.
+                self.send_requests(self.arguments.short_ttl, rate=rate)
+            for period in range(1, STEADY_PERIODS + 1):
+                before = self.counters()
+                result = self.send_requests(self.arguments.steady * 60 / STEADY_PERIODS, rate=rate)
+                print_row([self.load.title, self.name, str(period), f"{rate:,}",
+                           *self.period_cells(result, self.counters().since(before))])
+
+    def period_cells(self, result: Result, used: Counters) -> list[str]:
+        disk = self.note_disk()
+        return [f"{result.rate:,.0f}", f"{result.hit_ratio:.1%}",
+                f"{result.p999_seconds * 1e3:,.1f}", f"{result.longest_seconds * 1e3:,.0f}",
+                f"{result.refused:,}", f"{used.cpu_seconds / result.requests * 1e6:,.0f}",
+                ratio(used.written_bytes, result.set_bytes),
+                f"{self.process.rss_bytes() / MB:,.0f}", f"{(disk.tier + disk.log) / MB:,.0f}",
+                f"{self.peak_disk_bytes / MB:,.0f}"]
 
     def round_cells(self) -> list[str]:
         results = [result for result, _ in self.rounds]
@@ -272,9 +310,24 @@ def run_load(arguments: argparse.Namespace, load: Load) -> list[list[str]]:
             for server in in_turn(servers, number):
                 server.run_round()
     for server in servers:
-        cells = [load.title if server is servers[0] else "", server.name, *server.round_cells()]
-        print("| " + " | ".join(cells) + " |", flush=True)
+        print_row([load.title if server is servers[0] else "", server.name, *server.round_cells()])
     return [[server.name, *server.restart_cells()] for server in servers if server.restarts]
+
+
+def run_steady(arguments: argparse.Namespace, title: str, loads: list[Load]) -> None:
+    table(title, ["Values", "Server", "Period", "Rate asked", "Rate reached", "Hits", "p99.9, ms",
+                  "Longest, ms", "Refused writes", "CPU, µs", "Bytes written for a byte set",
+                  "RSS, MB", "Disk, MB", "Peak disk, MB"], [])
+    for load, name in itertools.product(loads, arguments.binaries):
+        with contextlib.ExitStack() as stack:
+            server = CacheServer(name, arguments, load, stack)
+            server.warm_up()
+            rate = arguments.rate or math.ceil(server.run_round().rate / 2)
+            server.run_steadily(rate)
+    print(f"\nEach period has {arguments.steady * 60 / STEADY_PERIODS:g} s. The rates are requests "
+          "a second, and the CPU time is that of a request. The waits are those of single "
+          "commands, and include the time behind the schedule. The resident memory (RSS) and the "
+          "disk use are those at the end of the period, and the peak covers the steady run so far.")
 
 
 def make_parser() -> argparse.ArgumentParser:
@@ -291,6 +344,11 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--seconds", type=float, default=10,
                         help="how long each server runs in a round (default: 10)")
     parser.add_argument("--rounds", type=int, default=3, help="the number of rounds (default: 3)")
+    parser.add_argument("--steady", type=float, metavar="MINUTES",
+                        help="runs each server for so long at half of its highest rate, instead "
+                        "of the rounds")
+    parser.add_argument("--rate", type=int, metavar="N",
+                        help="the requests a second of --steady (default: half of the highest)")
     parser.add_argument("--warm-up-seconds", type=float, default=1800,
                         help="ends a server's warm-up early after this time (default: 1800)")
     parser.add_argument("--scale", type=float, default=1,
@@ -319,6 +377,12 @@ def parse_arguments() -> argparse.Namespace:
     if min(arguments.seconds, arguments.rounds, arguments.warm_up_seconds,
            arguments.short_ttl) <= 0:
         parser.error("--seconds, --rounds, --warm-up-seconds and --short-ttl must be positive")
+    if arguments.steady is not None and not 0 < arguments.steady < math.inf:
+        parser.error("--steady must be a positive number of minutes")
+    if arguments.rate is not None and (arguments.rate <= 0 or not arguments.steady):
+        parser.error("--rate must be positive, and needs --steady")
+    if arguments.steady and any(LOADS[name].kill for name in arguments.only or []):
+        parser.error("--steady cannot run the load kill")
     if arguments.scale < SMALLEST_SCALE:
         parser.error(f"--scale must be at least {SMALLEST_SCALE}")
     if arguments.memory <= 0 or arguments.memory % 8:
@@ -357,14 +421,18 @@ def main() -> None:
     print(f"The machine has {machine()}.\n")
     for name, binary in arguments.binaries.items():
         print(f"- {name}: {version(binary)}")
-    table(f"A cache of {DISK_MB * arguments.scale:,.0f} MB on disk and {arguments.memory} MB in "
-          f"memory, for {DATA_MB * arguments.scale:,.0f} MB of values",
+    title = (f"A cache of {DISK_MB * arguments.scale:,.0f} MB on disk and {arguments.memory} MB in "
+             f"memory, for {DATA_MB * arguments.scale:,.0f} MB of values")
+    loads = [load for name, load in LOADS.items() if not arguments.only or name in arguments.only]
+    if arguments.steady:
+        run_steady(arguments, title, [load for load in loads if not load.kill])
+        return
+    table(title,
           ["Values", "Server", "Requests a second", "Hits", "CPU, µs", "p99.9, ms", "Longest, ms",
            "Bytes written for a byte set", "Peak disk, MB", "Refused writes"], [])
     restart_rows = []
-    for name, load in LOADS.items():
-        if not arguments.only or name in arguments.only:
-            restart_rows += run_load(arguments, load)
+    for load in loads:
+        restart_rows += run_load(arguments, load)
     print(f"\nThe rate, the hits, the CPU time of a request and the p99.9 are medians of "
           f"{arguments.rounds} rounds of {arguments.seconds:g} s. The longest wait and the bytes "
           "cover all rounds, and the peak and the refusals also cover the warm-up. The waits are "

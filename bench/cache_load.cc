@@ -3,11 +3,17 @@
 // 0.8.
 //
 //   cache_load PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS SEED
+//              [RATE]
 //
 // PROTOCOL is resp or memcached, and CONTENT is random or text. The values have from SMALLEST to
 // LARGEST bytes, and SIZES is their distribution: uniform or log-uniform. The TTLs lie between half
 // of TTL and TTL seconds. The load ends after REQUESTS requests or SECONDS seconds, whichever comes
 // first, or when the server closes a connection. REQUESTS may be 0 for no limit.
+//
+// RATE is the requests a second of all clients together. If it is 0 or absent, they send as fast as
+// they can. Otherwise each client follows a fixed schedule, and the time by which the server has
+// put it behind counts toward the wait of its next GET. Every request that is due within SECONDS is
+// sent, so the load lasts longer if the clients are behind at the end.
 //
 // The output is one line of JSON with the fields of Result in bench/cache.py. A refused SET is
 // counted, and the first refusal goes to the standard error. The program exits with status 2 at the
@@ -23,7 +29,9 @@
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
+#include <ctime>
 #include <deque>
+#include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +44,7 @@ namespace {
 
 constexpr size_t kPoolBytes = size_t{16} << 20;
 constexpr size_t kSmallestValueBytes = 32;  // A value begins with its key.
+constexpr double kNever = std::numeric_limits<double>::infinity();
 
 struct Options {
   uint16_t port;
@@ -50,6 +59,7 @@ struct Options {
   uint64_t requests;
   double seconds;
   uint64_t seed;
+  uint64_t rate;
 };
 
 std::string MakeRandomPool() {
@@ -204,6 +214,70 @@ class Client {
   Clock::time_point sent_at_;
 };
 
+// When one client's requests are due. All times are seconds since the start of the load.
+//
+// The lag is computed from the durations of the requests alone, as if each had been sent on time or
+// right after the previous one. A stall of the server is thus charged to every request that it
+// delays, but neither oversleeping nor the backlog that it leaves is charged to any.
+class Schedule {
+ public:
+  Schedule(double first_due, double interval) : due_(first_due), interval_(interval) {}
+
+  double due() const { return in_flight_ ? kNever : due_; }
+  double lag() const { return lag_; }
+
+  void Start(double now) {
+    in_flight_ = true;
+    started_at_ = now;
+  }
+
+  void Finish(double now) {
+    in_flight_ = false;
+    due_ += interval_;
+    if (interval_ > 0) lag_ = std::max(0.0, lag_ + (now - started_at_) - interval_);
+  }
+
+ private:
+  double due_;
+  const double interval_;  // This is 0 without pacing, so a request is always due and never late.
+  double started_at_ = 0;
+  double lag_ = 0;
+  bool in_flight_ = false;
+};
+
+// A histogram whose buckets are 0.1% wide. Its size does not depend on the number of waits.
+class Waits {
+ public:
+  void Add(double seconds) {
+    const auto bucket = static_cast<size_t>(std::log1p(seconds / kUnitSeconds) / kWidth);
+    ++counts_[std::min(bucket, counts_.size() - 1)];
+    ++total_;
+    longest_ = std::max(longest_, seconds);
+  }
+
+  double longest() const { return longest_; }
+
+  // The result is rounded up to the end of its bucket.
+  double P999() const {
+    uint64_t seen = 0;
+    for (size_t bucket = 0; bucket + 1 < counts_.size(); ++bucket) {
+      seen += counts_[bucket];
+      if (seen > total_ * 999 / 1000)
+        return std::min(longest_,
+                        std::expm1(static_cast<double>(bucket + 1) * kWidth) * kUnitSeconds);
+    }
+    return longest_;
+  }
+
+ private:
+  static constexpr double kUnitSeconds = 1e-6;
+  static constexpr double kWidth = 0.001;
+
+  std::vector<uint64_t> counts_ = std::vector<uint64_t>(22'000);  // They reach about an hour.
+  uint64_t total_ = 0;
+  double longest_ = 0;
+};
+
 class Load {
  public:
   explicit Load(const Options& options)
@@ -212,37 +286,65 @@ class Load {
         zipf_(options.keys, 0.8, 1),
         random_(options.seed) {
     random_ = NextRandom(random_);
-    for (size_t i = 0; i < options.clients; ++i)
+    for (size_t i = 0; i < options.clients; ++i) {
       clients_.emplace_back(options.port, options.memcached);
+      schedules_.emplace_back(SecondsFor(i), SecondsFor(options.clients));
+    }
   }
 
   void Run() {
     start_ = Clock::now();
-    for (Client& client : clients_) StartRequest(client);
     std::vector<pollfd> polled(clients_.size());
-    while (finished_ < started_ && !disconnected_) {
+    while (!disconnected_) {
+      double next_due = kNever;
+      for (size_t i = 0; i < clients_.size(); ++i)
+        next_due = std::min(next_due, StartIfDue(clients_[i], schedules_[i]));
+      if (next_due == kNever && finished_ == started_) break;
       std::ranges::transform(clients_, polled.begin(), &Client::events);
-      if (::poll(polled.data(), polled.size(), kReplyTimeoutMs) <= 0)
-        Die("the server stopped replying");
+      Poll(polled, next_due);
       for (size_t i = 0; i < clients_.size(); ++i) {
-        if (polled[i].revents != 0) Handle(clients_[i], clients_[i].Advance());
+        if (polled[i].revents != 0) Handle(clients_[i], schedules_[i], clients_[i].Advance());
       }
     }
-    Print(SecondsSince(start_));
+    // The last request has its whole interval, or a short load would seem to exceed its rate.
+    Print(std::max(SecondsSince(start_), SecondsFor(finished_)));
   }
 
  private:
-  void StartRequest(Client& client) {
-    if (options_.requests != 0 && started_ == options_.requests) return;
-    if (started_ != 0 && SecondsSince(start_) >= options_.seconds) return;
-    ++started_;
-    client.Get(MakeItem(options_, pool_, zipf_.Rank(NextRandom(random_))));
+  // Returns how long so many requests take at the given rate, or 0 without pacing.
+  double SecondsFor(uint64_t requests) const {
+    if (options_.rate == 0) return 0;
+    return static_cast<double>(requests) / static_cast<double>(options_.rate);
   }
 
-  void Handle(Client& client, Reply reply) {
+  // Returns when to call it again, which is kNever if the client is busy or has finished.
+  double StartIfDue(Client& client, Schedule& schedule) {
+    const double due = schedule.due();
+    if (due == kNever || (options_.requests != 0 && started_ == options_.requests)) return kNever;
+    const double now = SecondsSince(start_);
+    if (started_ != 0 && (options_.rate == 0 ? now : due) >= options_.seconds) return kNever;
+    if (now < due) return due;
+    ++started_;
+    schedule.Start(now);
+    client.Get(MakeItem(options_, pool_, zipf_.Rank(NextRandom(random_))));
+    return kNever;
+  }
+
+  // Waits until a connection is ready or the next request is due.
+  void Poll(std::vector<pollfd>& polled, double next_due) const {
+    const double seconds =
+        next_due == kNever ? kReplyTimeoutMs / 1e3 : next_due - SecondsSince(start_);
+    const auto ns = static_cast<int64_t>(std::max(seconds, 0.0) * 1e9);
+    const timespec timeout{.tv_sec = ns / 1'000'000'000, .tv_nsec = ns % 1'000'000'000};
+    const int ready = ::ppoll(polled.data(), polled.size(), &timeout, nullptr);
+    if (ready < 0 || (ready == 0 && next_due == kNever)) Die("the server stopped replying");
+  }
+
+  void Handle(Client& client, Schedule& schedule, Reply reply) {
     if (reply == Reply::kDisconnected) disconnected_ = true;
     if (reply == Reply::kIncomplete || disconnected_) return;
-    latencies_.push_back(static_cast<float>(SecondsSince(client.sent_at())));
+    const bool is_get = reply == Reply::kHit || reply == Reply::kMiss;
+    waits_.Add(SecondsSince(client.sent_at()) + (is_get ? schedule.lag() : 0));
     if (reply == Reply::kMiss) {
       // The TTL has its own generator, so that every server gets the same sequence of keys.
       const uint64_t ttl = options_.ttl_seconds;
@@ -253,20 +355,17 @@ class Load {
     if (reply == Reply::kRefused && refused_++ == 0)
       std::fprintf(stderr, "%s\n", client.refusal().c_str());
     ++finished_;
-    StartRequest(client);
+    schedule.Finish(SecondsSince(start_));
+    StartIfDue(client, schedule);
   }
 
-  void Print(double seconds) {
-    if (latencies_.empty()) latencies_.push_back(0);
-    const auto p999 = latencies_.begin() + static_cast<ptrdiff_t>(latencies_.size() * 999 / 1000);
-    std::ranges::nth_element(latencies_, p999);
+  void Print(double seconds) const {
     std::printf(R"({"requests":%)" PRIu64 R"(,"hits":%)" PRIu64 R"(,"refused":%)" PRIu64
                 R"(,"set_bytes":%)" PRIu64,
                 finished_, hits_, refused_, set_bytes_);
     std::printf(R"(,"seconds":%f,"p999_seconds":%f,"longest_seconds":%f,"disconnected":%s})"
                 "\n",
-                seconds, *p999, *std::max_element(p999, latencies_.end()),
-                disconnected_ ? "true" : "false");
+                seconds, waits_.P999(), waits_.longest(), disconnected_ ? "true" : "false");
   }
 
   const Options options_;
@@ -275,7 +374,8 @@ class Load {
   uint64_t random_;
   uint64_t ttl_random_ = 0;
   std::deque<Client> clients_;
-  std::deque<float> latencies_;  // Each GET and each SET has one.
+  std::vector<Schedule> schedules_;  // Each client has one.
+  Waits waits_;                      // Each GET and each SET has one.
   uint64_t started_ = 0;
   uint64_t finished_ = 0;
   uint64_t hits_ = 0;
@@ -293,9 +393,9 @@ bool IsSecondChoice(const std::string& word, const std::string& first, const std
 }
 
 Options ParseOptions(int argc, char** argv) {
-  if (argc != 13)
+  if (argc != 13 && argc != 14)
     Die("usage: PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS "
-        "SEED");
+        "SEED [RATE]");
   const Options options{.port = Parse<uint16_t>(argv[1]),
                         .memcached = IsSecondChoice(argv[2], "resp", "memcached"),
                         .clients = Parse<size_t>(argv[3]),
@@ -307,7 +407,8 @@ Options ParseOptions(int argc, char** argv) {
                         .ttl_seconds = Parse<uint64_t>(argv[9]),
                         .requests = Parse<uint64_t>(argv[10]),
                         .seconds = Parse<double>(argv[11]),
-                        .seed = Parse<uint64_t>(argv[12])};
+                        .seed = Parse<uint64_t>(argv[12]),
+                        .rate = argc == 14 ? Parse<uint64_t>(argv[13]) : 0};
   if (options.clients == 0 || options.keys == 0 || options.ttl_seconds == 0)
     Die("CLIENTS, KEYS and TTL must be at least 1");
   if (options.smallest_bytes < kSmallestValueBytes ||

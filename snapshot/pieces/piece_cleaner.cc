@@ -42,6 +42,10 @@ constexpr uint64_t kTablesOfSpareRoom = 8;
 constexpr std::chrono::seconds kLongestCleanerPause{60};
 constexpr std::chrono::seconds kLongestUnreadablePause{3600};
 
+std::unexpected<Error> NoRoomToClean() {
+  return MakeError(ErrorCode::kNoSpace, "there is no room to rewrite a table of cold pieces");
+}
+
 // The thread is lowered for good, so each job gets a new one.
 void RunAtLowPriority(const std::function<void()>& work) {
   std::thread thread;
@@ -97,7 +101,7 @@ CleaningRules PieceCleaner::RulesFor(Effort effort) const {
   return rules;
 }
 
-std::vector<PieceTableFacts> PieceCleaner::FactsOf(Tables tables) {
+std::vector<PieceTableFacts> PieceCleaner::FactsOf(Tables tables) const {
   std::vector<PieceTableFacts> facts;
   facts.reserve(tables.size());
   for (const PieceTables::Table& table : tables) {
@@ -107,7 +111,9 @@ std::vector<PieceTableFacts> PieceCleaner::FactsOf(Tables tables) {
     facts.push_back(
         {.live_share = pieces == 0 ? 0 : std::max(table->marks().LiveShare(), least_share),
          .live_bytes = std::max(table->LiveBytes(), pieces * kLeastCountedPieceBytes),
-         .recompressed = table->recompressed()});
+         .recompressed = table->recompressed(),
+         .has_strings = table->marks().ListsChunks(),
+         .age = tables_.Clock() - table->queued_at()});
   }
   return facts;
 }
@@ -167,7 +173,45 @@ Status PieceCleaner::Run(Effort effort, const std::function<Status()>& between) 
   return {};
 }
 
-// A job that cannot fit is not begun, because RocksDB would pause all compactions when it fails.
+PieceTables::List PieceCleaner::TakeOldest() {
+  const MutexLock lock(mutex_);
+  const auto all = tables_.All();
+  std::vector<PieceTableFacts> facts = FactsOf(*all);
+  ExcludeUnreadable(*all, facts, Clock::now());
+  const std::optional<CleaningJob> job = PlanEviction(facts, RulesFor(Effort::kSteady));
+  if (!job) return {};
+  HF_CHECK(job->count > 0 && job->first + job->count <= all->size());
+  const Tables chosen = Tables(*all).subspan(job->first, job->count);
+  for (const PieceTables::Table& table : chosen) tables_.MoveToEndOfQueue(*table);
+  return {chosen.begin(), chosen.end()};
+}
+
+// The background work may have rewritten some of the tables since they were chosen.
+Result<uint64_t> PieceCleaner::CleanBetween(uint64_t first, uint64_t last) {
+  HF_CHECK(first <= last);
+  const MutexLock lock(mutex_);
+  if (family_.cancelled()) return MakeError(ErrorCode::kUnavailable, "the cold tier is closing");
+  const auto all = tables_.All();
+  const auto from = std::ranges::lower_bound(*all, first, {}, &PieceTable::last);
+  const Tables chosen(from,
+                      std::ranges::upper_bound(from, all->end(), last, {}, &PieceTable::first));
+  uint64_t bytes = 0;
+  uint64_t live_bytes = 0;
+  for (const PieceTables::Table& table : chosen) {
+    bytes += table->bytes();
+    live_bytes += table->LiveBytes();
+  }
+  if (static_cast<double>(live_bytes) >= kIdleLiveShare * static_cast<double>(bytes)) return 0;
+  HF_TRY_STATUS(RunJob(chosen, zstd_, Effort::kSteady, Clock::now()));
+  HF_TRY(DropDead());  // Tables without any live piece are not rewritten.
+  return bytes - live_bytes;
+}
+
+uint64_t PieceCleaner::FreeBytes() const {
+  uint64_t bytes = 0;
+  return rocks_.env->GetFreeSpace(rocks_.directory, &bytes).ok() ? bytes : UINT64_MAX;
+}
+
 Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTableFacts> facts,
                                        Effort effort, Clock::time_point now) {
   CleaningRules rules = RulesFor(effort);
@@ -176,28 +220,34 @@ Result<bool> PieceCleaner::RewriteSome(Tables tables, std::span<const PieceTable
     tables_after_merges_.store(std::max<uint64_t>(tables.size(), rules.most_tables));
     if (!PlanRewrite(facts, rules)) return false;
   }
-  uint64_t room = UINT64_MAX;
-  if (!rocks_.env->GetFreeSpace(rocks_.directory, &room).ok()) room = UINT64_MAX;
-  rules.table_bytes = std::min(rules.table_bytes, room / 2);
+  rules.table_bytes = std::min(rules.table_bytes, FreeBytes() / 2);
   std::optional<CleaningJob> job = PlanRewrite(facts, rules);
   if (!job) job = PlanMerge(facts, rules);
-  const Tables chosen = job ? tables.subspan(job->first, job->count) : Tables();
-  uint64_t bytes = 0;
-  for (const PieceTables::Table& table : chosen) bytes += table->LiveBytes();
-  if (!job || bytes + bytes / 4 > room)
-    return MakeError(ErrorCode::kNoSpace, "there is no room to rewrite a table of cold pieces");
-  if (Status done = Rewrite(chosen, rules.recompress, effort); !done) {
-    backoff_.Extend(now, kLongestCleanerPause);
-    if (done.error().code != ErrorCode::kNoSpace) SetAsideUnreadable(chosen, now);
-    return std::unexpected(std::move(done).error());
-  }
-  backoff_ = {};
+  if (!job) return NoRoomToClean();
+  HF_TRY_STATUS(RunJob(tables.subspan(job->first, job->count), rules.recompress, effort, now));
   return true;
+}
+
+// A job that cannot fit is not begun, because RocksDB would pause all compactions when it fails.
+Status PieceCleaner::RunJob(Tables tables, bool recompress, Effort effort, Clock::time_point now) {
+  uint64_t bytes = 0;
+  for (const PieceTables::Table& table : tables) bytes += table->LiveBytes();
+  if (bytes + bytes / 4 > FreeBytes()) return NoRoomToClean();
+  Status done = Rewrite(tables, recompress, effort);
+  if (done) {
+    backoff_ = {};
+  } else {
+    backoff_.Extend(now, kLongestCleanerPause);
+    if (done.error().code != ErrorCode::kNoSpace) SetAsideUnreadable(tables, now);
+  }
+  return done;
 }
 
 Status PieceCleaner::Rewrite(Tables tables, bool recompress, Effort effort) {
   Result<PieceTables::Table> written;
   HF_CHECK(!tables.empty() && (zstd_ || !recompress));
+  // A piece that zstd could not shrink is stored plain, and would be tried again with each copy.
+  recompress = recompress && !std::ranges::all_of(tables, &PieceTable::recompressed);
   const auto work = [&] {
     const int64_t before_ns = ThreadCpuNs();
     written = family_.Rewrite(tables, recompress);
@@ -248,10 +298,7 @@ void PieceCleaner::ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> f
 // Such rewrites may therefore use about half of the free space. Returns true if they must wait.
 bool PieceCleaner::ExcludeLinked(Tables tables, std::span<PieceTableFacts> facts) const {
   HF_CHECK(tables.size() == facts.size());
-  uint64_t room = 0;
-  if (!rocks_.env->GetFreeSpace(rocks_.directory, &room).ok() ||
-      room >= tables_.released_bytes() + kTablesOfSpareRoom * table_bytes_)
-    return false;
+  if (FreeBytes() >= tables_.released_bytes() + kTablesOfSpareRoom * table_bytes_) return false;
   for (size_t i = 0; i < tables.size(); ++i) facts[i].excluded |= tables[i]->linked();
   return true;
 }

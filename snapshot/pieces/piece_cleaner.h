@@ -48,6 +48,13 @@ class PieceCleaner {
   // error, which is kUnavailable after Cancel.
   Status Run(Effort effort, const std::function<Status()>& between = nullptr);
 
+  // Returns the tables whose strings an eviction should look at next, and moves them to the end of
+  // the queue. They are neighbours.
+  PieceTables::List TakeOldest();
+  // Rewrites the tables between these two piece numbers as one, unless few of their bytes are dead.
+  // It returns the bytes that this frees.
+  Result<uint64_t> CleanBetween(uint64_t first, uint64_t last);
+
   // The tables that it writes get about this size. 0 restores the default.
   void SetTableBytes(uint64_t bytes) { limited_table_bytes_.store(bytes); }
   bool HasDiskLimit() const { return limited_table_bytes_.load() != 0; }
@@ -75,10 +82,13 @@ class PieceCleaner {
   };
 
   CleaningRules RulesFor(Effort effort) const;
-  static std::vector<PieceTableFacts> FactsOf(Tables tables);
+  std::vector<PieceTableFacts> FactsOf(Tables tables) const;
   Result<bool> DropDead();
   Result<bool> RewriteSome(Tables tables, std::span<const PieceTableFacts> facts, Effort effort,
                            Clock::time_point now) HF_REQUIRES(mutex_);
+  uint64_t FreeBytes() const;
+  Status RunJob(Tables tables, bool recompress, Effort effort, Clock::time_point now)
+      HF_REQUIRES(mutex_);
   Status Rewrite(Tables tables, bool recompress, Effort effort);
   void SetAsideUnreadable(Tables tables, Clock::time_point now) HF_REQUIRES(mutex_);
   void ExcludeUnreadable(Tables tables, std::span<PieceTableFacts> facts, Clock::time_point now)

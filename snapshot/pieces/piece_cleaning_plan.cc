@@ -18,6 +18,25 @@ bool WantsRewrite(const PieceTableFacts& table, const CleaningRules& rules) {
          (table.live_share < rules.least_live_share || (rules.recompress && !table.recompressed));
 }
 
+template <typename IsWanted>
+CleaningJob WithNeighbours(std::span<const PieceTableFacts> tables, size_t chosen,
+                           const CleaningRules& rules, const IsWanted& is_wanted) {
+  HF_CHECK(chosen < tables.size() && !tables[chosen].excluded);
+  CleaningJob job{.first = chosen, .count = 1};
+  uint64_t bytes = tables[chosen].live_bytes;
+  const auto take = [&](const PieceTableFacts& table) {
+    const bool fits = bytes + table.live_bytes <= rules.table_bytes && job.count < kMostTablesOfJob;
+    if (table.excluded || !fits || !is_wanted(table)) return false;
+    bytes += table.live_bytes;
+    ++job.count;
+    return true;
+  };
+  while (job.first > 0 && take(tables[job.first - 1])) --job.first;
+  while (job.first + job.count < tables.size() && take(tables[job.first + job.count])) continue;
+  HF_CHECK(job.first + job.count <= tables.size());
+  return job;
+}
+
 }  // namespace
 
 std::optional<CleaningJob> PlanDrop(std::span<const PieceTableFacts> tables) {
@@ -39,21 +58,22 @@ std::optional<CleaningJob> PlanRewrite(std::span<const PieceTableFacts> tables,
   if (!emptiest) return std::nullopt;
   const double similar =
       std::min(tables[*emptiest].live_share + kSimilarLiveShare, 1 - kSimilarLiveShare);
-  CleaningJob job{.first = *emptiest, .count = 1};
-  uint64_t bytes = tables[*emptiest].live_bytes;
-  const auto take = [&](const PieceTableFacts& table) {
-    const bool fits = bytes + table.live_bytes <= rules.table_bytes && job.count < kMostTablesOfJob;
-    const bool wanted =
-        table.live_share <= similar || (rules.recompress && WantsRewrite(table, rules));
-    if (table.excluded || !fits || !wanted) return false;
-    bytes += table.live_bytes;
-    ++job.count;
-    return true;
-  };
-  while (job.first > 0 && take(tables[job.first - 1])) --job.first;
-  while (job.first + job.count < tables.size() && take(tables[job.first + job.count])) continue;
-  HF_CHECK(job.first + job.count <= tables.size());
-  return job;
+  return WithNeighbours(tables, *emptiest, rules, [&](const PieceTableFacts& table) {
+    return table.live_share <= similar || (rules.recompress && WantsRewrite(table, rules));
+  });
+}
+
+std::optional<CleaningJob> PlanEviction(std::span<const PieceTableFacts> tables,
+                                        const CleaningRules& rules) {
+  std::optional<size_t> oldest;
+  for (size_t i = 0; i < tables.size(); ++i) {
+    if (!tables[i].has_strings || tables[i].excluded) continue;
+    if (!oldest || tables[i].age > tables[*oldest].age) oldest = i;
+  }
+  if (!oldest) return std::nullopt;
+  return WithNeighbours(tables, *oldest, rules, [&](const PieceTableFacts& table) {
+    return table.has_strings && table.age >= tables[*oldest].age / 2;
+  });
 }
 
 std::optional<CleaningJob> PlanMerge(std::span<const PieceTableFacts> tables,

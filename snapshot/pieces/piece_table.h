@@ -82,6 +82,9 @@ class PieceTable {
   uint64_t ToleratedBytes() const {
     return bytes() - std::min(bytes(), settled_live_bytes_.load());
   }
+  // The value of PieceTables::Clock when the table was written, or last chosen for an eviction.
+  uint64_t queued_at() const { return queued_at_.load(); }
+  void SetQueuedAt(uint64_t clock) { queued_at_.store(clock); }
   // Set if the newest checkpoint links the file.
   bool linked() const { return linked_.load(); }
   void SetLinked() { linked_.store(true); }
@@ -109,6 +112,7 @@ class PieceTable {
   const std::unique_ptr<PieceMarks> marks_;
   OffsetBudget& budget_;
   std::atomic<uint64_t> settled_live_bytes_{kNotSettled};
+  std::atomic<uint64_t> queued_at_{0};
   std::atomic<bool> linked_{false};
   std::atomic<bool> repaired_{false};
   std::atomic<bool> newly_repaired_{false};

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "holdfast/check.h"
@@ -75,7 +76,12 @@ void PieceTables::Publish(List tables) {
   last_numbers_.swap(last_numbers);
 }
 
+// RocksDB numbers its files in the order in which they are written.
 Status PieceTables::Restore(List tables) {
+  std::ranges::sort(tables, {}, [](const Table& table) {
+    return std::pair<size_t, std::string_view>(table->path().size(), table->path());
+  });
+  for (const Table& table : tables) MoveToEndOfQueue(*table);
   std::ranges::sort(tables, {}, &PieceTable::first);
   for (size_t i = 0; i < tables.size(); ++i) {
     if (i > 0 && tables[i - 1]->last() >= tables[i]->first()) {
@@ -94,6 +100,7 @@ Status PieceTables::Restore(List tables) {
 
 // The file is opened at once, because a read on an I/O thread cannot open it.
 void PieceTables::Add(const Table& table) {
+  MoveToEndOfQueue(*table);
   {
     const MutexLock lock(changing_);
     HF_CHECK(table->first() > last_number());
@@ -106,7 +113,10 @@ void PieceTables::Add(const Table& table) {
 
 void PieceTables::Replace(std::span<const Table> tables, const Table& replacement) {
   HF_CHECK(!tables.empty());
-  if (replacement != nullptr) Open(*replacement, /*only_cached=*/false);
+  if (replacement != nullptr) {
+    MoveToEndOfQueue(*replacement);
+    Open(*replacement, /*only_cached=*/false);
+  }
   const MutexLock lock(changing_);
   uint64_t live_pieces = 0;
   for (const Table& table : tables) {
@@ -285,6 +295,7 @@ PieceTables::Totals PieceTables::Sum() const {
     totals.live_bytes += table->LiveBytes();
     totals.unsettled_bytes += table->UnsettledBytes();
     totals.tolerated_bytes += table->ToleratedBytes();
+    if (table->marks().ListsChunks()) totals.string_bytes += table->bytes();
   }
   HF_CHECK(totals.live_bytes <= totals.bytes);
   HF_CHECK(totals.tolerated_bytes <= totals.bytes);

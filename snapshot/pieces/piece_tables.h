@@ -31,6 +31,7 @@ class PieceTables {
     uint64_t live_bytes = 0;
     uint64_t unsettled_bytes = 0;
     uint64_t tolerated_bytes = 0;  // These were dead when their tables were settled.
+    uint64_t string_bytes = 0;     // The tables that have separate strings take so much.
   };
 
   PieceTables(std::shared_ptr<rocksdb::FileSystem> disk, size_t most_open_files);
@@ -53,6 +54,10 @@ class PieceTables {
   // No table has had a higher number since the start.
   uint64_t last_number() const { return last_number_.load(); }
   uint64_t HighestValueId() const;
+  // Evictions take the tables in the order of a queue, and new tables join its end. The clock
+  // counts the bytes that have joined it.
+  uint64_t Clock() const { return clock_.load(); }
+  void MoveToEndOfQueue(PieceTable& table) { table.SetQueuedAt(clock_.fetch_add(table.bytes())); }
 
   // The number of a separate string's first chunk is its value id (N11).
   //
@@ -95,6 +100,7 @@ class PieceTables {
   const size_t most_open_files_;
   OffsetBudget budget_;
   std::atomic<uint64_t> last_number_{0};
+  std::atomic<uint64_t> clock_{0};
   std::atomic<uint64_t> released_bytes_{0};
   std::atomic<uint64_t> files_opened_{0};  // It serves as the clock for the use of files.
   Mutex changing_;  // It is held while the list or the marks change, and is taken before `mutex_`.

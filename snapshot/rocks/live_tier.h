@@ -200,6 +200,7 @@ class LiveTier {
  private:
   friend class DamageContainment;
   friend class DamagedRows;
+  friend class EvictionStep;
   friend class ExpirySweep;
   friend class PieceCollector;
   friend class PiecewiseCompaction;

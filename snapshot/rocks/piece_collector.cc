@@ -95,9 +95,10 @@ std::chrono::milliseconds PieceCollector::RunRound() {
   // The checkpoint still links what is rewritten, so `max-disk` needs time to take snapshots.
   const bool paced = effort == Effort::kIdle && cleaner.HasDiskLimit();
   const int most_jobs = effort == Effort::kIdle ? 1 : kJobsPerRound;
-  // A piecewise compaction cleans the tables itself, and makes sure that each job has room.
-  const bool is_needed =
-      !database_.compacts_piecewise.load() || short_of_room || cleaner.Congested();
+  // A piecewise compaction or an eviction cleans the tables itself, and sees that each job has
+  // room.
+  const bool others_clean = database_.compacts_piecewise.load() || database_.sweep_debt.is_paused();
+  const bool is_needed = !others_clean || short_of_room || cleaner.Congested();
   int jobs = 0;
   while (is_needed && jobs < most_jobs && !cancelled() &&
          cleaner.Step(effort, PieceCleaner::Clock::now()).value_or(false))
@@ -114,7 +115,8 @@ PieceCollector::Backlog PieceCollector::SweepWholeValues() {
   constexpr int kMostBatches = 32;
   constexpr int kCalmBatches = 2;
   SweepDebt& debt = database_.sweep_debt;
-  if (database_.compacts_piecewise.load()) return Backlog::kNone;  // Its caller checks all values.
+  // The caller of a piecewise compaction checks all values.
+  if (database_.compacts_piecewise.load() || debt.is_paused()) return Backlog::kNone;
   debt.Update();
   for (int batch = 0, calm = 0; debt.total() > 0 && !cancelled(); ++batch) {
     if (batch == kMostBatches) return Backlog::kUrgent;

@@ -20,7 +20,20 @@ class SweepDebt {
   void NoteDroppedSpace() { has_dropped_space_.store(true); }
   // Such a sweep pays the debt so far. Another one follows when a part of the disk has been
   // written, so its checks also pay for the next new values.
-  void NoteSweepOfAll(uint64_t checks) { new_credit_.store(checks); }
+  void NoteSweepOfAll(uint64_t checks) {
+    has_swept_all_.store(checks > 0);
+    new_credit_.store(checks);
+  }
+  // Evictions check the oldest strings as new values arrive, which pays for so many of the next
+  // ones. The rows that they have just erased leave no value behind.
+  void NoteEviction(uint64_t new_values, uint64_t erased_rows) {
+    new_credit_.store(new_values * kChecksPerNewValue);
+    const uint64_t checks = new_other_.exchange(0);
+    new_other_.fetch_add(checks - std::min(checks, erased_rows * kChecksPerErasedRow));
+  }
+  // No check is due while an eviction runs, because it frees the values of the keys it deletes.
+  void SetPaused(bool paused) { is_paused_.store(paused); }
+  bool is_paused() const { return is_paused_.load(); }
 
   // Takes over the checks that were added since the last call.
   void Update() {
@@ -31,8 +44,8 @@ class SweepDebt {
     if (const uint64_t credit = new_credit_.exchange(0); credit > 0) {
       credit_ = credit;
       urgent_ = 0;
-      if (other_ < kAllValues) other_ = 0;
     }
+    if (has_swept_all_.exchange(false) && other_ < kAllValues) other_ = 0;
   }
   // These checks keep up with new values, so the disk fills if they fall behind.
   uint64_t urgent() const { return urgent_; }
@@ -55,6 +68,8 @@ class SweepDebt {
   std::atomic<uint64_t> new_other_{0};
   std::atomic<uint64_t> new_credit_{0};
   std::atomic<bool> has_dropped_space_{false};
+  std::atomic<bool> has_swept_all_{false};
+  std::atomic<bool> is_paused_{false};
   uint64_t credit_ = 0;
   uint64_t urgent_ = 0;
   uint64_t other_ = 0;

@@ -94,7 +94,8 @@ std::vector<ValueSweep::Verdict> ValueSweep::Examine(
         database_.errors->Note(row->error());
         verdicts[i].is_known = false;
       } else if (**row && (**row)->header.value_id == values[i].id) {
-        verdicts[i].is_named = true;
+        verdicts[i].place = hint.substr(sizeof(uint64_t));
+        verdicts[i].expiry_ms = (**row)->header.expiry_ms;
       } else {
         verdicts[i].stale_hints.push_back(hint);
       }
@@ -105,12 +106,16 @@ std::vector<ValueSweep::Verdict> ValueSweep::Examine(
   return verdicts;
 }
 
+// The order matters, because the reference to a string may be exchanged for a hold meanwhile.
+void ValueSweep::EraseHeld(std::vector<StoredValueList::Value>& values,
+                           const IsHeld& is_referenced) const {
+  std::erase_if(values, [&](const StoredValueList::Value& value) {
+    return is_referenced(value.id) || database_.pieces->IsHeld(value.id);
+  });
+}
+
 Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
                                          const IsHeld& is_referenced) {
-  // The order matters, because the reference to a string may be exchanged for a hold meanwhile.
-  const auto is_held = [&](const StoredValueList::Value& value) {
-    return is_referenced(value.id) || database_.pieces->IsHeld(value.id);
-  };
   std::vector<StoredValueList::Value> values;
   const uint64_t next = StoredValueList(database_).Append(from, at_most, values);
   HF_CHECK(next == 0 || next > from || at_most == 0);
@@ -118,35 +123,40 @@ Result<uint64_t> ValueSweep::SweepValues(uint64_t from, size_t at_most,
     const Status looked = value.has_pieces ? LookForLostRows(value.id) : Status();
     if (!looked) database_.errors->Note(looked.error());
   }
-  std::erase_if(values, is_held);
-  std::vector<Verdict> verdicts = Examine(values);
+  EraseHeld(values, is_referenced);
+  const std::vector<Verdict> verdicts = Examine(values);
   std::vector<StoredValueList::Value> suspects;
   for (size_t i = 0; i < values.size(); ++i) {
     // The stale hints of a value in pieces tell LookForLostRows that it has garbage.
     const bool has_old_names = !verdicts[i].stale_hints.empty() && !values[i].has_pieces;
-    if (verdicts[i].is_known && (!verdicts[i].is_named || has_old_names))
+    if (verdicts[i].is_known && (!verdicts[i].is_named() || has_old_names))
       suspects.push_back(values[i]);
   }
-  if (suspects.empty()) return next;
-  // Others have landed meanwhile, and the chunks of a value arrive before its row. So the suspects
-  // are examined again. The holds come first, because their owners may have read a row just now.
+  HF_TRY_STATUS(FreeUnnamed(std::move(suspects), is_referenced));
+  return next;
+}
+
+// Others have landed meanwhile, and the chunks of a value arrive before its row. So the suspects
+// are examined again. The holds come first, because their owners may have read a row just now.
+Status ValueSweep::FreeUnnamed(std::vector<StoredValueList::Value> suspects,
+                               const IsHeld& is_referenced) {
+  if (suspects.empty()) return {};
   Landing landing(database_);
   const MutexLock lock(database_.ingestion_lock.mutex());
   if (!database_.ingestion_lock.MayDelete()) return SnapshotIsLinking();
-  std::erase_if(suspects, is_held);
-  verdicts = Examine(suspects);
+  EraseHeld(suspects, is_referenced);
+  const std::vector<Verdict> verdicts = Examine(suspects);
   std::vector<StoredValueList::Value> freed;
   for (size_t i = 0; i < suspects.size(); ++i) {
-    if (!verdicts[i].is_known || (verdicts[i].is_named && suspects[i].has_pieces)) continue;
-    if (!verdicts[i].is_named) freed.push_back(suspects[i]);
+    if (!verdicts[i].is_known || (verdicts[i].is_named() && suspects[i].has_pieces)) continue;
+    if (!verdicts[i].is_named()) freed.push_back(suspects[i]);
     for (const std::string& hint : verdicts[i].stale_hints) landing.Erase(kReferences, hint);
   }
   Status done = Free(freed, landing);
   // A full disk does not stop the search, because the marks are what makes room on it.
   const bool only_hints_remain = !done && done.error().code == ErrorCode::kNoSpace &&
                                  std::ranges::none_of(freed, &StoredValueList::Value::in_chunks);
-  if (!only_hints_remain) HF_TRY_STATUS(std::move(done));
-  return next;
+  return only_hints_remain ? Status() : done;
 }
 
 // The marks come first, so that a disk which is too full for the landing still gets their room.

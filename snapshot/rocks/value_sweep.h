@@ -27,22 +27,27 @@ class ValueSweep {
     std::vector<ColdValue> rows;           // These rows name the value. They have their payloads.
     std::vector<std::string> stale_hints;  // These entries of `references` have no such row.
   };
+  struct Verdict {
+    bool is_known = true;  // It is false if a hint or a row could not be read.
+    std::string place;     // A row at this place names the value. It is empty if none does.
+    UnixMs expiry_ms = 0;  // This is from that row.
+    std::vector<std::string> stale_hints;
+
+    bool is_named() const { return !place.empty(); }
+  };
 
   explicit ValueSweep(TierDatabase& database) : database_(database), rows_(database) {}
 
   Result<Namers> NamersOf(uint64_t value_id);
   // See LiveTier::SweepValues.
   Result<uint64_t> SweepValues(uint64_t from, size_t at_most, const IsHeld& is_referenced);
+  // Returns one verdict for each value. Their ids ascend. It may be outdated when it returns.
+  std::vector<Verdict> Examine(std::span<const StoredValueList::Value> values);
+  // Frees those of the values that nothing names or holds, and erases stale hints. The ids ascend.
+  Status FreeUnnamed(std::vector<StoredValueList::Value> suspects, const IsHeld& is_referenced);
 
  private:
-  struct Verdict {
-    bool is_known = true;  // It is false if a hint or a row could not be read.
-    bool is_named = false;
-    std::vector<std::string> stale_hints;
-  };
-
-  // Returns one verdict for each value. Their ids ascend.
-  std::vector<Verdict> Examine(std::span<const StoredValueList::Value> values);
+  void EraseHeld(std::vector<StoredValueList::Value>& values, const IsHeld& is_referenced) const;
   std::vector<std::vector<std::string>> HintsOf(std::span<const StoredValueList::Value> values,
                                                 std::span<Verdict> verdicts);
   Status Free(std::span<const StoredValueList::Value> values, Landing& landing)

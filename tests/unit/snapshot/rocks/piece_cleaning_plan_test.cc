@@ -19,6 +19,14 @@ std::vector<PieceTableFacts> TablesWithShares(const std::vector<double>& shares)
   return tables;
 }
 
+std::vector<PieceTableFacts> StringTablesWithAges(const std::vector<uint64_t>& ages) {
+  std::vector<PieceTableFacts> tables;
+  tables.reserve(ages.size());
+  for (const uint64_t age : ages)
+    tables.push_back({.live_bytes = 100, .has_strings = true, .age = age});
+  return tables;
+}
+
 TEST(PieceCleaningPlanTest, OnlyTablesWithoutALivePieceAreDropped) {
   EXPECT_EQ(PlanDrop(TablesWithShares({0.001, 0, 0, 1, 0})), (CleaningJob{1, 2}));
   EXPECT_FALSE(PlanDrop(TablesWithShares({0.001, 1})));
@@ -39,6 +47,29 @@ TEST(PieceCleaningPlanTest, RecompressingATableLeavesItsCleanNeighboursAlone) {
   auto tables = TablesWithShares({1, 1, 1, 1});
   tables[0].recompressed = tables[3].recompressed = true;
   EXPECT_EQ(PlanRewrite(tables, {.table_bytes = 1000, .recompress = true}), (CleaningJob{1, 2}));
+}
+
+TEST(PieceCleaningPlanTest, AnEvictionTakesTheOldestTableWithNeighboursOfAtLeastHalfItsAge) {
+  const auto tables = StringTablesWithAges({90, 49, 50, 100, 70, 60, 10, 80});
+  EXPECT_EQ(PlanEviction(tables, {.table_bytes = 1000}), (CleaningJob{2, 4}));
+}
+
+TEST(PieceCleaningPlanTest, AnEvictionTakesWhatFitsIntoOneTableButAtLeastOne) {
+  const auto tables = StringTablesWithAges({10, 100, 90, 80, 70});
+  EXPECT_EQ(PlanEviction(tables, {.table_bytes = 300}), (CleaningJob{1, 3}));
+  EXPECT_EQ(PlanEviction(tables, {.table_bytes = 299}), (CleaningJob{1, 2}));
+  EXPECT_EQ(PlanEviction(tables, {.table_bytes = 1}), (CleaningJob{1, 1}));
+}
+
+TEST(PieceCleaningPlanTest, AnEvictionTakesNoTableThatIsExcludedOrHasNoStrings) {
+  const CleaningRules rules{.table_bytes = 1000};
+  auto tables = StringTablesWithAges({70, 100, 80, 60, 90, 70});
+  tables[1].has_strings = false;
+  tables[4].excluded = true;
+  EXPECT_EQ(PlanEviction(tables, rules), (CleaningJob{2, 2}));
+  for (PieceTableFacts& table : tables) table.has_strings = table.excluded;
+  EXPECT_FALSE(PlanEviction(tables, rules));
+  EXPECT_FALSE(PlanEviction({}, rules));
 }
 
 TEST(PieceCleaningPlanTest, ATrickleLeavesFewTablesAndIsRewrittenOnlyAFewTimes) {

@@ -1,0 +1,132 @@
+#include "snapshot/rocks/eviction_step.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "holdfast/check.h"
+#include "snapshot/pieces/piece_cleaner.h"
+#include "snapshot/pieces/piece_family.h"
+#include "snapshot/rocks/rocks_database.h"
+#include "snapshot/rocks/value_sweep.h"
+
+namespace holdfast::snapshot {
+namespace {
+
+// A place has only the beginning of a long name, and the row has the whole name.
+std::optional<EvictionStep::Key> KeyOfNamer(const RowStore& rows, const std::string& place) {
+  const std::optional<ColdKey> key = DecodeColdKey(place);
+  HF_CHECK(key.has_value());
+  EvictionStep::Key named{.space = key->space, .name = std::string(key->name)};
+  if (key->name.size() < kMostNameBytes) return named;
+  const auto row = rows.ReadAt(place);
+  if (!row || !*row) return std::nullopt;
+  if (!(*row)->name.empty()) named.name = (*row)->name;
+  return named;
+}
+
+std::vector<StoredValueList::Value> ValuesBetween(TierDatabase& database, uint64_t first,
+                                                  uint64_t last) {
+  constexpr size_t kValuesAtOnce = 128;
+  HF_CHECK(first != 0 && first <= last);
+  std::vector<StoredValueList::Value> values;
+  StoredValueList list(database);
+  while (first != 0 && first <= last) first = list.Append(first, kValuesAtOnce, values);
+  const PieceTables& tables = database.piece_family->tables();
+  std::erase_if(values, [&](const StoredValueList::Value& value) {
+    return value.id > last || tables.TableOfString(value.id) == nullptr;
+  });
+  return values;
+}
+
+}  // namespace
+
+struct EvictionStep::State {
+  PieceTables::List tables;
+  std::vector<StoredValueList::Value> strings;  // Their ids ascend.
+  std::vector<uint64_t> unnamed_ids;
+  uint64_t erased_rows = 0;  // These leave nothing for the sweep.
+};
+
+uint64_t EvictionStep::StringBytesOf(const LiveTier& tier) {
+  return tier.database_->piece_family->tables().Sum().string_bytes;
+}
+
+EvictionStep::EvictionStep(LiveTier& tier)
+    : database_(*tier.database_), state_(std::make_unique<State>()) {
+  HF_CHECK(!database_.compacts_piecewise.load() && !database_.sweep_debt.is_paused());
+  database_.sweep_debt.SetPaused(true);
+}
+
+// The credit lasts until a few further steps are due.
+EvictionStep::~EvictionStep() {
+  constexpr uint64_t kCreditedSteps = 3;
+  if (!state_->strings.empty())
+    database_.sweep_debt.NoteEviction(kCreditedSteps * state_->strings.size(), state_->erased_rows);
+  database_.sweep_debt.SetPaused(false);
+}
+
+bool EvictionStep::IsSeparateString(uint64_t value_id) const {
+  return database_.piece_family->tables().TableOfString(value_id) != nullptr;
+}
+
+void EvictionStep::NoteDeletedRow() { ++state_->erased_rows; }
+
+Result<bool> EvictionStep::CleanWithoutDeleting() {
+  return database_.piece_cleaner->Step(PieceCleaner::Effort::kSteady, PieceCleaner::Clock::now());
+}
+
+EvictionStep::Tables EvictionStep::TakeOldest() {
+  State& state = *state_;
+  HF_CHECK(state.tables.empty());
+  state.tables = database_.piece_cleaner->TakeOldest();
+  if (state.tables.empty()) return {};
+  Tables taken;
+  for (const PieceTables::Table& table : state.tables) {
+    taken.bytes += table->bytes();
+    taken.dead_bytes += table->bytes() - table->LiveBytes();
+  }
+  state.strings =
+      ValuesBetween(database_, state.tables.front()->first(), state.tables.back()->last());
+  const std::vector<ValueSweep::Verdict> verdicts = ValueSweep(database_).Examine(state.strings);
+  HF_CHECK(verdicts.size() == state.strings.size());
+  const RowStore rows(database_);
+  for (size_t i = 0; i < verdicts.size(); ++i) {
+    if (!verdicts[i].is_known) continue;
+    const uint64_t value_id = state.strings[i].id;
+    uint64_t bytes = 0;
+    for (const ListedPiece& chunk : database_.piece_family->tables().ChunksOfString(value_id))
+      bytes += chunk.bytes;
+    if (!verdicts[i].is_named()) {
+      state.unnamed_ids.push_back(value_id);
+      taken.dead_bytes += bytes;
+    } else if (std::optional<Key> key = KeyOfNamer(rows, verdicts[i].place)) {
+      key->expiry_ms = verdicts[i].expiry_ms;
+      key->value_id = value_id;
+      key->bytes = bytes;
+      taken.keys.push_back(*std::move(key));
+    }
+  }
+  return taken;
+}
+
+Status EvictionStep::FreeStrings(std::span<const uint64_t> deleted_ids,
+                                 const LiveTier::IsHeld& is_referenced) {
+  HF_CHECK(!state_->tables.empty() && std::ranges::is_sorted(deleted_ids));
+  std::vector<StoredValueList::Value> suspects = state_->strings;
+  std::erase_if(suspects, [&](const StoredValueList::Value& value) {
+    return !std::ranges::binary_search(deleted_ids, value.id) &&
+           !std::ranges::binary_search(state_->unnamed_ids, value.id);
+  });
+  HF_TRY_STATUS(ValueSweep(database_).FreeUnnamed(std::move(suspects), is_referenced));
+  state_->erased_rows += deleted_ids.size();
+  return {};
+}
+
+Result<uint64_t> EvictionStep::Rewrite() {
+  const PieceTables::List& tables = state_->tables;
+  HF_CHECK(!tables.empty());
+  return database_.piece_cleaner->CleanBetween(tables.front()->first(), tables.back()->last());
+}
+
+}  // namespace holdfast::snapshot

@@ -1,30 +1,20 @@
-// Deletes cold keys for `max-disk-policy drop-coldest`, each with a DEL in the log.
+// Deletes a share of all cold keys for `max-disk-policy drop-coldest`. It walks through the shards,
+// counts the bytes by their worth (disk_candidates.h), and deletes the keys below a threshold.
 //
-// Every key has a worth, which follows from `maxmemory-policy` and the UseHistory. The dropper
-// walks through the shards, counts the bytes by their worth, and deletes the keys below a
-// threshold. Keys that are wholly in memory stay, and so do keys without a TTL under a volatile
-// policy. resources.md, "Choosing the keys to delete", has the rules.
-//
-// An object serves one call of Drop, on a thread that holds no lock. It reads the tier. If a row
-// cannot be read, it skips the rest of that shard.
+// An object serves one call of Drop, on a thread that holds no lock. It reads the tier.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <string>
 #include <vector>
 
-#include "engine/execution/memory/background_writer.h"
-#include "engine/keyspace/cold_store.h"
+#include "engine/execution/memory/disk_candidates.h"
 #include "eviction/worth_histogram.h"
 #include "holdfast/random.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
-
-class ColdTier;
-class Core;
 
 class ColdDropper {
  public:
@@ -40,8 +30,6 @@ class ColdDropper {
 
   ColdDropper(Execution& execution, Progress progress);
 
-  // Whether the store may have keys that Drop can delete. It does not read the tier.
-  static bool MayHaveCandidates(Core& core);
   // Deletes the keys of the lowest worth that make up this share of the data, which takes about
   // `live_bytes` on disk.
   Status Drop(double share, uint64_t live_bytes);
@@ -50,10 +38,7 @@ class ColdDropper {
 
  private:
   struct Candidate {
-    keyspace::SpaceId space = 0;
-    std::string name;
-    UnixMs expiry_ms = memtable::kNoExpiry;
-    uint64_t bytes = 0;  // The key takes about so much on disk.
+    DiskCandidates::Key key;
     double worth = 0;
     uint64_t tie_breaker = 0;
   };
@@ -73,29 +58,18 @@ class ColdDropper {
   };
 
   Status Walk(Pass pass);
-  Status WalkRows(keyspace::Shard& shard, int database);
-  Status WalkMemory(keyspace::Shard& shard, int database);
-  void Consider(const keyspace::Shard& shard, Candidate key, memtable::KeyOrder order,
-                const memtable::Entry* entry);
-  double WorthOf(const Candidate& key, memtable::KeyOrder order,
-                 const memtable::Entry* entry) const;
+  void Consider(DiskCandidates::Key key);
   Status EndStep(size_t keys);
-  bool IsWalking() const { return !has_given_up_ && (pass_.counts || pass_.deletes); }
+  bool IsWalking() const { return !candidates_.has_given_up() && (pass_.counts || pass_.deletes); }
   void DeleteFromBatch();
-  bool AwaitPermission();
   double GoalBytes() const;
 
   keyspace::Keyspace& keyspace_;
   ColdTier& tier_;
   const Progress progress_;
   SeededRandom random_;
-  BackgroundWriter writer_;
-  // Worths have to be comparable, so these stay as they were when Drop began.
-  eviction::Policy policy_;
-  eviction::AccessRule rule_;
-  UnixMs now_ms_ = 0;
+  DiskCandidates candidates_;
   double share_ = 0;
-  uint64_t most_key_bytes_ = 0;
 
   Pass pass_;
   Counts counts_;
@@ -105,8 +79,6 @@ class ColdDropper {
   double quota_bytes_ = 0;  // So much of what the pass has seen is still to be deleted.
   uint64_t deleted_keys_ = 0;
   uint64_t deleted_bytes_ = 0;
-  int pauses_ = 0;
-  bool has_given_up_ = false;
 };
 
 }  // namespace holdfast

@@ -32,7 +32,12 @@ constexpr uint64_t kSteadySlowedPercent = 105;
 constexpr uint64_t kSteadyCompactionCeilingPercent = 117;
 constexpr uint64_t kSteadyHeldPercent = 120;
 constexpr uint64_t kSteadyKeptAllowancePercent = 3;
-constexpr uint64_t kSteadyTierPercent = 110;
+constexpr uint64_t kSteadyTierPercent = 105;
+
+// These two are percentages of the room for the tier.
+constexpr uint64_t kStepAbovePercent = 85;
+constexpr uint64_t kMostSteppedPercent = 115;
+constexpr uint64_t kUnmergedRowsPercent = 8;
 
 // A volume may be full only for a moment, and its limit rises when a compaction has split the
 // largest tables. It is therefore measured again before more than this is deleted.
@@ -62,7 +67,26 @@ bool MayExceedLimit(const DiskBudget& budget) { return budget.drops && budget.sp
 uint64_t DiskBudget::Room() const { return limit - std::min(kept, limit / 2); }
 
 bool DiskBudget::CleansSteadily() const {
-  return MayExceedLimit(*this) && usage.tier - usage.pieces < usage.tier / 8;
+  return MayExceedLimit(*this) && usage.tier - usage.pieces < usage.tier / 4;
+}
+
+// After the limit was lowered by much, one round copies less than steps would.
+bool DiskBudget::SuitsSteps(uint64_t live_bytes, uint64_t string_bytes) const {
+  return CleansSteadily() && can_reclaim && can_drop && ShareToDrop(live_bytes) > 0 &&
+         live_bytes <= PercentOf(Room(), kMostSteppedPercent) &&
+         string_bytes >= usage.tier - usage.tier / 4;
+}
+
+// The checkpoint keeps the tables that a step replaces. A step still waits for a snapshot no sooner
+// than the writers do, because they would otherwise take all the room that it frees.
+bool DiskBudget::StepDue() const {
+  return usage.tier > PercentOf(Room(), kStepAbovePercent) &&
+         (Committed() <= PercentOf(limit, kSteadyHeldPercent) || !SnapshotDue(/*compacting=*/true));
+}
+
+bool DiskBudget::RowsNeedCompaction() const {
+  return CompactionDue() &&
+         usage.unmerged - usage.unmerged_pieces > PercentOf(limit, kUnmergedRowsPercent);
 }
 
 uint64_t DiskBudget::Used() const {
@@ -101,9 +125,15 @@ uint64_t DiskBudget::RoomForCompaction() const {
   constexpr uint64_t kPartOfLargeTier = 8;
   uint64_t most = PercentOf(limit, kCompactionCeilingPercent);
   if (usage.tier + kept > most) return Scale() / kPartOfLargeTier;
-  if (CleansSteadily()) most = PercentOf(limit, kSteadyCompactionCeilingPercent);
-  // The few rows of a cache that cleans steadily are not worth the wait for a snapshot.
-  return std::max(most - std::min(most, Committed()), CleansSteadily() ? TableBytes() : 0);
+  if (CleansSteadily()) {
+    // Its few rows are not worth the wait for a snapshot.
+    most = PercentOf(limit, kSteadyCompactionCeilingPercent);
+    return std::max(most - std::min(most, Committed()), TableBytes());
+  }
+  // What writers may add before the next measurement takes room in the log and in the tier.
+  const uint64_t admitted = std::min(Ceiling() - std::min(Ceiling(), Committed()),
+                                     PercentOf(limit, 2 * kAdmittedPercent));
+  return most - std::min(most, Committed() + admitted);
 }
 
 bool DiskBudget::FarBelowLimit() const { return Used() < PercentOf(limit, kIdlePercent); }
@@ -131,6 +161,10 @@ bool DiskBudget::SnapshotDue(bool compacting) const {
   if (Committed() > Ceiling() && usage.outside + usage.pending > kept + step) return true;
   if (FarBelowLimit()) return false;
   if (usage.outside >= outside_after_snapshot + PercentOf(Scale(), kSnapshotPercent)) return true;
+  // No round may be coming that would end the pacing of writers for these changes.
+  if (CleansSteadily() && CompactionLags(*this) &&
+      usage.pending >= PercentOf(Scale(), kSnapshotPercent))
+    return true;
   if (Used() <= limit || !RoomIsComing()) return false;
   // A compaction waits for each snapshot, so it gets extra ones only if writers wait as well.
   if (compacting && MayExceedLimit(*this) &&

@@ -3,8 +3,8 @@
 // `max-disk`, or it follows from the size of the volume (volume_budget.h).
 //
 // Room is made ahead of the limit. With drop-coldest the live data varies between three and four
-// fifths of it. The rest is for the log, for the output of compactions, and for tables that only
-// the last checkpoint still links.
+// fifths of it, or stays at about 85% if the cache evicts in steps. The rest is for the log, for
+// the output of compactions, and for tables that only the last checkpoint still links.
 //
 // It is a plain value, and nothing here can fail.
 #pragma once
@@ -70,8 +70,18 @@ struct DiskBudget {
   uint64_t Room() const;
   // The data does not fit, even right after a snapshot.
   bool Overfull() const { return usage.tier + kept > limit; }
-  // Returns true for a cache whose tier is nearly all piece tables. Its rounds rewrite little.
+  // The operator has changed the policy or made room. A volume's limit always varies a little.
+  bool HasRelaxedSince(const DiskBudget& earlier) const {
+    return !drops || limit - limit / 8 > earlier.limit;
+  }
+  // Returns true for a cache whose tier is mostly piece tables. Its rounds rewrite little.
   bool CleansSteadily() const;
+  // Returns true if such a cache is full, and can evict in steps. The live data takes `live_bytes`
+  // in the tier, and the tables of separate strings take `string_bytes`.
+  bool SuitsSteps(uint64_t live_bytes, uint64_t string_bytes) const;
+  bool StepDue() const;
+  // The part of the tier that steps do not clean needs a round.
+  bool RowsNeedCompaction() const;
   bool CompactionDue() const;
   // `compacting`: the live tier has temporary files, which no snapshot removes.
   bool SnapshotDue(bool compacting) const;

@@ -9,7 +9,7 @@
 #include "engine/core/cluster_role.h"
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
-#include "engine/execution/memory/cold_dropper.h"
+#include "engine/execution/memory/disk_candidates.h"
 #include "engine/persistence/disk/disk_limit.h"
 #include "engine/persistence/disk/disk_meter.h"
 #include "engine/persistence/disk/tier_reclaimer.h"
@@ -40,6 +40,11 @@ uint64_t RoomForStep(const DiskBudgets& budgets) {
 // The live data does not fit, or the snapshots that would show whether it does are failing.
 bool IsStuck(const DiskBudget& budget) {
   return budget.limit != 0 && (budget.Overfull() || !budget.can_reclaim);
+}
+
+// Only a round can borrow the reserve.
+bool VolumeAllowsSteps(const DiskBudget& volume) {
+  return volume.limit == 0 || (!IsStuck(volume) && volume.Used() <= volume.limit);
 }
 
 }  // namespace
@@ -84,7 +89,7 @@ void DiskReclaim::Follow(const DiskBudgets& budgets) {
     // Rounds wait for snapshots to work, so a failed one has to be tried again.
     const bool retries =
         scheduler_.SnapshotsFail() && (budget.Used() > budget.limit || budget.CompactionDue());
-    return retries || budget.SnapshotDue(compacting);
+    return retries || budget.SnapshotDue(compacting || steps_.load());
   };
   if (due(budgets.configured) || due(budgets.volume)) RequestSnapshot();
 }
@@ -150,7 +155,9 @@ void DiskReclaim::Loop() {
     }
     const Round round = requested_ ? Round::kThorough
                                    : DueRound(limit_.Budgets(), reclaimer ? &*reclaimer : nullptr);
-    if (round == Round::kNone) continue;
+    steps_.store(round == Round::kStep);
+    if (round == Round::kStep && reclaimer) RunStep(*reclaimer);
+    if (round == Round::kNone || round == Round::kStep) continue;
     const Steady::time_point started = Steady::now();
     Status outcome = reclaimer ? RunRound(round, *reclaimer) : Snapshot();
     // Another compaction may have taken the room of a step. The next round begins with what this
@@ -190,6 +197,9 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
     const bool writers_wait = works() && budgets.volume.Used() > budgets.volume.limit;
     return due && (writers_wait || now >= next_attempt_) ? Round::kThorough : Round::kNone;
   }
+  if (VolumeAllowsSteps(budgets.volume) && configured.limit != 0 &&
+      !configured.RowsNeedCompaction() && reclaimer->EvictsInSteps(configured))
+    return configured.StepDue() ? Round::kStep : Round::kNone;
   const Round round = IsStuck(budgets.volume) ? Round::kThorough : Round::kRoutine;
   const bool promising = (tight && budgets.volume.CompactionDue()) ||
                          (configured.limit != 0 && configured.CompactionDue()) ||
@@ -207,8 +217,7 @@ DiskReclaim::Round DiskReclaim::DueRound(const DiskBudgets& budgets,
                     .drops = configured.drops};
   // A pause, or keys that were still in memory, may have kept the last round from dropping. A
   // follower never drops keys.
-  const bool may_drop_now = configured.drops && !can_drop() &&
-                            ColdDropper::MayHaveCandidates(core_) &&
+  const bool may_drop_now = configured.drops && !can_drop() && DiskCandidates::MayExist(core_) &&
                             (core_.role() == nullptr || core_.role()->TryPermit() != nullptr);
   const bool unchanged = std::exchange(attempted_, state) == state;
   return unchanged && configured.can_reclaim && !may_drop_now ? Round::kNone : round;
@@ -230,6 +239,7 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   const Result<bool> dropped_enough =
       reclaimer.Round({.piece_bytes = sizes.PieceBytes(),
                        .sweeps_hints = thorough,
+                       .allows_steps = VolumeAllowsSteps(limit_.Budgets().volume),
                        .budget = [this] { return limit_.Budgets().Smaller(); },
                        .go_on = [this] { return GoOn(); },
                        .between = [this] { return AwaitSnapshots(); },
@@ -244,6 +254,20 @@ Status DiskReclaim::RunRound(Round round, TierReclaimer& reclaimer) {
   running_.reset();
   if (outcome) ++rounds_;
   return outcome;
+}
+
+// After a failure, rounds take over and report what is wrong. A step often seems due only because
+// the last measurement is older than the previous step.
+void DiskReclaim::RunStep(TierReclaimer& reclaimer) {
+  limit_.meter().Measure();
+  const DiskBudget budget = limit_.Budgets().configured;
+  if (budget.limit == 0 || !budget.drops || !budget.StepDue()) return;
+  reclaimer.Step(budget, [&]() -> Status {
+    if (!limit_.Budgets().Smaller().HasRelaxedSince(budget)) return GoOn();
+    return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
+  });
+  const MutexLock lock(mutex_);
+  may_be_due_ = true;
 }
 
 void DiskReclaim::NoteOutcome(const Status& outcome, Steady::time_point started) {

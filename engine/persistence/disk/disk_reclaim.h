@@ -56,6 +56,7 @@ class DiskReclaim {
   using Steady = std::chrono::steady_clock;
   enum class Round : uint8_t {
     kNone,
+    kStep,  // It is one step of a cache's eviction, and needs no loan of the reserve.
     kRoutine,
     kThorough,  // It also takes snapshots before and after the compaction.
   };
@@ -79,6 +80,7 @@ class DiskReclaim {
   bool DiskHasOtherErrors() const;
   Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
   Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
+  void RunStep(TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
   void NoteOutcome(const Status& outcome, Steady::time_point started);
   Status Snapshot();
   Status ReleaseCheckpoints(uint64_t wanted_bytes);
@@ -97,6 +99,7 @@ class DiskReclaim {
   std::atomic<bool> stop_{false};  // It is written under the mutex.
   std::atomic<bool> works_{true};
   std::atomic<bool> can_drop_{true};
+  std::atomic<bool> steps_{false};  // The thread has last found a step due.
   std::atomic<uint64_t> snapshots_{0};
 
   // These belong to the thread.

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
+#include <cmath>
 #include <cstddef>
 #include <string>
 #include <thread>
@@ -18,10 +18,14 @@
 #include "engine/keyspace/shard_size.h"
 #include "engine/tier/cold_tier.h"
 #include "holdfast/check.h"
+#include "snapshot/rocks/after_snapshot.h"
+#include "snapshot/rocks/eviction_step.h"
 #include "snapshot/rocks/piecewise_compaction.h"
 
 namespace holdfast {
 namespace {
+
+using snapshot::AfterSnapshot;
 
 // A deleted key takes memory until its deletion has landed.
 constexpr uint64_t kDropsPerLanding = 4096;
@@ -29,28 +33,19 @@ constexpr size_t kValuesPerStep = 4096;
 constexpr size_t kHintsPerStep = 8192;
 // Checking the expiry hints costs a read for each, so they may take this part of the limit.
 constexpr uint64_t kHintsPartOfLimit = 32;
-constexpr auto kSnapshotHoldPause = std::chrono::milliseconds(2);
 
 uint64_t MergedLiveBytes(const snapshot::LiveTierLayout& layout) {
   HF_CHECK(layout.unmerged_bytes + layout.tolerated_bytes <= layout.bytes);
   return layout.bytes - layout.unmerged_bytes - layout.tolerated_bytes;
 }
 
-// Repeats a sweep for as long as a snapshot keeps it from deleting (N8).
-template <typename Sweep>
-auto AfterSnapshot(const Sweep& sweep, const std::function<Status()>& step) -> decltype(sweep()) {
-  while (true) {
-    auto swept = sweep();
-    if (swept || swept.error().code != ErrorCode::kBusy) return swept;
-    std::this_thread::sleep_for(kSnapshotHoldPause);
-    HF_TRY_STATUS(step());
-  }
-}
-
 }  // namespace
 
 TierReclaimer::TierReclaimer(Execution& execution)
-    : execution_(execution), core_(execution.core()), tier_(*execution.cold_tier()) {}
+    : execution_(execution),
+      core_(execution.core()),
+      tier_(*execution.cold_tier()),
+      evictor_(execution) {}
 
 uint64_t TierReclaimer::Keys() const { return keyspace::CountStoredKeys(core_.keyspace()); }
 
@@ -76,9 +71,47 @@ uint64_t TierReclaimer::LiveBytes(uint64_t keys, const DiskBudget& budget) const
   return static_cast<uint64_t>(std::min(estimate, static_cast<double>(budget.usage.tier)));
 }
 
+// After a start, all of the tier may be live, and none of it may be due for a compaction.
 bool TierReclaimer::LeftTooMuch(const DiskBudget& budget) const {
-  return budget.drops && compacted_ && compacted_->keys > 0 &&
-         std::min(compacted_->bytes, budget.usage.tier) > budget.Room() - budget.Room() / 8;
+  const Compacted left = compacted_.value_or(Compacted{.keys = 1, .bytes = budget.usage.tier});
+  return budget.drops && left.keys > 0 &&
+         std::min(left.bytes, budget.usage.tier) > budget.Room() - budget.Room() / 8;
+}
+
+bool TierReclaimer::EvictsInSteps(const DiskBudget& budget) const {
+  return steps_work_ && budget.CleansSteadily() &&
+         budget.SuitsSteps(LiveBytes(Keys(), budget),
+                           snapshot::EvictionStep::StringBytesOf(tier_.live_tier()));
+}
+
+void TierReclaimer::Step(const DiskBudget& budget, const std::function<Status()>& go_on) {
+  // The uses are aged about as often as by the rounds.
+  constexpr uint64_t kAgingsPerRoom = 7;
+  // The estimate of the bytes per key rests on about so many of the keys that were listed last.
+  constexpr uint64_t kAveragedKeys = 8192;
+  const uint64_t keys_before = Keys();
+  const uint64_t live_bytes = LiveBytes(keys_before, budget);
+  const Result<SteadyEvictor::Outcome> outcome = evictor_.Step(
+      live_bytes, {.go_on = go_on, .land_deletions = [&] { return LandDeletions(go_on); }});
+  steps_work_ = outcome && outcome->works;
+  if (!outcome) return;
+  if (outcome->listed_keys > 0 && keys_before > 0) {
+    const auto listed = static_cast<double>(outcome->listed_keys);
+    const double weight =
+        std::min(listed / static_cast<double>(std::min(keys_before, kAveragedKeys)), 1.0);
+    const double sampled_bytes =
+        static_cast<double>(outcome->listed_bytes) / listed * static_cast<double>(keys_before);
+    compacted_ = {.keys = keys_before,
+                  .bytes = static_cast<uint64_t>(
+                      std::lerp(static_cast<double>(live_bytes), sampled_bytes, weight))};
+    relative_size_of_new_keys_ = 1;
+  }
+  stepped_.keys += outcome->deleted_keys;
+  stepped_.bytes += outcome->freed_bytes;
+  if (stepped_.bytes < budget.Room() / kAgingsPerRoom) return;
+  core_.keyspace().use_history().Age();
+  core_.Report(LogLevel::kNotice, fmt::format("max-disk-policy: {} cold keys were deleted in steps",
+                                              std::exchange(stepped_, {}).keys));
 }
 
 Result<bool> TierReclaimer::Round(const Hooks& hooks) {
@@ -110,23 +143,21 @@ Result<bool> TierReclaimer::Round(const Hooks& hooks) {
 Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status()>& step) {
   const DiskBudget budget = hooks.budget();
   if (!budget.drops) return true;
-  core_.keyspace().use_history().Age();
   if (!compacted_) {
     // After a start, the values that died before it look alive until they are swept (N10).
     const Status swept = Sweep(UINT64_MAX, step);
     if (!swept && swept.error().code != ErrorCode::kNoSpace) return std::unexpected(swept.error());
     compacted_ = EstimateFromBottom(Keys());
   }
+  if (hooks.allows_steps && EvictsInSteps(budget)) return true;
+  core_.keyspace().use_history().Age();
   const uint64_t live_bytes = LiveBytes(Keys(), budget);
   const double share = budget.ShareToDrop(live_bytes);
   if (share == 0) return true;
   uint64_t landed_keys = 0;
   bool is_needless = false;
   ColdDropper dropper(execution_, [&](uint64_t deleted_keys) -> Status {
-    // The operator may have changed the policy or made room. A volume's limit always varies a
-    // little.
-    const DiskBudget now = hooks.budget();
-    is_needless = !now.drops || now.limit - now.limit / 8 > budget.limit;
+    is_needless = hooks.budget().HasRelaxedSince(budget);
     if (is_needless) return MakeError(ErrorCode::kUnavailable, "the disk limit has changed");
     if (deleted_keys - landed_keys < kDropsPerLanding) return step();
     landed_keys = deleted_keys;
@@ -137,6 +168,7 @@ Result<bool> TierReclaimer::Drop(const Hooks& hooks, const std::function<Status(
   core_.Report(LogLevel::kNotice,
                fmt::format("max-disk-policy: {} cold keys were deleted", outcome.keys));
   if (outcome.keys > 0) {
+    steps_work_ = true;
     const double left_bytes = static_cast<double>(live_bytes) * (1 - outcome.share);
     compacted_ = {.keys = Keys(), .bytes = static_cast<uint64_t>(left_bytes)};
     relative_size_of_new_keys_ = std::max(outcome.relative_size, 1.0);
@@ -157,7 +189,7 @@ Status TierReclaimer::LandDeletions(const std::function<Status()>& step) {
   for (int attempt = 0; attempt < kMostAttempts && !left.empty(); ++attempt) {
     HF_TRY_STATUS(step());
     while (keyspace.write_back().HoldsNewWrites()) {
-      std::this_thread::sleep_for(kSnapshotHoldPause);
+      std::this_thread::sleep_for(snapshot::kSnapshotHoldPause);
       HF_TRY_STATUS(step());
     }
     std::erase_if(left, [&keyspace](keyspace::Shard* shard) {

@@ -1,6 +1,7 @@
 // Makes room in the cold tier, one round at a time. A round deletes cold keys if the policy asks
 // for it, frees the long values and expiry hints that no key needs, and compacts the tier piece by
-// piece (snapshot/rocks/piecewise_compaction.h).
+// piece (snapshot/rocks/piecewise_compaction.h). A full cache of separate strings is served by
+// small steps instead (steady_evictor.h), for as long as they free space.
 //
 // Only a compaction shows how much of the tier is live. So the amount of data to delete follows
 // from the bytes per key that the previous round found. The first round after a start takes them
@@ -15,6 +16,7 @@
 #include <optional>
 
 #include "engine/persistence/disk/disk_budget.h"
+#include "engine/persistence/disk/steady_evictor.h"
 #include "holdfast/result.h"
 
 namespace holdfast {
@@ -28,6 +30,7 @@ class TierReclaimer {
   struct Hooks {
     uint64_t piece_bytes = 0;            // One step of the compaction rewrites about so much.
     bool sweeps_hints = false;           // Expiry hints are checked even if they take little space.
+    bool allows_steps = false;           // Steps will follow, if they suit the cache.
     std::function<DiskBudget()> budget;  // It returns the current budget with the lower limit.
     std::function<Status()> go_on;       // called often; an error ends the round
     std::function<Status()> between;     // called after each piece, and may wait for a snapshot
@@ -38,6 +41,10 @@ class TierReclaimer {
 
   // Returns false if it found fewer cold keys than it had to delete.
   Result<bool> Round(const Hooks& hooks);
+  // Whether steps should make the room for this budget, and rounds should delete nothing.
+  bool EvictsInSteps(const DiskBudget& budget) const;
+  // After an error, EvictsInSteps is false.
+  void Step(const DiskBudget& budget, const std::function<Status()>& go_on);
   // The keys of all databases, in memory or not.
   uint64_t Keys() const;
   // The previous round found more live data than the budget's policy keeps.
@@ -57,8 +64,11 @@ class TierReclaimer {
   Execution& execution_;
   Core& core_;
   ColdTier& tier_;
-  std::optional<Compacted> compacted_;  // by the previous round
+  std::optional<Compacted> compacted_;  // by the previous round, or as the steps estimate it
   double relative_size_of_new_keys_ = 1;
+  SteadyEvictor evictor_;
+  bool steps_work_ = true;  // Once they have failed, a round has to delete keys first.
+  Compacted stepped_;       // The steps have deleted and freed this since the uses were aged.
 };
 
 }  // namespace holdfast

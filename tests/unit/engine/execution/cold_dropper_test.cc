@@ -4,74 +4,19 @@
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>
-#include <unistd.h>
 
-#include <filesystem>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "engine/keyspace/locked_shards.h"
-#include "tests/unit/engine/persistence/hooked_disk.h"
+#include "tests/unit/engine/execution/cold_groups_fixture.h"
 
 namespace holdfast::engine_test {
 namespace {
 
-class ColdDropperTest : public testing::Test {
+class ColdDropperTest : public ColdGroupsTest {
  protected:
-  static constexpr int kKeys = 200;
-  // So many keys of a group may be misjudged, because they share a slot of the history.
-  static constexpr int kNoise = 6;
-
-  void TearDown() override {
-    store_.reset();
-    std::filesystem::remove_all(folder_);
-  }
-  // With lz4, rows are not compressed one by one, so their sizes are predictable.
-  void Open(const std::string& policy, const std::string& compression = "lz4") {
-    store_.emplace(disk_, folder_,
-                   Settings{{"maxmemory", "64mb"},
-                            {"maxmemory-policy", policy},
-                            {"max-disk-policy", "drop-coldest"},
-                            {"lfu-log-factor", "0"},
-                            {"lfu-decay-time", "0"},
-                            {"cold-compression", compression},
-                            {"appendonly", "no"}});
-    Run("DEBUG SET-ACTIVE-EXPIRE 0");
-  }
-  std::string Run(std::string_view line) { return store_->Run(line); }
-  void ForEach(std::string_view command, std::string_view group, std::string_view rest = "") {
-    for (int n = 0; n < kKeys; ++n) Run(fmt::format("{} {}:{}{}", command, group, n, rest));
-  }
-  void Fill(std::string_view group, std::string_view options = "", size_t bytes = 100) {
-    ForEach("SET", group, fmt::format(" {}{}", Noise(bytes), options));
-  }
-  // These bytes hardly compress, and need no quotes.
-  static std::string Noise(size_t bytes) {
-    SeededRandom random(bytes);
-    std::string noise(bytes, 'v');
-    for (char& byte : noise) byte = static_cast<char>(128 + random.Below(128));
-    return noise;
-  }
-  void Spill() { ASSERT_EQ(Run("DEBUG SPILL"), "OK"); }
-  template <typename Change>
-  void ChangeEntries(std::string_view group, int keys, const Change& change) {
-    keyspace::Keyspace& keyspace = store_->store().keyspace();
-    for (int n = 0; n < keys; ++n) {
-      const std::string name = fmt::format("{}:{}", group, n);
-      const keyspace::KeyHandle key = keyspace.Handle(0, name);
-      keyspace::LockedShards locks(keyspace);
-      locks.LockOne(*key.shard);
-      change(key, *key.shard->table(0)->Find(key.ref));
-    }
-  }
-  void MakeIdle(std::string_view group, uint32_t seconds, int keys = kKeys) {
-    ChangeEntries(group, keys, [&](const keyspace::KeyHandle&, memtable::Entry& entry) {
-      entry.set_eviction_state((entry.eviction_state() - seconds) & eviction::kStateMask);
-    });
-  }
   ColdDropper::Outcome Drop(double share, uint64_t live_bytes = 100'000'000) {
     ColdDropper dropper(store_->store().execution(), [this](uint64_t) {
       if (meanwhile_) std::exchange(meanwhile_, nullptr)();
@@ -80,20 +25,7 @@ class ColdDropperTest : public testing::Test {
     EXPECT_TRUE(dropper.Drop(share, live_bytes));
     return dropper.outcome();
   }
-  int Left(std::string_view group, int keys = kKeys) {
-    int left = 0;
-    for (int first = 0; first < keys; first += kKeys) {
-      std::string command = "EXISTS";
-      for (int n = first; n < first + kKeys; ++n) command += fmt::format(" {}:{}", group, n);
-      left += std::stoi(Run(command));
-    }
-    return left;
-  }
 
-  HookedDisk disk_;
-  const std::filesystem::path folder_ =
-      std::filesystem::temp_directory_path() / fmt::format("holdfast-dropper-{}", getpid());
-  std::optional<DrivenStore> store_;
   std::function<void()> meanwhile_;  // It runs once, in the middle of a walk.
 };
 
@@ -153,7 +85,7 @@ TEST_F(ColdDropperTest, AVolatilePolicyDeletesOnlyKeysWithATtl) {
     EXPECT_FALSE(Drop(0.9).is_enough);
     EXPECT_EQ(Left("job"), kKeys);
     EXPECT_EQ(Left("page"), 0);
-    EXPECT_FALSE(ColdDropper::MayHaveCandidates(store_->store().core()));
+    EXPECT_FALSE(DiskCandidates::MayExist(store_->store().core()));
     TearDown();
   }
 }
@@ -254,9 +186,9 @@ TEST_F(ColdDropperTest, APartlyColdKeyWithoutATtlIsNoReasonForAnotherRound) {
   Spill();
   Run("GETBIT {tag}long 0");
   Run("SET {tag}hot value EX 9000");
-  EXPECT_FALSE(ColdDropper::MayHaveCandidates(store_->store().core()));
+  EXPECT_FALSE(DiskCandidates::MayExist(store_->store().core()));
   Run("EXPIRE {tag}long 9000");
-  EXPECT_TRUE(ColdDropper::MayHaveCandidates(store_->store().core()));
+  EXPECT_TRUE(DiskCandidates::MayExist(store_->store().core()));
 }
 
 TEST_F(ColdDropperTest, SmallKeysThatAreNoLongerUsedGoBeforeLargeOnes) {

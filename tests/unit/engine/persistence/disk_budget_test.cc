@@ -57,13 +57,81 @@ TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   EXPECT_EQ(cache(160).Allowance(), 45 * kMb);
   EXPECT_EQ(cache(290).Allowance(), 30 * kMb);
   DiskBudget behind = cache(0);
-  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1070 * kMb;
+  behind.usage.total = behind.usage.tier = behind.usage.pieces = 1020 * kMb;
   EXPECT_EQ(behind.Allowance(), 10 * kMb);
   behind.usage.total = behind.usage.tier = behind.usage.pieces = 1180 * kMb;
   EXPECT_EQ(behind.Allowance(), 5 * kMb / 2);
   EXPECT_EQ(behind.RoomForCompaction(), behind.TableBytes());
   EXPECT_EQ(cache(200).RoomForCompaction(), 70 * kMb);
   EXPECT_EQ(cache(290).RoomForCompaction(), cache(290).TableBytes());
+}
+
+// All but 50 MB of the tier are in piece tables.
+DiskBudget StringCacheBudget(uint64_t tier_mb, uint64_t unmerged_mb = 0) {
+  DiskBudget budget = BudgetWith(true, tier_mb, unmerged_mb, 0);
+  budget.usage.pieces = (tier_mb - 50) * kMb;
+  return budget;
+}
+
+TEST(DiskBudget, StepsSuitACacheThatIsFullButNotFarBeyondItsRoom) {
+  DiskBudget cache = StringCacheBudget(1200);
+  const uint64_t strings = cache.usage.pieces;
+  EXPECT_FALSE(cache.SuitsSteps(750 * kMb, strings));
+  EXPECT_TRUE(cache.SuitsSteps(751 * kMb, strings));
+  EXPECT_TRUE(cache.SuitsSteps(1150 * kMb, strings));
+  EXPECT_FALSE(cache.SuitsSteps(1151 * kMb, strings));
+  cache.kept = 200 * kMb;
+  EXPECT_TRUE(cache.SuitsSteps(601 * kMb, strings));
+  EXPECT_FALSE(cache.SuitsSteps(921 * kMb, strings));
+}
+
+TEST(DiskBudget, StepsNeedSeparateStringsAndAStoreThatCanDelete) {
+  const DiskBudget cache = StringCacheBudget(1000);
+  EXPECT_TRUE(cache.SuitsSteps(900 * kMb, 750 * kMb));
+  EXPECT_FALSE(cache.SuitsSteps(900 * kMb, 749 * kMb));
+  for (const auto flag : {&DiskBudget::drops, &DiskBudget::can_reclaim, &DiskBudget::can_drop}) {
+    DiskBudget without = cache;
+    without.*flag = false;
+    EXPECT_FALSE(without.SuitsSteps(900 * kMb, 950 * kMb));
+  }
+  DiskBudget of_volume = cache;
+  of_volume.spare = 100 * kMb;
+  EXPECT_FALSE(of_volume.SuitsSteps(900 * kMb, 950 * kMb));
+}
+
+TEST(DiskBudget, AStepIsDueWhenTheTierNearsItsRoom) {
+  EXPECT_FALSE(StringCacheBudget(790).StepDue());
+  EXPECT_TRUE(StringCacheBudget(950).StepDue());
+  DiskBudget cache = StringCacheBudget(790);
+  cache.usage.outside = 300 * kMb;
+  cache.usage.total += cache.usage.outside;
+  EXPECT_FALSE(cache.StepDue());
+  cache.kept = 200 * kMb;
+  EXPECT_TRUE(cache.StepDue());
+}
+
+TEST(DiskBudget, AStepWaitsOnlyForASnapshotThatIsComing) {
+  const auto is_due = [](uint64_t tier_mb, uint64_t outside_mb) {
+    DiskBudget cache = StringCacheBudget(tier_mb);
+    cache.usage.outside = outside_mb * kMb;
+    cache.usage.total += cache.usage.outside;
+    return cache.StepDue();
+  };
+  EXPECT_TRUE(is_due(900, 300));
+  EXPECT_FALSE(is_due(900, 301));
+  EXPECT_TRUE(is_due(1250, 0));
+}
+
+TEST(DiskBudget, OnlyUnmergedRowsInterruptTheSteps) {
+  const auto needs_round = [](uint64_t rows_mb, uint64_t pieces_mb) {
+    DiskBudget cache = BudgetWith(true, 850, rows_mb + pieces_mb, 0);
+    cache.usage.pieces = 700 * kMb;
+    cache.usage.unmerged_pieces = pieces_mb * kMb;
+    return cache.RowsNeedCompaction();
+  };
+  EXPECT_FALSE(needs_round(80, 600));
+  EXPECT_TRUE(needs_round(81, 600));
+  EXPECT_FALSE(needs_round(81, 0));  // No compaction is due yet.
 }
 
 TEST(DiskBudget, ACompactionGetsExtraSnapshotsOnlyIfWritersWait) {
@@ -95,7 +163,7 @@ TEST(DiskBudget, WritersWaitWhileRoomIsComingAndAreRefusedOtherwise) {
 TEST(DiskBudget, WorkThatIsStillToBeWrittenCountsInAdvance) {
   DiskBudget budget = BudgetWith(true, 800, 100, 50);
   EXPECT_EQ(budget.Allowance(), 40 * kMb);
-  EXPECT_EQ(budget.RoomForCompaction(), 350 * kMb);
+  EXPECT_EQ(budget.RoomForCompaction(), 270 * kMb);  // Writers may take another 80 MB.
   budget.usage.compacting = 100 * kMb;
   budget.usage.pending = 210 * kMb;
   EXPECT_EQ(budget.Admission(), DiskAdmission::kHeld);

@@ -112,7 +112,7 @@ class DrivenStore {
  public:
   // The process ends if the store cannot be opened.
   DrivenStore(FileSystem& disk, const std::string& directory, const Settings& settings,
-              commands::Dialer* dialer = nullptr) {
+              commands::Dialer* dialer = nullptr, RandomSource* random = nullptr) {
     MustSet(config_, {{"dir", directory}, {"save", ""}, {"enable-debug-command", "yes"}});
     for (const auto& [name, value] : settings) {
       const Command words = name == "replicaof" ? Split(value) : Command{value};
@@ -120,7 +120,7 @@ class DrivenStore {
     }
     auto opened = Store::Open({.config = &config_,
                                .clock = &clock_,
-                               .random = &random_,
+                               .random = random != nullptr ? random : &random_,
                                .file_system = &disk,
                                .logger = &logger_,
                                .replay_workers = 1,

@@ -1,0 +1,229 @@
+#include "engine/execution/memory/disk_candidates.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "engine/core/core.h"
+#include "engine/execution/execution.h"
+#include "engine/keyspace/locked_shards.h"
+#include "engine/keyspace/shard_residency.h"
+#include "engine/tier/cold_tier.h"
+#include "engine/tier/tier_repair.h"
+#include "holdfast/check.h"
+#include "memtable/tree/tree_residency.h"
+#include "memtable/value_reference.h"
+
+namespace holdfast {
+namespace {
+
+constexpr size_t kKeysPerDropStep = 256;
+
+uint64_t BytesOfPartlyCold(const memtable::Entry& entry) {
+  if (const CountedBlock* reference = entry.reference())
+    return memtable::ReferenceIn(*reference).payload_bytes;
+  return entry.AllocatedBytes() + memtable::ColdBytes(entry.object()->pages) +
+         memtable::ColdBytes(entry.object()->second);
+}
+
+uint64_t StringIdOf(const snapshot::ColdHeader& header) {
+  const bool may_be_separate = !header.paged && IsPlainBytes(header.type) &&
+                               header.payload_bytes <= snapshot::kMostSeparateBytes;
+  return may_be_separate ? header.value_id : 0;
+}
+
+// The counts of a shard do not say whether its partly cold keys are those that have a TTL.
+bool HasDroppableKey(keyspace::Keyspace& keyspace, keyspace::Shard& shard, int database,
+                     bool needs_ttl) {
+  bool found = false;
+  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd && !found;) {
+    keyspace::LockedShards locks(keyspace);
+    locks.LockOne(shard);
+    if (shard.state != keyspace::ShardState::kServed) return false;
+    const keyspace::ColdCount& cold = shard.residency->cold(database);
+    if ((needs_ttl ? cold.expiring : cold.keys) > 0) return true;
+    if (cold.partial + cold.references == 0) return false;
+    if (!needs_ttl) return true;
+    next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
+      found = found || (KeyRemover::IsPartlyCold(entry) && entry.Has(memtable::kHasExpiry));
+    });
+  }
+  return found;
+}
+
+}  // namespace
+
+DiskCandidates::DiskCandidates(Execution& execution)
+    : keyspace_(execution.core().keyspace()), tier_(*execution.cold_tier()), writer_(execution) {}
+
+bool DiskCandidates::MayExist(Core& core) {
+  const bool needs_ttl = core.eviction_rules().Get().policy.expiring_only;
+  keyspace::Keyspace& keyspace = core.keyspace();
+  for (keyspace::Shard& shard : keyspace.shards()) {
+    for (int database = 0; database < keyspace.databases(); ++database) {
+      if (HasDroppableKey(keyspace, shard, database, needs_ttl)) return true;
+    }
+  }
+  return false;
+}
+
+bool DiskCandidates::Begin(uint64_t live_bytes) {
+  constexpr uint64_t kLargestPartOfKey = 8;
+  HF_CHECK(most_key_bytes_ == 0);
+  // A sparse bitmap is counted before compression, and can be far larger than the whole tier.
+  most_key_bytes_ = live_bytes / kLargestPartOfKey + 1;
+  if (!MayExist(writer_.thread.core) || !AwaitPermission()) return false;
+  policy_ = writer_.thread.batch.rules().policy;
+  rule_ = writer_.thread.batch.access_rule();
+  now_ms_ = writer_.thread.batch.now_ms();
+  writer_.thread.EndTurn();
+  return true;
+}
+
+Status DiskCandidates::List(keyspace::Shard& shard, const Visitor& visitor) {
+  HF_CHECK(most_key_bytes_ > 0);
+  for (int database = 0; database < keyspace_.databases(); ++database) {
+    if (!HF_TRY(ListRows(shard, database, visitor))) break;
+    if (!HF_TRY(ListMemory(shard, database, visitor))) break;
+  }
+  return {};
+}
+
+// Where the names of damaged keys are lost, a list fails after it has shown the other rows.
+Result<bool> DiskCandidates::ListRows(keyspace::Shard& shard, int database,
+                                      const Visitor& visitor) {
+  keyspace::LockedShards locks(keyspace_);
+  locks.LockOne(shard);
+  const keyspace::SpaceId space = keyspace_.space(database);
+  const memtable::Table* table = shard.table(database);
+  if (shard.residency->cold(database).keys == 0 && (table == nullptr || table->size() == 0))
+    return true;
+  locks.Release();
+  const memtable::KeyOrder width = memtable::kOrderEnd / keyspace_.shards().size();
+  const memtable::KeyOrder end = width * (shard.index + 1);
+  std::vector<Key> rows;
+  memtable::KeyOrder after_rows = 0;
+  const auto take = [&](const auto& key, const auto& header, uint64_t disk_bytes) {
+    after_rows = key.order + 1;
+    rows.push_back(
+        {space, std::string(key.name), header.expiry_ms, disk_bytes, StringIdOf(header)});
+  };
+  for (memtable::KeyOrder next = end - width; next < end; rows.clear()) {
+    const auto listed = tier_.live_tier().ListSizes(space, next, end, kKeysPerDropStep, take);
+    if (!listed) tier_.repair().NoteFailure(listed.error());
+    next = listed.value_or(rows.empty() ? end : after_rows);
+    locks.LockOne(shard);
+    for (Key& row : rows) {
+      if (RankRow(shard, row)) visitor.take(std::move(row));
+    }
+    locks.Release();
+    if (!HF_TRY(visitor.go_on(rows.size()))) return false;
+  }
+  return true;
+}
+
+// A partly cold key is taken from memory, because it may have been renamed since it was written.
+Result<bool> DiskCandidates::ListMemory(keyspace::Shard& shard, int database,
+                                        const Visitor& visitor) {
+  for (memtable::KeyOrder next = 0; next < memtable::kOrderEnd;) {
+    keyspace::LockedShards locks(keyspace_);
+    locks.LockOne(shard);
+    const keyspace::ColdCount& cold = shard.residency->cold(database);
+    if (cold.partial + cold.references == 0) break;
+    next = shard.table(database)->Scan(next, kKeysPerDropStep, [&](const memtable::Entry& entry) {
+      if (!KeyRemover::IsPartlyCold(entry)) return;
+      Key key{keyspace_.space(database), std::string(entry.key()), entry.expiry_ms(),
+              BytesOfPartlyCold(entry)};
+      SetWorth(shard, key, entry.order(), &entry);
+      visitor.take(std::move(key));
+    });
+    locks.Release();
+    if (!HF_TRY(visitor.go_on(kKeysPerDropStep))) return false;
+  }
+  return true;
+}
+
+void DiskCandidates::Rank(Key& key) {
+  HF_CHECK(most_key_bytes_ > 0 && !key.worth);
+  keyspace::Shard& shard = *keyspace_.Handle(0, key.name).shard;
+  keyspace::LockedShards locks(keyspace_);
+  locks.LockOne(shard);
+  RankRow(shard, key);
+}
+
+// Returns false if the row does not stand for a key: that was deleted, or ListMemory shows it.
+bool DiskCandidates::RankRow(const keyspace::Shard& shard, Key& key) const {
+  const int database = keyspace_.DatabaseOf(key.space);
+  if (database < 0) return false;
+  const memtable::Table* table = shard.table(database);
+  const memtable::KeyRef ref = memtable::MakeKeyRef(keyspace_.seed(), key.name);
+  const memtable::Entry* entry = table != nullptr ? table->Find(ref) : nullptr;
+  if (entry != nullptr && (entry->Has(memtable::kTombstone) || KeyRemover::IsPartlyCold(*entry)))
+    return false;
+  SetWorth(shard, key, ref.order(), entry);
+  return true;
+}
+
+// The entry is null if the key is wholly cold.
+void DiskCandidates::SetWorth(const keyspace::Shard& shard, Key& key, memtable::KeyOrder order,
+                              const memtable::Entry* entry) const {
+  HF_DCHECK(shard.lock.Held());
+  key.bytes = std::min(key.bytes, most_key_bytes_);
+  if ((entry != nullptr && !KeyRemover::IsPartlyCold(*entry)) ||
+      (policy_.expiring_only && key.expiry_ms == memtable::kNoExpiry) ||
+      shard.state != keyspace::ShardState::kServed)
+    return;
+  key.worth = WorthOf(key, order, entry);
+}
+
+double DiskCandidates::WorthOf(const Key& key, memtable::KeyOrder order,
+                               const memtable::Entry* entry) const {
+  if (key.expiry_ms != memtable::kNoExpiry && key.expiry_ms <= now_ms_) return 0;
+  if (policy_.rank == eviction::Rank::kRandom) return 1;
+  if (policy_.rank == eviction::Rank::kTtl) return static_cast<double>(key.expiry_ms - now_ms_);
+  const eviction::UseHistory& history = keyspace_.use_history();
+  if (entry != nullptr) return history.ScoreOfEntry(entry->eviction_state(), rule_);
+  const double score = history.ScoreOf({key.space, order}, rule_);
+  if (rule_.use != eviction::StateUse::kQueueBits) return score;
+  // The key's hash blurs its size by an eighth, so that a slightly longer prefix dooms no group.
+  const double blur = 1 + static_cast<double>(order % 1024) / 8192;
+  return score / (static_cast<double>(key.bytes) * blur);
+}
+
+bool DiskCandidates::Delete(const Key& key) {
+  constexpr size_t kDeletionsPerTurn = 32;
+  HF_CHECK(key.worth.has_value());
+  if (has_given_up_) return false;
+  if (attempts_++ % kDeletionsPerTurn == 0 || !writer_.remover.MayDrop()) {
+    writer_.thread.EndTurn();
+    if (!AwaitPermission()) return false;
+  }
+  return writer_.remover.DropCold(key.space, key.name);
+}
+
+void DiskCandidates::EndDeletions() {
+  attempts_ = 0;
+  writer_.thread.EndTurn();
+  // A deleted collection holds its pieces on disk until its memory has been freed.
+  keyspace_.FreeDiscarded();
+}
+
+// Begins a turn in which keys may be deleted. A pause or the log may forbid that for a while, and a
+// full volume admits deletions only once a second. All waits together are limited, because only the
+// compaction that follows frees any space.
+bool DiskCandidates::AwaitPermission() {
+  constexpr int kMostPauses = 1000;
+  constexpr std::chrono::milliseconds kPause{5};
+  while (!has_given_up_) {
+    writer_.thread.BeginTurn();
+    if (writer_.remover.MayDrop()) return true;
+    has_given_up_ = !writer_.thread.role.TryLead() || ++pauses_ > kMostPauses;
+    writer_.thread.EndTurn();
+    std::this_thread::sleep_for(kPause);
+  }
+  return false;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,81 @@
+// Lists the keys that `max-disk-policy drop-coldest` may delete, and deletes the chosen ones, each
+// with a DEL in the log.
+//
+// Every key has a worth, which follows from `maxmemory-policy` and the UseHistory. Keys that are
+// wholly in memory may not be deleted, and neither may keys without a TTL under a volatile policy.
+// resources.md, "Choosing the keys to delete", has the rules.
+//
+// An object serves one choice of keys, on a thread that holds no lock. It reads the tier. If a row
+// cannot be read, it skips the rest of that shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "engine/execution/memory/background_writer.h"
+#include "engine/keyspace/cold_store.h"
+#include "holdfast/result.h"
+
+namespace holdfast {
+
+class ColdTier;
+class Core;
+
+class DiskCandidates {
+ public:
+  struct Key {
+    keyspace::SpaceId space = 0;
+    std::string name;
+    UnixMs expiry_ms = memtable::kNoExpiry;
+    uint64_t bytes = 0;      // The key takes about so much on disk.
+    uint64_t string_id = 0;  // It is set for a wholly cold string that may be a separate one.
+    std::optional<double> worth = std::nullopt;  // It is null if the key may not be deleted.
+  };
+  struct Visitor {
+    std::function<void(Key)> take;  // It is called under the lock of the key's shard.
+    // It is called without a lock after so many keys. False or an error ends the list.
+    std::function<Result<bool>(size_t keys)> go_on;
+  };
+
+  explicit DiskCandidates(Execution& execution);
+
+  // Whether the store may have keys that can be deleted. It does not read the tier.
+  static bool MayExist(Core& core);
+  // Fixes the policy and the time, so that worths are comparable. It returns false if no key can be
+  // deleted now, and then nothing else may be called. The data takes about `live_bytes` on disk.
+  bool Begin(uint64_t live_bytes);
+  // Shows the keys of a shard that take space on disk.
+  Status List(keyspace::Shard& shard, const Visitor& visitor);
+  // Sets the worth of a key whose row the caller has found.
+  void Rank(Key& key);
+  // Returns true if the key was deleted. Call EndDeletions before any work that takes long.
+  bool Delete(const Key& key);
+  void EndDeletions();
+  // A pause, the log or the loss of leadership has prevented deletions for too long.
+  bool has_given_up() const { return has_given_up_; }
+
+ private:
+  Result<bool> ListRows(keyspace::Shard& shard, int database, const Visitor& visitor);
+  Result<bool> ListMemory(keyspace::Shard& shard, int database, const Visitor& visitor);
+  bool RankRow(const keyspace::Shard& shard, Key& key) const;
+  void SetWorth(const keyspace::Shard& shard, Key& key, memtable::KeyOrder order,
+                const memtable::Entry* entry) const;
+  double WorthOf(const Key& key, memtable::KeyOrder order, const memtable::Entry* entry) const;
+  bool AwaitPermission();
+
+  keyspace::Keyspace& keyspace_;
+  ColdTier& tier_;
+  BackgroundWriter writer_;
+  eviction::Policy policy_;
+  eviction::AccessRule rule_;
+  UnixMs now_ms_ = 0;
+  uint64_t most_key_bytes_ = 0;
+  size_t attempts_ = 0;  // So many deletions were tried since EndDeletions.
+  int pauses_ = 0;
+  bool has_given_up_ = false;
+};
+
+}  // namespace holdfast

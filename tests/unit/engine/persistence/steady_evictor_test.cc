@@ -1,0 +1,208 @@
+// Which keys the steps of a full cache delete, and when they give up. The tests hold for any share
+// below the threshold from 0.25 to 0.45, and however the strings are divided among the landings.
+#include "engine/persistence/disk/steady_evictor.h"
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "engine/keyspace/locked_shards.h"
+#include "engine/keyspace/shard_residency.h"
+#include "engine/tier/cold_tier.h"
+#include "tests/unit/engine/cold_store_fixture.h"
+#include "tests/unit/engine/execution/cold_groups_fixture.h"
+
+namespace holdfast::engine_test {
+namespace {
+
+class SteadyEvictorTest : public ColdGroupsTest {
+ protected:
+  static constexpr size_t kStringBytes = 10'000;
+  // This is so much that the size of no key is capped.
+  static constexpr uint64_t kLiveBytes = 100'000'000;
+
+  SteadyEvictorTest() { random_source_ = &one_number_; }
+
+  ColdTier& tier() { return *store_->store().cold_tier(); }
+  uint64_t PieceBytes() { return tier().live_tier().Layout().piece_bytes; }
+
+  // Each value begins with the name of its key.
+  void FillStrings(std::string_view group, int keys, std::string_view options = "") {
+    for (int n = 0; n < keys; ++n)
+      ASSERT_EQ(Run(fmt::format("SET {0}:{1} {0}:{1}{2}{3}", group, n, noise_, options)), "OK");
+  }
+  // Returns the number of keys that still have their value. Any other value fails the test.
+  int CountIntact(std::string_view group, int keys) {
+    int intact = 0;
+    for (int n = 0; n < keys; ++n) {
+      const std::string name = fmt::format("{}:{}", group, n);
+      const std::string value = Run("GET " + name);
+      if (value == name + noise_) {
+        ++intact;
+      } else {
+        EXPECT_TRUE(value == "nil") << name;
+      }
+    }
+    return intact;
+  }
+  void FillList(std::string_view name, int elements) {
+    for (int n = 0; n < elements; ++n) Run(fmt::format("RPUSH {} {}", name, noise_));
+  }
+
+  Status LandDeletions() {
+    keyspace::Keyspace& keyspace = store_->store().keyspace();
+    for (bool is_done = false; !is_done;) {
+      is_done = true;
+      for (keyspace::Shard& shard : keyspace.shards()) {
+        keyspace::LockedShards locks(keyspace);
+        locks.LockOne(shard);
+        keyspace.write_back().QueuePostponed(shard);
+        is_done = is_done && shard.residency->postponed().empty();
+      }
+      HF_TRY_STATUS(tier().WaitUntilLanded());
+    }
+    return {};
+  }
+  SteadyEvictor::Outcome Step(SteadyEvictor& evictor) {
+    return evictor
+        .Step(kLiveBytes, {.go_on = [] { return Status(); },
+                           .land_deletions = [this] { return LandDeletions(); }})
+        .value();
+  }
+  // Returns the number of keys that the steps have deleted. The tier's own thread may rewrite the
+  // tables of a step just before the step does, so the freed bytes of an outcome are not reliable.
+  template <typename IsDone>
+  int StepUntil(const IsDone& is_done) {
+    constexpr int kMostSteps = 200;
+    SteadyEvictor evictor(store_->store().execution());
+    int deleted = 0;
+    for (int steps = 0; steps < kMostSteps; ++steps) {
+      const SteadyEvictor::Outcome outcome = Step(evictor);
+      deleted += static_cast<int>(outcome.deleted_keys);
+      if (is_done(deleted, outcome.works)) return deleted;
+    }
+    ADD_FAILURE() << "The steps do not end. They have deleted " << deleted << " keys.";
+    return deleted;
+  }
+  int EvictAtLeast(int keys) {
+    return StepUntil([keys](int deleted, bool /*works*/) { return deleted >= keys; });
+  }
+  void EvictUntilStepsGiveUp() {
+    StepUntil([](int /*deleted*/, bool works) { return !works; });
+  }
+
+  OneNumber one_number_;
+  const std::string noise_ = Noise(kStringBytes);
+};
+
+TEST_F(SteadyEvictorTest, StepsShrinkTheTierAndTheOtherKeysKeepTheirValues) {
+  Open("allkeys-random");
+  FillStrings("page", kKeys);
+  Spill();
+  const uint64_t before = PieceBytes();
+  const int deleted = EvictAtLeast(kKeys / 2);
+  EXPECT_LT(PieceBytes(), before * 2 / 3);
+  const int intact = CountIntact("page", kKeys);
+  EXPECT_GT(intact, 0);
+  EXPECT_EQ(intact, kKeys - deleted);
+}
+
+// The two groups share all tables. The unread keys are always far more than half of all keys, so
+// the threshold never reaches the others.
+TEST_F(SteadyEvictorTest, LruKeepsOldKeysThatWereJustRead) {
+  constexpr int kReadKeys = 60;
+  constexpr int kUnreadKeys = 300;
+  Open("allkeys-lru");
+  FillStrings("read", kReadKeys);
+  FillStrings("unread", kUnreadKeys);
+  MakeIdle("read", 20'000, kReadKeys);
+  MakeIdle("unread", 9000, kUnreadKeys);
+  Spill();
+  ASSERT_EQ(CountIntact("read", kReadKeys), kReadKeys);
+  Spill();
+  EvictAtLeast(kUnreadKeys / 2);
+  EXPECT_GE(CountIntact("read", kReadKeys), kReadKeys - kNoise);
+  EXPECT_LE(Left("unread", kUnreadKeys), kUnreadKeys / 2 + kNoise);
+}
+
+TEST_F(SteadyEvictorTest, AVolatilePolicyDeletesNoKeyWithoutATtl) {
+  constexpr int kJobs = 30;
+  for (const char* policy : {"volatile-lru", "volatile-random"}) {
+    SCOPED_TRACE(policy);
+    Open(policy);
+    FillStrings("job", kJobs);
+    FillStrings("page", kKeys, " EX 9000");
+    Fill("flag");
+    MakeIdle("job", 20'000, kJobs);
+    MakeIdle("flag", 20'000);
+    MakeIdle("page", 9000);
+    Spill();
+    EvictUntilStepsGiveUp();
+    EXPECT_EQ(CountIntact("job", kJobs), kJobs);
+    EXPECT_EQ(Left("flag"), kKeys);
+    EXPECT_LT(Left("page"), kKeys * 7 / 8);
+    TearDown();
+  }
+}
+
+// Each long string gets a table of its own. A pass takes two of them, and then the third.
+TEST_F(SteadyEvictorTest, StepsGiveUpAfterOnePassThatFreesNothing) {
+  Open("volatile-lru");
+  for (int n = 0; n < 3; ++n) {
+    Run(fmt::format("SET job:{} {}", n, Noise(100'000)));
+    Spill();
+  }
+  SteadyEvictor evictor(store_->store().execution());
+  EXPECT_FALSE(Step(evictor).works) << "No key has a TTL, so no pass is needed.";
+  Run("SET small value EX 9000");
+  Spill();
+  for (const bool works : {true, false, true, false}) {
+    const SteadyEvictor::Outcome outcome = Step(evictor);
+    EXPECT_EQ(outcome.works, works);
+    EXPECT_EQ(outcome.freed_bytes, 0U);
+  }
+  EXPECT_EQ(Left("job"), 3);
+}
+
+// One pass over the tables lists each shard once, but the last of them only in the next step.
+TEST_F(SteadyEvictorTest, SmallKeysBelowTheThresholdAreDeletedToo) {
+  constexpr int kPages = 100;
+  Open("allkeys-lru");
+  FillStrings("page", kPages);
+  Fill("stale");
+  Fill("fresh");
+  MakeIdle("page", 3000, kPages);
+  MakeIdle("stale", 9000);
+  Spill();
+  const int deleted =
+      StepUntil([this](int /*deleted*/, bool /*works*/) { return Left("stale") <= kNoise; });
+  EXPECT_GT(Left("page"), 0);
+  EXPECT_GE(Left("fresh"), kKeys - kNoise);
+  EXPECT_EQ(Left("page") + Left("stale") + Left("fresh"), kPages + 2 * kKeys - deleted);
+}
+
+// The list that is in use has most of the bytes, so it would decide a threshold that counted it.
+TEST_F(SteadyEvictorTest, ALargeCollectionStaysWhileItIsInUse) {
+  constexpr int kPages = 60;
+  constexpr int kElements = 400;
+  Open("allkeys-lru");
+  FillStrings("page", kPages);
+  MakeIdle("page", 3000, kPages);
+  Spill();
+  FillList("used:0", kElements);
+  FillList("unused:0", 20);
+  for (const char* group : {"used", "unused"}) MakeIdle(group, 9000, 1);
+  Spill();
+  ASSERT_TRUE(Run("LINDEX used:0 0") == noise_);
+  EvictUntilStepsGiveUp();
+  EXPECT_LT(Left("page"), kPages);
+  EXPECT_EQ(Run("EXISTS unused:0"), "0");
+  EXPECT_EQ(Run("LLEN used:0"), std::to_string(kElements));
+  EXPECT_TRUE(Run("LINDEX used:0 -1") == noise_);
+}
+
+}  // namespace
+}  // namespace holdfast::engine_test

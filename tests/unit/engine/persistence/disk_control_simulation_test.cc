@@ -1,0 +1,191 @@
+// Drives the control of disk space with seeded loads, and checks the promises of resources.md,
+// "Disk space", after every tick. HOLDFAST_SEED chooses the first seed.
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "engine/persistence/disk/disk_budget.h"
+#include "holdfast/random.h"
+#include "tests/sim/test_seed.h"
+#include "tests/sim/test_size.h"
+#include "tests/unit/engine/persistence/disk_control_model.h"
+
+namespace holdfast {
+namespace {
+
+class DiskControlRun {
+ public:
+  explicit DiskControlRun(uint64_t seed) : random_(seed), model_(settings_, [this] { Tick(); }) {
+    settings_.limit = first_limit_ = Between(200e6, 1000e6);
+    settings_.drops = random_.Below(4) != 0;
+    settings_.strings = random_.Below(2) != 0 ? Between(0.9, 0.99) : 0;
+    settings_.memory = first_limit_ * Between(0.01, 0.12);
+    settings_.command = Between(1e3, 256e3);
+    settings_.landing_speed = Speed(0.2, 1);
+    settings_.compaction_speed = Speed(0.08, 0.8);
+    settings_.publishing_ms = static_cast<int64_t>(Between(20, 400));
+    most_overwrites_ = random_.Below(2) != 0 ? 1 : 0.05;
+    changes_limit_ = random_.Below(3) == 0;
+  }
+
+  // Returns the first broken promise with the states before it, or nothing.
+  std::string Run() {
+    while (failure_.empty() && model_.observed().now_ms < kEndMs) {
+      model_.Loop();
+      // A new limit applies once the work that was planned before it has ended, and the files
+      // have met it together with what is still to be written.
+      if (model_.observed().files + settings_.memory <= settings_.limit) limit_is_new_ = false;
+    }
+    return failure_;
+  }
+
+ private:
+  static constexpr int64_t kLoadEndsMs = 100'000;
+  // A store whose data does not fit may pause for a minute before its last round.
+  static constexpr int64_t kRestBeginsMs = 235'000;
+  static constexpr int64_t kEndMs = 240'000;
+
+  struct State {
+    DiskControlModel::Observed seen;
+    DiskBudget budget;
+  };
+
+  // Each order of magnitude is equally likely.
+  double Between(double least, double most) {
+    return least * std::pow(most / least, static_cast<double>(random_.Below(1001)) / 1000);
+  }
+  // The arguments are multiples of the first limit per second.
+  double Speed(double least, double most) {
+    return first_limit_ * Between(least, most) * DiskControlModel::kTickMs / 1000;
+  }
+
+  void Tick() {
+    const State state{model_.observed(), model_.Budget()};
+    if (state.seen.now_ms % 500 == 0) history_.push_back(state);
+    if (history_.size() > 16) history_.pop_front();
+    CheckSpace(state);
+    CheckFullCache(state.seen);
+    CheckWriters(state);
+    CheckRest(state);
+    previous_ = state.seen;
+    if (state.seen.now_ms >= next_phase_ms_) BeginPhase(state.seen.now_ms);
+    if (state.seen.now_ms >= kLoadEndsMs) settings_.offered = 0;
+  }
+
+  void BeginPhase(int64_t now_ms) {
+    if (now_ms >= kLoadEndsMs) return;
+    next_phase_ms_ = now_ms + static_cast<int64_t>(Between(500, 15'000));
+    const uint64_t kind = random_.Below(5);
+    settings_.offered = kind == 0 ? 0 : kind <= 2 ? Speed(0.005, 0.1) : Speed(0.1, 2);
+    settings_.overwrites = most_overwrites_ * static_cast<double>(random_.Below(5)) / 4;
+    if (!changes_limit_ || random_.Below(6) != 0) return;
+    model_.SetLimit(first_limit_ * Between(0.5, 1.5));
+    limit_is_new_ = true;
+    full_ticks_ = sum_of_full_shares_ = 0;
+  }
+
+  void CheckSpace(const State& state) {
+    const auto& [seen, budget] = state;
+    const double limit = settings_.limit;
+    Require(limit_is_new_ || seen.files <= 1.25 * limit, "The files exceed 125% of the limit.");
+    if (seen.live_before_deletion > 0) {
+      Require(settings_.drops, "A key is deleted under the policy refuse.");
+      Require(seen.live_before_deletion >= 0.7 * static_cast<double>(budget.Room()),
+              "A key is deleted although the live data fits well.");
+    }
+  }
+
+  // Overwritten strings take a part of the room, so the promise holds only if they are rare. It is
+  // about the average, because the rows of deleted keys also take room until the next round.
+  void CheckFullCache(const DiskControlModel::Observed& seen) {
+    if (!settings_.drops || settings_.strings == 0 || most_overwrites_ == 1 || limit_is_new_)
+      return;
+    const double share = seen.live / settings_.limit;
+    if (seen.now_ms > kLoadEndsMs || (full_ticks_ == 0 && share < 0.85)) return;
+    ++full_ticks_;
+    sum_of_full_shares_ += share;
+    Require(share >= 0.68, "A full cache of strings loses as much as in a round.");
+    Require(seen.now_ms < kLoadEndsMs || sum_of_full_shares_ >= 0.77 * full_ticks_,
+            "A full cache of strings keeps less than 77% of the limit on average.");
+  }
+
+  void CheckWriters(const State& state) {
+    const DiskControlModel::Observed& seen = state.seen;
+    const bool is_refused = seen.admission == DiskAdmission::kRefused;
+    Require(!is_refused || !settings_.drops, "A cache refuses writes.");
+    Require(!is_refused || limit_is_new_ || seen.live > 0.85 * settings_.limit,
+            "Writes are refused although the live data fits well.");
+    if (is_refused || settings_.offered == 0 || limit_is_new_ || seen.admitted > previous_.admitted)
+      advanced_ms_ = seen.now_ms;
+    // They may have to wait for two rounds, which rewrite everything and wait for many snapshots.
+    const double pass_ms = settings_.limit / settings_.compaction_speed * DiskControlModel::kTickMs;
+    const int64_t waited_ms = seen.now_ms - advanced_ms_ - 64 * settings_.publishing_ms;
+    Require(static_cast<double>(waited_ms) <= 10'000 + 3 * pass_ms, "The writers do not advance.");
+  }
+
+  void CheckRest(const State& state) {
+    const DiskControlModel::Observed& seen = state.seen;
+    if (seen.now_ms < kRestBeginsMs) return;
+    Require(seen.snapshots == previous_.snapshots && seen.rounds == previous_.rounds &&
+                seen.steps == previous_.steps && seen.files == previous_.files,
+            "An idle store does not come to rest.");
+    const bool fits = settings_.drops || seen.live <= 0.95 * settings_.limit;
+    Require(!fits || seen.files <= settings_.limit, "An idle store stays above its limit.");
+  }
+
+  void Require(bool holds, const char* otherwise) {
+    if (holds || !failure_.empty()) return;
+    const DiskControlModel::Settings& s = settings_;
+    failure_ = fmt::format(
+        "{}\ndrops {}, strings {:.2f}, overwrites {:.2f}, memory {:.2f}. Sizes are in percent of "
+        "the limit.\n",
+        otherwise, s.drops, s.strings, s.overwrites, s.memory / s.limit);
+    history_.push_back({model_.observed(), model_.Budget()});
+    for (const auto& [seen, budget] : history_) {
+      const auto percent = [&budget](auto bytes) {
+        return 100 * static_cast<double>(bytes) / static_cast<double>(budget.limit);
+      };
+      const DiskUsage& usage = budget.usage;
+      failure_ += fmt::format(
+          "{} ms: limit {} MB, files {:.1f}, live {:.1f}, tier {:.1f}, pieces {:.1f}, unmerged "
+          "{:.1f}, outside {:.1f}, kept {:.1f}, pending {:.1f}, admission {}, snapshots {}, rounds "
+          "{}, steps {}\n",
+          seen.now_ms, budget.limit / 1'000'000, percent(seen.files), percent(seen.live),
+          percent(usage.tier), percent(usage.pieces), percent(usage.unmerged),
+          percent(usage.outside), percent(budget.kept), percent(usage.pending),
+          static_cast<int>(seen.admission), seen.snapshots, seen.rounds, seen.steps);
+    }
+  }
+
+  SeededRandom random_;
+  DiskControlModel::Settings settings_;
+  DiskControlModel model_;
+  double first_limit_ = 0;
+  double most_overwrites_ = 0;
+  bool changes_limit_ = false;
+  int64_t next_phase_ms_ = 0;
+
+  DiskControlModel::Observed previous_;
+  bool limit_is_new_ = false;
+  double full_ticks_ = 0;
+  double sum_of_full_shares_ = 0;
+  int64_t advanced_ms_ = 0;
+  std::deque<State> history_;
+  std::string failure_;
+};
+
+TEST(DiskControlSimulation, KeepsThePromisesOfTheManual) {
+  const uint64_t seeds = TestRounds(uint64_t{100});
+  for (uint64_t seed = TestSeed(); seed < TestSeed() + seeds; ++seed) {
+    const std::string failure = DiskControlRun(seed).Run();
+    ASSERT_TRUE(failure.empty()) << "HOLDFAST_SEED=" << seed << ": " << failure;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast

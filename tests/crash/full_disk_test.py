@@ -279,9 +279,12 @@ def overwrites(case, _):
 def dirty_keys(case, _):
     """The reserve holds their bytes once, so they must not all be in the spill log at a time."""
     client = case.client()
-    for number in range(4000):
-        client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(1000))
-    case.fill(client)
+    for number in range(2000):
+        client.expect("OK", "SET", "key:%d" % number, case.rng.randbytes(3500))
+    reserve_file = os.path.join(case.data, "holdfast.reserve")
+    if not case.clock.wait_until(lambda: os.path.getsize(reserve_file) > 8.5 * MEGABYTE, LIMIT_S):
+        case.problems.append("the reserve does not cover the changed keys")
+    case.neighbour.fill()
     client.until("OK", "SAVE")
 
 

@@ -38,7 +38,10 @@ TEST_F(ConnectionTest, WhoIsKilledWhileItWaitsGetsNothing) {
     ASSERT_TRUE(Eventually(
         [&] { return Execute(*session_, "INFO clients").contains("blocked_clients:1\r\n"); }));
     killer.SendLines({"CLIENT KILL TYPE normal", "RPUSH l x", "LPOP l"});
-    EXPECT_EQ(killer.Receive(4).front(), ':');  // how many: earlier ones may still be leaving
+    // The count may have two digits, because earlier clients may still be leaving.
+    const std::string count = killer.Receive(4);
+    EXPECT_TRUE(count.starts_with(':'));
+    if (!count.ends_with('\n')) killer.Expect("\n");
     killer.Expect(":1\r\n$1\r\nx\r\n");
   }
 }

@@ -16,9 +16,10 @@ from string_store import DAY_S, Store
 
 LIMIT = 24 << 20
 CACHE = ["--max-disk", LIMIT, "--max-disk-policy", "drop-coldest", "--maxmemory", "6mb"]
-VALUE_BYTES = 20_000
+# Shorter strings would stay in their rows if a slow machine landed few of them at once.
+VALUE_BYTES = 70_000
 KEYS_OF_LIMIT = LIMIT // VALUE_BYTES
-KEYS_AT_ONCE = 50
+KEYS_AT_ONCE = 14
 STEPS_REPORT = "were deleted in steps"
 
 

@@ -17,6 +17,9 @@ namespace {
 // figure applies while they are in use, so that the choice does not flip back and forth.
 constexpr uint64_t kBlockSavingOnPercent = 28;
 constexpr uint64_t kBlockSavingOffPercent = 24;
+// The values outside the rows count with this part of their size, so the blocks must also save
+// about 3% of those.
+constexpr uint64_t kCountedPartOutsideRows = 8;
 // A compaction of all rows must save this share of their space.
 constexpr uint64_t kIdleSavingPercent = 10;
 // Neither is worth the trouble for less.
@@ -112,7 +115,8 @@ void RowCompression::Review() {
   const Totals all = totals();
   const bool compresses = compresses_blocks_.load();
   const uint64_t percent = compresses ? kBlockSavingOffPercent : kBlockSavingOnPercent;
-  const uint64_t final_bytes = all.finished_bytes + all.unfinished_bytes / 2;
+  const uint64_t final_bytes = all.finished_bytes + all.unfinished_bytes / 2 +
+                               bytes_outside_rows_.load() / kCountedPartOutsideRows;
   const bool wanted = all.block_saving_bytes >= kLeastRowSavingBytes &&
                       all.block_saving_bytes >= final_bytes / 100 * percent;
   if (wanted != compresses &&

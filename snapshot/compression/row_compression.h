@@ -2,7 +2,7 @@
 //
 // - Blocks are normally not compressed. If the rows are so short that their keys take much of the
 //   space, or if they resemble each other more than a dictionary can use, new tables get zstd
-//   blocks.
+//   blocks. That is not worth the slower reads if most data lies outside the rows.
 // - Compactions pack the rows that are still plain. They also give zstd to the rows that were
 //   written in a hurry, unless writers are still waiting.
 // - When no table has been written for a while, it asks for a compaction that saves enough.
@@ -46,6 +46,8 @@ class RowCompression final : public rocksdb::EventListener {
   void Review();
   // Call it from time to time. Returns true if the caller should now compact all rows.
   bool Maintain(Time now);
+  // The values that lie outside their rows take so much on disk.
+  void SetBytesOutsideRows(uint64_t bytes) { bytes_outside_rows_.store(bytes); }
   // The writer of a table calls it at the beginning and at the end.
   void NoteWriting(Time now, bool hurried);
 
@@ -71,6 +73,7 @@ class RowCompression final : public rocksdb::EventListener {
   RowCodec& codec_;
   std::atomic<bool> is_attached_{false};
   std::atomic<bool> compresses_blocks_;
+  std::atomic<uint64_t> bytes_outside_rows_{0};
 
   mutable Mutex mutex_;
   std::map<std::string, Totals> tables_ HF_GUARDED_BY(mutex_);  // The key is the file's name.

@@ -309,6 +309,8 @@ uint64_t LiveTier::ValuesFreed() const { return database_->values_freed.load(); 
 uint64_t LiveTier::ValuesReleased() const { return database_->pieces->Releases(); }
 
 void LiveTier::CompactDead(bool needs_room, const std::function<uint64_t()>& count_keys) {
+  database_->row_compression->SetBytesOutsideRows(database_->piece_family->DiskBytes() +
+                                                  database_->DiskBytes(kChunks));
   bool rewrites_rows = database_->row_compression->Maintain(std::chrono::steady_clock::now());
   uint64_t compactions = 0;
   database_->db->GetIntProperty("rocksdb.num-running-compactions", &compactions);

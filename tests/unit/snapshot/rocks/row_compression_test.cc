@@ -187,6 +187,15 @@ TEST_F(RowCompressionTest, BlocksAreCompressedWhileShortRowsTakeMuchOfTheSpace) 
   EXPECT_THAT(BlockCompressions(), testing::ElementsAre("NoCompression"));
 }
 
+TEST_F(RowCompressionTest, BlocksAreNotCompressedIfMostDataLiesOutsideTheRows) {
+  OpenDatabase();
+  IngestTable(15'000, [this] { return samples::Hexadecimal(random_, 32); });
+  database_->row_compression->SetBytesOutsideRows(50 * database_->DiskBytes(kRows));
+  EXPECT_FALSE(WantsCompactionWhenIdle());
+  database_->row_compression->SetBytesOutsideRows(database_->DiskBytes(kRows) / 2);
+  EXPECT_TRUE(WantsCompactionWhenIdle());
+}
+
 TEST_F(RowCompressionTest, BlocksOfBloomFiltersAreCompressedOnlyWhileFewBitsAreSet) {
   const auto with_bits = [this](int bits) {
     return [this, bits] {

@@ -24,18 +24,23 @@ class LandingFiles::Ends {
   void Append(std::string_view bytes) {
     const std::lock_guard lock(mutex_);
     first_ += bytes.substr(0, kFirstBytes - first_.size());
-    last_ += bytes;
-    size_ += bytes.size();
-    // Seldom: what stays is moved each time.
-    if (last_.size() > 2 * kLastBytes) last_.erase(0, last_.size() - kLastBytes);
-    HF_CHECK(first_.size() <= kFirstBytes && last_.size() <= size_);
+    if (size_ + bytes.size() > kFirstBytes) last_.reserve(kLastBytes);
+    while (!bytes.empty()) {
+      const std::string_view part = bytes.substr(0, kLastBytes - size_ % kLastBytes);
+      last_.replace(size_ % kLastBytes, part.size(), part);
+      size_ += part.size();
+      bytes.remove_prefix(part.size());
+    }
+    HF_CHECK(first_.size() <= kFirstBytes && last_.size() == std::min<uint64_t>(size_, kLastBytes));
   }
   // False: it is not all there.
   bool Read(uint64_t at, size_t count, char* to, rocksdb::Slice* result) const {
     const std::lock_guard lock(mutex_);
     const uint64_t last_at = size_ - last_.size();
     if (at >= last_at && at <= size_) {
-      *result = {to, last_.copy(to, count, at - last_at)};
+      count = std::min<uint64_t>(count, size_ - at);
+      const size_t copied = last_.copy(to, count, at % kLastBytes);
+      *result = {to, copied + last_.copy(to + copied, count - copied)};
       return true;
     }
     if (at + count > first_.size()) return false;
@@ -54,7 +59,7 @@ class LandingFiles::Ends {
  private:
   mutable std::mutex mutex_;  // guards what follows
   std::string first_;
-  std::string last_;
+  std::string last_;  // It is a ring buffer, indexed by the position in the file.
   uint64_t size_ = 0;
   IOStatus met_;
 };

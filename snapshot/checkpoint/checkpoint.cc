@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <cstring>
+#include <filesystem>
 #include <span>
+#include <system_error>
 
 #include "aof/format/crc32c.h"
 #include "aof/read/log_recovery.h"
@@ -45,12 +47,13 @@ Result<uint32_t> ChecksumOf(File& file, const CheckpointFileEntry& entry) {
 }
 
 // What lies in the directory, but for the metadata; everything is on the disk.
-Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std::string& path) {
+Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std::string& path,
+                                                   bool tables_are_synced) {
   std::vector<CheckpointFileEntry> entries;
   for (std::string& name : HF_TRY(files.List(path))) {
     if (IsUnlistedFile(name)) continue;
     const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
-    HF_TRY_STATUS(file->Sync());
+    if (!tables_are_synced || !IsTable(name)) HF_TRY_STATUS(file->Sync());
     CheckpointFileEntry& entry = entries.emplace_back();
     entry.name = std::move(name);
     entry.bytes = HF_TRY(file->Size());
@@ -95,17 +98,25 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
   return PutTextFile(files, path, kStringsFile, kSeparateStringsFeature);
 }
 
-Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path) {
+Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
+                              const std::string& durable) {
   for (const std::string& name : HF_TRY(files.List(path))) {
+    // The name is not enough, because a copy or a repaired table has the same one.
+    std::error_code ignored;
+    if (!durable.empty() && IsTable(name) &&
+        std::filesystem::equivalent(aof::JoinPath(path, name), aof::JoinPath(durable, name),
+                                    ignored))
+      continue;
     const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
     if (Status synced = file->Sync(); !synced) return synced;
   }
   return Status();
 }
 
-Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata) {
+Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata,
+                      bool tables_are_synced) {
   HF_TRY_STATUS(RemoveUnusedDictionaries(files, path, metadata));
-  metadata.files = HF_TRY(SyncFiles(files, path));
+  metadata.files = HF_TRY(SyncFiles(files, path, tables_are_synced));
   HF_CHECK(!metadata.files.empty());  // RocksDB's were linked
   const std::string bytes = FormatCheckpoint(metadata);
   // What cannot be read back must never be taken for a checkpoint.

@@ -103,11 +103,13 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
 // Makes the tables that were linked durable. What the syncs say: after an error of theirs the
 // tables must not be trusted, nor linked again, as a later sync of the same file may say that all
 // is well and be wrong. An error of anything else, such as a file that cannot be opened now, says
-// nothing about them.
-Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path);
+// nothing about them. It skips the tables that are hard links to those of the checkpoint `durable`.
+Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
+                              const std::string& durable = "");
 // Writes the metadata, with the list of all files that lie there now, and makes all of it durable:
 // files, directory, parent. Before that, it removes the dictionaries of flushed databases.
-Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata);
+Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata,
+                      bool tables_are_synced = false);
 
 // The metadata, checked against its checksum, and that every file of the list is there with its
 // size and checksum. Blocks of tables are not read, nor is the hot list: it is a hint, and what is

@@ -240,7 +240,10 @@ Status SnapshotRun::Seal(const std::string& name) {
   FileSystem& files = metadata_files_;
   metadata_.id = core.random().NextRandom();
   metadata_.hash_key = environment_.catalog->manifest().hash_key.value();
-  if (Status synced = HF_TRY(snapshot::SyncCheckpoint(files, PathOf(name))); !synced) {
+  // An operator may have copied the checkpoint that the store began with, and not synced it.
+  std::string durable = PreviousCheckpoint();
+  if (durable == environment_.began_with) durable.clear();
+  if (Status synced = HF_TRY(snapshot::SyncCheckpoint(files, PathOf(name), durable)); !synced) {
     tier_.Distrust(synced.error());
     return synced;
   }
@@ -252,7 +255,7 @@ Status SnapshotRun::Seal(const std::string& name) {
   HF_TRY_STATUS(snapshot::PutSharedSettings(files, PathOf(name), shared_settings_));
   HF_TRY_STATUS(snapshot::PutTextFile(files, PathOf(name), snapshot::kMapFile, slot_map_));
   HF_TRY_STATUS(PutTypes(PathOf(name)));
-  return snapshot::SealCheckpoint(files, PathOf(name), metadata_);
+  return snapshot::SealCheckpoint(files, PathOf(name), metadata_, /*tables_are_synced=*/true);
 }
 
 // A shutdown does not wait for a search through more than about a million rows.

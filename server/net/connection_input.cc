@@ -7,7 +7,6 @@
 namespace holdfast::server {
 
 std::span<char> ConnectionInput::MakeRoom() {
-  constexpr size_t kMinRoomBytes = 16 << 10;  // This is Redis's PROTO_IOBUF_LEN.
   constexpr size_t kMaxRoomBytes = 256 << 10;
   const size_t missing = parser_.bytes_missing();
   const size_t room = std::clamp(missing, kMinRoomBytes, kMaxRoomBytes);
@@ -16,11 +15,13 @@ std::span<char> ConnectionInput::MakeRoom() {
 }
 
 // Doubling keeps the copying linear. A length that the peer has merely declared reserves no memory,
-// but it does limit the growth.
+// but it does limit the growth. Room is left after a long argument, because the buffer would
+// otherwise be doubled for the few bytes of an option such as EX.
 void ConnectionInput::Grow(size_t room, size_t missing) {
   const size_t doubled = std::max(size_ + room, buffer_.size() * 2);
   std::string buffer;
-  buffer.reserve(missing >= room ? std::min(doubled, size_ + missing) : doubled);
+  const bool reaches_end = missing >= room && size_ + missing <= doubled;
+  buffer.reserve(reaches_end ? size_ + missing + kMinRoomBytes : doubled);
   buffer.assign(buffer_, 0, size_);
   buffer.resize(buffer.capacity());
   buffer_.swap(buffer);

@@ -56,6 +56,8 @@ class ConnectionInput {
   }
 
  private:
+  static constexpr size_t kMinRoomBytes = 16 << 10;  // This is Redis's PROTO_IOBUF_LEN.
+
   void Grow(size_t room, size_t missing);
 
   aof::RequestParser parser_;

@@ -123,8 +123,13 @@ size_t PieceMarks::EndOf(const Group& group) const {
 PieceMarks::Group PieceMarks::First() const { return After({.ranges = bytes_.substr(0, 0)}); }
 
 PieceMarks::Group PieceMarks::After(const Group& group) const {
-  ByteParser parser(bytes_.substr(EndOf(group)));
+  const std::string_view rest = bytes_.substr(EndOf(group));
   Group next{.first_slot = group.first_slot + group.pieces};
+  // Every read of a separate value passes many groups whose three numbers have one byte each.
+  const auto byte = [rest](size_t at) -> uint64_t { return static_cast<uint8_t>(rest[at]); };
+  if (rest.size() >= 3 && (byte(0) | byte(1) | byte(2)) < 0x80 && byte(2) <= rest.size() - 3)
+    return {group.value_id + byte(0), next.first_slot, byte(1), {rest.data() + 3, byte(2)}};
+  ByteParser parser(rest);
   uint64_t length = 0;
   if (!parser.Varint(next.value_id) || !parser.Varint(next.pieces) || !parser.Varint(length) ||
       !parser.Bytes(next.ranges, length))

@@ -212,7 +212,7 @@ uint64_t PieceTables::NextString(uint64_t from) const {
 
 std::vector<ListedPiece> PieceTables::ChunksOfString(uint64_t value_id) const {
   std::vector<ListedPiece> chunks;
-  if (const Table table = TableOfString(value_id))
+  if (const Table table = FirstNotBelow(value_id))
     table->marks().AppendLive(ChunkOwnerOf(value_id), chunks);
   return chunks;
 }
@@ -220,7 +220,7 @@ std::vector<ListedPiece> PieceTables::ChunksOfString(uint64_t value_id) const {
 void PieceTables::MarkString(uint64_t value_id) {
   HF_CHECK(value_id != 0 && !IsChunkOwner(value_id));
   const MutexLock lock(changing_);
-  if (const Table table = TableOfString(value_id))
+  if (const Table table = FirstNotBelow(value_id))
     table->marks().MarkValues(ChunkOwnerOf(value_id), ChunkOwnerOf(value_id) + 1);
 }
 

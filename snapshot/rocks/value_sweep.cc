@@ -54,6 +54,7 @@ Status ValueSweep::LookForLostRows(uint64_t value_id) {
 std::vector<std::vector<std::string>> ValueSweep::HintsOf(
     std::span<const StoredValueList::Value> values, std::span<Verdict> verdicts) {
   constexpr uint64_t kLargestGap = 512;
+  constexpr int kStepsBeforeSeek = 8;  // A seek looks into every table.
   HF_CHECK(values.size() == verdicts.size());
   HF_CHECK(std::ranges::is_sorted(values, {}, &StoredValueList::Value::id));
   std::vector<std::vector<std::string>> hints(values.size());
@@ -64,7 +65,9 @@ std::vector<std::vector<std::string>> ValueSweep::HintsOf(
     const rocksdb::Slice bound = ToSlice(end);
     for (const auto hint = database_.Iterate(kReferences, &bound); i <= last; ++i) {
       const std::string prefix = BigEndianKey(values[i].id);
-      if (!hint->Valid() || ToView(hint->key()) < prefix) hint->Seek(ToSlice(prefix));
+      const auto is_before = [&] { return hint->Valid() && ToView(hint->key()) < prefix; };
+      for (int steps = 0; steps < kStepsBeforeSeek && is_before(); ++steps) hint->Next();
+      if (!hint->Valid() || is_before()) hint->Seek(ToSlice(prefix));
       for (; hint->Valid() && ToView(hint->key()).starts_with(prefix); hint->Next())
         hints[i].emplace_back(ToView(hint->key()));
       const Status read = FromRocks(hint->status(), "looking for the keys of a long value");

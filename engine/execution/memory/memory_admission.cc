@@ -188,7 +188,10 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   const EvictionRules& rules = thread_.batch.rules();
   HF_DCHECK(!rules.spills || thread_.execution.cold_tier() != nullptr);
   const bool evicts = thread_.batch.evicts();
-  if (evicts || budget.leaving() > 0) thread_.execution.eviction_cycle().Wake();
+  // While enough keys are on their way to the tier, each write would wake the thread for one more.
+  const bool keeps_up =
+      evicts && rules.spills && !budget.AboveLimit(incoming) && budget.staying() <= budget.high();
+  if (!keeps_up && (evicts || budget.leaving() > 0)) thread_.execution.eviction_cycle().Wake();
   if (!budget.AboveLimit(incoming)) return Grant();
   EvictionEnd end = EvictionEnd::kNothingLeft;
   if (evicts) end = remover_.EvictForCommand(budget.limit() - incoming);

@@ -204,13 +204,13 @@ void DiskLimit::Look() {
   const int64_t now_ns = core_.clock().MonotonicNs();
   if (!looked_ns_ || now_ns - *looked_ns_ >= (limited ? kLimitedLookNs : kUnlimitedLookNs) ||
       (Limit() != 0 && tier_ == nullptr) || meter_->FreeSpaceHasChanged() ||
-      meter_->usage().admitted != core_.write_verdict().admitted_bytes()) {
+      (!is_watched_ && meter_->usage().admitted != core_.write_verdict().admitted_bytes())) {
     looked_ns_ = now_ns;
     meter_->Measure();
   }
   const DiskBudgets budgets = Budgets();
-  if (!core_.loading() && (budgets.volume.limit != 0 || (budgets.Any() && tier_ != nullptr)))
-    StartThreads();
+  const bool needs_threads = budgets.volume.limit != 0 || (budgets.Any() && tier_ != nullptr);
+  is_watched_ = !core_.loading() && needs_threads && StartThreads();
   Follow();
   Announce();
 }

@@ -107,7 +107,8 @@ class DiskLimit {
   std::atomic<bool> refuses_{false};
   std::atomic<bool> volume_refuses_{false};
   std::atomic<int> suspensions_{0};
-  bool announced_refusal_ = false;  // belongs to Look, like the next three
+  bool announced_refusal_ = false;  // belongs to Look, like the next four
+  bool is_watched_ = false;         // The watcher measures the disk after writes.
   bool announced_full_volume_ = false;
   bool announced_lack_of_inodes_ = false;
   std::optional<int64_t> looked_ns_;

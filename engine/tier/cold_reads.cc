@@ -21,6 +21,8 @@ constexpr size_t kMostKeysABatch = 128;
 // A small read from the page cache costs less than waking a thread, so one thread takes several.
 constexpr size_t kQuickBatchKeys = 32;
 constexpr uint64_t kQuickReadBytes = uint64_t{16} << 10;
+// So much of long strings is read at once from the page cache, which takes less than a millisecond.
+constexpr uint64_t kMostCachedStringBytes = uint64_t{256} << 10;
 // A batch has waited for the disk if its thread slept once for so many reads.
 constexpr int64_t kReadsPerWait = 4;
 // Of long values, those that take some milliseconds have a thread that no longer one holds up.
@@ -372,16 +374,21 @@ ColdReads::CacheHits ColdReads::ReadKeysIfCached(std::span<Request> batch) {
   };
   std::vector<snapshot::ColdKey> keys;
   keys.reserve(batch.size());
+  uint64_t long_bytes = kMostCachedStringBytes;
   for (const Request& request : batch) {
-    if (reads_row(request)) keys.push_back(RowKeyOf(request.load->address()));
+    if (!reads_row(request)) continue;
+    const Load& load = *request.load;
+    keys.push_back(RowKeyOf(load.address()));
+    if (load.need != Need::kValue || (load.type && !IsPlainBytes(*load.type))) long_bytes = 0;
   }
   if (keys.empty()) return {};
-  ColdRows::CachedRows rows = parts_.rows->ReadCached(keys);
+  ColdRows::CachedRows rows = parts_.rows->ReadCached(keys, long_bytes);
   HF_CHECK(rows.size() == keys.size());
   CacheHits hits;
   for (Request& request : batch) {
     if (!reads_row(request)) continue;
     auto& row = rows[hits.tried++];
+    if (row && *row && (*row)->block) long_values_.fetch_add(1, std::memory_order_relaxed);
     if (!row || ReadRow(request, std::move(row)).has_value()) continue;
     request.load.reset();
     ++hits.found;

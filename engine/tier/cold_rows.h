@@ -52,7 +52,7 @@ class ColdRows {
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) = 0;
   // See LiveTier::ReadCached. By default nothing can be read without waiting.
   using CachedRows = std::vector<Result<std::optional<snapshot::ColdValue>>>;
-  virtual CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) {
+  virtual CachedRows ReadCached(std::span<const snapshot::ColdKey> keys, uint64_t /*long_bytes*/) {
     return CachedRows(keys.size(), MakeError(ErrorCode::kUnavailable, "not cached"));
   }
   virtual bool IsOpeningTable() const { return false; }
@@ -87,8 +87,8 @@ class LiveTierRows final : public ColdRows {
       std::span<const snapshot::ColdKey> keys, snapshot::ReadDepth depth) override {
     return tier_.Read(keys, depth);
   }
-  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) override {
-    return tier_.ReadCached(keys);
+  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys, uint64_t long_bytes) override {
+    return tier_.ReadCached(keys, long_bytes);
   }
   bool IsOpeningTable() const override { return tier_.IsOpeningTable(); }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,

@@ -58,7 +58,8 @@ std::optional<std::string_view> PieceReader::ReadDirectly(
   if (place->at < buffered_.at || place->at + place->bytes > buffered_.at + buffered_.bytes) {
     const EntryPlace wanted = WithNeighbours(*place, following);
     buffered_ = {};
-    if (buffer_.size() < wanted.bytes) buffer_.resize(wanted.bytes);
+    buffer_.clear();
+    buffer_.resize_and_overwrite(wanted.bytes, [&](char*, size_t) { return wanted.bytes; });
     if (!reading_.Read(wanted, buffer_.data())) return std::nullopt;
     buffered_ = wanted;
   }

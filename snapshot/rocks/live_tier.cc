@@ -75,8 +75,9 @@ Result<std::vector<std::optional<ColdValue>>> LiveTier::Read(std::span<const Col
   return ValueReader(*database_).Read(keys, depth);
 }
 
-std::vector<Result<std::optional<ColdValue>>> LiveTier::ReadCached(std::span<const ColdKey> keys) {
-  return ValueReader(*database_).ReadCached(keys);
+std::vector<Result<std::optional<ColdValue>>> LiveTier::ReadCached(std::span<const ColdKey> keys,
+                                                                   uint64_t long_bytes) {
+  return ValueReader(*database_).ReadCached(keys, long_bytes);
 }
 
 Result<std::optional<ColdValue>> LiveTier::ReadCached(const ColdKey& key) {

@@ -62,8 +62,10 @@ class LiveTier {
   // After any error, Read gives the answer. It can still wait for RocksDB's locks: briefly after
   // the set of tables has changed, and for as long as another thread opens a table that it needs.
   Result<std::optional<ColdValue>> ReadCached(const ColdKey& key);
-  // The same for several keys, with one result for each.
-  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys);
+  // The same for several keys, with one result for each. It also reads long separate strings of up
+  // to `long_bytes` in all. Such a result has a block and no value id.
+  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys,
+                                                           uint64_t long_bytes = 0);
   // Whether another thread is opening a table, so that a read from the page cache might wait for
   // it.
   bool IsOpeningTable() const;

@@ -23,6 +23,7 @@
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/repair/table_repairs.h"
 #include "snapshot/rocks/table_counters.h"
+#include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_log.h"
 
 namespace holdfast::snapshot {
@@ -388,20 +389,24 @@ TierDatabase::~TierDatabase() {
   static_cast<void>(db->Close());
 }
 
-Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take) const {
+Status TierDatabase::ReadPieces(const ColdHeader& header, const TakePiece& take,
+                                bool only_cached) const {
   HF_CHECK(header.value_id != 0 && !header.paged && header.payload_bytes > 0);
   uint64_t left = header.payload_bytes;
   const auto take_chunk = [&](std::string_view chunk) -> Status {
-    if (chunk.size() != std::min<uint64_t>(kChunkBytes, left))
-      return NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
+    if (chunk.size() != std::min<uint64_t>(kChunkBytes, left)) {
+      return only_cached ? NotCached()
+                         : NotTheValue(header, fmt::format("the {} bytes", header.payload_bytes));
+    }
     left -= chunk.size();
     return take(chunk);
   };
   const bool is_separate =
       header.payload_bytes <= kMostSeparateBytes &&
-      HF_TRY(pieces->ReadSeparate(header.value_id, 0, ChunksOf(header.payload_bytes),
-                                  /*only_cached=*/false, take_chunk));
-  return is_separate ? CheckLastChunk(header) : ReadFromChunks(header, take);
+      HF_TRY(pieces->ReadSeparate(header.value_id, 0, ChunksOf(header.payload_bytes), only_cached,
+                                  take_chunk));
+  if (is_separate) return CheckLastChunk(header);
+  return only_cached ? NotCached() : ReadFromChunks(header, take);
 }
 
 // A last chunk that is full does not show that the separate string ends there.

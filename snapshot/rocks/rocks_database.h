@@ -56,7 +56,8 @@ struct TierDatabase : RowDatabase {
   // Reads the chunks of a string that lies outside its row. It fails with kCorruption if they do
   // not match the header.
   using TakePiece = std::function<Status(std::string_view piece)>;
-  Status ReadPieces(const ColdHeader& header, const TakePiece& take) const;
+  Status ReadPieces(const ColdHeader& header, const TakePiece& take,
+                    bool only_cached = false) const;
   // Reads a string for which IsShortAndSeparate is true. See RocksPieces::ReadSeparate.
   Result<std::string> ReadShortString(const ColdHeader& header, bool only_cached = false) const;
   // Returns about how much a value takes on disk, apart from its row.

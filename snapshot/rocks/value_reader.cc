@@ -26,15 +26,25 @@ Result<std::vector<std::optional<ColdValue>>> ValueReader::Read(std::span<const 
   return values;
 }
 
-std::vector<Result<std::optional<ColdValue>>> ValueReader::ReadCached(
-    std::span<const ColdKey> keys) {
+std::vector<Result<std::optional<ColdValue>>> ValueReader::ReadCached(std::span<const ColdKey> keys,
+                                                                      uint64_t long_bytes) {
   std::vector<Result<std::optional<ColdValue>>> rows = rows_.ReadCached(keys);
   for (Result<std::optional<ColdValue>>& row : rows) {
-    if (!row || !*row || (*row)->header.value_id == 0) continue;
-    if (!IsShortAndSeparate((*row)->header) || !MoveStringIntoRow(**row, /*only_cached=*/true))
-      row = NotCached();
+    if (row && *row && !ReadCachedBehindRow(**row, long_bytes)) row = NotCached();
   }
   return rows;
+}
+
+Status ValueReader::ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes) {
+  ColdHeader& header = row.header;
+  if (header.value_id == 0) return {};
+  if (IsShortAndSeparate(header)) return MoveStringIntoRow(row, /*only_cached=*/true);
+  if (header.paged || !IsPlainBytes(header.type) || header.payload_bytes > long_bytes)
+    return NotCached();
+  long_bytes -= header.payload_bytes;
+  row.block = HF_TRY(ReadValue(header, /*only_cached=*/true));
+  header.value_id = 0;
+  return {};
 }
 
 Status ValueReader::MoveStringIntoRow(ColdValue& row, bool only_cached) {
@@ -109,7 +119,7 @@ Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key)
 }
 
 // Straight into the block that memory will hold: a long value is never there twice.
-Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header) {
+Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header, bool only_cached) {
   if (IsMarker(header)) return memtable::DamagedKey();
   if (header.payload_bytes > kMostPayloadBytes)
     return MakeError(
@@ -118,12 +128,13 @@ Result<BlockRef> ValueReader::ReadValue(const ColdHeader& header) {
   BlockRef block = BlockRef::Adopt(CountedBlock::TryCreate(header.payload_bytes));
   if (!block) return NoMemoryForValue();
   uint64_t& size = block->size;
-  HF_TRY_STATUS(database_.ReadPieces(header, [&](std::string_view piece) -> Status {
+  const auto take = [&](std::string_view piece) -> Status {
     HF_CHECK(size + piece.size() <= block->capacity);
     piece.copy(block->data() + size, piece.size());
     size += piece.size();
     return {};
-  }));
+  };
+  HF_TRY_STATUS(database_.ReadPieces(header, take, only_cached));
   return block;
 }
 

@@ -22,13 +22,15 @@ class ValueReader {
 
   Result<std::vector<std::optional<ColdValue>>> Read(std::span<const ColdKey> keys,
                                                      ReadDepth depth);
-  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys);
+  std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys,
+                                                           uint64_t long_bytes);
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
-  Result<BlockRef> ReadValue(const ColdHeader& header);
+  Result<BlockRef> ReadValue(const ColdHeader& header, bool only_cached = false);
   Result<memtable::PageTree> ReadPages(const ColdHeader& header, const rocksdb::Snapshot* moment);
 
  private:
   Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
+  Status ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes);
   Status MoveStringIntoRow(ColdValue& row, bool only_cached);
   Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
 

@@ -176,10 +176,10 @@ class FakeColdRows final : public ColdRows {
     }
     return values;
   }
-  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys) override {
+  CachedRows ReadCached(std::span<const snapshot::ColdKey> keys, uint64_t long_bytes) override {
     const std::lock_guard lock(mutex_);
     cached_batches_.push_back(keys.size());
-    CachedRows found = ColdRows::ReadCached(keys);
+    CachedRows found = ColdRows::ReadCached(keys, long_bytes);
     for (size_t i = 0; i < keys.size(); ++i) {
       const std::string name(keys[i].name);
       if (!cached_.contains(name)) continue;

@@ -101,6 +101,32 @@ class CachedReadsTest : public testing::Test {
   std::vector<std::string> values_;
 };
 
+TEST_F(CachedReadsTest, LongSeparateStringsAreReadUpToTheGivenBytes) {
+  const std::vector<ColdKey> keys = {Key(0), Key(1), Key(2)};
+  for (size_t i = 0; i < keys.size(); ++i) {
+    values_[i].resize(i < 2 ? 100'000 : kMostSeparateBytes + 1, 'x');
+    const ColdWrite write{
+        .key = keys[i], .header = {.size = values_[i].size()}, .payload = values_[i]};
+    ASSERT_TRUE(tier_->Land({&write, 1}));
+  }
+  const auto count_read = [&](uint64_t long_bytes) {
+    const auto rows = tier_->ReadCached(keys, long_bytes);
+    int count = 0;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!rows[i]) continue;
+      ++count;
+      EXPECT_EQ(rows[i]->value().header.value_id, 0U);
+      EXPECT_TRUE(rows[i]->value().block->view() == values_[i]);
+    }
+    return count;
+  };
+  const bool can = CanReadWithoutWaiting(/*after_drop=*/false);
+  EXPECT_EQ(count_read(99'999), 0);
+  EXPECT_EQ(count_read(199'999), can ? 1 : 0);
+  EXPECT_EQ(count_read(UINT64_MAX), can ? 2 : 0) << "The third string is not separate.";
+  EXPECT_FALSE(tier_->Damage());
+}
+
 TEST_F(CachedReadsTest, RowsInThePageCacheAreRead) {
   ExpectAllRowsWithWaiting();
   EXPECT_EQ(CountMisses() < kRowCount, CanReadWithoutWaiting(/*after_drop=*/false));

@@ -220,10 +220,6 @@ Status CheckpointReader::ReadStored(const CheckpointDatabase& database, const Ta
       const auto value = HF_TRY(PieceStore::Open(header, holds));
       return take({.name = key.name, .header = header, .paged = value.get()});
     }
-    if (IsShortAndSeparate(header)) {
-      const std::string string = HF_TRY(rows_->database->ReadShortString(header));
-      return take({.name = key.name, .header = header, .value = string});
-    }
     if (header.paged || header.value_id != 0) {
       const auto parts = [&](const auto& take_part) { return ReadParts(row, take_part); };
       return take({.name = key.name, .header = header, .parts = parts});
@@ -293,6 +289,7 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, ShardR
   const RowStore rows(*rows_->database);
   RowCursor row(rows, database.space, shards.end * orders_per_shard);
   std::string last;
+  std::string short_value;
   for (row.Seek(database.space, shards.first * orders_per_shard); row.Valid(); row.Next()) {
     const std::string_view bytes = row.place();
     const auto key = DecodeColdKey(bytes);
@@ -301,8 +298,9 @@ Status CheckpointReader::ReadDatabase(const CheckpointDatabase& database, ShardR
     if (!last.empty() && bytes <= last)
       return Wrong({ErrorCode::kCorruption, "its rows are out of order"});
     last = bytes;
-    const auto decoded = row.Row();
+    auto decoded = row.Row();
     if (decoded && IsMarker(decoded->header) && HasDamagedKeys(metadata_)) continue;
+    if (decoded) decoded = rows_->database->WithShortValue(*decoded, short_value);
     Status status = decoded ? take(WholeKey(*key, *decoded), *decoded)
                             : Status(std::unexpected(decoded.error()));
     if (!status && status.error().code != ErrorCode::kCorruption) return status;

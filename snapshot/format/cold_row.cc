@@ -40,7 +40,10 @@ Status CheckSizes(const ColdRow& row) {
     return Broken("both an inline and an external value");
   if (header.value_id == 0 && header.payload_bytes != row.payload.size())
     return Broken("a value of the wrong length");
-  if (header.value_id != 0 && !header.paged && IsModuleType(header.type))
+  if (header.separate_run &&
+      (IsPlainBytes(header.type) || !IsShortAndSeparate(header) || header.payload_bytes == 0))
+    return Broken("an invalid separate collection");
+  if (header.value_id != 0 && !header.paged && !header.separate_run && IsModuleType(header.type))
     return Broken("an external value in a form that its type never has");
   const bool is_string = IsPlainBytes(header.type);
   if (is_string && header.value_id != 0 &&
@@ -57,6 +60,7 @@ Status CheckSizes(const ColdRow& row) {
 
 uint8_t VersionFor(const ColdHeader& header) {
   if (header.paged) return kPagedRowVersion;
+  if (header.separate_run) return kSeparateRunRowVersion;
   return IsPlainBytes(header.type) ? kStringRowVersion : kColdRowVersion;
 }
 
@@ -66,8 +70,8 @@ bool HasShape(const ColdHeader& header) {
 
 Status ReadShapeAndSum(ByteParser& parser, ColdHeader& header) {
   uint64_t shape = 0;
-  if (!parser.Fixed(shape, 1) ||
-      (!header.paged && (!parser.Fixed(header.pieces_sum) || !parser.rest().empty())))
+  if (!parser.Fixed(shape, 1) || (VersionFor(header) == kColdRowVersion &&
+                                  (!parser.Fixed(header.pieces_sum) || !parser.rest().empty())))
     return Broken("a missing or invalid checksum of its chunks");
   header.shape = static_cast<uint8_t>(shape);
   return {};
@@ -112,7 +116,7 @@ void AppendColdHeader(std::string& out, const ColdHeader& header, std::string_vi
   AppendVarint(out, header.payload_bytes);
   if (HasShape(header)) {
     out.push_back(static_cast<char>(header.shape));
-    if (!header.paged) AppendFixed(out, header.pieces_sum);
+    if (VersionFor(header) == kColdRowVersion) AppendFixed(out, header.pieces_sum);
   }
 }
 
@@ -126,11 +130,12 @@ Result<ColdRow> DecodeColdRow(std::string_view bytes) {
   HF_TRY_STATUS(TakeName(bytes, row.name));
   if (bytes.size() < kFixedBytes) return Broken("too few bytes");
   const auto version = static_cast<uint8_t>(bytes[0]);
-  if (version > kPagedRowVersion)
+  if (version > kSeparateRunRowVersion)
     return MakeError(ErrorCode::kUnsupported, fmt::format("a cold row of version {}", version));
   ColdHeader& header = row.header;
   header.type = HF_TRY(TypeOfStored(static_cast<uint8_t>(bytes[1])));
   header.paged = version == kPagedRowVersion;
+  header.separate_run = version == kSeparateRunRowVersion;
   if (version != VersionFor(header)) return Broken("a version that does not match its type");
   const auto flags = static_cast<uint8_t>(bytes[2]);
   if ((flags & ~kAllRowFlags) != 0) return Broken("unknown flags");

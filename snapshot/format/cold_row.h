@@ -3,8 +3,9 @@
 // names a value id, whose bytes lie in immutable chunks, so that MOVE, COPY, RENAME and EXPIRE of a
 // huge value write a row of some bytes. The row of a large collection is *paged*: it names the
 // roots of its trees, whose pages and nodes are pieces. So is that of a long string after a part of
-// it was used. A shorter string may have a value id too, if it is *separate*: its chunks lie in a
-// piece table, so that compactions and scans move only its small row.
+// it was used. A shorter value may have a value id too, if it is *separate*: its chunks lie in a
+// piece table, so that compactions and scans move only its small row. The piece tables treat the
+// run of such a collection as a string.
 //
 // Plain values and functions; any thread. Decoding trusts no byte: kCorruption, or kUnsupported for
 // a row of a newer version, with a reason that lacks key and file (the caller knows them).
@@ -26,6 +27,7 @@ namespace holdfast::snapshot {
 inline constexpr uint8_t kStringRowVersion = 1;
 inline constexpr uint8_t kColdRowVersion = 2;
 inline constexpr uint8_t kPagedRowVersion = 3;
+inline constexpr uint8_t kSeparateRunRowVersion = 4;
 inline constexpr size_t kInlineBytes = size_t{64} << 10;
 inline constexpr size_t kChunkBytes = size_t{64} << 10;
 // Stored on disk: never lower. A piece table is rewritten as a whole, so longer strings lie in the
@@ -52,15 +54,16 @@ struct ColdHeader {
   bool paged = false;  // The payload of the row is the roots (piece_format.h).
   // Of a row that was read: a hash with fields that expire, as its shape says wherever it stands.
   bool fields_expire = false;
+  bool separate_run = false;  // The value id names a collection's run, which is one chunk.
 
   friend bool operator==(const ColdHeader&, const ColdHeader&) = default;
 };
 
-// The string lies outside its row, although it would fit. Readers get it as if the row held it, so
+// The value lies outside its row, although it would fit. Readers get it as if the row held it, so
 // nothing but its row ever names it.
 inline bool IsShortAndSeparate(const ColdHeader& header) {
-  return header.value_id != 0 && !header.paged && IsPlainBytes(header.type) &&
-         header.payload_bytes <= kInlineBytes;
+  return header.value_id != 0 && !header.paged &&
+         (IsPlainBytes(header.type) || header.separate_run) && header.payload_bytes <= kInlineBytes;
 }
 
 // The row of a damaged key.

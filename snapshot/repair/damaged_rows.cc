@@ -128,13 +128,9 @@ class RowRebuild {
     options_.before_row(key.space, key.order);
     if (!intact) return landing_.PutMarker(key);
     ++rebuilt_;
+    std::string buffer;
+    row = HF_TRY(source_.WithShortValue(row, buffer));
     const UnixMs first_field_expiry_ms = HF_TRY(FirstFieldExpiry(source_, row));
-    std::string short_string;
-    if (IsShortAndSeparate(row.header)) {
-      short_string = HF_TRY(source_.ReadShortString(row.header));
-      row.payload = short_string;
-      row.header.value_id = 0;
-    }
     if (row.header.value_id == 0) return landing_.Put(key, row, first_field_expiry_ms);
     // The sweep leaves the value alone while this object exists.
     const std::shared_ptr<memtable::StoredValue> held = target_.pieces->Value(target_.NewValueId());

@@ -73,7 +73,7 @@ Status VisitStoredParts(const TierDatabase& database, const ColdRow& row,
     }
     return {};
   }
-  if (!IsPlainBytes(header.type)) {
+  if (!IsPlainBytes(header.type) && !header.separate_run) {
     return ReadPlacedPieces(database, header, [&take](uint64_t place, std::string_view page) {
       return take(PieceKey(place), page);
     });
@@ -84,6 +84,8 @@ Status VisitStoredParts(const TierDatabase& database, const ColdRow& row,
 }
 
 Status CheckStoredValue(const TierDatabase& database, const ColdRow& row) {
+  if (std::string buffer; row.header.separate_run)
+    return CheckStoredValue(database, HF_TRY(database.WithShortValue(row, buffer)));
   if (row.header.value_id == 0 && !IsPlainBytes(row.header.type))
     return CheckInlineRun(row.header, row.payload);
   return VisitStoredParts(database, row,
@@ -99,6 +101,8 @@ Result<UnixMs> FirstFieldExpiry(const TierDatabase& database, const ColdRow& row
     const auto hash = HF_TRY(PieceStore::Open(header, holds));
     return memtable::FirstExpiry(memtable::CollectionView(*hash));
   }
+  if (std::string buffer; header.separate_run)
+    return FirstFieldExpiry(database, HF_TRY(database.WithShortValue(row, buffer)));
   // A hint that is due at once makes the store read such a hash, and write it again in pieces.
   if (header.value_id != 0) return 0;
   HF_TRY_STATUS(CheckInlineRun(header, row.payload));

@@ -419,20 +419,31 @@ Status TierDatabase::CheckLastChunk(const ColdHeader& header) const {
                                                        header.value_id, header.payload_bytes));
 }
 
-Result<std::string> TierDatabase::ReadShortString(const ColdHeader& header,
-                                                  bool only_cached) const {
+Result<std::string> TierDatabase::ReadIntoRow(ColdHeader& header, bool only_cached) const {
   HF_CHECK(IsShortAndSeparate(header));
-  std::string string;
-  const auto take = [&string](std::string_view chunk) {
-    string = chunk;
+  std::string value;
+  const auto take = [&value](std::string_view chunk) {
+    value = chunk;
     return Status();
   };
   HF_TRY(pieces->ReadSeparate(header.value_id, 0, 1, only_cached, take));
   HF_TRY_STATUS(CheckLastChunk(header));
-  if (string.size() == header.payload_bytes) return string;
-  return MakeError(ErrorCode::kCorruption,
-                   fmt::format("the cold string {} is missing or does not have {} bytes",
-                               header.value_id, header.payload_bytes));
+  if (value.size() != header.payload_bytes) {
+    return MakeError(ErrorCode::kCorruption,
+                     fmt::format("the cold value {} is missing or does not have {} bytes",
+                                 header.value_id, header.payload_bytes));
+  }
+  header.value_id = 0;
+  header.shape = 0;
+  header.separate_run = false;
+  return value;
+}
+
+Result<ColdRow> TierDatabase::WithShortValue(ColdRow row, std::string& buffer) const {
+  if (!IsShortAndSeparate(row.header)) return row;
+  buffer = HF_TRY(ReadIntoRow(row.header));
+  row.payload = buffer;
+  return row;
 }
 
 // The pieces of a collection lie among those of others, so only their size before compression is

@@ -58,8 +58,12 @@ struct TierDatabase : RowDatabase {
   using TakePiece = std::function<Status(std::string_view piece)>;
   Status ReadPieces(const ColdHeader& header, const TakePiece& take,
                     bool only_cached = false) const;
-  // Reads a string for which IsShortAndSeparate is true. See RocksPieces::ReadSeparate.
-  Result<std::string> ReadShortString(const ColdHeader& header, bool only_cached = false) const;
+  // Reads a value for which IsShortAndSeparate is true, and changes the header into that of a row
+  // which holds the value. See RocksPieces::ReadSeparate.
+  Result<std::string> ReadIntoRow(ColdHeader& header, bool only_cached = false) const;
+  // Returns the row as it is, unless its value is short and separate. The result then holds the
+  // value, which lies in `buffer`.
+  Result<ColdRow> WithShortValue(ColdRow row, std::string& buffer) const;
   // Returns about how much a value takes on disk, apart from its row.
   uint64_t BytesOutsideRow(const ColdHeader& header) const;
   uint64_t NewValueId();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "holdfast/check.h"
+#include "memtable/run.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
@@ -14,10 +15,10 @@ namespace {
 // that is more than compactions spend on copying it.
 constexpr size_t kLeastSeparateBytes = size_t{4} << 10;
 
-bool IsWorthSeparating(const ColdWrite& write) {
-  return !write.erase && IsPlainBytes(write.header.type) && write.header.value_id == 0 &&
-         write.collection == nullptr && write.payload.size() >= kLeastSeparateBytes &&
-         write.payload.size() <= kMostSeparateBytes;
+// Piece tables compress their values, which would slow the reads of a type that avoids that.
+bool IsWorthSeparating(const ColdHeader& header, uint64_t bytes) {
+  return header.value_id == 0 && RowOf(header.type).packs_rows && bytes >= kLeastSeparateBytes &&
+         bytes <= (IsPlainBytes(header.type) ? kMostSeparateBytes : kInlineBytes);
 }
 
 class RowLanding {
@@ -42,8 +43,10 @@ class RowLanding {
     }
     HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
     if (header.value_id == 0) header.payload_bytes = payload.size();
-    if (separates_strings_ && IsWorthSeparating(write)) {
-      HF_CHECK(header.size == payload.size());
+    if (separates_strings_ && IsWorthSeparating(header, payload.size())) {
+      header.separate_run = !IsPlainBytes(header.type);
+      HF_CHECK(header.separate_run || header.size == payload.size());
+      if (header.separate_run) header.shape = memtable::ShapeOfRun(payload);
       header.value_id = landing_.PutString(std::exchange(payload, {}));
     } else if (payload.size() > kInlineBytes) {
       PutChunks(payload, header);
@@ -109,8 +112,12 @@ class RowLanding {
 // A string that does not fit into its row needs a table in any case.
 bool HasStringsToSeparate(std::span<const ColdWrite> writes) {
   size_t bytes = 0;
-  for (const ColdWrite& write : writes)
-    bytes += IsWorthSeparating(write) ? write.payload.size() : 0;
+  for (const ColdWrite& write : writes) {
+    const memtable::CollectionImage* image = write.collection;
+    if (write.erase || (image != nullptr && image->InPieces())) continue;
+    const uint64_t value_bytes = image != nullptr ? image->unstored_bytes : write.payload.size();
+    if (IsWorthSeparating(write.header, value_bytes)) bytes += value_bytes;
+  }
   return bytes > kInlineBytes;
 }
 

@@ -11,7 +11,7 @@
 
 namespace holdfast::snapshot {
 
-// Returns true if the writes have enough bytes in large strings to be worth a piece table.
+// Returns true if the writes have enough bytes in large strings and runs to be worth a piece table.
 bool HasStringsToSeparate(std::span<const ColdWrite> writes);
 // The writes must stay where they are until the landing is over. Only a landing that has pieces may
 // separate strings.

@@ -38,7 +38,7 @@ std::vector<Result<std::optional<ColdValue>>> ValueReader::ReadCached(std::span<
 Status ValueReader::ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes) {
   ColdHeader& header = row.header;
   if (header.value_id == 0) return {};
-  if (IsShortAndSeparate(header)) return MoveStringIntoRow(row, /*only_cached=*/true);
+  if (IsShortAndSeparate(header)) return MoveValueIntoRow(row, /*only_cached=*/true);
   if (header.paged || !IsPlainBytes(header.type) || header.payload_bytes > long_bytes)
     return NotCached();
   long_bytes -= header.payload_bytes;
@@ -47,10 +47,9 @@ Status ValueReader::ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes) {
   return {};
 }
 
-Status ValueReader::MoveStringIntoRow(ColdValue& row, bool only_cached) {
+Status ValueReader::MoveValueIntoRow(ColdValue& row, bool only_cached) {
   HF_CHECK(row.payload.empty());
-  row.payload = HF_TRY(database_.ReadShortString(row.header, only_cached));
-  row.header.value_id = 0;
+  row.payload = HF_TRY(database_.ReadIntoRow(row.header, only_cached));
   return {};
 }
 
@@ -60,7 +59,7 @@ Status ValueReader::ReadBehindRow(const ColdKey& key, ReadDepth depth,
                                   std::optional<ColdValue>& row) {
   while (row && (row->header.paged || IsShortAndSeparate(row->header))) {
     if (!row->header.paged) {
-      Status read = MoveStringIntoRow(*row, /*only_cached=*/false);
+      Status read = MoveValueIntoRow(*row, /*only_cached=*/false);
       if (read || read.error().code != ErrorCode::kCorruption) return read;
       const uint64_t value_id = row->header.value_id;
       row = HF_TRY(rows_.Read({&key, 1}, true))[0];
@@ -85,12 +84,12 @@ Status ValueReader::ReadBehindRow(const ColdKey& key, ReadDepth depth,
 Result<std::optional<ColdValue>> ValueReader::ReadLong(const ColdKey& key,
                                                        const ColdHeader& header) {
   if (header.paged) return HF_TRY(Read({&key, 1}, ReadDepth::kValue))[0];
-  if (!IsPlainBytes(header.type)) return ReadCollection(key);
   if (IsShortAndSeparate(header)) {
     std::optional<ColdValue> row = ColdValue{.header = header, .payload = {}};
     HF_TRY_STATUS(ReadBehindRow(key, ReadDepth::kValue, row));
     return row;
   }
+  if (!IsPlainBytes(header.type)) return ReadCollection(key);
   for (ColdHeader named = header;;) {
     auto block = ReadValue(named);
     if (block) return ColdValue{.header = named, .payload = {}, .block = *std::move(block)};
@@ -111,7 +110,8 @@ Result<std::optional<ColdValue>> ValueReader::ReadCollection(const ColdKey& key)
   rocksdb::ManagedSnapshot moment(database_.db);
   std::optional<ColdValue> value = std::move(HF_TRY(rows_.Read({&key, 1}, true))[0]);
   if (!value || value->header.value_id == 0) return value;
-  if (value->header.paged || IsPlainBytes(value->header.type)) return ReadLong(key, value->header);
+  if (value->header.paged || value->header.separate_run || IsPlainBytes(value->header.type))
+    return ReadLong(key, value->header);
   auto pages = ReadPages(value->header, moment.snapshot());
   if (!pages) return std::unexpected(WithKey(std::move(pages).error(), key));
   value->pages = *std::move(pages);

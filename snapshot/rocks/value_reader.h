@@ -31,7 +31,7 @@ class ValueReader {
  private:
   Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
   Status ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes);
-  Status MoveStringIntoRow(ColdValue& row, bool only_cached);
+  Status MoveValueIntoRow(ColdValue& row, bool only_cached);
   Result<std::optional<ColdValue>> ReadCollection(const ColdKey& key);
 
   TierDatabase& database_;

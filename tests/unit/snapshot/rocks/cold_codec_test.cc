@@ -149,14 +149,41 @@ TEST(ColdRowTest, OnlyACollectionWithAValueIdIsPaged) {
   }
 }
 
+TEST(ColdRowTest, TheRowOfASeparateCollectionHasItsShapeAndNothingMore) {
+  const ColdHeader header{.type = ValueType::kHash,
+                          .size = 3,
+                          .value_id = 7,
+                          .payload_bytes = kInlineBytes,
+                          .shape = memtable::kFieldsExpire,
+                          .fields_expire = true,
+                          .separate_run = true};
+  std::string row;
+  AppendColdRow(row, header, "");
+  EXPECT_EQ(row.substr(0, row.size() - 1), std::string("\4\4\2\0\7\0\0\0\0\0\0\0\3\x80\x80\4", 16));
+  EXPECT_EQ(DecodeColdRow(row).value().header, header);
+  for (size_t size = 0; size < row.size(); ++size)
+    EXPECT_FALSE(DecodeColdRow(row.substr(0, size))) << size;
+  EXPECT_FALSE(DecodeColdRow(row + "x"));
+  EXPECT_FALSE(DecodeColdRow(std::string(row).replace(13, 1, "\x81"))) << "It is too long.";
+}
+
+TEST(ColdRowTest, NoOlderRowPassesForThatOfASeparateCollection) {
+  for (const auto& [header, payload] : Samples()) {
+    std::string row;
+    AppendColdRow(row, header, payload);
+    row[0] = kSeparateRunRowVersion;
+    EXPECT_FALSE(DecodeColdRow(row));
+  }
+}
+
 TEST(ColdRowTest, ANewerVersionIsNamed) {
   std::string row;
   AppendColdRow(row, {}, "");
-  row[0] = 4;
+  row[0] = 5;
   const auto decoded = DecodeColdRow(row);
   ASSERT_FALSE(decoded);
   EXPECT_EQ(decoded.error().code, ErrorCode::kUnsupported);
-  EXPECT_EQ(decoded.error().message, "a cold row of version 4");
+  EXPECT_EQ(decoded.error().message, "a cold row of version 5");
 }
 
 }  // namespace

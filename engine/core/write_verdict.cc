@@ -38,16 +38,23 @@ std::string_view WriteVerdict::Refusal(const Effects& command) const {
   return {};
 }
 
-void WriteVerdict::AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst) {
+void WriteVerdict::AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
+                             uint64_t reserved) {
+  reserved_.store(reserved, std::memory_order_relaxed);
   deletion_burst_left_.store(static_cast<int64_t>(deletion_burst), std::memory_order_relaxed);
   deletion_bound_.store(deletion_bytes, std::memory_order_relaxed);
   bound_.store(std::min(bytes, deletion_bytes), std::memory_order_relaxed);
 }
 
-bool WriteVerdict::TryAdmit(uint64_t bytes, bool adds_data) {
+bool WriteVerdict::TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms) {
+  constexpr uint64_t kWaitForHalfMs = 60;
   const uint64_t bound = (adds_data ? bound_ : deletion_bound_).load(std::memory_order_relaxed);
   if (bound == kAnyBytes) return true;
-  if (admitted_bytes() >= bound) return false;
+  const bool yields = adds_data && waited_ms < kWaitForAllReservedMs;
+  uint64_t for_others = yields ? reserved_.load(std::memory_order_relaxed) : 0;
+  if (waited_ms > 0)
+    for_others = for_others * kWaitForHalfMs / (kWaitForHalfMs + static_cast<uint64_t>(waited_ms));
+  if (admitted_bytes() + for_others >= bound) return false;
   if (!adds_data) {
     if (deletion_burst_left_.load(std::memory_order_relaxed) <= 0) return false;
     deletion_burst_left_.fetch_sub(static_cast<int64_t>(bytes), std::memory_order_relaxed);

@@ -54,17 +54,23 @@ class WriteVerdict {
   // Near a disk limit, writes are counted, and wait for the next measurement of the disk when their
   // bytes have reached a bound. The bound for deletions and other writes that add no data is the
   // higher one, but they also wait once they have taken `deletion_burst` bytes since this call.
+  //
+  // The last `reserved` bytes below the first bound are for writes that have waited. The longer one
+  // has waited, the more of them it may use, so that no thread's clients starve.
   static constexpr uint64_t kAnyBytes = UINT64_MAX;
-  void AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst);
+  static constexpr int64_t kWaitForAllReservedMs = 1000;
+  void AdmitUpTo(uint64_t bytes, uint64_t deletion_bytes, uint64_t deletion_burst,
+                 uint64_t reserved = 0);
   bool CountsBytes() const { return bound_.load(std::memory_order_relaxed) != kAnyBytes; }
   // Counts a command, or returns false if it has to wait.
-  bool TryAdmit(uint64_t bytes, bool adds_data);
+  bool TryAdmit(uint64_t bytes, bool adds_data, int64_t waited_ms = kWaitForAllReservedMs);
   uint64_t admitted_bytes() const { return admitted_bytes_.load(std::memory_order_relaxed); }
 
  private:
   std::atomic<uint16_t> reasons_{0};
   std::atomic<uint64_t> bound_{kAnyBytes};
   std::atomic<uint64_t> deletion_bound_{kAnyBytes};
+  std::atomic<uint64_t> reserved_{0};
   alignas(64) std::atomic<uint64_t> admitted_bytes_{0};
   std::atomic<int64_t> deletion_burst_left_{0};
 };

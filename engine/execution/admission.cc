@@ -91,12 +91,16 @@ bool IsFlush(const CommandEntry& entry) {
   return name == "flushall" || name == "flushdb";
 }
 
-bool MustWaitForDisk(WriteVerdict& verdict, const Session& session,
-                     const PreparedCommand& command) {
+bool MustWaitForDisk(ThreadState& thread, Session& session, const PreparedCommand& command) {
   const CommandEntry& entry = *command.entry;
   const bool adds_data = MayAddData(session, entry);
   if (!adds_data && (!HasFlag(session, entry, commands::kWrite) || IsFlush(entry))) return false;
-  return !verdict.TryAdmit(BytesToLog(session, command), adds_data);
+  const int64_t now_ms = thread.batch.monotonic_ms();
+  const int64_t since_ms = session.disk_wait_since_ms.value_or(now_ms);
+  const bool waits = !thread.core.write_verdict().TryAdmit(BytesToLog(session, command), adds_data,
+                                                           now_ms - since_ms);
+  if (waits) session.disk_wait_since_ms = since_ms;
+  return waits;
 }
 
 // The size of a script's record is not known in advance. The node undoes one that is too large.
@@ -229,14 +233,17 @@ inline aof::AdmissionState Admission::AskLog(const Session& session,
   return false;
 }
 
-inline WaitReason Admission::ReasonToWait(const Session& session,
-                                          const PreparedCommand& command) const {
+inline WaitReason Admission::ReasonToWait(Session& session, const PreparedCommand& command,
+                                          aof::AdmissionState log) const {
   const CommandEntry& entry = *command.entry;
   const commands::PauseMode pause = thread_.batch.pause();
   if (pause != commands::PauseMode::kNone && IsHeldByPause(pause, session, entry)) [[unlikely]]
     return WaitReason::kPause;
-  WriteVerdict& verdict = thread_.core.write_verdict();
-  if (verdict.CountsBytes() && MustWaitForDisk(verdict, session, command)) [[unlikely]]
+  // This comes first, because each retry would otherwise be counted against the disk's allowance.
+  if (log == aof::AdmissionState::kWait) [[unlikely]]
+    return WaitReason::kLogBacklog;
+  if (thread_.core.write_verdict().CountsBytes() && MustWaitForDisk(thread_, session, command))
+      [[unlikely]]
     return WaitReason::kDiskSpace;
   if (entry.Has(commands::kTellsOthers)) return ReasonToWaitForPublish(session, command);
   return WaitReason::kNone;
@@ -289,25 +296,20 @@ std::optional<Outcome> Admission::Admit(Session& session, const PreparedCommand&
   if (session.transaction.open &&
       (RejectIfTooLong(thread_, session, command, reply) || Queue(session, command, reply)))
     return Outcome::kReplied;
-  WaitReason reason = ReasonToWait(session, command);
-  if (reason == WaitReason::kNone) [[likely]] {
-    if (log == aof::AdmissionState::kWait) [[unlikely]] {
-      reason = WaitReason::kLogBacklog;
-    } else if (thread_.execution.overdue_waiters().Any()) [[unlikely]] {
-      reason = ServeAllOverdue(thread_, committer_, session, command);
-    }
-  }
+  WaitReason reason = ReasonToWait(session, command, log);
+  if (reason == WaitReason::kNone && thread_.execution.overdue_waiters().Any()) [[unlikely]]
+    reason = ServeAllOverdue(thread_, committer_, session, command);
   if (reason != WaitReason::kNone) [[unlikely]]
     return Park(thread_.core, session, reason);
   return std::nullopt;
 }
 
-WaitReason Admission::AdmitResumed(const Session& session, const PreparedCommand& command) {
+WaitReason Admission::AdmitResumed(Session& session, const PreparedCommand& command) {
   HF_CHECK(WaitsForKeys(session));
   // A leader that steps down ends all waits for keys, and that wakes the command.
   if (!thread_.role.TryLead()) return WaitReason::kLogBacklog;
   if (AskLog(session, command) != aof::AdmissionState::kOpen) return WaitReason::kLogBacklog;
-  return ReasonToWait(session, command);
+  return ReasonToWait(session, command, aof::AdmissionState::kOpen);
 }
 
 WaitReason Admission::AdmitScript(const Session& session, const PreparedCommand& command,

@@ -40,8 +40,7 @@ class Admission {
   commands::WaitReason AdmitScript(const commands::Session& session, const PreparedCommand& command,
                                    ScriptAdmission& admission);
   // A pause, or a log that is full or failing, also holds back a blocked command that could resume.
-  commands::WaitReason AdmitResumed(const commands::Session& session,
-                                    const PreparedCommand& command);
+  commands::WaitReason AdmitResumed(commands::Session& session, const PreparedCommand& command);
   // Queues the command if the session's open transaction takes it, and returns whether it did.
   static bool Queue(commands::Session& session, const PreparedCommand& command, ReplySink& reply);
 
@@ -54,8 +53,8 @@ class Admission {
   bool RejectIfUnavailable(commands::Session& session, const PreparedCommand& command,
                            aof::AdmissionState log, ReplySink& reply);
   aof::AdmissionState AskLog(const commands::Session& session, const PreparedCommand& command);
-  commands::WaitReason ReasonToWait(const commands::Session& session,
-                                    const PreparedCommand& command) const;
+  commands::WaitReason ReasonToWait(commands::Session& session, const PreparedCommand& command,
+                                    aof::AdmissionState log) const;
   commands::WaitReason ReasonToWaitForPublish(const commands::Session& session,
                                               const PreparedCommand& command) const;
 

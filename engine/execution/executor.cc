@@ -200,6 +200,7 @@ Outcome Executor::ExecuteWithReply(Session& session, const PreparedCommand& comm
     memory_.MakeRoomForReads();
     thread_.stats.RestartTimer();
   }
+  if (!parked) session.disk_wait_since_ms.reset();
   if (session.caching_given && !parked) [[unlikely]]
     commands::EndCaching(session, command.entry);
   // A read of the tier is part of running a command. Whoever sees a client blocked in BLPOP must be
@@ -341,6 +342,8 @@ bool Executor::RunOffloaded(DeferredCommand& command) {
   PreparedCommand prepared{.args = args, .entry = &command.entry(), .key = {}};
   if (command.entry().one_key) prepared.key = thread_.keyspace.Handle(session.database, args[1]);
   session.wait = {};
+  // It has already waited behind the older writes.
+  session.disk_wait_since_ms = thread_.batch.monotonic_ms() - WriteVerdict::kWaitForAllReservedMs;
   const uint64_t written_before = session.written_position;
   thread_.role.Adopt(session.permit);
   std::optional<Outcome> outcome = admission_.Admit(session, prepared, command.sink());

@@ -232,6 +232,8 @@ struct Session {
   std::optional<Blocking> blocking;
   std::shared_ptr<ReplicaOffer> replica_offer;  // It is null until the client sends REPLCONF.
   WaitState wait;  // The reason is kNone unless a command of the session is parked.
+  // A disk limit has held back the current command since this time.
+  std::optional<int64_t> disk_wait_since_ms;
   // The next members, except for the last one, are used only in a cluster.
   Login login = Login::kUnused;
   std::optional<config::ReadConsistency> consistency;  // It overrides `read-consistency`.

@@ -52,6 +52,10 @@ uint64_t EvictionStep::StringBytesOf(const LiveTier& tier) {
   return tier.database_->piece_family->tables().Sum().string_bytes;
 }
 
+uint64_t EvictionStep::ReplacedBytesOf(const LiveTier& tier) {
+  return tier.database_->piece_family->tables().released_bytes();
+}
+
 EvictionStep::EvictionStep(LiveTier& tier)
     : database_(*tier.database_), state_(std::make_unique<State>()) {
   HF_CHECK(!database_.compacts_piecewise.load() && !database_.sweep_debt.is_paused());

@@ -34,6 +34,8 @@ class EvictionStep {
 
   // Returns the size of the piece tables that have separate strings. Any thread may call it.
   static uint64_t StringBytesOf(const LiveTier& tier);
+  // Returns the size of the piece tables that were replaced after the last checkpoint linked them.
+  static uint64_t ReplacedBytesOf(const LiveTier& tier);
 
   explicit EvictionStep(LiveTier& tier);
   ~EvictionStep();

@@ -26,12 +26,11 @@ constexpr uint64_t kCeilingSnapshotPercent = 6;
 constexpr uint64_t kAdmittedPercent = 4;  // between two measurements
 
 // A cache that cleans steadily keeps its steps below the mark at which its writers stop. They are
-// slowed more and more before that, but keep a small allowance while a snapshot makes room. A
-// snapshot does not shrink the tier, so that allowance falls as the tier nears a mark of its own.
+// slowed before that, in proportion to the room that is left. A snapshot does not shrink the tier,
+// so their pace also falls as the tier nears a mark of its own.
 constexpr uint64_t kSteadySlowedPercent = 105;
 constexpr uint64_t kSteadyCompactionCeilingPercent = 117;
 constexpr uint64_t kSteadyHeldPercent = 120;
-constexpr uint64_t kSteadyKeptAllowancePercent = 3;
 constexpr uint64_t kSteadyTierPercent = 105;
 
 // These two are percentages of the room for the tier.
@@ -110,10 +109,14 @@ uint64_t DiskBudget::Allowance() const {
   if (spare != 0) return std::max(std::min(room, limit - std::min(limit, Used())) / 2, kLeastBytes);
   if (!can_reclaim) return UINT64_MAX;
   if (CleansSteadily() && !CompactionLags(*this)) {
-    const uint64_t most = PercentOf(limit, kSteadyTierPercent);
-    const uint64_t for_tier = std::max((most - std::min(most, usage.tier)) / 3, limit / 400);
-    const uint64_t for_files = std::max(room / 2, PercentOf(limit, kSteadyKeptAllowancePercent));
-    return std::max(std::min(for_tier, for_files), kLeastBytes);
+    const auto room_below = [this](uint64_t percent, uint64_t bytes) {
+      return PercentOf(limit, percent) - std::min(PercentOf(limit, percent), bytes);
+    };
+    const uint64_t steady = std::min(room_below(kSteadyHeldPercent, Committed()),
+                                     room_below(kSteadyTierPercent, usage.tier) / 3 * 2);
+    // Slowed writers get it in many small parts, and others at once.
+    const uint64_t part = Admission() == DiskAdmission::kOpen ? 3 : 1;
+    return std::max({steady / part, limit / 400, kLeastBytes});
   }
   // What lands beyond the room of one compaction costs another pass over the whole tier.
   const uint64_t step = PercentOf(limit, kAdmittedPercent) / (CompactionLags(*this) ? 8 : 1);

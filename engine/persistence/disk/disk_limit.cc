@@ -18,6 +18,7 @@
 #include "engine/persistence/disk/volume_budget.h"
 #include "engine/persistence/save/save_scheduler.h"
 #include "engine/tier/cold_tier.h"
+#include "snapshot/rocks/eviction_step.h"
 
 namespace holdfast {
 namespace {
@@ -180,7 +181,8 @@ void DiskLimit::SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bo
   const uint64_t bound = volume.usage.admitted + allowance;
   core_.write_verdict().AdmitUpTo(
       counts ? bound : WriteVerdict::kAnyBytes,
-      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, volume.DeletionBurst());
+      counts_deletions ? bound + for_deletions : WriteVerdict::kAnyBytes, volume.DeletionBurst(),
+      pacer_.reserved());
 }
 
 void DiskLimit::NoteSnapshot() {
@@ -191,9 +193,12 @@ void DiskLimit::NoteSnapshot() {
   const uint64_t outside = meter_->usage().outside;
   const aof::LogFront* log = core_.log().active();
   const uint64_t logged = log != nullptr ? log->Stats().current_bytes : 0;
-  const uint64_t released = logged - std::min(logged, kEmptyLogBytes);
+  uint64_t released = logged - std::min(logged, kEmptyLogBytes);
   reclaim_->NoteSnapshot();
   if (tier_ == nullptr) return;
+  // It also releases the tables that steps have replaced meanwhile. If those counted as kept, a
+  // burst of writes would shrink the cache.
+  released += snapshot::EvictionStep::ReplacedBytesOf(tier_->live_tier());
   const MutexLock lock(mutex_);
   std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
   outside_after_snapshots_.front() = outside - std::min(outside, released);

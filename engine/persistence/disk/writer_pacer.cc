@@ -22,16 +22,17 @@ uint64_t WriterPacer::Allowance(DiskAdmission admission, uint64_t allowance, uin
   const auto elapsed =
       std::chrono::duration_cast<std::chrono::microseconds>(now - std::exchange(last_call_, now));
   const bool is_open = admission == DiskAdmission::kOpen;
+  const auto paced = static_cast<int64_t>(std::min(allowance, kMostPacedAllowanceBytes));
+  const int64_t most = paced * kLongestStep / kTimePerAllowance;
   if (std::exchange(was_open_, is_open)) {
-    credit_bytes_ = 0;
+    credit_bytes_ = most;  // Writers that are slower than the pace then never wait.
     last_credit_ = now;
   } else {
     credit_bytes_ -= static_cast<int64_t>(used);
   }
+  reserved_ = admission == DiskAdmission::kSlowed ? static_cast<uint64_t>(most / 2) : 0;
   if (admission != DiskAdmission::kSlowed) return is_open ? allowance : 0;
 
-  const auto paced = static_cast<int64_t>(std::min(allowance, kMostPacedAllowanceBytes));
-  const int64_t most = paced * kLongestStep / kTimePerAllowance;
   const int64_t earned = paced * std::min(elapsed, kLongestStep) / kTimePerAllowance;
   credit_bytes_ =
       now - last_credit_ >= kLongestDebt ? most : std::min(credit_bytes_ + earned, most);

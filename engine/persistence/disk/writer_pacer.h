@@ -19,10 +19,13 @@ class WriterPacer {
   // Returns the bytes that may be admitted beyond `admitted`, which is DiskUsage::admitted. It is
   // called for every admission, and the result is never more than `allowance`.
   uint64_t Allowance(DiskAdmission admission, uint64_t allowance, uint64_t admitted, Time now);
+  // So much of the credit is kept for the writers that have waited longest.
+  uint64_t reserved() const { return reserved_; }
 
  private:
   bool was_open_ = true;
   uint64_t admitted_ = 0;
+  uint64_t reserved_ = 0;
   int64_t credit_bytes_ = 0;  // It is negative after a command that was larger than the credit.
   Time last_call_;
   Time last_credit_;  // Writers were last allowed something at this time.

@@ -117,8 +117,13 @@ Result<bool> IncomingCommands::Admit(uint64_t bytes) {
   const uint64_t covered = thread_.core.log().Covered();
   if (role_.log().tail() > covered + kMostUncommittedBytes) return false;
   if (frees) return true;
-  return HF_TRY(AdmitToMemory()) &&
-         thread_.core.write_verdict().TryAdmit(bytes, /*adds_data=*/true);
+  if (!HF_TRY(AdmitToMemory())) return false;
+  const int64_t now_ms = thread_.batch.monotonic_ms();
+  const int64_t since_ms = session_.disk_wait_since_ms.value_or(now_ms);
+  const bool admitted =
+      thread_.core.write_verdict().TryAdmit(bytes, /*adds_data=*/true, now_ms - since_ms);
+  session_.disk_wait_since_ms = admitted ? std::nullopt : std::optional(since_ms);
+  return admitted;
 }
 
 Result<bool> IncomingCommands::AdmitToMemory() {

@@ -54,11 +54,13 @@ TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   EXPECT_EQ(cache(160).Admission(), DiskAdmission::kSlowed);
   EXPECT_EQ(cache(290).Admission(), DiskAdmission::kSlowed);
   EXPECT_EQ(cache(310).Admission(), DiskAdmission::kHeld);
-  EXPECT_EQ(cache(160).Allowance(), 45 * kMb);
-  EXPECT_EQ(cache(290).Allowance(), 30 * kMb);
+  EXPECT_EQ(cache(140).Allowance(), 100 * kMb / 3);
+  EXPECT_EQ(cache(160).Allowance(), 100 * kMb);
+  EXPECT_EQ(cache(250).Allowance(), 50 * kMb);
+  EXPECT_EQ(cache(290).Allowance(), 10 * kMb);
   DiskBudget behind = cache(0);
   behind.usage.total = behind.usage.tier = behind.usage.pieces = 1020 * kMb;
-  EXPECT_EQ(behind.Allowance(), 10 * kMb);
+  EXPECT_EQ(behind.Allowance(), 20 * kMb / 3);
   behind.usage.total = behind.usage.tier = behind.usage.pieces = 1180 * kMb;
   EXPECT_EQ(behind.Allowance(), 5 * kMb / 2);
   EXPECT_EQ(behind.RoomForCompaction(), behind.TableBytes());
@@ -289,6 +291,21 @@ TEST(WriteVerdict, DeletionsWaitForTheNextMeasurementAfterABurst) {
   EXPECT_TRUE(verdict.TryAdmit(100, true));
   verdict.AdmitUpTo(1000, 2000, 150);
   EXPECT_TRUE(verdict.TryAdmit(100, false));
+}
+
+TEST(WriteVerdict, AWriteGetsMoreOfTheReservedBytesTheLongerItHasWaited) {
+  WriteVerdict verdict;
+  verdict.AdmitUpTo(1000, 1000, 1000, /*reserved=*/600);
+  const auto admitted_after = [&verdict](int64_t waited_ms) {
+    while (verdict.TryAdmit(10, true, waited_ms)) continue;
+    return verdict.admitted_bytes();
+  };
+  EXPECT_EQ(admitted_after(0), 400U);
+  EXPECT_TRUE(verdict.TryAdmit(10, /*adds_data=*/false, 0));
+  EXPECT_EQ(admitted_after(60), 700U);
+  EXPECT_EQ(admitted_after(0), 700U);
+  EXPECT_EQ(admitted_after(300), 900U);
+  EXPECT_EQ(admitted_after(1000), 1000U);
 }
 
 TEST(VolumeBudget, ABurstOfDeletionsFitsTheReserveIfTheFreeSpaceVanishes) {

@@ -178,7 +178,7 @@ class DiskControlModel {
     if (!in_round_) ++jobs_;
     Measure();
     std::ranges::rotate(outside_after_snapshots_, outside_after_snapshots_.end() - 1);
-    outside_after_snapshots_.front() = Whole(replaced_);
+    outside_after_snapshots_.front() = Whole(replaced_ - std::exchange(strings_since_linking_, 0));
     if (std::exchange(save_is_scheduled_, false)) StartSave();
   }
 
@@ -262,6 +262,7 @@ class DiskControlModel {
     tables.linking -= linking;
     replaced_ += std::max(linked, linking);
     replaced_since_linking_ += linking;
+    if (&tables == &strings_) strings_since_linking_ += linking;
     tables.bytes -= input - output;
   }
 
@@ -388,6 +389,7 @@ class DiskControlModel {
   double unsaved_ = 0;
   double saved_log_ = 0;
   double replaced_since_linking_ = 0;
+  double strings_since_linking_ = 0;  // This part of it was in piece tables.
   int64_t published_ms_ = 0;
 
   DiskUsage usage_;

@@ -15,6 +15,7 @@ class WriterPacerTest : public testing::Test {
   static constexpr int kStepMs = 40;
   static constexpr uint64_t kAllowance = 800'000;
   static constexpr uint64_t kStepBytes = 40'000;
+  static constexpr uint64_t kMostCredit = 125'000;
 
   uint64_t Step(DiskAdmission admission, int after_ms = kStepMs, uint64_t allowance = kAllowance) {
     now_ += std::chrono::milliseconds(after_ms);
@@ -34,7 +35,8 @@ class WriterPacerTest : public testing::Test {
     return longest_ms;
   }
 
-  void SetUp() override { EXPECT_EQ(Step(DiskAdmission::kOpen), kAllowance); }
+  // The writers have just used up the credit with which a slowdown begins.
+  void SetUp() override { admitted_ += Step(DiskAdmission::kSlowed); }
 
   WriterPacer pacer_;
   WriterPacer::Time now_;
@@ -43,17 +45,17 @@ class WriterPacerTest : public testing::Test {
 
 TEST_F(WriterPacerTest, SmallCommandsAdvanceInEveryStep) {
   EXPECT_EQ(LongestWaitMs(8000), kStepMs);
-  EXPECT_EQ(admitted_, 10'000'000U);
+  EXPECT_EQ(admitted_, kMostCredit + 10'000'000);
 }
 
 TEST_F(WriterPacerTest, CommandsLargerThanAStepGetTheSameRate) {
   EXPECT_EQ(LongestWaitMs(100'000), 3 * kStepMs);
-  EXPECT_EQ(admitted_, 10'000'000U);
+  EXPECT_EQ(admitted_, kMostCredit + 10'000'000);
 }
 
 TEST_F(WriterPacerTest, AHugeCommandStopsWritersForOneSecond) {
   EXPECT_EQ(LongestWaitMs(100 * kAllowance), 1000);
-  EXPECT_EQ(admitted_, 1000 * kAllowance);
+  EXPECT_EQ(admitted_, kMostCredit + 1000 * kAllowance);
 }
 
 TEST_F(WriterPacerTest, TheNumberOfCallsDoesNotChangeTheRate) {
@@ -63,13 +65,17 @@ TEST_F(WriterPacerTest, TheNumberOfCallsDoesNotChangeTheRate) {
 
 TEST_F(WriterPacerTest, UnusedCreditIsBounded) {
   for (int i = 0; i < 100; ++i) Step(DiskAdmission::kSlowed);
-  EXPECT_EQ(Step(DiskAdmission::kSlowed, 60'000), 125'000U);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed, 60'000), kMostCredit);
   EXPECT_LT(Step(DiskAdmission::kSlowed, 60'000, UINT64_MAX), uint64_t{16} << 20);
 }
 
-TEST_F(WriterPacerTest, WritesBeforeTheSlowdownAreNoDebt) {
+TEST_F(WriterPacerTest, ASlowdownBeginsWithoutDebtAndWithFullCredit) {
+  EXPECT_EQ(Step(DiskAdmission::kOpen), kAllowance);
+  EXPECT_EQ(pacer_.reserved(), 0U);
   admitted_ += kAllowance;
-  EXPECT_EQ(Step(DiskAdmission::kSlowed), kStepBytes);
+  EXPECT_EQ(Step(DiskAdmission::kSlowed, 1), kMostCredit);
+  EXPECT_GT(pacer_.reserved(), kStepBytes);
+  EXPECT_GT(kMostCredit - pacer_.reserved(), kStepBytes);
 }
 
 TEST_F(WriterPacerTest, HeldWritersGetNothingAndKeepTheirDebt) {

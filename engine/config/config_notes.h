@@ -30,6 +30,7 @@ inline constexpr ConfigSection kSections[] = {
      "A full synchronization starts at once, and always goes through a temporary file."},
     {"cluster-enabled", "Cluster",
      "It belongs to Redis Cluster's gossip protocol, which Holdfast's cluster does not use."},
+    {"metrics-port", "Monitoring"},
     {"tls-port", "TLS"},
 };
 

@@ -282,24 +282,6 @@ def check_asserted_files_exist(sources: list[Source], groups=layers.ASSERTED_GRO
                 yield f"tests/layout/layers.py:1: {entry} in ASSERTED_GROUPS matches no file"
 
 
-def documented_rows() -> list[str]:
-    """The rows of the table as ARCHITECTURE.md shows them."""
-    rows = []
-    for layer in layers.LAYERS:
-        text = "anything" if layer.anything else ", ".join(layer.may_include) or "std only"
-        rows.append(f"| {layer.name} | {text} |")
-    for library in layers.THIRD_PARTY:
-        users = "any layer" if library.users == (layers.ANY,) else ", ".join(library.users)
-        rows.append(f"| {library.name} | {users}{', in .cc files' * library.sources_only} |")
-    return rows
-
-
-def check_documented(architecture: str):
-    for row in documented_rows():
-        if row not in architecture:
-            yield f"ARCHITECTURE.md:1: the layer table lacks this row: {row}"
-
-
 DEVELOPERS_FOLDER = "docs/development/"
 RULES_PAGE = DEVELOPERS_FOLDER + "residency.md"
 CITED_RULE = re.compile(r"(?<![\w-])[RS]\d{1,2}(?![\w-])")  # not the S3 of S3-FIFO

@@ -1,7 +1,6 @@
 """The layer table as data: who may include whom, and which folder alone may use what.
 
-ARCHITECTURE.md shows the same table; layout_test.py fails when the two differ. To allow a new edge,
-change the row here and there, and say in the commit message why the layers need it.
+To allow a new edge, change its row, and say in the commit message why the layers need it.
 """
 
 from dataclasses import dataclass

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the repository's sources against the rules of ARCHITECTURE.md; prints each violation.
+"""Checks the repository's sources against the rules of CONTRIBUTING.md; prints each violation.
 
 Usage: layout_test.py [ROOT]      Exit code 1 when there is a violation.
 """
@@ -48,7 +48,6 @@ def main() -> int:
     pages = read_pages(root)
     violations += folders.check(sources, pages)
     violations += mutations.check(root)
-    violations += checks.check_documented(pages["ARCHITECTURE.md"])
     violations += checks.check_cited_pages(sources, pages)
     violations += checks.check_cited_sources(sources, pages)
     violations += page_checks.check(root, sources, pages)

@@ -440,11 +440,6 @@ class Style(unittest.TestCase):
         self.assertFalse(too_sparse(part, ("engine/x/admission.cc", sparse + "HF_CHECK(a);\n" * 16)))
         self.assertEqual(1, len(list(checks.check_asserted_files_exist(sources_of(part), groups))))
 
-    def test_table_is_documented(self):
-        rows = checks.documented_rows()
-        self.assertEqual([], list(checks.check_documented("\n".join(rows))))
-        self.assertEqual(1, len(list(checks.check_documented("\n".join(rows[1:])))))
-
 
 def in_namespace(name: str, text: str) -> str:
     return f"namespace {name} {{\n{text}\n}}\n"

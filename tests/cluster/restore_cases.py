@@ -35,9 +35,12 @@ class Manual:
     """Runs the commands of the manual's procedure, with the test's addresses, paths and time."""
 
     def __init__(self):
-        with open(os.path.join(TESTS, "..", "docs", "backup.md"), encoding="utf-8") as page:
-            text = page.read().split("\n## Point-in-time restore of a cluster\n")[1]
-        blocks = re.findall(r"^( *)```text\n(.*?)^ *```", text.split("\n## ")[0], re.M | re.S)
+        path = os.path.join(TESTS, "..", "docs", "cluster-recovery.md")
+        with open(path, encoding="utf-8") as page:
+            sections = dict(part.split("\n", 1) for part in page.read().split("\n## "))
+        # The steps with commands are numbered through both sections.
+        text = sections["Point-in-time restore of a cluster"] + sections["Creating the new cluster"]
+        blocks = re.findall(r"^( *)```text\n(.*?)^ *```", text, re.M | re.S)
         self.settings = [word for line in blocks[0][1].splitlines()
                          for word in ("--" + line).split()]
         self.steps = [block.splitlines() for indent, block in blocks if indent]

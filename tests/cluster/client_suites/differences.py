@@ -1,6 +1,6 @@
 """The tests that may pass with Redis Cluster and fail with Holdfast, as regular expressions.
 
-docs/sharding.md states each of these limits.
+docs/sharding.md or docs/sharding-commands.md states each of these limits.
 """
 
 VERB = "It uses a subcommand of CLUSTER for gossip or for assigning slots."

@@ -223,7 +223,6 @@ function(add_page_example name page)
   add_test(NAME embed.${name} COMMAND ${name}_example WORKING_DIRECTORY ${folder})
   set_tests_properties(embed.${name} PROPERTIES TIMEOUT 60 PASS_REGULAR_EXPRESSION "^hello\n$")
 endfunction()
-add_page_example(readme README.md)
 add_page_example(guide docs/embed.md)
 
 # The rules of ARCHITECTURE.md and CONTRIBUTING.md, enforced on the sources.

@@ -44,6 +44,8 @@ NOT_IN_SOURCES = {
     "admin-config": "an example",
     "app-data": "an example",
     "holdfast_shared": "a target of CMake",
+    "holdfast_net": "the same",
+    "holdfast_process": "the same",
     "valkey-server": "a link in the container image",
     "valkey-cli": "the same",
     **dict.fromkeys(

@@ -79,7 +79,7 @@ class Store:
                    % (when, key, describe(found), describe(values[key])), found == values[key])
 
     def piece_tables(self):
-        """Returns the size of each live piece table. The tests store nothing but strings."""
+        """Returns the size of each live piece table. The tests store no paged values."""
         sizes = {}
         for path in glob.glob(os.path.join(self.folder, "live-tier", "*.sst")):
             with contextlib.suppress(FileNotFoundError), open(path, "rb") as table:

@@ -1,17 +1,22 @@
 #!/usr/bin/env python3
-"""A full cache of long strings evicts in small steps, so it stays full and keeps the right keys.
+"""A full cache of long values evicts in small steps, so it stays full and keeps the right keys.
 
   steady_eviction_test.py --only kills --kills 300       the campaign of kills
 """
 
+import contextlib
 import random
 import sys
 import time
 
+import cached_values
 from harness.cases import cases_in, option, run_suite
-from harness.checks import eventually, expect
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import await_link, catch_up
-from harness.resp import encode
+from harness.resp import ReplyError, encode
+from harness.skips import skip
+from harness.small_volume import Neighbour, Skipped, Volume, enter_mount_namespace
+from saving import save
 from string_store import DAY_S, Store
 
 LIMIT = 24 << 20
@@ -20,6 +25,7 @@ CACHE = ["--max-disk", LIMIT, "--max-disk-policy", "drop-coldest", "--maxmemory"
 VALUE_BYTES = 70_000
 KEYS_OF_LIMIT = LIMIT // VALUE_BYTES
 KEYS_AT_ONCE = 14
+REFUSALS = ("MISCONF", "MAXDISK", "OOM")
 STEPS_REPORT = "were deleted in steps"
 
 
@@ -29,6 +35,10 @@ def value_of(key):
 
 def values_of(keys):
     return {key: value_of(key) for key in keys}
+
+
+def reports_of_steps(store):
+    return store.server.output(1 << 20).count(STEPS_REPORT)
 
 
 class Stream:
@@ -49,8 +59,9 @@ class Stream:
             after_each()
 
     def write_until_steps_run(self, after_each=lambda: None):
+        earlier_reports = reports_of_steps(self.store)
         for _ in range(12):
-            if STEPS_REPORT in self.store.server.output(1 << 20):
+            if reports_of_steps(self.store) > earlier_reports:
                 return
             self.write(0.25, after_each)
         expect("the cache evicts in steps", False)
@@ -87,6 +98,66 @@ def case_stays_full(options, folder):
 def case_stays_full_without_a_log(options, folder):
     with Store(options, folder, *CACHE, "--appendonly", "no", "--save", "") as store:
         stay_full(store)
+
+
+def case_collections_are_evicted_in_steps(options, folder):
+    """Each batch is spilled at once, so its values are separate however slowly they arrive."""
+    keys_of_limit, values = LIMIT // cached_values.COLLECTION_BYTES, []
+    with Store(options, folder, *CACHE, "--maxmemory", "32mb") as store:
+        while reports_of_steps(store) < 2:
+            expect("the cache evicts in steps", len(values) < 3 * keys_of_limit)
+            batch = [cached_values.value_of(b"%s:%d" % (kind, len(values) + number))
+                     for number in range(14) for kind in (b"hash", b"json")]
+            replies = set(store.run([value.write for value in batch]))
+            expect("the writes are answered %r" % replies, replies == {"OK", cached_values.ITEMS})
+            store.must("DEBUG", "SPILL")
+            values += batch
+        kept = 0
+        for value, found in zip(values, store.run([value.read for value in values])):
+            expect("%r is right or absent" % value.read[1], found in (value.reply, value.absent))
+            kept += found == value.reply
+        expect("the cache has %d of %d keys" % (kept, keys_of_limit),
+               0.65 * keys_of_limit < kept < keys_of_limit)
+
+
+def write_on_a_full_volume(store, stream, neighbour):
+    """The other program also takes the space that the server frees, until a write is refused."""
+    for _ in range(KEYS_OF_LIMIT):
+        for key, value in stream.new_values().items():
+            neighbour.fill()
+            reply = store.client.command("SET", key, value, *stream.options)
+            if isinstance(reply, ReplyError):
+                expect("SET is answered %r" % reply, reply.startswith(REFUSALS))
+                return
+    expect("the full volume stops the writes", False)
+
+
+def case_another_program_fills_the_volume(options, folder):
+    """The cache may evict any key with a TTL to make room, but none of the others."""
+    try:
+        enter_mount_namespace()
+        volume = Volume("tmpfs", 96)
+    except Skipped as reason:
+        skip("tmpfs", str(reason))
+        return
+    jobs = values_of(b"job:%d" % number for number in range(KEYS_OF_LIMIT // 16))
+    with contextlib.closing(volume), Store(options, volume.path, *CACHE,
+                                           "--maxmemory-policy", "volatile-lru") as store:
+        store.write(jobs)
+        stream, neighbour = Stream(store, "EX", DAY_S), Neighbour(volume)
+        stream.write_until_steps_run()
+        write_on_a_full_volume(store, stream, neighbour)
+        evicted = set(stream.keys[:-KEYS_AT_ONCE]) - stream.present(stream.keys)
+        neighbour.make_room()
+        eventually("writes resume", lambda: store.client.command("SET", "probe", 1) == "OK",
+                   PATIENCE_S, longest_pause_s=0.1)
+        stream.write_until_steps_run()
+        expect_nearly_full(store)
+        save(store.client)
+        store.restart()
+        expect("no key is damaged", store.must("DAMAGE", "SCRUB") == 0)
+        expect("no evicted key is back", not stream.present(stream.keys) & evicted)
+        store.expect_values("after the full volume", jobs)
 
 
 def case_a_restarted_cache_makes_room_without_writes(options, folder):

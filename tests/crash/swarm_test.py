@@ -11,8 +11,8 @@ three nodes, sends its commands through the leader or a follower, and compares t
 Up to one in twenty shares the store between Python processes (swarm_shared_host.py), whose owner
 closes it or is killed. If the build has no shared library, these seeds run the server instead.
 
-One seed in three meets an incident: a full disk, a damaged file, values whose sizes drift, or a
-walk through the command table. The test then does only what the error messages and the manual
+One seed in three meets an incident: a full disk or cache, a damaged file, values whose sizes drift,
+or a walk through the command table. The test then does only what the error messages and the manual
 advise, and requires a store that takes writes, snapshots and backups.
 
   swarm_test.py                                     the fixed seeds that CI runs
@@ -44,6 +44,7 @@ A seed sends the same commands every time, but threads race differently, so a ra
   followers               what happens to a follower meanwhile
   incidents, service      the choice of an incident; what must work afterwards
   full_disk, backlogs     a full disk; the data that fills it, and the ways to delete that
+  full_cache              a cache that evicts in steps
   volumes, faults         small disks; flipped bits and lost blocks
   damage, damaged_copies  damage in a store; damage in a replica or a node
   repairs, losses         what the operator does about damage; what it may cost

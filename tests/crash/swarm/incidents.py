@@ -8,7 +8,7 @@ with an incident has fewer rounds and less data, so that it costs little more th
 import argparse
 import collections
 
-from swarm import command_walk, damage, damaged_copies, drift, full_disk
+from swarm import command_walk, damage, damaged_copies, drift, full_cache, full_disk
 from swarm.configuration import NO_TIER
 
 # A seed starts with `first_settings`, and its data and work are multiplied by `scale`.
@@ -20,6 +20,7 @@ STOPPED_WITHOUT_TIER = Incident(damage.damage_while_stopped, 0.4, NO_TIER)
 REPLICA = Incident(damaged_copies.damage_on_a_replica, 0.4, damage.SETTINGS)
 NODE = Incident(damaged_copies.damage_on_a_node, 0.4, damage.SETTINGS)
 FULL_DISK = Incident(full_disk.full_disk, 0.2)
+FULL_CACHE = Incident(full_cache.full_cache, 0.1)
 DRIFT = Incident(drift.drifting_sizes, 0.2)
 WALK = Incident(command_walk.walk_the_command_table, 0.2)
 
@@ -28,7 +29,7 @@ WALK = Incident(command_walk.walk_the_command_table, 0.2)
 STANDALONE = (
     None, None, RUNNING, None, STOPPED, FULL_DISK, None, None, None, STOPPED,
     None, REPLICA, RUNNING, None, None, None, None, DRIFT, None, RUNNING,
-    FULL_DISK, None, STOPPED, None, None, None, RUNNING, None, None, FULL_DISK,
+    FULL_DISK, None, STOPPED, None, FULL_CACHE, FULL_CACHE, RUNNING, None, None, FULL_DISK,
     None, STOPPED_WITHOUT_TIER, None, None, REPLICA, None, None, WALK, None, None,
     None)
 CLUSTERED = (NODE, FULL_DISK, None, NODE, None, None, None)

@@ -12,7 +12,7 @@ import time
 import cached_values
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
-from harness.replication import await_link, catch_up
+from harness.replication import await_link, catch_up, info
 from harness.resp import ReplyError, encode
 from harness.skips import skip
 from harness.small_volume import Neighbour, Skipped, Volume, enter_mount_namespace
@@ -132,6 +132,18 @@ def write_on_a_full_volume(store, stream, neighbour):
     expect("the full volume stops the writes", False)
 
 
+def await_recovery(store, stream):
+    """Writes may be refused again until the server has retried its failed background work."""
+    earlier_reports = reports_of_steps(store)
+
+    def has_recovered():
+        replies = set(store.run([("SET", key, value, *stream.options)
+                                 for key, value in stream.new_values().items()]))
+        return (replies == {"OK"} and reports_of_steps(store) > earlier_reports
+                and info(store.server, "persistence")["rdb_last_bgsave_status"] == "ok")
+    eventually("writes, snapshots and steps resume", has_recovered, PATIENCE_S, longest_pause_s=0.1)
+
+
 def case_another_program_fills_the_volume(options, folder):
     """The cache may evict any key with a TTL to make room, but none of the others."""
     try:
@@ -149,8 +161,7 @@ def case_another_program_fills_the_volume(options, folder):
         write_on_a_full_volume(store, stream, neighbour)
         evicted = set(stream.keys[:-KEYS_AT_ONCE]) - stream.present(stream.keys)
         neighbour.make_room()
-        eventually("writes resume", lambda: store.client.command("SET", "probe", 1) == "OK",
-                   PATIENCE_S, longest_pause_s=0.1)
+        await_recovery(store, stream)
         stream.write_until_steps_run()
         expect_nearly_full(store)
         save(store.client)

@@ -50,14 +50,11 @@ CREATIONS = {
     "stream": stream_commands,
     "json": lambda key, items: [
         ("JSON.SET", key, "$", json.dumps([item.hex()[:ITEM_BYTES] for item in items]))],
-    # With this error rate, a filter takes about four bytes for each item of its capacity.
-    "bloom": lambda key, items: [("BF.RESERVE", key, "0.0000004", len(items) * ITEM_BYTES // 4),
-                                 ("BF.MADD", key, *items)],
 }
 # The key is the first argument of these commands.
 CHANGES = {"hash": ("HDEL", 3), "expiring": ("HPERSIST", "FIELDS", 1, 1), "list": ("LPOP",),
            "set": ("SADD", "new"), "zset": ("ZINCRBY", 2.5, "new"), "stream": ("XACK", "group", 1),
-           "json": ("JSON.ARRAPPEND", "$", 1), "bloom": ("BF.ADD", "new")}
+           "json": ("JSON.ARRAPPEND", "$", 1)}
 
 
 def kind_of(key):

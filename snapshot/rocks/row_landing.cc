@@ -6,6 +6,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/run.h"
+#include "snapshot/format/block_compressor.h"
 #include "snapshot/rows/row_store.h"
 
 namespace holdfast::snapshot {
@@ -19,6 +20,14 @@ constexpr size_t kLeastSeparateBytes = size_t{4} << 10;
 bool IsWorthSeparating(const ColdHeader& header, uint64_t bytes) {
   return header.value_id == 0 && RowOf(header.type).packs_rows && bytes >= kLeastSeparateBytes &&
          bytes <= (IsPlainBytes(header.type) ? kMostSeparateBytes : kInlineBytes);
+}
+
+// Collections that shrink so much are cheap to copy. They also tend to share their field names,
+// which only the dictionary of the rows can use.
+bool IsCompressibleRun(const ColdHeader& header, std::string_view payload) {
+  std::string compressed;
+  return !IsPlainBytes(header.type) &&
+         BlockCompressor::AppendLz4(compressed, payload, kLeastSeparateBytes - 1);
 }
 
 class RowLanding {
@@ -43,7 +52,8 @@ class RowLanding {
     }
     HF_CHECK(header.value_id == 0 || header.paged || payload.empty());
     if (header.value_id == 0) header.payload_bytes = payload.size();
-    if (separates_strings_ && IsWorthSeparating(header, payload.size())) {
+    if (separates_strings_ && IsWorthSeparating(header, payload.size()) &&
+        !IsCompressibleRun(header, payload)) {
       header.separate_run = !IsPlainBytes(header.type);
       HF_CHECK(header.separate_run || header.size == payload.size());
       if (header.separate_run) header.shape = memtable::ShapeOfRun(payload);

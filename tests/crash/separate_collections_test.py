@@ -137,6 +137,16 @@ def case_each_type_is_separate(options, folder):
             expect_contents(store, "after the spill", expected)
 
 
+def case_compressible_collections_stay_in_their_rows(options, folder):
+    with Store(options, folder, *QUIET) as store:
+        run_all(store, [("HSET", "hash:%d" % number, *numbered(["text " * 12] * 150))
+                        for number in range(30)])
+        expected = contents(store)
+        store.must("DEBUG", "SPILL")
+        expect("there is no piece table", not store.piece_tables())
+        expect_contents(store, "after the spill", expected)
+
+
 def case_warm_up(options, folder):
     with Store(options, folder, *QUIET, "--warmup", "yes") as store:
         keys = create(store, keys_named(range(2)))

@@ -494,6 +494,21 @@ def turmoil(case, arguments):
         kills, *(sum(writer.answers[kind] for writer in writers) for kind in ("done", "refused"))))
 
 
+def rewritten_log(case, _):
+    """No rewrite can shrink the log of an empty store, so a write must not wait for one."""
+    client = case.client()
+    client.expect("OK", "SET", "key", "value")
+    client.expect("OK", "FLUSHALL")
+    client.until("OK", "SAVE")
+    case.neighbour.fill(left=MEGABYTE)
+    if not case.clock.wait_until(
+            lambda: b"disk_limit_bytes:1\r" in client.ask("INFO", "everything"), LIMIT_S):
+        case.problems.append("the server does not notice the full disk")
+    client.ask("SET", "key", "value")  # Only a late reply is a problem.
+    case.neighbour.make_room()
+    client.until("OK", "SET", "key", "value")
+
+
 def operator(case, _):
     """Whatever is tried on a full disk is answered, and the store works on."""
     client = case.client()
@@ -572,6 +587,7 @@ CASES = {
     "full_tier": (full_tier, logged("everysec", ["--maxmemory", "10mb"])),
     "operator": (operator, logged("everysec")),
     "first_data": (first_data, logged("everysec")),
+    "rewritten_log": (rewritten_log, logged("everysec", DROPS)),
     "turmoil_always": (turmoil, logged("always", SPILLS)),
     "turmoil_everysec": (turmoil, logged("everysec", SPILLS + ["--save", "2 100"])),
     "turmoil_no": (turmoil, logged("no", SPILLS)),

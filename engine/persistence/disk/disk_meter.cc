@@ -136,11 +136,13 @@ void DiskMeter::Measure() {
   const uint64_t admitted = core_.write_verdict().admitted_bytes();
   const aof::LogFront* log = core_.log().writer();
   const uint64_t frames = log != nullptr ? log->Stats().frames : 0;
+  const bool is_saved = !core_.loading() && !scheduler_.HasUnsavedChanges();
   const uint64_t pending = PendingBytes();
   const std::optional<DiskUsage> files = MeasureFiles();
   DiskUsage usage = files ? *files : EstimateFiles(admitted);
   usage.admitted = admitted;
   usage.frames = frames;
+  usage.is_saved = is_saved;
   usage.pending = SnapshotsHelp(usage) ? pending : 0;
   usage.saving = most_urgent_.load() != Borrower::kCompaction;
   usage.occupied_before_loan = occupied_before_loan_.load();

@@ -143,10 +143,11 @@ bool VolumeBudget::Exhausted() const {
   return std::min(usage.free, usage.free_for_tier) < Slack() / 2 || DeletionsMustWait();
 }
 
+// A log that was just rewritten can be larger than its data is in memory, but would not shrink.
 bool VolumeBudget::RewriteDue() const {
   constexpr uint64_t kLeastPart = 8;
   const uint64_t obsolete = ExcessOver(usage.outside, usage.pending);
-  return obsolete > usage.outside / kLeastPart &&
+  return !usage.is_saved && obsolete > usage.outside / kLeastPart &&
          obsolete > ExcessOver(Limit(), usage.outside + usage.pending);
 }
 

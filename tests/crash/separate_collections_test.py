@@ -237,7 +237,7 @@ def bytes_read_by(store):
 
 def case_scan_reads_no_values(options, folder):
     """Background work also reads files, so the cheapest of several scans counts. A restart before
-    each of them empties the block cache."""
+    each of them discards the names that were read ahead."""
     with Store(options, folder, *QUIET, "--cold-scrub-rate", 0) as store:
         keys = create(store, keys_named(range(10)))
         save(store.client)

@@ -18,6 +18,10 @@ namespace {
 
 bool BetweenCursors(KeyOrder order) { return PositionOf(CursorOf(order)) == order; }
 
+bool HasColdKeysIn(const Shard& shard, int database) {
+  return shard.cold_keys != 0 && shard.residency->cold(database).keys != 0;
+}
+
 }  // namespace
 
 // Returns the end of the shard.
@@ -29,7 +33,7 @@ KeyOrder MemoryStretch::Begin(Keyspace& keyspace, KeyOrder from) {
 
 const memtable::Table* MemoryStretch::LookAt(Keyspace& keyspace, const Shard& shard, int database) {
   const bool shown = shows_unlisted_ || IsListed(shard);
-  cold_ = shown && shard.cold_keys != 0 && shard.residency->cold(database).keys != 0;
+  cold_ = shown && HasColdKeysIn(shard, database);
   if (cold_) space_ = keyspace.space(database);
   end_ = kOrderEnd;
   return shown ? shard.table(database) : nullptr;
@@ -64,6 +68,15 @@ NamesWalk::NamesWalk(Keyspace& keyspace, LockedShards& locks, const NamesWalkOpt
                      KeyOrder from)
     : keyspace_(keyspace), locks_(locks), options_(options), next_(from) {
   HF_CHECK(BetweenCursors(from));
+}
+
+// This check saves copying names that another thread would have to collect again.
+bool NamesWalk::NextShardHasColdKeys() const {
+  bool cold = false;
+  locks_.With(keyspace_.ShardAt(next_), [&](const Shard& shard) {
+    cold = IsListed(shard) && HasColdKeysIn(shard, options_.database);
+  });
+  return cold;
 }
 
 void NamesWalk::Keep(const Entry& entry, std::vector<Found>& found) const {
@@ -101,9 +114,13 @@ Result<KeyOrder> NamesWalk::AddCold(const MemoryStretch& stretch, size_t keys,
 
 void NamesWalk::ShowMerged(std::vector<Found>& found, KeyOrder end, size_t keys,
                            const ShowName& show) {
-  std::ranges::sort(found, [](const Found& a, const Found& b) {
+  const auto before = [](const Found& a, const Found& b) {
     return std::tie(a.order, a.name) < std::tie(b.order, b.name);
-  });
+  };
+  // The keys from memory come first, and are already sorted.
+  const auto rest = std::ranges::is_sorted_until(found, before);
+  std::ranges::sort(rest, found.end(), before);
+  std::ranges::inplace_merge(found, rest, before);
   size_t passed = 0;
   KeyOrder last = 0;
   for (const Found& key : found) {

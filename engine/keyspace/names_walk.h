@@ -128,6 +128,7 @@ class NamesWalk {
   // during the call.
   template <typename Visit>
   Outcome Step(size_t keys, const Visit& visit) {
+    if (!options_.may_ask_tier && NextShardHasColdKeys()) return Outcome::kNeedsTier;
     MemoryStretch stretch(options_.shows_unlisted);
     std::vector<Found> found;
     size_t passed = 0;
@@ -169,6 +170,7 @@ class NamesWalk {
   }
   void RestAfter(memtable::KeyOrder last) { next_ = PositionOf(CursorOf(last) + 1); }
   using ShowName = std::function<void(std::string_view name, memtable::ValueType type)>;
+  bool NextShardHasColdKeys() const;
   void Keep(const memtable::Entry& entry, std::vector<Found>& found) const;
   Outcome StepOverBoth(const MemoryStretch& stretch, size_t keys, std::vector<Found>& found,
                        const ShowName& show);

@@ -66,7 +66,7 @@ bool KeyAccess::Unknown(const KeyHandle& key) const {
   if (key.shard->cold_keys == 0) [[likely]]
     return false;
   const ShardResidency& residency = *key.shard->residency;
-  if (residency.cold(key.database).keys == 0) return false;
+  if (!residency.MayBeCold(key.database, key.ref)) return false;
   const auto load = residency.Find(keyspace_.space(key.database), key.ref);
   const bool read = load != nullptr && load->state != Load::State::kReading &&
                     load->state != Load::State::kFailed;

@@ -62,6 +62,7 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
     }
   } else if (!found->has_value()) {
     load->Settle(Load::State::kAbsent);
+    shard.residency->absent().Add(keyspace_.DatabaseOf(load->space), load->ref);
   } else if ((load->need < Need::kRow && !(*found)->whole) || Declines(*load, **found)) {
     InstallHeader(*load, (*found)->facts, rule);
   } else {

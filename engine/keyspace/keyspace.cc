@@ -213,7 +213,7 @@ std::optional<KeyLife> Keyspace::LifeOf(const Shard& shard, int database, std::s
   const memtable::Table* table = shard.table(database);
   const memtable::Entry* entry = table != nullptr ? table->Find(ref) : nullptr;
   if (entry != nullptr) return life(entry);
-  if (shard.cold_keys == 0 || shard.residency->cold(database).keys == 0) return KeyLife::kAbsent;
+  if (shard.cold_keys == 0 || !shard.residency->MayBeCold(database, ref)) return KeyLife::kAbsent;
   const std::shared_ptr<Load> load = shard.residency->Find(space(database), ref);
   if (load == nullptr || load->state == Load::State::kReading ||
       load->state == Load::State::kFailed)

@@ -138,7 +138,7 @@ LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need n
   // Of a long value memory may have nothing but what names it.
   CountedBlock* reference = entry != nullptr && need == Need::kValue ? entry->reference() : nullptr;
   const bool known =
-      reference == nullptr && (entry != nullptr || residency.cold(key.database).keys == 0);
+      reference == nullptr && (entry != nullptr || !residency.MayBeCold(key.database, key.ref));
   if (load == nullptr) {
     if (known) return Presence::kThere;
     load = residency.Make(space, shard.index, key.ref, need);
@@ -308,7 +308,7 @@ LoadSet::Standing LoadSet::StandingOf(const Keyspace& keyspace, const KeyHandle&
   const memtable::Table* table = shard.table(key.database);
   const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
   const bool there = entry != nullptr ? !entry->IsPartial()
-                                      : shard.residency->cold(key.database).keys == 0 ||
+                                      : !shard.residency->MayBeCold(key.database, key.ref) ||
                                             (load != nullptr && Satisfies(*load, Need::kValue));
   return {.there = there, .loaded = load != nullptr};
 }

@@ -16,6 +16,7 @@
 #include "engine/keyspace/cold_key_flag.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/keyspace/load.h"
+#include "engine/keyspace/negative_cache.h"
 #include "memtable/key.h"
 
 namespace holdfast::keyspace {
@@ -40,7 +41,16 @@ class ShardResidency {
 
   ColdCount& cold(int database) { return cold_[static_cast<size_t>(database)]; }
   const ColdCount& cold(int database) const { return cold_[static_cast<size_t>(database)]; }
-  void Swap(int first, int second) { std::swap(cold(first), cold(second)); }
+  void Swap(int first, int second) {
+    std::swap(cold(first), cold(second));
+    absent_.SwapDatabases(first, second);
+  }
+
+  // Whether the tier may have this key, which is not in memory.
+  bool MayBeCold(int database, const memtable::KeyRef& ref) const {
+    return cold(database).keys != 0 && !absent_.Contains(database, ref);
+  }
+  NegativeCache& absent() { return absent_; }
 
   // Null: nobody reads the key, or holds what was read.
   std::shared_ptr<Load> Find(SpaceId space, const memtable::KeyRef& ref) const;
@@ -141,6 +151,7 @@ class ShardResidency {
   uint8_t cut_ = 0;  // counts them
   std::atomic<uint64_t> needed_ = 0;
   std::atomic<uint64_t> needed_bytes_ = 0;
+  NegativeCache absent_;
 };
 
 }  // namespace holdfast::keyspace

@@ -137,6 +137,7 @@ void WriteBack::DropClean(const KeyHandle& key, Entry* entry) {
   ColdCount& cold = shard.residency->cold(key.database);
   ++cold.keys;
   ++shard.cold_keys;
+  shard.residency->absent().Remove(key.database, key.ref);
   shard.residency->cold_key_flag->Raise();
   if (entry->Has(memtable::kHasExpiry)) ++cold.expiring;
   ++shard.counters.spilled;

@@ -123,7 +123,8 @@ bool KeyLoader::AllHot(const CommandEntry& entry, std::span<const KeyHandle> key
            if (key.shard->cold_keys == 0) return true;
            const memtable::Table* table = key.shard->table(key.database);
            const memtable::Entry* found = table != nullptr ? table->Find(key.ref) : nullptr;
-           return found != nullptr && !found->IsPartial();
+           if (found != nullptr) return !found->IsPartial();
+           return !key.shard->residency->MayBeCold(key.database, key.ref);
          });
 }
 

@@ -96,6 +96,29 @@ TEST_F(InlineReadsTest, TheCachedKeysOfAPipelineAreReadAtOnce) {
   EXPECT_EQ(store_.loaded(), 3U);
 }
 
+// The hash tag puts the missing key into a shard that has a cold key.
+TEST_F(InlineReadsTest, AMissingKeyIsLookedUpOnlyOnceUntilItIsEvicted) {
+  MakeColdKeys();
+  EXPECT_EQ(store_.Run("GET {a}new"), "nil");
+  ASSERT_EQ(client_.Try("GET {a}new"), "nil");
+  ASSERT_EQ(client_.Try("INCR {a}new"), "1");
+  ASSERT_EQ(client_.Try("DEL {a}new"), "1");
+  ASSERT_EQ(client_.Try("INCR {a}new"), "1");
+  store_.EvictAll();
+  EXPECT_EQ(store_.Run("GET {a}new"), "1");
+}
+
+TEST_F(InlineReadsTest, AMissingKeyDoesNotHideAColdKeyOfAnotherDatabase) {
+  store_.Run("SET {a}other 5");
+  store_.Run("SWAPDB 0 1");
+  MakeColdKeys();
+  EXPECT_EQ(store_.Run("GET {a}other"), "nil");
+  store_.Run("SWAPDB 0 1");
+  EXPECT_EQ(store_.Run("GET {a}other"), "5");
+  store_.Run("SWAPDB 0 1");
+  EXPECT_EQ(client_.Try("GET {a}other"), "nil");
+}
+
 TEST_F(InlineReadsTest, OnlyTheKeysThatMissGoToThePool) {
   MakeColdKeys();
   ASSERT_FALSE(ReadAhead({"GET a", "GET disk", "GET b"}));

@@ -223,10 +223,12 @@ TEST_F(ColdConnection, ASwapLooksForWatchedKeysInTheOtherDatabase) {
   for (int i = 0; i < 600; ++i) store_.Run(fmt::format("SET filler:{} v", i));  // in all shards
   store_.EvictAll();
   for (const bool in_transaction : {false, true}) {
-    for (const std::string key : {"nowhere", "filler:5"}) {
+    // Each round needs a new name, because the shard remembers that a key is missing.
+    const char* const missing = in_transaction ? "{nowhere}2" : "nowhere";
+    for (const std::string key : {missing, "filler:5"}) {
       Peer watcher(**thread_);
       Peer swapper(**thread_);
-      const std::string exists = key == "nowhere" ? ":0\r\n" : ":1\r\n";
+      const std::string exists = key == missing ? ":0\r\n" : ":1\r\n";
       watcher.SendLines({"SELECT 2", "WATCH " + key + " nothing"});
       watcher.Expect("+OK\r\n+OK\r\n");
       const size_t before = tier().reads_started();
@@ -242,7 +244,7 @@ TEST_F(ColdConnection, ASwapLooksForWatchedKeysInTheOtherDatabase) {
                                         : "+OK\r\n" + exists + "+OK\r\n+OK\r\n");
       watcher.SendLines({"MULTI", "PING", "EXEC"});
       watcher.Expect(std::string("+OK\r\n+QUEUED\r\n") +
-                     (key == "nowhere" ? "*1\r\n+PONG\r\n" : "*-1\r\n"));
+                     (key == missing ? "*1\r\n+PONG\r\n" : "*-1\r\n"));
     }
   }
 }

@@ -220,7 +220,7 @@ Outcome ExecRunner::RunStepwise(Session& session, const CommandEntry& exec, Repl
       admission_.AdmitScript(session, {.args = {}, .entry = &exec, .key = {}}, admission);
   if (reason != WaitReason::kNone) return park(reason);
   // A transaction that must stay on an I/O thread cannot park once it has begun. So it parks before
-  // that until all keys that its commands and scripts name have been read, and keeps them pinned.
+  // that until all keys that its commands and scripts name are known, and pins those that it read.
   if (on_io_thread && scripts_.MayMeetColdKeys()) {
     locks.LockGate();
     WantKeysOfTransaction(thread_, session);

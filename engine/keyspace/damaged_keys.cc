@@ -75,7 +75,7 @@ void WriteAsNewValue(Keyspace& keyspace, const KeyHandle& key, memtable::Entry* 
 
 void AdjustColdCount(Shard& shard, int database, int64_t keys, int64_t expiring) {
   HF_DCHECK(shard.lock.Held());
-  shard.residency->absent().Clear();  // A repair adds rows that were never in memory.
+  shard.residency->absent().Disable();  // A repair adds rows that were never in memory.
   ColdCount& cold = shard.residency->cold(database);
   const uint64_t before = std::exchange(cold.keys, AddedToCount(cold.keys, keys));
   HF_CHECK(shard.cold_keys >= before);

@@ -145,7 +145,7 @@ LoadSet::Presence LoadSet::Want(Keyspace& keyspace, const KeyHandle& key, Need n
     load->type = type;
     Read(load, reference);
   }
-  Pin(load);
+  Pin(load);  // A known key is pinned too, because the next one may displace it from `absent()`.
   if (known || (reference == nullptr && Satisfies(*load, need))) return Presence::kThere;
   if (load->state == Load::State::kFailed && load->reference.get() == reference) {
     error_ = load->error;

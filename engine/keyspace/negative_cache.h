@@ -24,7 +24,7 @@ class NegativeCache {
 
   // The key may replace another one.
   void Add(int database, const memtable::KeyRef& key) {
-    if (key.name.size() > kMaxNameBytes) return;
+    if (disabled_ || key.name.size() > kMaxNameBytes) return;
     slots_.resize(kSlots);
     Slot& slot = slots_[key.order() % kSlots];
     slot.order = key.order();
@@ -36,7 +36,11 @@ class NegativeCache {
     if (Contains(database, key)) slots_[key.order() % kSlots].database = kUnused;
   }
 
-  void Clear() { slots_.clear(); }
+  // This is permanent, because a lookup that began earlier may still report a key as missing.
+  void Disable() {
+    slots_.clear();
+    disabled_ = true;
+  }
 
   // Clearing would be wrong, because the rest of a transaction relies on earlier answers.
   void SwapDatabases(int first, int second) {
@@ -58,6 +62,7 @@ class NegativeCache {
     std::string name;
   };
   std::vector<Slot> slots_;
+  bool disabled_ = false;
 };
 
 }  // namespace holdfast::keyspace

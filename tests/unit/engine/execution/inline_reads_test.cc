@@ -108,6 +108,14 @@ TEST_F(InlineReadsTest, AMissingKeyIsLookedUpOnlyOnceUntilItIsEvicted) {
   EXPECT_EQ(store_.Run("GET {a}new"), "1");
 }
 
+TEST_F(InlineReadsTest, ACommandMayNameMoreMissingKeysThanAShardRemembers) {
+  MakeColdKeys();
+  std::string command = "EXISTS a";
+  for (int i = 0; i < 40; ++i) command += " {a}" + std::to_string(i);
+  EXPECT_EQ(store_.Run(command), "1");
+  EXPECT_EQ(store_.Run(command), "1");
+}
+
 TEST_F(InlineReadsTest, AMissingKeyDoesNotHideAColdKeyOfAnotherDatabase) {
   store_.Run("SET {a}other 5");
   store_.Run("SWAPDB 0 1");

@@ -30,7 +30,7 @@ function(add_suite name script)
   # The bound above ends the servers too, which are of the same process group.
   math(EXPR timeout_s "${SUITE_TIMEOUT_S} + 60")
   set_tests_properties(${name} PROPERTIES LABELS suite TIMEOUT ${timeout_s} SKIP_RETURN_CODE 77
-                       ENVIRONMENT "HOLDFAST_BUILD=${PROJECT_BINARY_DIR}")
+                       ENVIRONMENT "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_TEST_IO_THREADS=2")
 endfunction()
 
 set(SUITE_TIMEOUT_S 900)

@@ -41,6 +41,10 @@ struct ConnectionAddresses {
   bool full_rights = false;  // It needs no user, like a session of the embedding program.
   bool twin = false;         // It came in through the peer port of a cluster.
   bool plain_port = false;   // It came in through `cluster-plain-port`.
+
+  bool IsLocal() const {
+    return unix_socket || peer.starts_with("127.") || peer.starts_with("[::1]");
+  }
 };
 
 class Connection final : public commands::ClientConnection,

@@ -25,9 +25,8 @@ bool ReachedDefaultBind(const ConnectionAddresses& addresses) {
 }
 
 bool IsProtectedFrom(const ConnectionAddresses& addresses, Store& store) {
-  const bool from_here = addresses.unix_socket || addresses.peer.starts_with("127.") ||
-                         addresses.peer.starts_with("[::1]");
-  return !from_here && store.config().Bool("protected-mode") && !store.core().users().LoginNeeded();
+  return !addresses.IsLocal() && store.config().Bool("protected-mode") &&
+         !store.core().users().LoginNeeded();
 }
 
 }  // namespace holdfast::server

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -277,10 +278,10 @@ bool Server::HasMaxClients() const {
   return connections >= static_cast<size_t>(config_.Integer("maxclients"));
 }
 
-IoThread& Server::LeastLoaded() {
-  return **std::min_element(threads_.begin(), threads_.end(), [](const auto& a, const auto& b) {
-    return a->connections() < b->connections();
-  });
+// The first thread is never excluded.
+IoThread& Server::LeastLoaded(size_t excluded_threads) {
+  const size_t count = std::max<size_t>(threads_.size() - excluded_threads, 1);
+  return **std::ranges::min_element(std::span(threads_).first(count), {}, &IoThread::connections);
 }
 
 bool Server::RefusedAtTheDoor(int fd, const ConnectionAddresses& addresses) {
@@ -312,7 +313,10 @@ void Server::Accept(int fd, ConnectionAddresses addresses) {
     ::close(fd);
     return;
   }
-  LeastLoaded().Adopt(fd, std::move(addresses), std::move(channel));
+  // By default each core has a thread. A local client needs a core too, and a thread that shared
+  // one with it would make all its connections wait for whole time slices.
+  const bool leaves_core = addresses.IsLocal() && config_.Integer("io-threads") == 0;
+  LeastLoaded(leaves_core ? 1 : 0).Adopt(fd, std::move(addresses), std::move(channel));
 }
 
 }  // namespace holdfast::server

@@ -110,7 +110,7 @@ class Server {
   Status ListenAgain(std::string_view refusal);
   void Accept(int fd, ConnectionAddresses addresses);
   bool RefusedAtTheDoor(int fd, const ConnectionAddresses& addresses);
-  IoThread& LeastLoaded();
+  IoThread& LeastLoaded(size_t excluded_threads = 0);
   TcpAddresses Addresses() const;
   Status ListenOnConfiguredAddresses();
 

@@ -158,7 +158,8 @@ class ServerProcess:
 
     def _spawn(self):
         command = self.wrapper + [self.binary] + ([self.config_file] if self.config_file else [])
-        command += ["--bind", "127.0.0.1", "--dir", self.folder] + self._port_flags() + self.flags
+        command += ["--bind", "127.0.0.1", "--dir", self.folder] + self._port_flags()
+        command += self._thread_flags() + self.flags
         if self.serves_metrics:
             self.metrics_port = free_port()
             command += ["--metrics-port", str(self.metrics_port)]
@@ -166,6 +167,13 @@ class ServerProcess:
             self.log_start = log.tell()
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,
                                             stdin=subprocess.DEVNULL, cwd=self.folder)
+
+    def _thread_flags(self):
+        """On two cores, the default would put all clients of a test on one thread."""
+        threads = os.environ.get("HOLDFAST_TEST_IO_THREADS")
+        is_ours = os.path.basename(self.binary) == "holdfast-server"
+        may_be_set = self.config_file or "--io-threads" in self.flags
+        return ["--io-threads", threads] if threads and is_ours and not may_be_set else []
 
     def _port_flags(self):
         if not self.tls:

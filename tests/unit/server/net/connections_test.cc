@@ -75,8 +75,13 @@ class ConnectionsTest : public testing::Test {
   ConnectionsTest() {
     fs::create_directories(folder_);
     const std::pair<std::string, std::string> settings[] = {
-        {"port", "0"}, {"unixsocket", socket()},    {"appendonly", "no"},
-        {"save", ""},  {"eviction-action", "drop"}, {"dir", folder_.string()}};
+        {"port", "0"},
+        {"unixsocket", socket()},
+        {"appendonly", "no"},
+        {"save", ""},
+        {"eviction-action", "drop"},
+        {"dir", folder_.string()},
+        {"io-threads", std::to_string(kThreads)}};
     for (const auto& [name, value] : settings) {
       const std::string words[] = {value};
       HF_CHECK(config_.SetAtStart(name, words));

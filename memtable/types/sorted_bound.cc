@@ -3,6 +3,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstring>
+#include <utility>
 
 #include "memtable/run.h"
 #include "memtable/tree/fence_search.h"
@@ -51,9 +52,26 @@ void FindIn(SortedSpot& spot, const BoundOrder& order) {
     last = next;
     next += score_bytes + ElementBytes(next + score_bytes);
   }
-  for (; next != end && order.Before(next); ++before) {
-    last = next;
-    next = NextItem(next, kSortedSetKind);
+  // Among equal scores, one comparison of members passes several items. A bound without a score may
+  // meet members that are out of order, so it is compared with each.
+  constexpr size_t kLongestStride = 8;
+  bool may_stride = order.key().has_value();
+  for (size_t stride = 1; next != end;) {
+    const char* probe = next;
+    const char* after = next;
+    size_t passed = 0;
+    for (; passed < stride && after != end; ++passed)
+      probe = std::exchange(after, NextItem(after, kSortedSetKind));
+    if (order.Before(probe)) {
+      last = probe;
+      next = after;
+      before += passed;
+    } else if (passed == 1) {
+      break;
+    } else {
+      may_stride = false;
+    }
+    stride = may_stride ? kLongestStride : 1;
   }
   spot.next = next;
   spot.last = last;

@@ -21,6 +21,14 @@ struct SpillHead {
 
 constexpr size_t kSpillWriteBytes = size_t{128} << 10;
 
+// Sorting does not move the keys and values, so they are read in a random order.
+[[gnu::always_inline]] inline void PrefetchChange(const KeyBatch& batch,
+                                                  const KeyBatch::Change& change) {
+  __builtin_prefetch(batch.Key(change).data());
+  __builtin_prefetch(change.rest.data());
+  __builtin_prefetch(change.rest.data() + change.rest.size());
+}
+
 void AppendSpilled(std::string& out, const KeyBatch& batch, const KeyBatch::Change& change) {
   const size_t at = out.size();
   const SpillHead head{
@@ -68,12 +76,14 @@ bool SpillGeneration::HasRoomFor(size_t more_rows) const {
 }
 
 Status SpillGeneration::Write(const KeyBatch& batch, const std::vector<bool>& probes) {
+  constexpr size_t kAhead = 8;
   const std::vector<KeyBatch::Change>& changes = batch.changes();
   HF_CHECK(written_rows_ == rows() && HasRoomFor(changes.size()));
   HF_CHECK(!changes.empty() && probes.size() == changes.size());
   uint64_t offset = bytes();
   std::string buffer;
   for (size_t i = 0; i < changes.size(); ++i) {
+    if (i + kAhead < changes.size()) PrefetchChange(batch, changes[i + kAhead]);
     const KeyBatch::Change& change = changes[i];
     const std::optional<ColdKey> key = DecodeColdKey(batch.Key(change));
     HF_CHECK(key.has_value());

@@ -63,6 +63,7 @@ void KeyInstaller::Loaded(const std::shared_ptr<Load>& load, Result<std::optiona
   } else if (!found->has_value()) {
     load->Settle(Load::State::kAbsent);
     shard.residency->absent().Add(keyspace_.DatabaseOf(load->space), load->ref);
+    shard.residency->absent().filter().NoteMiss(shard.keys() + shard.cold_keys);
   } else if ((load->need < Need::kRow && !(*found)->whole) || Declines(*load, **found)) {
     InstallHeader(*load, (*found)->facts, rule);
   } else {

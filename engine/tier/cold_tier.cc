@@ -404,6 +404,7 @@ void ColdTier::Housekeep() {
   CountMemory();
   counted_.store(true, std::memory_order_release);
   SweepSome();
+  filter_builder_.BuildSome(core_.keyspace(), *tier_);
   const bool full = writes_->Failing() && writes_->LastError().code == ErrorCode::kNoSpace;
   tier_->CompactDead(full, [this] { return CountKeys(core_.keyspace()); });
   static_cast<void>(Damage());  // is reported once it is known

@@ -14,6 +14,7 @@
 #include "engine/commands/tier_figures.h"
 #include "engine/keyspace/cold_store.h"
 #include "engine/support/periodic_thread.h"
+#include "engine/tier/cold_filter_builder.h"
 #include "engine/tier/cold_reads.h"
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
@@ -190,7 +191,8 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone
   std::atomic<bool> counted_{false};
   std::atomic<bool> holds_writers_{false};
-  ValueSweepSchedule value_sweep_;  // Only Housekeep uses it.
+  ValueSweepSchedule value_sweep_;    // Only Housekeep uses it.
+  ColdFilterBuilder filter_builder_;  // Only Housekeep uses it.
   eviction::SpillPace spill_pace_;
 };
 

@@ -183,7 +183,9 @@ bool ColdTier::CountsWrong(Shard& shard, int database, std::span<const std::stri
   locked.LockOne(shard);
   const memtable::Table* table = shard.table(database);
   const auto cold = std::ranges::count_if(rows, [&](const std::string& name) {
-    return table == nullptr || table->Find(core_.keyspace().Handle(database, name).ref) == nullptr;
+    const memtable::KeyRef key = core_.keyspace().Handle(database, name).ref;
+    return (table == nullptr || table->Find(key) == nullptr) &&
+           !shard.residency->absent().Contains(database, key);
   });
   uint64_t references = 0;
   uint64_t partial = 0;

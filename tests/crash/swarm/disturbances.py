@@ -126,6 +126,15 @@ def spill_everything(round_):
         if reply == "ERR the tier has keys that do not match the key counts":
             reply = round_.server.command("DEBUG", "SPILL")
         accepted("DEBUG SPILL", reply)
+        _look_up_missing_keys(round_.server)
+
+
+def _look_up_missing_keys(server):
+    """So many misses make the shards build their filters of cold keys during the next rounds."""
+    for first in range(0, 20_000, 200):
+        reply = server.command("EXISTS", *("missing:%d" % n for n in range(first, first + 200)))
+        if accepted("EXISTS", reply, "is damaged") and reply != 0:
+            raise Finding("reply", "%d keys exist that were never written" % reply)
 
 
 def _maintain(round_, *words):

@@ -127,14 +127,20 @@ Result<std::vector<StoredBackup>> ListBackupParts(FileSystem& files, const std::
 
 Result<std::optional<ClusterBackup>> ReadClusterBackup(FileSystem& files, const std::string& path) {
   if (!files.IsDirectory(path).value_or(false)) return std::nullopt;
+  const Result<aof::LogTarget> own = aof::FindLog(files, path);
+  // The log directory of a single part has a copy of the backup's manifest.
+  if (own && own->location.has_manifest &&
+      HF_TRY(files.Exists(aof::JoinPath(own->location.directory, kBackupManifestName))))
+    return std::nullopt;
   const std::string staging = aof::JoinPath(path, kBackupStagingName);
   ClusterBackup backup;
   backup.manifest = HF_TRY(ReadBackupManifest(files, staging));
   const bool is_staged = backup.manifest.has_value();
   if (!is_staged) backup.manifest = HF_TRY(ReadBackupManifest(files, path));
   if (!backup.manifest) {
-    const Result<aof::LogTarget> own = aof::FindLog(files, path);
-    if (own || own.error().code != ErrorCode::kNotFound) return std::nullopt;
+    if (!own && own.error().code != ErrorCode::kNotFound) return std::nullopt;
+    // Parts are newer than an unsharded backup beside them, because BACKUP TO refuses their folder.
+    if (own && !CheckpointOfBackup(files, path)) return std::nullopt;
     backup.parts = HF_TRY(ListBackupParts(files, path));
     if (backup.parts.empty()) return std::nullopt;
     return backup;

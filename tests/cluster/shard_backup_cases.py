@@ -14,6 +14,7 @@ from harness.checks import PATIENCE_S, expect
 from harness.groups import key_in, slot_of
 from harness.nodes import TESTS, is_error, wait_for
 from harness.resp import encode
+from harness.server_process import ServerFailed, ServerProcess
 from restore_cases import checker_of
 from shard_operation_cases import KEYS, prints, refuses, restore
 from shard_settings_cases import LIBRARY
@@ -317,6 +318,49 @@ def case_a_backup_checks_its_folder(stage):
     shutil.rmtree(folder / "a")
     node.tool("backup", folder)
     run_checker(node, folder)
+
+
+def case_an_older_unsharded_backup_is_not_used_by_mistake(stage):
+    folder, export = Path(stage.folder, "backup"), Path(stage.folder, "all.rdb")
+
+    def imported_values(path):
+        with ServerProcess(stage.binary, ["--import", path]) as server, server.connect() as client:
+            return set(client.must("MGET", *KEYS))
+
+    def follow_advice():
+        with ServerProcess(stage.binary, ["--import", folder], start=False) as server:
+            with contextlib.suppress(ServerFailed):
+                server.start()
+            said = server.output()
+            expect("the import is refused: " + said,
+                   not server.alive() and "aof-check --export-rdb FILE %s" % folder in said)
+        older = re.search(r"instead, import (\S+\.manifest)", said)[1]
+        expect("the older backup can be chosen", imported_values(older) == {b"old"})
+        run_checker(node, "--export-rdb", export, folder)
+        expect("the export has the newer backup", imported_values(export) == {b"new"})
+        export.unlink()
+        node.tool("import", folder, "--replace")
+        node.tool("import", "--finish")
+        expect_values(cluster, b"new")
+
+    for sizes, value in ((1,), "old"), ((1, 1), "new"):
+        cluster = stage.sharded_cluster(sizes=sizes)
+        node = cluster.nodes[0]
+        write_all(cluster, value)
+        node.tool("backup", folder)
+    follow_advice()
+    for part in folder / "a", folder / "a" / "appendonlydir":
+        run_checker(node, part)
+        expect("a single part can be imported", b"new" in imported_values(part))
+    staging = folder / "@new"  # A command that is killed after its commit leaves the parts here.
+    staging.mkdir()
+    for name in "a", "b", "@manifest":
+        (folder / name).rename(staging / name)
+    follow_advice()
+    node.tool("backup", folder)
+    for path in list(folder.rglob("@*")):  # Version 0.4.0 wrote none of these files.
+        path.unlink()
+    follow_advice()
 
 
 def case_the_help_of_each_verb_begins_with_examples(stage):

@@ -2,11 +2,14 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
+#include <utility>
 
 #include "aof/check/log_target.h"
 #include "aof/read/preamble.h"
 #include "aof/read/single_file.h"
+#include "engine/persistence/directory/checkpoint_map.h"
 
 namespace holdfast {
 namespace {
@@ -38,6 +41,41 @@ Status RefuseNode(FileSystem& files, const aof::LogLocation& location, const std
                                path));
 }
 
+bool IsBackupOfGroup(FileSystem& files, const std::string& folder, const std::string& group) {
+  const std::string part = aof::JoinPath(folder, group);
+  if (!files.IsDirectory(part).value_or(false)) return false;
+  const Result<aof::LogTarget> found = aof::FindLog(files, part);
+  if (!found || !found->location.checkpoint || found->location.manifest.cluster) return false;
+  const auto map = ReadCheckpointMap(
+      files, aof::JoinPath(found->location.directory, found->location.checkpoint->name));
+  return map && *map && (*map)->name == group;
+}
+
+// The folder may also have a backup from before the cluster was sharded, which FindLog would find.
+// The names are those of formats.md, "Backup of a cluster". Version 0.4.0 wrote only the parts.
+Status RefuseShardedBackup(FileSystem& files, const std::string& path) {
+  if (!HF_TRY(files.IsDirectory(path))) return {};
+  const Result<aof::LogTarget> own = aof::FindLog(files, path);
+  const bool has_own = own && own->location.has_manifest;
+  // The log directory of a single part has a copy of the backup's manifest.
+  if (has_own && HF_TRY(files.Exists(aof::JoinPath(own->location.directory, "@manifest"))))
+    return {};
+  const auto belongs_to_backup = [&](const std::string& name) {
+    if (name == "@new") return files.Exists(aof::JoinPath(path, "@new/@manifest")).value_or(false);
+    return name == "@manifest" || IsBackupOfGroup(files, path, name);
+  };
+  const auto names = HF_TRY(files.List(path));
+  if (std::ranges::none_of(names, belongs_to_backup)) return {};
+  std::string message = fmt::format(
+      "import {0}: it is the backup of a sharded cluster: restore it with 'holdfast-server cluster "
+      "import', or run 'aof-check --export-rdb FILE {0}' and import that file",
+      path);
+  if (has_own)
+    message +=
+        "; to load the older unsharded backup instead, import " + own->location.manifest_path;
+  return MakeError(ErrorCode::kInvalidArgument, std::move(message));
+}
+
 // By itself, or with a log.
 Result<std::optional<snapshot::RecoveryPoint>> FindCheckpoint(FileSystem& files,
                                                               const aof::LogTarget& found) {
@@ -51,6 +89,7 @@ Result<InitialData> FindImport(FileSystem& files, const std::string& path,
                                FailureCauses& failures) {
   if (!HF_TRY(files.Exists(path)))
     return MakeError(ErrorCode::kNotFound, fmt::format("import {}: there is no such file", path));
+  HF_TRY_STATUS(RefuseShardedBackup(files, path));
   aof::LogTarget found =
       HF_TRY(failures.Note(aof::FindLog(files, path), FailureCause::kLogVersion));
   HF_TRY_STATUS(RefuseNode(files, found.location, path));

@@ -63,13 +63,15 @@ Status FileSources::Find(std::span<const std::string> paths, const commands::Sha
 }
 
 Status FileSources::AddFolder(const std::string& path) {
-  if (const auto backup = HF_TRY(ReadClusterBackup(files_, path)); backup && backup->manifest) {
+  const std::optional<ClusterBackup> backup = HF_TRY(ReadClusterBackup(files_, path));
+  Result<StoredBackup> whole = ReadStoredBackup(files_, path);
+  // If the folder has both, the unsharded backup is the older one.
+  if (backup && (backup->manifest || whole)) {
     if (backup->parts.empty()) return UnusableSource(path, backup->problems.front());
     backups_.insert(backups_.end(), backup->parts.begin(), backup->parts.end());
     for (const std::string& problem : backup->problems) problems_.append("; ").append(problem);
     return {};
   }
-  Result<StoredBackup> whole = ReadStoredBackup(files_, path);
   if (whole) {
     backups_.push_back(*std::move(whole));
     return {};

@@ -494,7 +494,20 @@ class Checker {
             .databases = report_.needed_databases()};
   }
 
+  bool StoppedBeforeFirstWrite(const LogReader& reader) const {
+    return reader.verdict().kind == LogVerdict::Kind::kReachedTime &&
+           !target_.location.checkpoint &&
+           std::ranges::all_of(reader.states(), [](const LogSourceState& state) {
+             return state.commands == 0 && state.preamble.empty();
+           });
+  }
+
   Status FinishExport(const LogReader& reader) {
+    if (options_.exports() && StoppedBeforeFirstWrite(reader)) {
+      console_.PrintError(
+          "warning: the requested time is earlier than the first write in the log, so there are no "
+          "keys to restore; --history shows the times that the log covers");
+    }
     if (options_.at && reader.verdict().kind == LogVerdict::Kind::kSound)
       PrintRemark(console_, options_, "the log has no write that is later than the requested time");
     if (!options_.exports() || !NeedsSalvage() || Damaged(reader))

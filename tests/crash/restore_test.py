@@ -320,6 +320,27 @@ def case_selection(options, folder):
                == [0, "OK", [b"1", b"2", None, b"new"]])
 
 
+def case_time_before_the_first_write(options, folder):
+    def warns(moment, mode, status=0):
+        output = os.path.join(folder, moment + mode[-1])
+        run = check("--at", moment, *mode, output, server.folder, status=status)
+        return "earlier than the first write" in run.stderr
+
+    early = mark_time()
+    with ServerProcess(options.server) as server:
+        send(server, ("SET", "a", 1))
+        logged = mark_time()
+        send(server, ("SET", "a", 2))
+        expect("a selection says why no key matches", warns(early, EXPORT, status=2))
+        for mode in RESTORE, ("--export",), ("--export-rdb",):
+            expect(f"{mode} says why its output is empty", warns(early, mode))
+        expect("a time after the first write gets no warning", not warns(logged, EXPORT))
+        send(server, ("SAVE",))
+        saved = mark_time()
+        send(server, ("SET", "a", 3))
+        expect("a time just after a snapshot gets no warning", not warns(saved, EXPORT))
+
+
 def case_listing(options, _):
     with ServerProcess(options.server, DROP) as server:
         send(server, *((*command, "PX", 1) for command in strings("session:", 150)))

@@ -533,9 +533,9 @@ void SaveScheduler::FillFigures(commands::LogFigures& figures) const {
   policy_.FillFigures(changes, in_progress, figures);
   figures.enabled = log_enabled_;
   figures.complete = log_enabled_ && !LogNeedsBase();
-  figures.save_scheduled = save_requested_;
+  figures.save_scheduled = save_requested_ || (busy_ && !in_progress);
   figures.rewrite_in_progress = in_progress;
-  figures.rewrite_scheduled = !in_progress && (save_requested_ || LogNeedsBase());
+  figures.rewrite_scheduled = !in_progress && (figures.save_scheduled || LogNeedsBase());
 }
 
 bool SaveScheduler::HasUnsavedChanges() const {

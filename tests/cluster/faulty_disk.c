@@ -4,11 +4,15 @@
 // milliseconds longer. If it is "full", writes fail with ENOSPC. If it is "broken", syncs fail with
 // EIO. With "stuck", syncs wait until the link is gone. With "silent", reads do that, and with
 // "unreadable" they fail with EIO. Without the link, the disk works as usual.
+//
+// With "compactions", only the writes of the thread hf-cold-compact fail with ENOSPC. With
+// "one-compaction", the first of them fails and removes the link.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -63,6 +67,23 @@ ssize_t preadv2(int fd, const struct iovec* vectors, int count, off_t offset, in
   }
   return ((ssize_t(*)(int, const struct iovec*, int, off_t, int))dlsym(RTLD_NEXT, "preadv2"))(
       fd, vectors, count, offset, flags);
+}
+
+static int CompactionLacksRoom(void) {
+  char thread[16] = {0};
+  if (prctl(PR_GET_NAME, thread) != 0 || strcmp(thread, "hf-cold-compact") != 0) return 0;
+  const char* link = getenv("HOLDFAST_DISK_FAULT");
+  if (link != NULL && HasFault("one-compaction")) return unlink(link) == 0;
+  return HasFault("compactions");
+}
+
+ssize_t write(int fd, const void* buffer, size_t bytes) {
+  if (CompactionLacksRoom()) {
+    errno = ENOSPC;
+    return -1;
+  }
+  const struct iovec vector = {(void*)buffer, bytes};
+  return writev(fd, &vector, 1);
 }
 
 ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {

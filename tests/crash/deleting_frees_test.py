@@ -244,8 +244,8 @@ def fill_during_a_compaction(store, goes_on):
     numbers = numbers[:len(numbers) // 2]
 
     def fills_during_compaction():
-        # Both versions nearly fill the volume. If a compaction then lacks room, writes are refused
-        # until the next one, and this attempt does not count.
+        # Both versions nearly fill the volume. If a compaction then takes the room of a snapshot or
+        # an eviction, writes are refused until that is repeated, and this attempt does not count.
         if not all(store.send([new_string(n) for n in numbers])):
             eventually("COMPACT finds room again", compacts, PATIENCE_S)
             return False

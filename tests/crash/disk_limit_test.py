@@ -5,13 +5,15 @@ make room. Every case writes more than the limit as fast as the server accepts i
   disk_limit_test.py --only long_values      one case
 """
 
+import contextlib
 import os
+import subprocess
 import sys
 
 from harness.cases import cases_in, run_suite
-from harness.checks import eventually, expect
+from harness.checks import PATIENCE_S, eventually, expect
 from harness.server_clock import let_run
-from harness.server_process import ServerProcess
+from harness.server_process import REPOSITORY, ServerProcess
 from saving import save
 
 MEGABYTE = 1 << 20
@@ -116,6 +118,47 @@ def case_overwrites_drop_nothing(binary, folder):
 
 def case_overwrites_are_not_refused(binary, folder):
     overwrite(binary, folder, [])
+
+
+@contextlib.contextmanager
+def failing_compaction(binary, folder, fault):
+    """The live data fits the limit, but the files do so only after a compaction."""
+    library, link = os.path.join(folder, "faulty_disk.so"), os.path.join(folder, "fault")
+    source = os.path.join(REPOSITORY, "tests", "cluster", "faulty_disk.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
+    wrapper = ["sh", "-c", 'ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" exec env "$@"',
+               "sh", "LD_PRELOAD=" + library, "HOLDFAST_DISK_FAULT=" + link]
+    with ServerProcess(binary, ["--maxmemory", "200mb"], wrapper=wrapper) as server:
+        with server.connect(timeout_s=PATIENCE_S) as client:
+            # An idle server would compact by itself if a larger share of its keys was overwritten.
+            client.pipeline([("SET", "small%d" % n, n) for n in range(20_000)])
+            values = [("SET", n, os.urandom(3000)) for n in range(1500)]
+            client.pipeline(values)
+            client.must("COMPACT")
+            client.pipeline(values)
+            save(client)
+            os.symlink(fault, link)
+            client.must("CONFIG", "SET", "max-disk", 7 * MEGABYTE)
+            yield server, client, link
+
+
+def case_a_compaction_lacks_room_once(binary, folder):
+    with failing_compaction(binary, folder, "one-compaction") as (_, client, link):
+        def writes_until_compacted():
+            client.must("SET", "a", "b")
+            return field(client, "compactions") > 1
+        eventually("the compaction is repeated", writes_until_compacted, PATIENCE_S)
+        expect("a compaction has failed", not os.path.islink(link))
+
+
+def case_all_compactions_lack_room(binary, folder):
+    with failing_compaction(binary, folder, "compactions") as (server, client, link):
+        eventually("the server gives up", lambda: "Could not free disk space" in server.output(),
+                   PATIENCE_S)
+        expect("writes are refused",
+               client.pipeline([("SET", "a", "b")])[0].startswith(b"-MAXDISK"))
+        os.unlink(link)
+        eventually("writes resume", lambda: client.command("SET", "a", "b") == "OK", PATIENCE_S)
 
 
 def case_refusal(binary, folder):

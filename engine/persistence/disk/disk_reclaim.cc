@@ -28,7 +28,7 @@ constexpr std::chrono::seconds kFailedSnapshotPause{5};
 constexpr std::chrono::seconds kShortestRoundPause{1};
 constexpr std::chrono::seconds kLongestRoundPause{60};
 constexpr std::chrono::seconds kFullVolumePause{2};
-constexpr int kRepeatedRequestedRounds = 3;
+constexpr int kMostRepeatedRounds = 3;
 constexpr std::chrono::milliseconds kRepeatedRoundPause{200};
 
 uint64_t RoomForStep(const DiskBudgets& budgets) {
@@ -40,6 +40,13 @@ uint64_t RoomForStep(const DiskBudgets& budgets) {
 // The live data does not fit, or the snapshots that would show whether it does are failing.
 bool IsStuck(const DiskBudget& budget) {
   return budget.limit != 0 && (budget.Overfull() || !budget.can_reclaim);
+}
+
+bool RefusesWrites(const DiskBudgets& budgets) {
+  const auto refuses = [](const DiskBudget& budget) {
+    return budget.limit != 0 && budget.Admission() == DiskAdmission::kRefused;
+  };
+  return refuses(budgets.configured) || refuses(budgets.volume);
 }
 
 // Only a round can borrow the reserve.
@@ -164,11 +171,11 @@ void DiskReclaim::Loop() {
     if (round == Round::kNone || round == Round::kStep) continue;
     const Steady::time_point started = Steady::now();
     Status outcome = reclaimer ? RunRound(round, *reclaimer) : Snapshot();
-    // Another compaction may have taken the room of a step. The next round begins with what this
-    // one has freed, and the client should not have to ask for it.
-    for (int left = kRepeatedRequestedRounds; reclaimer && requested_ && lacked_room_ && left > 0;
-         --left) {
-      std::this_thread::sleep_for(kRepeatedRoundPause);
+    // Other work may have taken the room of a step, and the next round begins with what this one
+    // has freed. So COMPACT and the writers wait for it, unless writes are refused already.
+    for (int left = kMostRepeatedRounds; reclaimer && lacked_room_ && left > 0; --left) {
+      if (!requested_ && (!works() || RefusesWrites(limit_.Budgets()))) break;
+      PauseAfterLackOfRoom();
       static_cast<void>(Snapshot());
       outcome = RunRound(round, *reclaimer);
     }
@@ -178,6 +185,18 @@ void DiskReclaim::Loop() {
     requests_served_ = requests;
     outcome_of_request_ = outcome;
     changed_.NotifyAll();
+  }
+}
+
+// One of RocksDB's automatic compactions may have filled the disk. RocksDB removes the output of a
+// failed one only after a second, and until then a round or a snapshot would fail too.
+void DiskReclaim::PauseAfterLackOfRoom() {
+  constexpr int kMostPauses = 7;
+  for (int left = kMostPauses; left > 0 && !stop_.load(); --left) {
+    std::this_thread::sleep_for(kRepeatedRoundPause);
+    limit_.meter().Measure();
+    const DiskBudget sizes = limit_.Budgets().Smaller();
+    if (sizes.usage.total <= sizes.usage.tier + sizes.usage.outside + sizes.TableBytes()) return;
   }
 }
 

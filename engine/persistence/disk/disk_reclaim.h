@@ -77,6 +77,7 @@ class DiskReclaim {
   };
 
   void Loop() HF_EXCLUDES(mutex_);
+  void PauseAfterLackOfRoom();
   bool DiskHasOtherErrors() const;
   Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
   Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);

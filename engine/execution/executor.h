@@ -93,6 +93,10 @@ class Executor final {
   // Counts memory that the thread holds beside the keys, such as the buffers of connections.
   void CountBytes(int64_t bytes) { thread_.batch.CountBytes(bytes); }
   commands::ThreadStatistics& statistics() { return thread_.stats.counters(); }
+  // The time that this thread has spent on cold reads since BeginTurn.
+  uint64_t InlineReadNs() {
+    return thread_.batch.cycles().Nanoseconds(thread_.loader.inline_reader().turn_ticks());
+  }
   ScriptRunner& scripts() { return scripts_; }
   ScriptLock& script_lock() { return thread_.script; }
 

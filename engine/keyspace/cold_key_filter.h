@@ -31,7 +31,7 @@ class ColdKeyFilter {
     if (!words_.empty()) words_[WordOf(key)] |= BitsOf(key);
   }
 
-  // The tier was asked in vain. `keys` counts the hot and the cold keys, as both may have rows.
+  // A lookup found nothing. `keys` counts the hot and the cold keys, as both may have rows.
   void NoteMiss(uint64_t keys) {
     if (++misses_ >= kMinMisses + keys && keys <= kMaxKeys) due_.store(true);
   }

@@ -4,7 +4,8 @@
 //
 // A listed key is not cold: it is either in memory or does not exist. It can therefore stay listed
 // while it is created and deleted, but must be removed when it is evicted to the tier. The shard's
-// lock guards the cache, and an answer is valid only until that lock is released.
+// lock guards the cache, and an answer is valid only until that lock is released or any key of the
+// shard is evicted.
 #pragma once
 
 #include <cstddef>

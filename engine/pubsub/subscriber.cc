@@ -68,15 +68,15 @@ Outlet::SubscriberEntry* Subscriber::AddEntry(Kind kind, std::string_view name) 
 }
 
 void Subscriber::UncountEntry(Kind kind, std::string_view name, Outlet::SubscriberEntry& entry) {
-  if (std::exchange(entry.counted, false)) outlet_.registry_.Leave(kind, name, *outlet_.mailbox_);
+  if (std::exchange(entry.counted, false)) outlet_->registry_.Leave(kind, name, *outlet_->mailbox_);
 }
 
 void Subscriber::Subscribe(Kind kind, std::string_view name) {
   const std::lock_guard lock(mutex_);
   Outlet::SubscriberEntry* entry = AddEntry(kind, name);
   if (entry == nullptr) return;
-  const Registry::Place place = outlet_.registry_.Enter(kind, name, outlet_.mailbox_);
-  std::vector<Outlet::Hearer>& hearers = outlet_.topics_[place.topic];
+  const Registry::Place place = outlet_->registry_.Enter(kind, name, outlet_->mailbox_);
+  std::vector<Outlet::Hearer>& hearers = outlet_->topics_[place.topic];
   *entry = {.topic = place.topic, .index = hearers.size(), .heard = place.heard, .counted = true};
   hearers.push_back({this, entry});
   CountEntries(kind, BytesOf(name));
@@ -116,7 +116,7 @@ void Subscriber::PrepareToLeave(Kind kind, std::span<const std::string_view> nam
 // Takes its messages out of turn: all of them, so that their order stays.
 void Subscriber::CatchUp() {
   std::unordered_map<uint64_t, Outlet::SubscriberEntry*> mine;
-  outlet_.ForEachWaiting([&](const mail::Letter& letter) {
+  outlet_->ForEachWaiting([&](const mail::Letter& letter) {
     if (letter.kind != mail::Letter::Kind::kMessage) return;
     if (mine.empty()) {
       for (Entries& entries : *entries_) {
@@ -133,14 +133,14 @@ void Subscriber::CatchUp() {
 
 // The last of the topic's list takes its place.
 void Subscriber::GiveUp(const Outlet::SubscriberEntry& entry) {
-  const auto topic = outlet_.topics_.find(entry.topic);
-  HF_CHECK(topic != outlet_.topics_.end());
+  const auto topic = outlet_->topics_.find(entry.topic);
+  HF_CHECK(topic != outlet_->topics_.end());
   std::vector<Outlet::Hearer>& hearers = topic->second;
   HF_CHECK(entry.index < hearers.size() && hearers[entry.index].subscriber == this);
   hearers.back().entry->index = entry.index;
   hearers[entry.index] = hearers.back();
   hearers.pop_back();
-  if (hearers.empty()) outlet_.topics_.erase(topic);
+  if (hearers.empty()) outlet_->topics_.erase(topic);
 }
 
 void Subscriber::Leave() {

@@ -65,7 +65,7 @@ class Outlet {
 
 class Subscriber {
  public:
-  explicit Subscriber(Outlet& outlet) : outlet_(outlet) {}
+  explicit Subscriber(Outlet& outlet) : outlet_(&outlet) {}
   virtual ~Subscriber();
   Subscriber(const Subscriber&) = delete;
   Subscriber& operator=(const Subscriber&) = delete;
@@ -93,6 +93,8 @@ class Subscriber {
   }
 
  protected:
+  // It must have no subscriptions.
+  void SetOutlet(Outlet& outlet) { outlet_ = &outlet; }
   // They may be shown once the log has reached `log_position`.
   virtual void Hear(JoinedText& messages, uint64_t log_position) = 0;
 
@@ -107,7 +109,7 @@ class Subscriber {
   void GiveUp(const Outlet::SubscriberEntry& entry);
   void CountEntries(Kind kind, int64_t more_bytes);
 
-  Outlet& outlet_;
+  Outlet* outlet_;
   // Held by its thread to add and remove entries, by others to see them; before that of the
   // registry.
   mutable std::mutex mutex_;

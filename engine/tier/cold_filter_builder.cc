@@ -13,10 +13,10 @@
 namespace holdfast {
 namespace {
 
-// After an error, commands go on asking the tier, which reports it to those that it concerns.
+// After an error, commands go on asking the tier, which reports it to the affected ones.
 void BuildFilterOfShard(keyspace::Keyspace& keyspace, keyspace::Shard& shard,
                         snapshot::LiveTier& tier) {
-  constexpr size_t kMostRows = 2 * keyspace::ColdKeyFilter::kMaxKeys;
+  constexpr size_t kMaxRows = 2 * keyspace::ColdKeyFilter::kMaxKeys;
   keyspace::ColdKeyFilter& filter = shard.residency->absent().filter();
   std::vector<keyspace::SpaceId> spaces;
   keyspace::LockedShards locks(keyspace);
@@ -34,7 +34,7 @@ void BuildFilterOfShard(keyspace::Keyspace& keyspace, keyspace::Shard& shard,
     listed.push_back(key.order);
   };
   for (const keyspace::SpaceId space : spaces) {
-    if (tier.List(space, from, from + width, kMostRows, take).value_or(0) != from + width) return;
+    if (tier.List(space, from, from + width, kMaxRows, take).value_or(0) != from + width) return;
   }
   // A key that was lost to damage may have no row, but must not appear to be missing.
   if (tier.ledger().version() != 0) return;

@@ -52,7 +52,7 @@ void FindIn(SortedSpot& spot, const BoundOrder& order) {
     last = next;
     next += score_bytes + ElementBytes(next + score_bytes);
   }
-  // Among equal scores, one comparison of members passes several items. A bound without a score may
+  // Among equal scores, one comparison of members skips several items. A bound without a score may
   // meet members that are out of order, so it is compared with each.
   constexpr size_t kLongestStride = 8;
   bool may_stride = order.key().has_value();

@@ -25,7 +25,7 @@ Connection::Connection(ConnectionSet& owner, int fd, ConnectionAddresses address
                        std::unique_ptr<tls::Channel> channel,
                        std::unique_ptr<TunnelSocket> tunnel_socket)
     : Subscriber(owner.inbox()),
-      owner_(owner),
+      owner_(&owner),
       fd_(fd),
       addresses_(std::move(addresses)),
       channel_(std::move(channel)),
@@ -38,14 +38,19 @@ Connection::Connection(ConnectionSet& owner, int fd, ConnectionAddresses address
 }
 
 Connection::~Connection() {
-  owner_.meter().CountBuffers(-static_cast<int64_t>(counted_bytes_),
-                              -static_cast<int64_t>(counted_shared_));
+  owner_->meter().CountBuffers(-static_cast<int64_t>(counted_bytes_),
+                               -static_cast<int64_t>(counted_shared_));
   channel_.reset();
   if (InTunnel()) return;
   // A child that the host program has forked may hold a copy of the socket, and then the client
   // would not notice the close.
-  if (owner_.host() != nullptr) ::shutdown(fd_, SHUT_WR);
+  if (owner_->host() != nullptr) ::shutdown(fd_, SHUT_WR);
   ::close(fd_);
+}
+
+void Connection::SetOwner(ConnectionSet& owner) {
+  owner_ = &owner;
+  SetOutlet(owner.inbox());
 }
 
 int Connection::KeepSocket() {
@@ -61,7 +66,7 @@ bool Connection::Receive() {
   if (received < 0) return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
   input_.Commit(static_cast<size_t>(received));
   has_moved = true;
-  owner_.meter().CountInput(static_cast<uint64_t>(received));
+  owner_->meter().CountInput(static_cast<uint64_t>(received));
   PublishSizes();
   return true;
 }
@@ -106,7 +111,7 @@ bool Connection::Send(uint64_t covered) {
     }
     output_.MarkSent(static_cast<uint64_t>(sent));
     has_moved = true;
-    owner_.meter().CountOutput(static_cast<uint64_t>(sent));
+    owner_->meter().CountOutput(static_cast<uint64_t>(sent));
   }
   const bool there = channel_ == nullptr || channel_->Flush();
   if (channel_ != nullptr) wants_write_ = channel_->UnsentBytes() > 0;
@@ -156,8 +161,8 @@ void Connection::Push(BlockRef bytes, uint64_t log_position) {
 }
 
 Connection::Answer Connection::ReceiveShutdown() {
-  if (owner_.host() == nullptr) return Answer::kNotEmbedded;
-  return owner_.host()->RequestShutdown() ? Answer::kPassedOn : Answer::kRefused;
+  if (owner_->host() == nullptr) return Answer::kNotEmbedded;
+  return owner_->host()->RequestShutdown() ? Answer::kPassedOn : Answer::kRefused;
 }
 
 // Comes from whichever thread read the last key that the parked command waits for, or ran it.
@@ -170,7 +175,7 @@ void Connection::Hear(pubsub::JoinedText& messages, uint64_t log_position) {
   if (broken || closing) return;
   output_.AppendMessage(messages.For(session_.protocol));
   session_.log_position = std::max(session_.log_position, log_position);
-  owner_.Touch(*this);
+  owner_->Touch(*this);
 }
 
 void Connection::PublishSizes() {
@@ -186,8 +191,8 @@ void Connection::PublishSizes() {
                          session_.shared.watch_bytes.load(std::memory_order_relaxed) +
                          session_.shared.prefix_bytes.load(std::memory_order_relaxed);
   if (bytes == counted_bytes_ && shared == counted_shared_) return;
-  owner_.meter().CountBuffers(static_cast<int64_t>(bytes - counted_bytes_),
-                              static_cast<int64_t>(shared - counted_shared_));
+  owner_->meter().CountBuffers(static_cast<int64_t>(bytes - counted_bytes_),
+                               static_cast<int64_t>(shared - counted_shared_));
   counted_bytes_ = bytes;
   counted_shared_ = shared;
 }

@@ -41,6 +41,7 @@ struct ConnectionAddresses {
   bool full_rights = false;  // It needs no user, like a session of the embedding program.
   bool twin = false;         // It came in through the peer port of a cluster.
   bool plain_port = false;   // It came in through `cluster-plain-port`.
+  bool movable = false;      // The SpareThread decides which thread serves it.
 
   bool IsLocal() const {
     return unix_socket || peer.starts_with("127.") || peer.starts_with("[::1]");
@@ -61,6 +62,7 @@ class Connection final : public commands::ClientConnection,
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
+  void SetOwner(ConnectionSet& owner);
   commands::Session& session() { return session_; }
   ConnectionInput& input() { return input_; }
   ConnectionOutput& output() { return output_; }
@@ -167,7 +169,7 @@ class Connection final : public commands::ClientConnection,
   uint64_t counted_bytes_ = 0;
   uint64_t counted_shared_ = 0;
 
-  ConnectionSet& owner_;
+  ConnectionSet* owner_;
   const int fd_;
   const ConnectionAddresses addresses_;
   ForwardingState forwarding_;

@@ -37,7 +37,19 @@ Connection& ConnectionSet::Add(int fd, ConnectionAddresses addresses,
   // A twin's client may have sent CLIENT NO-EVICT. The twin learns that with its first settings.
   if (owned->addresses().twin) session.shared.no_evict.store(true, std::memory_order_relaxed);
   store_.clients().Add(session, store_.clock().MonotonicMs());
-  const auto [place, is_new] = by_session_id_.emplace(session.id, std::move(owned));
+  return Attach(std::move(owned));
+}
+
+std::unique_ptr<Connection> ConnectionSet::Detach(Connection& connection) {
+  auto node = by_session_id_.extract(connection.session().id);
+  HF_CHECK(!node.empty());
+  return std::move(node.mapped());
+}
+
+Connection& ConnectionSet::Attach(std::unique_ptr<Connection> connection) {
+  connection->SetOwner(*this);
+  const uint64_t id = connection->session().id;
+  const auto [place, is_new] = by_session_id_.emplace(id, std::move(connection));
   HF_CHECK(is_new);
   return *place->second;
 }

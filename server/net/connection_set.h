@@ -42,6 +42,9 @@ class ConnectionSet {
                   std::unique_ptr<TunnelSocket> tunnel_socket = nullptr);
   // Unregisters and destroys the connection, which closes its socket.
   void Erase(Connection& connection);
+  // These move a connection between threads. Its session stays registered meanwhile.
+  std::unique_ptr<Connection> Detach(Connection& connection);
+  Connection& Attach(std::unique_ptr<Connection> connection);
   // These return null if there is no such connection.
   Connection* Find(uint64_t session_id);
   Connection* Any();

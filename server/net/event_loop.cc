@@ -104,6 +104,11 @@ EventLoop::EventLoop(Store& store, ClientMemory& client_memory, asio::io_context
   ArmCronTimer();
 }
 
+void EventLoop::UseSpareThread(SpareThread& spare, size_t thread) {
+  mover_ =
+      std::make_unique<ConnectionMover>(spare, thread, store_.clients(), connections_, poller_);
+}
+
 void EventLoop::Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel) {
   Connection& connection = connections_.Add(fd, std::move(addresses), std::move(channel));
   if (drain_deadline_ || !poller_.Add(connection)) Close(connection);
@@ -159,7 +164,8 @@ void EventLoop::Close(Connection& connection) {
   parked_.Forget(connection);
   handshakes_.Forget(connection);
   if (connection.reads_on) HF_CHECK(std::erase(unread_, &connection) == 1);
-  std::atomic<size_t>& count = counts_.Of(connection.addresses());
+  ConnectionCounts& counts = connection.addresses().movable ? mover_->spare().counts() : counts_;
+  std::atomic<size_t>& count = counts.Of(connection.addresses());
   connections_.Erase(connection);
   HF_CHECK(count.fetch_sub(1, std::memory_order_relaxed) > 0);
 }
@@ -167,6 +173,7 @@ void EventLoop::Close(Connection& connection) {
 void EventLoop::Drain(std::chrono::steady_clock::time_point deadline) {
   HF_CHECK(!drain_deadline_);
   drain_deadline_ = deadline;
+  if (mover_ != nullptr) mover_->StopReceiving();
   for (Connection* connection : connections_.All()) {
     connection->gets_handover_notice =
         connections_.SharingHost() != nullptr && !connection->closing;
@@ -191,6 +198,7 @@ void EventLoop::StopWhenDrained() {
 }
 
 std::vector<int> EventLoop::CloseAll() {
+  if (mover_ != nullptr) mover_->StopReceiving();
   connections_.TakeTouched([](const Connection&) {});
   while (Connection* connection = connections_.Any()) {
     if (connection->session().asked_to_stop && !drain_deadline_ && !connection->InTunnel())
@@ -254,6 +262,7 @@ void EventLoop::Cron() {
   connections_.EvictIfOverLimit();
   AnswerTouched();
   ChargeBudget();
+  if (mover_ != nullptr) mover_->Rebalance();
   executor_.CountBytes(store_.core().pubsub().TakeGrowth());
   ArmRetryTimer();
 }
@@ -334,6 +343,7 @@ bool EventLoop::Turn() {
   std::array<epoll_event, kEventsPerTurn> events;
   const int ready = TakeEvents(events.data());
   if (ready <= 0 && !HasWork()) return false;
+  const auto started = std::chrono::steady_clock::now();
   answered_in_turn_ = 0;
   executor_.BeginTurn();
   runner_.BeginTurn();
@@ -353,6 +363,11 @@ bool EventLoop::Turn() {
   if (parked_.AnyResumed()) [[unlikely]]
     runner_.GatherResumed();
   runner_.RunBatch();
+  // Scripts run one at a time, so another thread would not help them.
+  if (mover_ != nullptr && !executor_.script_lock().held()) {
+    mover_->NoteWork(ready, std::chrono::steady_clock::now() - started,
+                     std::chrono::nanoseconds(executor_.InlineReadNs()));
+  }
   return true;
 }
 
@@ -418,6 +433,10 @@ void EventLoop::OnLetter(const mail::Letter& letter) {
   if (letter.kind == Kind::kLogProgress) return log_waiters_.ReleaseAll();
   if (letter.kind == Kind::kRetry) return parked_.ResumeDue();
   Connection* connection = connections_.Find(letter.session);
+  if (connection == nullptr && mover_ != nullptr) {
+    mover_->Receive();
+    connection = connections_.Find(letter.session);
+  }
   if (connection == nullptr) return;  // It was closed after the letter was sent.
   commands::Session& session = connection->session();
   switch (letter.kind) {

@@ -29,6 +29,7 @@
 #include "server/net/client_memory.h"
 #include "server/net/connection.h"
 #include "server/net/connection_counts.h"
+#include "server/net/connection_mover.h"
 #include "server/net/connection_set.h"
 #include "server/net/forward/dial_queue.h"
 #include "server/net/forward/forwarder.h"
@@ -59,6 +60,8 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
+  // This may be called once, before the context runs. `thread` is the number of this thread.
+  void UseSpareThread(SpareThread& spare, size_t thread);
   // The I/O thread must call this after each handler of the context.
   void RunBlockingWork();
   void Open(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel);
@@ -129,6 +132,7 @@ class EventLoop {
   StandbyThread standby_;
   InlineSyncer syncer_;
   QueuedScripts scripts_;
+  std::unique_ptr<ConnectionMover> mover_;  // It is null if connections never move.
   BusyPoll busy_poll_;
   ShardSubscriptions shard_subscriptions_;
   size_t answered_in_turn_ = 0;  // It counts the connections whose output did not wait for the log.

@@ -48,6 +48,7 @@ void IoThread::Run() {
   NameThisThread("io");
   loop_ = std::make_unique<EventLoop>(store_, client_memory_, context_, poller_, mailbox_, counts_,
                                       host_, peer_tls_, *twin_outcomes_);
+  if (spare_ != nullptr) loop_->UseSpareThread(*spare_, number_);
   while (context_.run_one() != 0) loop_->RunBlockingWork();
   shutdown_sockets_ = loop_->CloseAll();
   loop_.reset();
@@ -61,7 +62,8 @@ void IoThread::Drain(std::chrono::steady_clock::time_point deadline) {
 
 void IoThread::Adopt(int fd, ConnectionAddresses addresses, std::unique_ptr<tls::Channel> channel) {
   HF_CHECK(fd >= 0);
-  counts_.Of(addresses).fetch_add(1, std::memory_order_relaxed);
+  ConnectionCounts& counts = addresses.movable ? spare_->counts() : counts_;
+  counts.Of(addresses).fetch_add(1, std::memory_order_relaxed);
   asio::post(context_, [this, socket = SocketInTransit(fd), addresses = std::move(addresses),
                         channel = std::move(channel)]() mutable {
     loop_->Open(socket.Take(), std::move(addresses), std::move(channel));

@@ -30,6 +30,7 @@ class Store;
 namespace holdfast::server {
 
 class EventLoop;
+class SpareThread;
 
 class IoThread {
  public:
@@ -42,6 +43,11 @@ class IoThread {
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
 
+  // This may be called before Run. `number` is that of this thread.
+  void UseSpareThread(SpareThread& spare, size_t number) {
+    spare_ = &spare;
+    number_ = number;
+  }
   // Makes the calling thread the I/O thread until Stop is called. It may be called once.
   void Run();
   // This may be called once Run has returned. The caller must close the sockets.
@@ -57,6 +63,7 @@ class IoThread {
              std::unique_ptr<tls::Channel> channel = nullptr);
   void AdoptTunnel(int fd, std::string peer_address, std::shared_ptr<const tls::Context> tls);
   // The counts include adopted sockets that the thread has not seen yet. Twins are not clients.
+  ConnectionCounts& counts() { return counts_; }
   size_t clients() const { return counts_.clients.load(std::memory_order_relaxed); }
   size_t connections() const { return clients() + counts_.twins.load(std::memory_order_relaxed); }
   size_t tunnels() const { return counts_.tunnels.load(std::memory_order_relaxed); }
@@ -71,6 +78,8 @@ class IoThread {
   const std::shared_ptr<ThreadMailbox> mailbox_;
   Poller poller_;
   ConnectionCounts counts_;
+  SpareThread* spare_ = nullptr;
+  size_t number_ = 0;
   std::unique_ptr<EventLoop> loop_;
   // The sockets of clients that sent SHUTDOWN. They are closed last, so that whatever follows
   // `redis-cli shutdown` finds the port and the data directory free.

@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <span>
 #include <string>
 #include <utility>
 
@@ -21,6 +20,7 @@
 #include "server/net/forward/leader_probe.h"
 #include "server/net/peer/peer_stream.h"
 #include "server/net/protected_mode.h"
+#include "server/net/spare_thread.h"
 
 namespace holdfast::server {
 namespace {
@@ -54,6 +54,12 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
   for (size_t i = 0; i < options_.io_threads; ++i)
     threads_.push_back(std::make_unique<IoThread>(store, client_memory_, options_.host,
                                                   options_.peer_tls, twin_outcomes_));
+  // In a cluster, connections cannot move, because their links to the leader belong to a thread.
+  const bool uses_all_cores = threads_.size() >= std::max(std::thread::hardware_concurrency(), 2U);
+  if (uses_all_cores && config.Integer("io-threads") == 0 && !options_.peer_tls) {
+    spare_ = std::make_unique<SpareThread>(threads_.size(), threads_.back()->counts());
+    for (size_t i = 0; i < threads_.size(); ++i) threads_[i]->UseSpareThread(*spare_, i);
+  }
   if (options_.on_forwarding_problem) {
     leader_probe_ = std::make_unique<LeaderProbe>(threads_[0]->context(), store, options_.peer_tls,
                                                   *twin_outcomes_, options_.on_forwarding_problem);
@@ -278,10 +284,10 @@ bool Server::HasMaxClients() const {
   return connections >= static_cast<size_t>(config_.Integer("maxclients"));
 }
 
-// The first thread is never excluded.
-IoThread& Server::LeastLoaded(size_t excluded_threads) {
-  const size_t count = std::max<size_t>(threads_.size() - excluded_threads, 1);
-  return **std::ranges::min_element(std::span(threads_).first(count), {}, &IoThread::connections);
+IoThread& Server::LeastLoaded() {
+  return **std::min_element(threads_.begin(), threads_.end(), [](const auto& a, const auto& b) {
+    return a->connections() < b->connections();
+  });
 }
 
 bool Server::RefusedAtTheDoor(int fd, const ConnectionAddresses& addresses) {
@@ -313,10 +319,10 @@ void Server::Accept(int fd, ConnectionAddresses addresses) {
     ::close(fd);
     return;
   }
-  // By default each core has a thread. A local client needs a core too, and a thread that shared
-  // one with it would make all its connections wait for whole time slices.
-  const bool leaves_core = addresses.IsLocal() && config_.Integer("io-threads") == 0;
-  LeastLoaded(leaves_core ? 1 : 0).Adopt(fd, std::move(addresses), std::move(channel));
+  IoThread* thread = &LeastLoaded();
+  addresses.movable = spare_ != nullptr && addresses.IsLocal() && thread == threads_.back().get();
+  if (addresses.movable) thread = threads_[spare_->ThreadFor(fd)].get();
+  thread->Adopt(fd, std::move(addresses), std::move(channel));
 }
 
 }  // namespace holdfast::server

@@ -30,6 +30,7 @@
 namespace holdfast::server {
 
 class LeaderProbe;
+class SpareThread;
 
 // What the owner of the process decides for a server.
 struct ServerOptions {
@@ -110,7 +111,7 @@ class Server {
   Status ListenAgain(std::string_view refusal);
   void Accept(int fd, ConnectionAddresses addresses);
   bool RefusedAtTheDoor(int fd, const ConnectionAddresses& addresses);
-  IoThread& LeastLoaded(size_t excluded_threads = 0);
+  IoThread& LeastLoaded();
   TcpAddresses Addresses() const;
   Status ListenOnConfiguredAddresses();
 
@@ -122,6 +123,7 @@ class Server {
   ClientMemory client_memory_;
   const std::shared_ptr<TwinOutcomes> twin_outcomes_ = std::make_shared<TwinOutcomes>();
   std::vector<std::unique_ptr<IoThread>> threads_;
+  std::unique_ptr<SpareThread> spare_;  // It is null if all threads always serve local clients.
   std::unique_ptr<LeaderProbe> leader_probe_;  // It exists only in a cluster.
   std::unique_ptr<TlsDoor> tls_;
   std::unique_ptr<Listener> listener_;

@@ -4,9 +4,10 @@
 import itertools
 import sys
 
-from damaged_tier_test import KEYS, Store, wipe, with_two_runs
+from damaged_tier_test import DAMAGED, KEYS, Store, wipe, with_two_runs
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.server_clock import let_run
 
 NAMES = ("missing:%d" % number for number in itertools.count())
 
@@ -15,7 +16,8 @@ def look_up_missing_keys(store):
     """Returns the share of the lookups that reached the cold tier."""
     before = store.figure("cold_reads")
     replies = store.run([["EXISTS", *itertools.islice(NAMES, 100)] for _ in range(30)])
-    expect("the keys are missing", set(replies) == {0})
+    expect("the keys are missing",
+           all(reply == 0 or str(reply).startswith(DAMAGED) for reply in replies))
     return (store.figure("cold_reads") - before) / 3000
 
 
@@ -48,7 +50,7 @@ def case_evictions_during_the_builds(binary, folder):
         store.set_strings(range(10_000))
 
         def writes_until_filters_answer():
-            store.set_strings(range(len(store.reads), len(store.reads) + 200))
+            store.set_strings(store.random.sample(range(30_000), 200))
             return look_up_missing_keys(store) < 0.1
         eventually("filters answer the lookups", writes_until_filters_answer, PATIENCE_S)
         expect("all keys can be read", not store.damaged_keys())
@@ -60,7 +62,14 @@ def case_damaged_keys_do_not_appear_missing(binary, folder):
         await_filters(store)
         wipe(table)
         expect("keys stay damaged", store.must("DAMAGE", "SCRUB") > 0)
-        expect("they answer with the error", store.damaged_keys())
+        damaged = store.damaged_keys()
+        expect("they answer with the error", damaged)
+        store.restart()
+        for _ in range(8):
+            look_up_missing_keys(store)
+        let_run(store.server, 2)
+        expect("no filters are built", look_up_missing_keys(store) > 0.5)
+        expect("the same keys are damaged", store.damaged_keys() == damaged)
 
 
 if __name__ == "__main__":

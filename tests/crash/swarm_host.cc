@@ -363,6 +363,7 @@ CommandLine ParseCommandLine(std::span<char*> words) {
       line.port = std::stoi(value);
     } else if (flag == "--io-threads") {
       line.threads = std::stoi(value);
+      if (line.threads == 0) line.threads = 3;  // A listener needs an explicit number.
     } else {
       line.settings.push_back(words[i] + 2);
       line.settings.push_back(value);

@@ -70,7 +70,7 @@ TUNING = {
 
 # CONFIG SET cannot change these.
 AT_START = {
-    "io-threads": (1, 2, 3, 4),
+    "io-threads": (1, 2, 0, 4),
     "cold-compression": ("zstd", "lz4"),
     "cold-read-threads": (0, 0, 1, 4),
     "aof-ring-size": (0, 0, 0, 256 << 10),

@@ -130,7 +130,7 @@ def spill_everything(round_):
 
 
 def _look_up_missing_keys(server):
-    """So many misses make the shards build their filters of cold keys during the next rounds."""
+    """These misses make the shards build their filters of cold keys during the next rounds."""
     for first in range(0, 20_000, 200):
         reply = server.command("EXISTS", *("missing:%d" % n for n in range(first, first + 200)))
         if accepted("EXISTS", reply, "is damaged") and reply != 0:

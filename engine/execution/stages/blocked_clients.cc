@@ -103,6 +103,7 @@ bool BlockedClients::Resume(Session& session, KeyAccess& access, LockedShards& l
   if (!ready) ScheduleTimedRetry(thread_, *waiter, args, access);
   if (!ready || !waiter->Claim()) return false;
   session.deferred.reset();
+  waiter->Abandon();  // A writer may still wake it when the connection has closed or moved.
   Remove(session, *waiter, locks);
   // The waiters behind this one were held back for it.
   if (Consumes(*waiter)) thread_.notifier.AddReadyKeys(waiter->awaited());

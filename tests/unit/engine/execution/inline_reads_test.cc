@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/execution/request_pipeline.h"
+#include "engine/execution/stages/deferred_command.h"
 #include "engine/keyspace/shard_residency.h"
 #include "tests/unit/engine/cold_store_fixture.h"
 #include "tests/unit/engine/parking_client.h"
@@ -125,6 +126,20 @@ TEST_F(InlineReadsTest, AMissingKeyDoesNotHideAColdKeyOfAnotherDatabase) {
   EXPECT_EQ(store_.Run("GET {a}other"), "5");
   store_.Run("SWAPDB 0 1");
   EXPECT_EQ(client_.Try("GET {a}other"), "nil");
+}
+
+// The writer cannot serve the waiter, whose destination is cold, and may wake it at any later time.
+TEST_F(InlineReadsTest, AWaiterThatReadsItsOwnKeyForgetsItsConnection) {
+  constexpr std::string_view kMove = "BLMOVE from to LEFT LEFT 0";
+  store_.Run("RPUSH to old");
+  ASSERT_EQ(client_.Try(kMove), std::nullopt);
+  const auto waiter = client_.session.deferred;
+  store_.EvictAll();
+  tier().Cache("to");
+  store_.Run("RPUSH from new");
+  ASSERT_TRUE(waiter->MustTry());
+  EXPECT_EQ(RunWithoutPool(kMove), "new");
+  EXPECT_TRUE(waiter->abandoned());
 }
 
 TEST_F(InlineReadsTest, OnlyTheKeysThatMissGoToThePool) {

@@ -54,6 +54,7 @@ class LoadedServer:
     def __init__(self, name: str, load: Load, options: argparse.Namespace,
                  stack: contextlib.ExitStack) -> None:
         self.load, self.options = load, options
+        self.may_lack_memory = load.evicts and name == "redis"  # Redis 8 refuses a few writes.
         flags = ["--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru"] if load.evicts else []
         if name in PEERS:
             flags += ["--appendonly", "yes"]
@@ -135,6 +136,8 @@ class LoadedServer:
         eventually("the child processes end", lambda: not descendants(self.server.pid), PATIENCE_S)
         sample["cpu"] = 1e6 * (self.cpu_seconds() - before) / sample["requests"]
         errors = self.client.must("INFO", "errorstats")
+        if self.may_lack_memory:
+            errors = errors.replace(b"errorstat_OOM", b"")
         expect(f"{self.server.binary} replied with errors: {errors}", b"errorstat_" not in errors)
         os.kill(self.server.pid, signal.SIGSTOP)
         return sample

@@ -62,6 +62,8 @@ class Connection final : public commands::ClientConnection,
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
+  // A move between threads also changes the session's mailbox, so the callers of Close and Push
+  // must hold the lock of Clients.
   void SetOwner(ConnectionSet& owner);
   commands::Session& session() { return session_; }
   ConnectionInput& input() { return input_; }

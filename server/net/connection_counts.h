@@ -1,5 +1,5 @@
 // The number of connections of one I/O thread, including sockets that it has not seen yet. The
-// IoThread owns it, and any thread may use it.
+// IoThread owns it, and any thread may use it. Movable connections count for the SpareThread.
 #pragma once
 
 #include <atomic>

@@ -32,8 +32,8 @@ ConnectionMover::ConnectionMover(SpareThread& spare, size_t thread, commands::Cl
 }
 
 // Cheap commands take up to three quarters of a busy thread, and sending their replies takes the
-// rest. Cold reads hold no lock, so they profit from another thread sooner. One slow command is not
-// a load.
+// rest. Cold reads hold no lock, so they benefit from another thread sooner. A single slow
+// command does not benefit at all.
 bool ConnectionMover::LoadWasHeavy() {
   constexpr int kMinSockets = 8;
   const Steady::time_point now = Steady::now();

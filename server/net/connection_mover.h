@@ -22,7 +22,7 @@ class ConnectionMover {
                   ConnectionSet& connections, Poller& poller);
 
   SpareThread& spare() { return spare_; }
-  // The loop took the time `executing` for the requests of so many sockets, without sending the
+  // The loop took the time `executing` for the requests of this many sockets, without sending the
   // replies or running queued scripts. That time includes `reading` cold keys.
   void NoteWork(int sockets, Steady::duration executing, Steady::duration reading) {
     sockets_ += sockets;
@@ -31,7 +31,7 @@ class ConnectionMover {
   }
   // The loop calls this several times a second, while no requests are running.
   void Rebalance();
-  // The loop calls this before it discards a letter for an unknown session.
+  // The loop calls this before it discards a message for an unknown session.
   void Receive();
   // This must precede the closing of all connections.
   void StopReceiving();

@@ -55,8 +55,9 @@ Server::Server(Store& store, config::Config& config, Logger& logger, ServerOptio
     threads_.push_back(std::make_unique<IoThread>(store, client_memory_, options_.host,
                                                   options_.peer_tls, twin_outcomes_));
   // In a cluster, connections cannot move, because their links to the leader belong to a thread.
+  const bool is_standalone = !options_.peer_tls && options_.host == nullptr;
   const bool uses_all_cores = threads_.size() >= std::max(std::thread::hardware_concurrency(), 2U);
-  if (uses_all_cores && config.Integer("io-threads") == 0 && !options_.peer_tls) {
+  if (is_standalone && uses_all_cores && config.Integer("io-threads") == 0) {
     spare_ = std::make_unique<SpareThread>(threads_.size(), threads_.back()->counts());
     for (size_t i = 0; i < threads_.size(); ++i) threads_[i]->UseSpareThread(*spare_, i);
   }

@@ -4,7 +4,7 @@
 
 namespace holdfast::server {
 
-// The threads are less busy once they share the load, so the decision must outlast its cause.
+// The threads are less busy once they share the load, which must not send the connections back.
 void SpareThread::NoteHeavyLoad() {
   constexpr std::chrono::seconds kNeededFor{10};
   needed_until_.store(Steady::now() + kNeededFor);

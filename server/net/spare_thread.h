@@ -38,7 +38,7 @@ class SpareThread {
 
   // A thread receives connections only while its mailbox is not null.
   void SetMailbox(size_t thread, std::shared_ptr<mail::Mailbox> mailbox) HF_EXCLUDES(mutex_);
-  // If the thread receives connections, it gets the result of `detach` and a letter for no session.
+  // If the thread receives connections, this gives it the result of `detach` and wakes it.
   // The caller holds the lock of Clients, under which other threads read a session's mailbox.
   void Send(size_t thread, const std::function<std::unique_ptr<Connection>()>& detach)
       HF_EXCLUDES(mutex_);

@@ -54,7 +54,7 @@ def await_light_load(server, clients):
 
 def load_heavily(server, clients):
     def uses_all_threads():
-        for _ in range(4):
+        for _ in range(25):
             for client in clients:
                 client.send(encode("DEBUG", "SLEEP", "0.005") + encode("INCR", "count"))
             for client in clients:
@@ -105,6 +105,8 @@ def case_others_reach_a_moved_connection(binary, folder):
             load_heavily(server, clients)
             for client in clients:
                 client.send(encode("BLPOP", "list", 0) + encode("SUBSCRIBE", "channel"))
+            blocked = b"blocked_clients:%d\r" % len(clients)
+            eventually("all are blocked", lambda: blocked in other.must("INFO"), PATIENCE_S)
             other.must("RPUSH", "list", *["item"] * len(clients))
             for client in clients:
                 expect("it gets an item", parse(client.read_reply()) == [b"list", b"item"])

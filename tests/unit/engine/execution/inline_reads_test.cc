@@ -139,7 +139,9 @@ TEST_F(InlineReadsTest, AWaiterThatReadsItsOwnKeyForgetsItsConnection) {
   store_.Run("RPUSH from new");
   ASSERT_TRUE(waiter->MustTry());
   EXPECT_EQ(RunWithoutPool(kMove), "new");
-  EXPECT_TRUE(waiter->abandoned());
+  const int wakeups = client_.told.times();
+  waiter->Wake();
+  EXPECT_EQ(client_.told.times(), wakeups);
 }
 
 TEST_F(InlineReadsTest, OnlyTheKeysThatMissGoToThePool) {

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -49,14 +50,15 @@ int fsync(int fd) { return Sync("fsync", fd); }
 
 int fdatasync(int fd) { return Sync("fdatasync", fd); }
 
+// This and `write` make their system calls directly. TSan ignores RocksDB's calls, so it would see
+// these uses of a descriptor but not its closing, and report a race when the number is reused.
 ssize_t pread(int fd, void* buffer, size_t bytes, off_t offset) {
   WaitWhile("silent");
   if (HasFault("unreadable")) {
     errno = EIO;
     return -1;
   }
-  const struct iovec vector = {buffer, bytes};
-  return preadv(fd, &vector, 1, offset);
+  return syscall(SYS_pread64, fd, buffer, bytes, offset);
 }
 
 // The server calls this to read from the page cache alone, which has nothing during a fault.
@@ -82,8 +84,7 @@ ssize_t write(int fd, const void* buffer, size_t bytes) {
     errno = ENOSPC;
     return -1;
   }
-  const struct iovec vector = {(void*)buffer, bytes};
-  return writev(fd, &vector, 1);
+  return syscall(SYS_write, fd, buffer, bytes);
 }
 
 ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {

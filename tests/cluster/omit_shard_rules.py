@@ -24,8 +24,8 @@ UNITS = [
     ["tests/cluster/shard_simulation/*.cc"],
     ["engine/config/config.cc", "engine/config/config_table.cc", "engine/config/conf_line.cc",
      "engine/config/plain_text.cc", "engine/support/glob.cc", "engine/support/quoted.cc"],
-    ["engine/config/list_rules.cc"],
-    ["engine/config/value_text.cc"],
+    ["engine/config/list_rules.cc", "engine/support/parse_text.cc"],
+    ["engine/config/value_text.cc", "engine/config/storage_rules.cc"],
 ]
 SWITCH = """#include <cstdlib>
 inline bool IsPlanted(int mistake) {
@@ -59,6 +59,8 @@ MISTAKES = [
             "bytes > room_bytes - chosen_bytes", "false"),
     Mistake("M3", "A full target receives empty shards", "move_scheduler.cc",
             "target.room_bytes < kLeastTargetRoomBytes", "false"),
+    Mistake("M3", "A report from before the plan counts", "move_scheduler.cc",
+            "required_versions_.at(group)", "0"),
     Mistake("M3", "A hold is ignored", "move_scheduler.cc", "now_ms < held_until_ms_", "false"),
     Mistake("M3", "A failed move is repeated without its pause", "move_scheduler.cc",
             "now_ms < setbacks->second.retry_ms", "false"),

@@ -26,13 +26,6 @@ void EraseMove(commands::SlotMap& map, uint64_t id) {
   HF_CHECK(erased == 1);
 }
 
-// An older report lacks the shards that have just arrived, and so shows too much room.
-bool ReportsAllShards(const commands::SlotMap& map, const commands::GroupReport& report) {
-  return std::ranges::none_of(map.owners, [&report](const commands::ShardOwner& owner) {
-    return owner.group == report.name && owner.since > report.map_version;
-  });
-}
-
 }  // namespace
 
 int64_t MoveScheduler::SealLimitMs(const commands::SlotMove& move) const {
@@ -41,7 +34,24 @@ int64_t MoveScheduler::SealLimitMs(const commands::SlotMove& move) const {
   return kFirstSealLimitMs << std::min(misses, kMostDoublings);
 }
 
+// A group measures itself again for each version of the map. An older report lacks the shards that
+// have just arrived, or the writes just before the plan, and so shows too much room.
+void MoveScheduler::RequireNewReports(const commands::SlotMap& map) {
+  for (size_t shard = 0; shard < commands::kMapShards; ++shard) {
+    const commands::ShardOwner& owner = map.owners[shard];
+    if (owner == seen_owners_[shard]) continue;
+    seen_owners_[shard] = owner;
+    required_versions_[owner.group] = required_versions_[owner.wanted] = map.version;
+  }
+}
+
+bool MoveScheduler::CanBeginMove(const commands::SlotMap& map, const std::string& group) const {
+  return map.MoveOf(group) == nullptr &&
+         groups_.LastPoll(group).group.map_version >= required_versions_.at(group);
+}
+
 int64_t MoveScheduler::Step(const commands::SlotMap& map) {
+  RequireNewReports(map);
   const int64_t now_ms = term_.NowMs();
   int64_t due_ms = now_ms + kIdlePollMs;
   std::erase_if(sealed_ms_, [&map](const auto& entry) { return !map.FindMove(entry.first); });
@@ -62,10 +72,7 @@ int64_t MoveScheduler::Step(const commands::SlotMap& map) {
     due_ms = std::min(due_ms, end_ms);
   }
   for (const ShardRoute& route : FindRoutes(map)) {
-    const bool is_busy = map.MoveOf(route.source) != nullptr || map.MoveOf(route.target) != nullptr;
-    if (is_busy || !ReportsAllShards(map, groups_.LastPoll(route.source).group) ||
-        !ReportsAllShards(map, groups_.LastPoll(route.target).group))
-      continue;
+    if (!CanBeginMove(map, route.source) || !CanBeginMove(map, route.target)) continue;
     if (FindObstacle(route).empty()) return Begin(map, route) ? now_ms : due_ms;
   }
   return due_ms;

@@ -2,6 +2,7 @@
 // RootLeader owns it, and calls it under its mutex. A decision that fails is made again later.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -44,6 +45,8 @@ class MoveScheduler {
     std::string reason;
   };
 
+  void RequireNewReports(const commands::SlotMap& map);
+  bool CanBeginMove(const commands::SlotMap& map, const std::string& group) const;
   // Returns an empty text if a move on this route can begin, once both groups are free.
   std::string FindObstacle(const ShardRoute& route) const;
   commands::ShardSet ChooseShards(const ShardRoute& route) const;
@@ -55,6 +58,9 @@ class MoveScheduler {
   LeaderTerm& term_;
   const GroupTracker& groups_;
   int64_t held_until_ms_ = 0;
+  std::array<commands::ShardOwner, commands::kMapShards> seen_owners_;
+  // Each group must report with this version of the map before its next move.
+  std::map<std::string, uint64_t> required_versions_;
   std::map<uint64_t, int64_t> sealed_ms_;  // The keys are the IDs of moves.
   std::map<GroupPair, Setbacks> setbacks_;
   // After a cancellation both groups stay without a move for a while, so that a flush can run.

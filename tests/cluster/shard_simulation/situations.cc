@@ -147,6 +147,17 @@ void MovesSayWhyTheyWait(World& world) {
   AwaitSettled(world);
 }
 
+void WritesJustBeforeAPlanCount(World& world) {
+  world.groups[2].room_bytes = 100 << 10;
+  world.RunFor(1000);
+  world.conditions.reported_shard_bytes = 200 << 10;
+  MoveLastShard(world);
+  world.RunFor(4000);
+  ExpectReply(world, {"settled"}, true, "room for only 100.0 KB");
+  world.groups[2].room_bytes = 300 << 10;
+  AwaitSettled(world);
+}
+
 void TheRateIsHonouredAndThePauseIsShort(World& world) {
   MakeCopiesSlow(world);
   MoveLastShard(world);
@@ -349,11 +360,11 @@ std::string RunSituations() {
   int number = 0;
   for (const auto situation :
        {WrongRequestsChangeNothing, GroupsGrowAndShrink, MovesSayWhyTheyWait,
-        TheRateIsHonouredAndThePauseIsShort, WritersAreSlowed, AnOverloadedMoveFinishes,
-        ASlowSealIsCancelled, ALateReportIsIgnored, AFlushAndASilentGroupEndAMove,
-        ANewLeaderEndsAMove, TheLogKeepsItsOrder, ReadyWaitsForTheCommit, AReplacementCancelsMoves,
-        AGroupLosesAShard, TheRootLosesAShard, ARecoveredRootDistrustsItsOwnTail,
-        TheOldRootsReplyIsDiscarded}) {
+        WritesJustBeforeAPlanCount, TheRateIsHonouredAndThePauseIsShort, WritersAreSlowed,
+        AnOverloadedMoveFinishes, ASlowSealIsCancelled, ALateReportIsIgnored,
+        AFlushAndASilentGroupEndAMove, ANewLeaderEndsAMove, TheLogKeepsItsOrder,
+        ReadyWaitsForTheCommit, AReplacementCancelsMoves, AGroupLosesAShard, TheRootLosesAShard,
+        ARecoveredRootDistrustsItsOwnTail, TheOldRootsReplyIsDiscarded}) {
     Counts counts;
     World world(1, 3, 2, /*are_listed=*/false, counts);
     const auto is_listed = [](const Group& group) { return group.state().placement->is_listed(); };

@@ -250,6 +250,12 @@ def case_max_disk(binary, folder):
             expect("no key is deleted", store.field("evicted_keys") == 0)
 
 
+def history_after_writes(store):
+    store.write("key", 1000)
+    store.save_by_itself()
+    return store.field("history_bytes")
+
+
 def case_small_volume(binary, folder):
     for flags in MODES:
         try:
@@ -259,10 +265,10 @@ def case_small_volume(binary, folder):
             return
         neighbour = Neighbour(volume)
         with contextlib.closing(volume), Store(binary, folder, *flags, data=volume.path) as store:
-            for _ in range(10):
-                store.write("key", 1000)
-                store.save_by_itself()
-                expect("it takes up to a tenth", 0 < store.field("history_bytes") < 6.4 * MEGABYTE)
+            # After a compaction, the old checkpoints share no tables and may all be too large.
+            sizes = [history_after_writes(store) for _ in range(10)]
+            expect("it takes up to a tenth: %s" % sizes, 2 * MEGABYTE < max(sizes) < 6.4 * MEGABYTE)
+            eventually("there is a history", lambda: history_after_writes(store), PATIENCE_S)
             for restarts in (False, True):
                 oldest = min(store.files("*.incr.aof"), key=lambda path: int(path.split(".")[-3]))
                 if restarts:
@@ -273,8 +279,7 @@ def case_small_volume(binary, folder):
                 eventually("the history yields", lambda: not os.path.exists(oldest)
                            and store.field("history_bytes") < MEGABYTE / 2, PATIENCE_S)
                 neighbour.make_room()
-                eventually("it grows again", lambda: store.write("key", 1000)
-                           or store.save_by_itself() or store.field("history_bytes"), PATIENCE_S,
+                eventually("it grows again", lambda: history_after_writes(store), PATIENCE_S,
                            ignoring=(AssertionError,))
 
 

@@ -17,9 +17,10 @@ import itertools
 import random
 import sys
 
+from harness.checks import PATIENCE_S
 from harness.resp import encode
 from harness.server_process import (REDIS_SERVER, ServerProcess, add_server_argument, dropping,
-                                    is_redis, logged, memory_only, server_under_test)
+                                    is_redis, is_sanitized, logged, memory_only, server_under_test)
 
 POLICIES = ["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu",
             "volatile-random", "volatile-ttl"]
@@ -205,11 +206,11 @@ def settled(client):
 
 def restarted(server, label, state_of):
     """A clean stop and a start, which must not change the state. Returns the number of keys."""
-    with server.connect() as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         before = state_of(client)
     server.terminate()
     server.start()
-    with server.connect() as client:
+    with server.connect(timeout_s=PATIENCE_S) as client:
         after = state_of(client)
     if before != after:
         wrong("%s: %s before, %s after a restart" % (label, before, after))
@@ -228,7 +229,7 @@ def load(binary, policies, limit, slack):
             with ServerProcess(binary, flags + more) as server:
                 bounds.begin(server)
                 load_once(server, policy, batches, bounds)
-                bounds.judge(resident=not is_redis(binary))
+                bounds.judge(resident=not is_redis(binary) and not is_sanitized(binary))
                 line = "%s: at most %.1f%% used, grown by %.1f MB" % (
                     label, 100 * bounds.most_used / limit, bounds.most_resident / 2**20)
                 if "yes" in flags:
@@ -247,7 +248,8 @@ def spill(binary, limit, slack):
             "--maxmemory", limit, "--enable-debug-command", "yes", "--io-threads", "2"])) as server:
         bounds.begin(server)
         load_once(server, "spilling", batches_for(limit), bounds, ("tiering", "spilled_keys"))
-        bounds.judge(resident=True, working=64 << 20)  # compactions take what they need of any limit
+        # compactions take what they need of any limit
+        bounds.judge(resident=not is_sanitized(binary), working=64 << 20)
         print("spilling: at most %.1f%% used, grown by %.1f MB, %d keys"
               % (100 * bounds.most_used / limit, bounds.most_resident / 2**20,
                  restarted(server, "spilling", digest)), flush=True)

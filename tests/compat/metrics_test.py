@@ -26,8 +26,8 @@ from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.metrics_client import basic, differences, get, parse_metrics, read_info
 from harness.namespaces import NotPermitted, add_address, private_network
 from harness.resp import encode
-from harness.server_process import (REPOSITORY, ServerFailed, ServerProcess, free_port, logged,
-                                    memory_only)
+from harness.server_process import (REPOSITORY, ServerFailed, ServerProcess, free_port,
+                                    is_sanitized, logged, memory_only)
 
 ALERTS = os.path.join(REPOSITORY, "docs", "alerts.yml")
 
@@ -236,6 +236,9 @@ def case_remote_client(binary, folder):
 
 
 def case_few_files(binary, folder):
+    if is_sanitized(binary):
+        print("few_files is left out, because UBSan needs a pipe to check an object's type")
+        return
     with cache(binary, folder) as server:
         limit = resource.prlimit(server.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(server.pid, resource.RLIMIT_NOFILE, (3, limit[1]))

@@ -19,7 +19,7 @@ import tempfile
 from harness.cases import ONLY, run_campaign, run_cases
 from harness.checks import eventually, expect
 from harness.resp import ConnectionLost, encode
-from harness.server_process import REPOSITORY, ServerProcess
+from harness.server_process import REPOSITORY, ServerProcess, is_sanitized
 
 
 class Target:
@@ -163,10 +163,9 @@ SANITIZED_CASES = [case_failed_check, case_exception_in_a_command]
 def run(options):
     binary = options.server
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    sanitized = re.search(r"lib[at]san", subprocess.check_output(["ldd", binary], text=True))
     with tempfile.TemporaryDirectory(prefix="holdfast-crash-report-") as folder:
         target = Target(binary, os.path.realpath(folder))
-        return run_cases(SANITIZED_CASES if sanitized else CASES,
+        return run_cases(SANITIZED_CASES if is_sanitized(binary) else CASES,
                          lambda case, _: case(target), options.only)
 
 

@@ -60,6 +60,12 @@ def built(*path):
     return first_program(os.path.join(folder, *path) for folder in beside + build_folders())
 
 
+def is_sanitized(binary):
+    """Clang links a sanitizer statically, so the program's libraries do not tell."""
+    symbols = subprocess.check_output(["nm", "--dynamic", binary])
+    return b"__asan_init" in symbols or b"__tsan_init" in symbols
+
+
 def aof_check():
     """Path of our log checker: $AOF_CHECK, else the one built beside the server; None if absent."""
     return os.environ.get("AOF_CHECK") or built("tools", "aof-check")

@@ -5,6 +5,7 @@ The cases share one cluster of three nodes. Each begins with all nodes running a
 """
 
 import contextlib
+import re
 import socket
 import sys
 import tempfile
@@ -36,8 +37,11 @@ def receive(client):
 
 
 def wait_until_blocked(node, count):
-    wait_for("%d clients are blocked on %s" % (count, node),
-             lambda: fields(node.must("INFO", "clients"))["blocked_clients"] == count)
+    """A request of another group can count as blocked for a moment, so it is left out."""
+    def are_blocked():
+        listed = re.findall(rb" flags=\w*b.* cmd=(?!cluster)", node.must("CLIENT", "LIST"))
+        return len(listed) == count == fields(node.must("INFO", "clients"))["blocked_clients"]
+    wait_for("%d clients are blocked on %s" % (count, node), are_blocked)
 
 
 def case_pipeline(_, leader, follower):

@@ -165,7 +165,6 @@ def show_nothing_uncommitted(cluster, subscribers):
     subscribers.synchronize()
     expect("the write is gone", leader.retry("EXISTS", "doomed", "queue") == 0)
     expect("no subscriber heard it", not any(map(subscribers.messages, cluster.nodes)))
-    cluster.expect_equal_digests()
 
 
 def keep_what_was_shown(cluster):
@@ -189,6 +188,8 @@ def case_05_what_was_shown_is_never_undone(stage):
         for _ in range(stage.size(1, 20)):
             load.advance(5)
             show_nothing_uncommitted(cluster, subscribers)
+            with load.paused():
+                cluster.expect_equal_digests()
             keep_what_was_shown(cluster)
     load.appends.verify(cluster.leader())
 

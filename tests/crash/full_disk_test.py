@@ -258,9 +258,11 @@ def own_data(case, _):
     """The store itself fills the disk: once that is deleted it makes room and goes on."""
     client = case.client()
     value, number = case.rng.randbytes(MEGABYTE // 2), 0
-    while number < 2000 and client.ask("SET", "key:%d" % number, value) == "OK":
+    while number < 2000 and (reply := client.ask("SET", "key:%d" % number, value)) == "OK":
         number += 1
-    client.expect(REFUSED, "SET", "more", value)
+    # A further write may succeed, because a snapshot or a compaction can still release space.
+    if not str(reply).startswith(REFUSED):
+        case.problems.append("the last write got %r instead of a refusal" % reply)
     client.expect("OK", "FLUSHALL")
     client.until("OK", "SET", "again", value)
     client = case.restart()

@@ -1,6 +1,7 @@
 """Clients that keep a cluster busy and remember what they were told."""
 
 import collections
+import contextlib
 import itertools
 import random
 import socket
@@ -57,15 +58,25 @@ class Workers:
     def __init__(self, count, step, rate):
         self._stopping = threading.Event()
         self._errors = []
+        self._locks = [threading.Lock() for _ in range(count)]
         self._threads = [threading.Thread(target=self._run, args=(step, number, count / rate),
                                           daemon=True) for number in range(count)]
 
     def _run(self, step, number, pause_s):
         try:
             while not self._stopping.wait(random.uniform(0, 2 * pause_s)):
-                step(number)
+                with self._locks[number]:
+                    step(number)
         except Exception as error:
             self._errors.append(error)
+
+    @contextlib.contextmanager
+    def paused(self):
+        """No step runs during the `with` block."""
+        with contextlib.ExitStack() as stack:
+            for lock in self._locks:
+                stack.enter_context(lock)
+            yield
 
     def check(self):
         if self._errors:

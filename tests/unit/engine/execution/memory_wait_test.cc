@@ -100,10 +100,20 @@ TEST_F(MemoryWaitTest, WritesThatAddNothingToAChangedKeyDoNotWait) {
 TEST_F(MemoryWaitTest, OverwritesLeaveAPartOfTheAllowanceToResidentKeys) {
   eviction::MemoryBudget& budget = db_->store().keyspace().budget();
   // This leaves the memory above the mark at which writers wait, but within the leeway.
-  const auto excess = static_cast<int64_t>(budget.used() - budget.limit() - budget.Leeway() / 2);
-  budget.Add(-excess);
+  int64_t excess = 0;
+  const auto hide_excess = [&] {
+    const auto more = static_cast<int64_t>(budget.used() - budget.limit() - budget.Leeway() / 2);
+    budget.Add(-more);
+    excess += more;
+  };
+  hide_excess();
   ASSERT_LT(Passing("SET {{one-shard}}:{} v"), 200);
-  const int passed = Passing("HSET hash {} v");
+  int passed = Passing("HSET hash {} v");
+  // The tier's own memory grows with the first spills, and a background thread counts it.
+  while (budget.BeyondLeeway()) {
+    hide_excess();
+    passed += Passing("HSET hash {} v");
+  }
   EXPECT_GT(passed, 20);
   EXPECT_LT(passed, 60);
   budget.Add(excess);

@@ -6,6 +6,7 @@
 #include <lua5.1/lua.hpp>
 #include <span>
 #include <string>
+#include <thread>
 
 #include "engine/script/interpreter.h"
 #include "engine/script/strings.h"
@@ -98,16 +99,22 @@ TEST_F(PatternTest, AnswersAsLuaDoes) {
       "^"sv,     "$"sv,    "\0"sv,   "%z"sv,    "%x+"sv,    "%f"sv,    "%b"sv,     "%-"sv, "]"sv,
       "[^%s]"sv, "[%]]"sv, "[a-]"sv, "%U"sv,    "%p"sv,     "%c"sv,    "%L?"sv};
   constexpr std::string_view kReplacement[] = {"x"sv, "%0"sv, "%1"sv, "%2"sv, "%"sv, "%%"sv};
-  for (uint64_t seed = 0; seed < 30000; ++seed) {
-    Maker maker(seed);
-    const std::string text = maker.Join(kText, 12);
-    const std::string pattern = maker.Join(kPattern, 6);
-    const std::string replacement = maker.Join(kReplacement, 2);
-    const int start = maker.Start();
-    ASSERT_EQ(Ask("ours", text, pattern, replacement, start),
-              Ask("theirs", text, pattern, replacement, start))
-        << "seed " << seed << ", text '" << text << "', pattern '" << pattern << "'";
-  }
+  constexpr uint64_t kSeedsPerThread = 1000;
+  const auto compare = [&](uint64_t first) {
+    for (uint64_t seed = first; seed < first + kSeedsPerThread; ++seed) {
+      Maker maker(seed);
+      const std::string text = maker.Join(kText, 12);
+      const std::string pattern = maker.Join(kPattern, 6);
+      const std::string replacement = maker.Join(kReplacement, 2);
+      const int start = maker.Start();
+      ASSERT_EQ(Ask("ours", text, pattern, replacement, start),
+                Ask("theirs", text, pattern, replacement, start))
+          << "seed " << seed << ", text '" << text << "', pattern '" << pattern << "'";
+    }
+  };
+  // An error of Lua leaves a frame in TSan's copy of the stack, which slows the thread for good.
+  for (uint64_t first = 0; first < 30000 && !HasFailure(); first += kSeedsPerThread)
+    std::thread(compare, first).join();
 }
 
 // Lua's own recurses once for each of these.

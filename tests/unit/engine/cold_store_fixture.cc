@@ -27,7 +27,11 @@ TieredStore::TieredStore(bool with_tier, TestClock& clock, FileSystem* disk, Log
                             .in_memory = disk == nullptr});
   HF_CHECK(store.has_value());
   store_ = std::move(*store);
-  if (with_tier) tier_.Attach(store_->keyspace());
+  if (with_tier) {
+    keyspace::LockedShards locks(store_->keyspace());
+    locks.LockGate();  // The expiry thread is already reading the shards.
+    tier_.Attach(store_->keyspace());
+  }
   executor_ = std::make_unique<Executor>(store_->execution());
   Run("DEBUG SET-ACTIVE-EXPIRE 0");
 }

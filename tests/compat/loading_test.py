@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from harness.checks import Failed
+from harness.checks import PATIENCE_S, Failed
 from harness.resp import Client, ConnectionLost, encode
 from harness.server_process import (REDIS_SERVER, ServerFailed, ServerProcess, add_server_argument,
                                     is_redis, logged, server_under_test)
@@ -212,7 +212,7 @@ def case_early_clients(binary, source, _):
     with Loading(binary, source) as loading:
         clients = [Client(loading.server.port, timeout_s=30) for _ in range(8)]
         written, refused = {}, 0
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + PATIENCE_S
         while len(written) < 400 and time.monotonic() < deadline:
             for i, client in enumerate(clients):
                 key, value = "early:%d:%d" % (i, len(written)), "v%d" % len(written)

@@ -160,12 +160,15 @@ def check_infos(infos, after, log_bytes, reference):
     done = -1
     expected = dict(fields_of(reference))
     expected_names = [name for name, _ in fields_of(reference)]
+    # The log is enabled shortly before the loading ends, so the last replies may show both.
+    if dict(fields_of(infos[0]))["aof_enabled"] != expected["aof_enabled"]:
+        raise Failed("aof_enabled differs from Redis's while the log is read")
     for text in infos:
         fields = dict(fields_of(text))
         if fields["loading"] != "1":
             raise Failed("INFO shows loading:%s while commands are refused" % fields["loading"])
         names = [name for name, _ in fields_of(text) if name not in OURS_ALONE]
-        if names != expected_names or fields["aof_enabled"] != expected["aof_enabled"]:
+        if names != expected_names:
             raise Failed("fields: %s" % names)
         if int(fields["loading_total_bytes"]) != log_bytes:
             raise Failed("loading_total_bytes:%s, the log has %d" % (fields["loading_total_bytes"],

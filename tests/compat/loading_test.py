@@ -160,7 +160,7 @@ def check_infos(infos, after, log_bytes, reference):
     done = -1
     expected = dict(fields_of(reference))
     expected_names = [name for name, _ in fields_of(reference)]
-    # The log is enabled shortly before the loading ends, so the last replies may show both.
+    # The last replies may show aof_enabled:1, because the log is enabled before the loading ends.
     if dict(fields_of(infos[0]))["aof_enabled"] != expected["aof_enabled"]:
         raise Failed("aof_enabled differs from Redis's while the log is read")
     for text in infos:

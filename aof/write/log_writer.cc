@@ -110,13 +110,15 @@ void LogWriter::CloseAdmission() {
 AdmissionState LogWriter::Admission(bool frees, uint64_t bytes, PlaceClaim& claim) {
   const uint32_t bits = admission_.load(std::memory_order_acquire);
   if ((bits & kClosed) != 0) return AdmissionState::kRefused;
+  ReserveFile* reserve = options_.environment.reserve_file;
   if ((bits & kFailing) != 0) {
     // A repair gets the reserve, and what frees space with it: mostly at the next try.
-    const bool soon = frees && !GivenUp() && files_.last_error().code == ErrorCode::kNoSpace;
+    const bool soon = !GivenUp() && files_.last_error().code == ErrorCode::kNoSpace &&
+                      (frees || (reserve != nullptr && reserve->ShouldWait(bytes, Now())));
     return soon ? AdmissionState::kWait : AdmissionState::kRefused;
   }
   const Place place = (bits & kScarce) != 0 ? files_.TakePlace(bytes, frees, claim) : Place::kThere;
-  if (ReserveFile* reserve = options_.environment.reserve_file; reserve != nullptr && !frees) {
+  if (reserve != nullptr && !frees) {
     if (place == Place::kThere) reserve->NoteRoom(bytes);
     const bool is_first = place == Place::kNone && !reserve->MayHaveWaiters(Now());
     if (place == Place::kNone && reserve->ShouldWait(bytes, Now())) {

@@ -27,7 +27,7 @@ constexpr std::string_view kVolumeIsFullText =
 std::string_view WriteVerdict::Refusal(const Effects& command) const {
   const uint16_t reasons = reasons_.load(std::memory_order_relaxed);
   const bool hopeless = (reasons & kSnapshotsFail) != 0;
-  const bool crowded = (reasons & kSnapshotsLackRoom) != 0;
+  const bool crowded = (reasons & kSnapshotsLackRoom) != 0 && (reasons & kExpectsRoom) == 0;
   const bool exhausted = (reasons & kVolumeIsExhausted) != 0;
   if (command.writes && (hopeless || (crowded && !command.frees))) return kSnapshotsFailText;
   if (command.writes && (reasons & kLacksReplicas) != 0) return kLacksReplicasText;

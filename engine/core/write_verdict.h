@@ -23,11 +23,17 @@ class WriteVerdict {
     kHasPrimary = 128,         // This alone refuses nothing.
     kVolumeIsFull = 256,       // Commands that add data are refused.
     kVolumeIsExhausted = 512,  // All writes but deletions are refused.
+    kExpectsRoom = 1024,       // This refuses nothing either.
   };
   void Set(Reason reason, bool holds);
 
   bool StopsWrites() const {
-    return (reasons_.load(std::memory_order_relaxed) & ~kHasPrimary) != 0;
+    return (reasons_.load(std::memory_order_relaxed) & ~(kHasPrimary | kExpectsRoom)) != 0;
+  }
+  // The volume is small, but the data fits. If an eviction or a snapshot finds no space now, it is
+  // likely to succeed soon, so writes are not refused for that failure.
+  bool ExpectsRoom() const {
+    return (reasons_.load(std::memory_order_relaxed) & kExpectsRoom) != 0;
   }
   // Writes are refused until a snapshot is made.
   bool AwaitsSnapshot() const {

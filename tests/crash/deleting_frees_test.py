@@ -245,7 +245,7 @@ def fill_during_a_compaction(store, goes_on):
 
     def fills_during_compaction():
         # Both versions nearly fill the volume. If a compaction then takes the room of a snapshot or
-        # an eviction, writes are refused until that is repeated, and this attempt does not count.
+        # an eviction for seconds, writes are refused, and this attempt does not count.
         if not all(store.send([new_string(n) for n in numbers])):
             eventually("COMPACT finds room again", compacts, PATIENCE_S)
             return False

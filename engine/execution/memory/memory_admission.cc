@@ -202,8 +202,10 @@ MemoryVerdict MemoryAdmission::MakeRoom(const Session& session,
   thread_.core.statistics().NoteOverLimit(over, thread_.core.clock().MonotonicNs());
   if (!over) return Grant();
   // Nothing can leave while the tier's disk fails, and that is what the operator has to know.
-  if (evicts && rules.spills && thread_.execution.cold_tier()->Failing())
-    return MemoryVerdict::kTierFails;
+  if (evicts && rules.spills && thread_.execution.cold_tier()->Failing()) {
+    return thread_.core.write_verdict().ExpectsRoom() ? MemoryVerdict::kWait
+                                                      : MemoryVerdict::kTierFails;
+  }
   const bool nothing_leaves = end == EvictionEnd::kNothingLeft && budget.leaving() == 0;
   if (budget.limit() < kBytesWithoutKeys) return MemoryVerdict::kRefused;
   if (nothing_leaves)

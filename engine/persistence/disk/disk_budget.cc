@@ -194,6 +194,12 @@ bool DiskBudget::RoomIsComing() const {
   return CompactionDue() && usage.tier - usage.unmerged + kept <= limit;
 }
 
+uint64_t DiskBudget::ExpectedRoom() const {
+  if (limit == 0 || !can_reclaim) return 0;
+  const uint64_t staying = usage.tier - (CompactionDue() ? usage.unmerged : 0);
+  return Room() - std::min(Room(), staying);
+}
+
 DiskAdmission DiskBudget::Admission() const {
   HF_CHECK(limit > 0);
   const bool may_exceed = MayExceedLimit(*this);

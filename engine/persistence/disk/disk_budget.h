@@ -90,6 +90,8 @@ struct DiskBudget {
   // Returns the share of the live data that has to be deleted, if it takes so much in the tier.
   double ShareToDrop(uint64_t live_bytes) const;
   DiskAdmission Admission() const;
+  // So many bytes may be free below the limit after the next snapshot and a compaction that is due.
+  uint64_t ExpectedRoom() const;
   // Commands of so many bytes may be admitted before the next measurement.
   uint64_t Allowance() const;
   // So many bytes may one step of a compaction write now without going far beyond `max-disk`.

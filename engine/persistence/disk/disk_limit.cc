@@ -82,6 +82,19 @@ bool DiskLimit::DropsKeys() const {
          !(core_.write_verdict().HasPrimary() && config.Bool("replica-ignore-maxmemory"));
 }
 
+bool DiskLimit::TierWritesFail() const {
+  return tier_ != nullptr && (scheduler_.SnapshotsFail() || tier_->Failing());
+}
+
+// A compaction may have taken the room of a snapshot or an eviction. If it has failed too, RocksDB
+// removes its output only after a second.
+bool DiskLimit::HasLastingFailure() const {
+  constexpr std::chrono::seconds kLongestLackOfRoom{2};
+  if (!TierWritesFail()) return false;
+  return !VolumeBudget{meter_->usage()}.Tight() || reclaim_->DiskHasOtherErrors() ||
+         (failing_since_ && Steady::now() - *failing_since_ >= kLongestLackOfRoom);
+}
+
 void DiskLimit::FillFigures(commands::LogFigures& figures) const {
   const DiskUsage usage = meter_->usage();
   figures.disk_bytes = usage.total + usage.history;
@@ -110,8 +123,7 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
       .usage = volume.usage,
       .outside_after_snapshot = outside_after_snapshots_.front(),
       .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
-      .can_reclaim = tier_ != nullptr && reclaim_->works() && !stop_ &&
-                     !scheduler_.SnapshotsFail() && !tier_->Failing(),
+      .can_reclaim = tier_ != nullptr && reclaim_->works() && !stop_ && !HasLastingFailure(),
       .can_drop = reclaim_->can_drop()};
   DiskBudgets budgets{.configured = budget, .volume = budget};
   budgets.configured.limit = Limit();
@@ -137,6 +149,8 @@ void DiskLimit::CountSuspension(int change) {
 
 void DiskLimit::Follow() {
   const MutexLock lock(mutex_);
+  const Steady::time_point now = Steady::now();
+  failing_since_ = TierWritesFail() ? std::optional(failing_since_.value_or(now)) : std::nullopt;
   const DiskBudgets budgets = BudgetsLocked();
   const auto admission_by = [this](const DiskBudget& budget) {
     return budget.limit == 0 || suspensions_ > 0 ? DiskAdmission::kOpen : budget.Admission();
@@ -146,7 +160,6 @@ void DiskLimit::Follow() {
   if (budgets.configured.follows_volume)
     by_volume = std::max(by_volume, std::exchange(by_max_disk, DiskAdmission::kOpen));
   DiskAdmission admission = std::max(by_volume, by_max_disk);
-  const Steady::time_point now = Steady::now();
   const DiskUsage& usage = budgets.volume.usage;
   if (timeout_.Expired(admission, usage, meter_->finished_jobs(), now))
     admission = DiskAdmission::kRefused;
@@ -166,8 +179,9 @@ void DiskLimit::Follow() {
                 refuses);
   if (tier_ == nullptr) return;
   tier_->HoldWriters(admission != DiskAdmission::kOpen && !refuses);
-  const uint64_t room = budgets.volume.can_reclaim && !refuses ? budgets.volume.Room() : 0;
-  directory_.reserve().ExpectRoomFor(room - std::min(room, usage.tier));
+  const uint64_t room = refuses ? 0 : budgets.volume.ExpectedRoom();
+  directory_.reserve().ExpectRoomFor(room);
+  verdict.Set(WriteVerdict::kExpectsRoom, room > 0);
 }
 
 // The deletions have their bound while the store loads, so that the first clients cannot outrun it.

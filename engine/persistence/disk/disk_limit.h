@@ -86,6 +86,8 @@ class DiskLimit {
   static constexpr size_t kSnapshotsRemembered = 4;
 
   bool DropsKeys() const;
+  bool TierWritesFail() const;
+  bool HasLastingFailure() const HF_REQUIRES(mutex_);
   void CountSuspension(int change);
   DiskBudgets BudgetsLocked() const HF_REQUIRES(mutex_);
   void SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses)
@@ -121,6 +123,7 @@ class DiskLimit {
   bool stop_ HF_GUARDED_BY(mutex_) = false;
   // The newest figure comes first.
   std::array<uint64_t, kSnapshotsRemembered> outside_after_snapshots_ HF_GUARDED_BY(mutex_) = {};
+  std::optional<Steady::time_point> failing_since_ HF_GUARDED_BY(mutex_);
   HoldTimeout timeout_ HF_GUARDED_BY(mutex_);
   WriterPacer pacer_ HF_GUARDED_BY(mutex_);
   PeriodicThread watcher_;  // It is started under the mutex.

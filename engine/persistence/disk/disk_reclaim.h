@@ -50,6 +50,8 @@ class DiskReclaim {
   // Whether the last round succeeded, and whether it found enough cold keys to drop.
   bool works() const { return works_.load(); }
   bool can_drop() const { return can_drop_.load(); }
+  // Whether snapshots or evictions fail for another reason than a lack of space.
+  bool DiskHasOtherErrors() const;
   void FillFigures(commands::LogFigures& figures) const HF_EXCLUDES(mutex_);
 
  private:
@@ -78,7 +80,6 @@ class DiskReclaim {
 
   void Loop() HF_EXCLUDES(mutex_);
   void PauseAfterLackOfRoom();
-  bool DiskHasOtherErrors() const;
   Round DueRound(const DiskBudgets& budgets, const TierReclaimer* reclaimer);
   Status RunRound(Round round, TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);
   void RunStep(TierReclaimer& reclaimer) HF_EXCLUDES(mutex_);

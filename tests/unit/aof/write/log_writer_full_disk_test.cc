@@ -132,6 +132,17 @@ TEST_F(LogWriterFullDiskTest, AWaitForExpectedRoomEndsInARefusalAfterTwoSeconds)
   EXPECT_EQ(log().Admission(false, kLongBytes), AdmissionState::kRefused);
 }
 
+TEST_F(LogWriterFullDiskTest, AWriteWaitsForTheRepairOfTheLogIfRoomIsExpected) {
+  Append();
+  disk_.FailAt({.calls = sim::kWrite, .code = ErrorCode::kNoSpace});
+  log().WriterTurn();
+  ASSERT_EQ(log().Admission(false, 100), AdmissionState::kRefused);
+  reserve_file_.ExpectRoomFor(kRoomy);
+  EXPECT_EQ(log().Admission(false, 100), AdmissionState::kWait);
+  MakeRoom();
+  EXPECT_EQ(log().Admission(false, 100), AdmissionState::kOpen);
+}
+
 TEST_F(LogWriterFullDiskTest, TwoWritesDoNotGetOnePlace) {
   const uint64_t bytes = log().Stats().filled_bytes / 3 * 2;
   PlaceClaim first;

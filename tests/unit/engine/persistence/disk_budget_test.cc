@@ -40,6 +40,29 @@ TEST(DiskBudget, RoomIsMadeAheadOfTheLimit) {
   EXPECT_EQ(BudgetWith(true, 810, 210, 50).Admission(), DiskAdmission::kOpen);
 }
 
+TEST(DiskBudget, RoomIsExpectedFromACompactionOnlyIfOneIsDue) {
+  EXPECT_EQ(BudgetWith(false, 700, 100, 200).ExpectedRoom(), 300 * kMb);
+  EXPECT_EQ(BudgetWith(false, 1050, 10, 0).ExpectedRoom(), 0U);
+  DiskBudget behind = BudgetWith(false, 1050, 400, 0);
+  EXPECT_EQ(behind.ExpectedRoom(), 350 * kMb);
+  behind.can_reclaim = false;
+  EXPECT_EQ(behind.ExpectedRoom(), 0U);
+  EXPECT_EQ(DiskBudget().ExpectedRoom(), 0U);
+}
+
+TEST(WriteVerdict, ASnapshotThatLacksSpaceStopsWritesUnlessRoomIsExpected) {
+  WriteVerdict verdict;
+  verdict.Set(WriteVerdict::kExpectsRoom, true);
+  EXPECT_FALSE(verdict.StopsWrites());
+  verdict.Set(WriteVerdict::kSnapshotsLackRoom, true);
+  EXPECT_EQ(verdict.Refusal({.writes = true}), "");
+  verdict.Set(WriteVerdict::kSnapshotsFail, true);
+  EXPECT_TRUE(verdict.Refusal({.writes = true}).starts_with("MISCONF "));
+  verdict.Set(WriteVerdict::kSnapshotsFail, false);
+  verdict.Set(WriteVerdict::kExpectsRoom, false);
+  EXPECT_TRUE(verdict.Refusal({.writes = true}).starts_with("MISCONF "));
+}
+
 TEST(DiskBudget, ACacheOfSeparateStringsIsSlowedGraduallyAndStopsLate) {
   const auto cache = [](uint64_t outside_mb, bool drops = true) {
     DiskBudget budget = BudgetWith(drops, 900, 300, outside_mb);

@@ -278,6 +278,18 @@ def overwrites(case, _):
         client.expect("OK", "SET", key, case.rng.randbytes(200_000))
 
 
+def first_writes(case, _):
+    """The free space shrinks right after the start, and a burst of writes arrives before the server
+    measures it again. Their data fits, but their log does not."""
+    writes = 100
+    burst = encode("SET", "image", case.rng.randbytes(200_000)) * writes
+    client = case.restart()
+    case.neighbour.fill(left=12 * MEGABYTE)
+    client.connection.send(burst)
+    case.problems.extend({"a write got %r" % reply for _ in range(writes)
+                          if (reply := client.connection.read_reply()) != b"+OK\r\n"})
+
+
 def dirty_keys(case, _):
     """The reserve holds their bytes once, so they must not all be in the spill log at a time."""
     client = case.client()
@@ -582,6 +594,7 @@ CASES = {
     "long_values": (long_values, logged("everysec")),
     "own_data": (own_data, logged("everysec")),
     "overwrites": (overwrites, logged("everysec", ["--maxmemory", "12mb"])),
+    "first_writes": (first_writes, logged("everysec")),
     "dirty_keys": (dirty_keys, logged("everysec")),
     "old_log": (old_log, logged("everysec")),
     "failed_snapshot": (failed_snapshot, logged("everysec", ["--save", "3600 1"])),

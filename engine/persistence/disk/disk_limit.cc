@@ -31,6 +31,7 @@ constexpr std::chrono::milliseconds kIdleWatchPause{100};
 constexpr std::chrono::seconds kLongestDeletionWait{1};
 // Writers cannot use this much between two measurements, so their bytes need not be counted.
 constexpr uint64_t kUncountedAllowanceBytes = uint64_t{512} << 20;
+constexpr uint64_t kFirstAllowanceBytes = uint64_t{2} << 20;
 
 // In this time even a fast writer adds only a small part of the limit.
 std::chrono::milliseconds WatchPause(const DiskBudgets& budgets) {
@@ -184,14 +185,16 @@ void DiskLimit::Follow() {
   verdict.Set(WriteVerdict::kExpectsRoom, room > 0);
 }
 
-// The deletions have their bound while the store loads, so that the first clients cannot outrun it.
+// The bound that is set while the store loads holds for its first clients, until the next Look. It
+// is small, because no reserve is made and no space is freed before that.
 void DiskLimit::SetAllowances(const DiskBudgets& budgets, uint64_t allowance, bool refuses) {
   const VolumeBudget volume{budgets.volume.usage};
   const bool applies = !stop_ && suspensions_ == 0;
   if (core_.loading()) allowance = 0;
   const bool counts =
       applies && !refuses && !core_.loading() && allowance < kUncountedAllowanceBytes;
-  const uint64_t for_deletions = volume.DeletionAllowance();
+  const uint64_t for_deletions =
+      std::min(volume.DeletionAllowance(), core_.loading() ? kFirstAllowanceBytes : UINT64_MAX);
   const bool counts_deletions =
       applies && volume.Tight() && std::max(allowance, for_deletions) < kUncountedAllowanceBytes;
   const uint64_t bound = volume.usage.admitted + allowance;

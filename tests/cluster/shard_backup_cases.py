@@ -3,9 +3,11 @@
 import contextlib
 import fcntl
 import json
+import os
 import re
 import shutil
 import subprocess
+import tempfile
 import time
 from pathlib import Path
 
@@ -372,3 +374,23 @@ def case_the_help_of_each_verb_begins_with_examples(stage):
         text = help_of(verb)
         expect("the help of %s has an example and a description: %s" % (verb, text),
                " cluster %s " % verb in text.splitlines()[2] and "\n  %s " % verb in text)
+        expect("the help of %s describes no other verb: %s" % (verb, text),
+               set(re.findall(r"^  ([a-z][a-z-]+) ", text, re.M)) == {verb})
+    for verb in "rebalance", "drain", "move":
+        options = set(re.findall(r"^    (--[a-z-]+)", help_of(verb), re.M)) - {"--weight"}
+        expect("%s has the options %s" % (verb, options),
+               options == {"--force", "--wait", "--dry-run"})
+
+
+def case_a_wrong_id_is_not_taken_for_a_file(stage):
+    with tempfile.TemporaryDirectory() as folder:
+        def error_of(*words):
+            return subprocess.run([os.path.abspath(stage.binary), "cluster", *words], cwd=folder,
+                                  text=True, capture_output=True, timeout=PATIENCE_S).stderr
+        Path(folder, "a1").write_text("no-such-parameter 1\n")
+        for words in ["47ae0aec"], ["47ae0aec", "a1"], ["node2"], ["10.0.0.2:16379", "a1"]:
+            for verb in "transfer", "remove":
+                error = error_of(verb, *words)
+                expect("%s %s explains IDs: %s" % (verb, words, error), "first 16 digits" in error)
+        expect("an existing file is read", "no-such-parameter" in error_of("transfer", "a1"))
+        expect("a missing file is named", "cannot open a2.conf" in error_of("transfer", "a2.conf"))

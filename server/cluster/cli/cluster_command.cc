@@ -30,23 +30,26 @@ constexpr char kClusterUsage[] =
     R"(Usage: holdfast-server cluster VERB [operands] [conf file] [--name value]...
 The file and the options are those with which the node runs.
 
-These verbs prepare files and exit. The node must not be running.
+Verbs that prepare files need the node to be stopped.
   certificates DIR NAME...  Writes an authority and a certificate for each NAME to DIR.
   init                      Makes the data directory the first node of a new cluster.
                             The data of a standalone server is kept.
   join HOST:PORT            Makes an empty data directory a node that joins the cluster
                             when it starts. PORT is the cluster-port of any member.
                             It replaces a member with the node's name and address.
-    --wait SECONDS          Keeps trying for this long while that member is unreachable.
+    --wait SECONDS          Keeps trying for this long while HOST is unreachable.
     --if-empty              Succeeds without a change if the directory is a node's.
-  replace OLD_ID HOST:PORT  Does the same, and the node then removes the member OLD_ID.
+  replace OLD_ID HOST:PORT  Makes an empty data directory a node that joins the cluster
+                            at that cluster-port, and then removes the member OLD_ID.
+    --wait SECONDS          Keeps trying for this long while HOST is unreachable.
+    --if-empty              Succeeds without a change if the directory is a node's.
   recover --force-single    Makes the node the only member of a new cluster, after a
                             majority was lost for good. Acknowledged writes may be lost.
   add-group NAME HOST:PORT  Makes an empty data directory the first node of a new group
                             of the cluster at that cluster-port. It has no slots yet.
     --replacement           Makes an empty group in place of the lost group NAME.
 
-These verbs talk to the running node of the configuration, or with --node HOST:PORT to
+Verbs for a running cluster talk to the configured node, or with --node HOST:PORT to
 the node at that cluster-port. They need the three cluster-tls-* parameters.
   status                    Shows the leader, the members and their progress, and the
                             groups, slots and moves of a sharded cluster.
@@ -65,24 +68,35 @@ the node at that cluster-port. They need the three cluster-tls-* parameters.
     --stale                 Makes the node write its own data to DIR on its machine,
                             even without a leader, although that data may be old.
 
-These verbs change a sharded cluster. They talk to a node of any group in the same way.
+Verbs that change a sharded cluster talk to a node of any group, which is the configured
+one or that of --node HOST:PORT. They need the three cluster-tls-* parameters.
   rebalance                 Spreads the slots over the groups by their weights.
     --weight NAME=N         Sets a group's weight, from 0 to 1000. It can be repeated.
+    --force                 Accepts a plan that seems not to fit.
+    --wait                  Shows the progress until the moves have ended.
+    --dry-run               Only shows what would change.
   drain NAME                Moves all slots away from the group NAME.
+    --force                 Accepts a plan that seems not to fit.
+    --wait                  Shows the progress until the moves have ended.
+    --dry-run               Only shows what would change.
   move SLOTS NAME           Moves slots, such as 0-63,1024-2047, to the group NAME.
-    --force                 Makes these three verbs accept a plan that seems not to fit.
+    --force                 Accepts a plan that seems not to fit.
+    --wait                  Shows the progress until the moves have ended.
+    --dry-run               Only shows what would change.
   cancel                    Ends all moves, and leaves each slot where it is now.
-    --wait                  Makes these four verbs show the progress until they are done.
+    --wait                  Shows the progress until the moves have ended.
+    --dry-run               Only shows what would change.
   remove-group NAME         Removes a group that has no slots.
     --accept-loss           Removes a lost group, and gives its slots to the others.
     --for-import            Does the same, but keeps those slots closed for an import.
+    --dry-run               Only shows what would change.
   replace-group NAME        Admits a recovered, restored or empty group with that name.
     --at HOST:PORT          Names a node of that group, if its addresses are new.
     --accept-loss           Admits it even if it lacks the data of some of its slots.
     --for-import            Does the same, but keeps those slots closed for an import.
     --settings-from NAME    Gives all groups the users, parameters and functions of the
                             group NAME, if those of a replaced root differ.
-    --dry-run               Makes these six verbs only show what they would change.
+    --dry-run               Only shows what would change.
 
 This verb fills a cluster or some slots, which serve no keys until the import is finished.
   import SOURCE...          Imports backups and RDB or AOF files, or one live Redis at
@@ -145,7 +159,17 @@ std::unexpected<Error> UsageError(std::string_view problem) {
 
 Result<NodeId> ParseIdOperand(std::string_view text) {
   if (const std::optional<NodeId> id = ReadNodeId(text)) return *id;
-  return UsageError(fmt::format("'{}' is not the id of a node", text));
+  return UsageError(
+      fmt::format("'{}' is not the id of a node. Give its first 16 digits, or all 40", text));
+}
+
+// The ID of `transfer` is optional, so its first word may also be the configuration file.
+bool BeginsWithId(std::span<const std::string_view> words) {
+  if (words.empty()) return false;
+  if (words.size() > 1 || ReadNodeId(words[0])) return true;
+  std::error_code ignored;
+  return words[0].find_first_of("./") == std::string_view::npos &&
+         !std::filesystem::exists(words[0], ignored);
 }
 
 Result<std::string> ParseGroupOperand(std::string_view text) {
@@ -198,7 +222,7 @@ Status TakeOperands(const VerbSyntax& syntax, std::vector<std::string_view>& res
   }
   if (syntax.verb == Verb::kBackup) command.directory = words[0];
   if (syntax.verb == Verb::kImport) taken = HF_TRY(ReadImportSources(words, command));
-  if (syntax.verb == Verb::kTransfer && !words.empty() && ReadNodeId(words[0])) taken = 1;
+  if (syntax.verb == Verb::kTransfer && BeginsWithId(words)) taken = 1;
   const bool has_id = syntax.verb == Verb::kReplace || syntax.verb == Verb::kRemove ||
                       syntax.verb == Verb::kTransfer;
   if (has_id && taken > 0) command.id = HF_TRY(ParseIdOperand(words[0]));

@@ -46,6 +46,22 @@ constexpr VerbExample kVerbExamples[] = {
     {"Serve the imported keys.", "import --finish a1.conf"},
 };
 
+// Returns the paragraph's heading with the entry of `verb`, or nothing if it lists only other
+// verbs. An entry begins with a line that is indented by two spaces, and includes the deeper lines
+// after it.
+std::string SelectVerbEntry(std::string_view paragraph, std::string_view verb) {
+  const std::string start = fmt::format("  {} ", verb);
+  if (paragraph.contains("\n  ") && !paragraph.contains("\n" + start)) return "";
+  std::string selected = "\n";
+  bool is_selected = true;
+  while (!paragraph.empty()) {
+    const std::string_view line = TakeUntil(paragraph, "\n");
+    if (line.find_first_not_of(' ') == 2) is_selected = line.starts_with(start);
+    if (is_selected) selected += fmt::format("{}\n", line);
+  }
+  return selected;
+}
+
 }  // namespace
 
 std::string ComposeClusterHelp(std::string_view verb, std::string_view usage) {
@@ -59,11 +75,8 @@ std::string ComposeClusterHelp(std::string_view verb, std::string_view usage) {
       help +=
           fmt::format("  # {}\n  $ holdfast-server cluster {}\n", example.purpose, example.command);
   }
-  while (!usage.empty()) {
-    const std::string_view paragraph = TakeUntil(usage, "\n\n");
-    if (!is_verb || !paragraph.contains("\n  ") || paragraph.contains(fmt::format("\n  {} ", verb)))
-      help += fmt::format("\n{}{}", paragraph, paragraph.ends_with('\n') ? "" : "\n");
-  }
+  if (!is_verb) return fmt::format("{}\n{}", help, usage);
+  while (!usage.empty()) help += SelectVerbEntry(TakeUntil(usage, "\n\n"), verb);
   return help;
 }
 

@@ -7,7 +7,7 @@
 
 namespace holdfast::cluster {
 
-// Returns the verb's examples and its paragraph of `usage`. For any other word, it returns common
+// Returns the verb's examples and its entry in `usage`. For any other word, it returns common
 // examples and all of `usage`.
 std::string ComposeClusterHelp(std::string_view verb, std::string_view usage);
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
 from harness.replication import info
+from harness.server_clock import let_run
 from saving import save
 from string_store import Store
 
@@ -94,7 +95,7 @@ def case_idle_server_and_clean_stop(options, folder):
         keys = fill(store, "key", 1)
         save(store.client)
         before = saved_ms(store)
-        time.sleep(3)
+        let_run(store.server, 3)
         expect("an idle server writes no record", 0 < before == saved_ms(store))
         use(store, keys, 7)
         store.server.terminate()

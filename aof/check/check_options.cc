@@ -24,8 +24,8 @@ state into a new directory:
 To get deleted keys back while the server runs:
 
   aof-check --history data
-  aof-check --at '10 minutes ago' --match 'user:*' --export users.resp data
-  redis-cli --pipe < users.resp
+  aof-check --at '10 minutes ago' --match 'user:*' --export users.resp data &&
+    redis-cli --pipe < users.resp
 
 Verifies a Holdfast or Redis append-only log: its structure, checksums, sequence numbers and
 manifest, and that the server supports every command in it. Also verifies RDB files and checkpoints

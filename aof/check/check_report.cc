@@ -350,7 +350,8 @@ std::string CheckReport::KeyJson() const {
 }
 
 std::string CheckReport::VerdictLine(const LogSummary& log, int64_t databases,
-                                     std::string_view repair) const {
+                                     std::string_view repair,
+                                     const std::optional<CutCost>& torn_end) const {
   HF_CHECK(log.verdict.kind != LogVerdict::Kind::kReachedTime);  // The whole log has been read.
   if (log.verdict.unsupported && !log.follows_damage)
     return "The data needs a feature that aof-check lacks. Load it in the server that wrote it.";
@@ -362,7 +363,8 @@ std::string CheckReport::VerdictLine(const LogSummary& log, int64_t databases,
     return fmt::format("The data needs {0} databases. Set 'databases' to at least {0}.",
                        needed_databases());
   if (log.verdict.kind == LogVerdict::Kind::kTorn)
-    return "The last write is incomplete, as after a crash. Start the server, which removes it.";
+    return "The end of the log is incomplete or damaged. Start the server, which cuts it off." +
+           (torn_end ? " " + torn_end->Text() : "");
   return "The files are intact. No repair is needed.";
 }
 

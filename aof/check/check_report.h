@@ -54,7 +54,8 @@ class CheckReport {
   int64_t needed_databases() const { return int64_t{highest_database_} + 1; }
 
   // Sums up the findings and names the next step, which is `repair` if there is damage.
-  std::string VerdictLine(const LogSummary& log, int64_t databases, std::string_view repair) const;
+  std::string VerdictLine(const LogSummary& log, int64_t databases, std::string_view repair,
+                          const std::optional<CutCost>& torn_end = std::nullopt) const;
   // The verdict, and what was counted if `stats`.
   std::vector<std::string> Lines(const LogSummary& log, bool stats) const;
   struct LostKeys {

@@ -243,7 +243,14 @@ class Checker {
     } else if (!target_.checkpoint.empty() && NeedsSalvage()) {
       repair = "Restore a backup, or save the readable keys with --export FILE --skip-damaged.";
     }
-    Say(report_.VerdictLine(summary, options_.databases.value_or(kDefaultServerDatabases), repair));
+    // A torn end can hold every write since the last sync that the log records. A running server
+    // may shorten the file meanwhile, so the check does not fail if they cannot be counted.
+    std::optional<CutCost> torn_end;
+    if (summary.verdict.kind == LogVerdict::Kind::kTorn) {
+      if (const auto cut = MeasureCut(fs_, *reader_)) torn_end = *cut;
+    }
+    Say(report_.VerdictLine(summary, options_.databases.value_or(kDefaultServerDatabases), repair,
+                            torn_end));
     return {};
   }
 

@@ -206,7 +206,7 @@ def case_cost_of_a_cut(binary, folder):
     expect("the log is unchanged", os.path.getsize(path) == len(written))
 
     os.truncate(path, written.index(b"value-21"))
-    expect_verdict(folder, 1, "The last write is incomplete", "Start the server")
+    expect_verdict(folder, 1, "The end of the log", "Start the server", "no complete command")
     with open(path, "wb") as log:
         log.write(written.replace(b"value-10", b"value-1O"))
     expect_verdict(folder, 1, "The data is damaged", "--fix")
@@ -214,6 +214,17 @@ def case_cost_of_a_cut(binary, folder):
     cost = "The cut removes 12 commands (%d bytes), written " % removed
     expect_in(check("--fix", folder, answer="n\n")[1], cost, " UTC.", "nothing was changed")
     expect_in(check("--fix", "--yes", folder)[1], cost, "fixed: ")
+
+
+def case_verdict_counts_the_commands_of_a_torn_end(binary, folder):
+    with ServerProcess(binary, logged("always"), folder=folder) as server:
+        with server.connect() as client:
+            client.must("EVAL", "for n = 1, 20 do redis.call('SET', n, 'value-' .. n) end", 0)
+        server.kill()
+    with open(os.path.join(folder, "appendonlydir", "appendonly.aof.1.incr.aof"), "r+b") as log:
+        log.seek(log.read().index(b"value-10"))
+        log.write(b"V")
+    expect_verdict(folder, 1, "incomplete or damaged", "The cut removes 20 commands")
 
 
 def case_other_arguments_of_aof_check(_, folder):

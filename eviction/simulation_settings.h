@@ -1,4 +1,4 @@
-// What a CacheSimulation simulates, and what it reports. These are plain values.
+// These plain values hold the inputs and the results of a CacheSimulation.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Asks jemalloc how much memory it wastes on partly used pages, and which allocations keep such
 // pages resident. jemalloc serves each small size from slabs of a few pages, and can release a slab
-// only when all of it is free. The figures describe the whole process.
+// only when all of it is free. The statistics describe the whole process.
 //
 // One thread creates and uses an object. Nothing here can fail.
 #pragma once

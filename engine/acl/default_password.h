@@ -1,6 +1,6 @@
-// How `requirepass` relates to a file that may also define the default user. The parameter sets
-// that user's password unless the aclfile defines the user; then the file takes precedence. These
-// functions warn whenever the outcome is not what the operator is likely to expect.
+// Both `requirepass` and a file may define the default user's password. The parameter sets that
+// password unless the aclfile defines the user; then the file takes precedence. These functions
+// warn whenever the outcome is not what the operator is likely to expect.
 //
 // Any thread may call them. The logger may be null, and no warning contains a password.
 #pragma once

@@ -1,4 +1,4 @@
-// What commands and connections may ask of the cluster node that a store belongs to. The cluster's
+// Commands and connections use this interface to reach their store's cluster node. The cluster
 // library implements it, and it outlives the store. Any thread may call it, and no call blocks.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What the command DAMAGE asks of a store with a cold tier. The engine implements it.
+// DAMAGE uses this interface to reach a store with a cold tier. The engine implements it.
 //
 // Any thread may call it, with no lock held. Each call may wait for the disk, and the message of an
 // error is the reply.

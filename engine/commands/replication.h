@@ -1,6 +1,6 @@
-// What commands ask of replication in Redis's protocol: the link to a primary, the replicas that
-// follow this store, and the connections of MIGRATE. The engine implements it. Any thread may call
-// it with any locks held, and only Connect and AwaitReplicas block.
+// Commands use this interface for Redis-protocol replication: the link to a primary, the replicas
+// that follow this store, and the connections of MIGRATE. The engine implements it. Any thread may
+// call it with any locks held, and only Connect and AwaitReplicas block.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// What commands and connections may ask a node about the other groups of a sharded cluster. The
-// cluster's library implements it, and it outlives the store. Any thread may call it, and only
-// Serve and Respond may block.
+// Commands and connections use this interface to ask a node about the other groups of a sharded
+// cluster. The cluster's library implements it, and it outlives the store. Any thread may call it,
+// and only Serve and Respond may block.
 #pragma once
 
 #include <cstdint>

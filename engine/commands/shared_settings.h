@@ -1,6 +1,6 @@
-// What commands may ask about the users and parameters that the nodes of a cluster share. The store
-// implements it. Records are texts that only the store interprets, and an error is a sentence for
-// the client.
+// Commands use this interface to read and change the users and parameters that the nodes of a
+// cluster share. The store implements it. Records are texts that only the store interprets, and an
+// error is a sentence for the client.
 #pragma once
 
 #include <cstdint>

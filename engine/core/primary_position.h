@@ -1,7 +1,7 @@
-// Where a store's data stands in the replication stream of its primary. The position is part of the
-// data set: the log has a note of it at the end of each group that came from the primary, and
-// snapshots keep it (formats.md). A restart, or the next leader of a cluster, can therefore
-// resume the stream exactly.
+// A PrimaryPosition is the position of a store's data in the replication stream of its primary. The
+// position is part of the data set: the log has a note of it at the end of each group that came
+// from the primary, and snapshots keep it (formats.md). A restart, or the next leader of a cluster,
+// can therefore resume the stream exactly.
 //
 // Core owns the PositionKeeper, and any thread may call it. While the store is serving, the
 // position changes with the data under the script lock, so a snapshot sees both at the same

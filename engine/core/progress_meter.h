@@ -1,5 +1,5 @@
-// Follows a long task, such as a replay, a snapshot or a backup. It keeps the figures for INFO, and
-// writes a line to the operator's log every five seconds. A task that ends sooner writes no line.
+// Follows a long task, such as a replay, a snapshot or a backup. It keeps the statistics for INFO,
+// and writes a line to the operator's log every five seconds. A shorter task writes no line.
 //
 //   const ProgressMeter::Task task(meter, "Replaying the log", ProgressUnit::kBytes, size);
 //   while (...) meter.Update(bytes_done);

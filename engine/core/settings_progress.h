@@ -1,4 +1,4 @@
-// What a store and its node's consensus tell each other about the shared settings
+// A store and its node's consensus use this class to exchange the state of the shared settings
 // (cluster-design.md, "Shared settings"). The store's ClusterRole owns this object. Any thread may
 // call it, and no call blocks or fails.
 #pragma once

@@ -1,4 +1,4 @@
-// What the handles of the C interface hold, for the files that implement it.
+// This header defines the structures behind the C interface's handles, for its implementation.
 #pragma once
 
 #include <atomic>

@@ -1,8 +1,8 @@
-// Applies commands that were decided elsewhere, in their order, each with the stamp that all who
-// apply it are given: two stores that apply the same have the same data and give the same replies,
-// whatever their clocks, budgets, policies and threads. Nothing is refused here, nor put off.
+// The Applier runs commands that were decided elsewhere, in order, each with a given time and seed.
+// Two stores that apply the same sequence have the same data and give the same replies, whatever
+// their clocks, budgets, policies and threads. No command is refused or deferred.
 //
-// Owned by the Execution. Any thread that may wait for the tier, one at a time.
+// The Execution owns it. Any thread that may wait for the cold tier can call it, one at a time.
 #pragma once
 
 #include <memory>

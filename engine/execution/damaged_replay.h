@@ -1,4 +1,4 @@
-// What becomes of a logged command that needs a damaged key (D6 in residency.md). Its result
+// MarkResults handles a logged command that needs a damaged key (D6 in residency.md). Its result
 // cannot be computed, so each key that it would have changed is damaged too.
 //
 // A replay thread calls it, with no lock held.

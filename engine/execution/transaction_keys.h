@@ -1,4 +1,4 @@
-// Lists what a transaction needs of its cold keys, before it begins.
+// These functions list the cold keys and pages that a transaction needs, before it begins.
 #pragma once
 
 #include "engine/execution/state/thread_state.h"

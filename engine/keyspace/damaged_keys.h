@@ -1,5 +1,5 @@
-// Changes that a repair makes to keys in memory (residency.md, "Damage"). None of them is
-// logged or counts as a change by a client, and each queues the key's write at once.
+// A repair uses these functions to change keys in memory (residency.md, "Damage"). No change is
+// logged or counts as a client's, and each queues the key's write at once.
 //
 // The caller holds the lock of the key's shard. No snapshot is running, except for IsMarker.
 #pragma once

@@ -1,4 +1,4 @@
-// What INFO reports about defragmentation. The Keyspace owns it, and any thread may use it.
+// INFO reports these defragmentation counters. The Keyspace owns them, and any thread may use them.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// What each eviction policy keeps in the use record (engine/tier/use_record.h), and how it
-// continues from that after a restart. The record itself knows nothing about the policies.
+// These functions save each eviction policy's state in the use record (engine/tier/use_record.h),
+// and restore it after a restart. The record itself knows nothing about the policies.
 //
 // A shard's data is saved after the states of its entries, and the store's data last, so no state
 // is ahead of a saved clock. They are restored in the opposite order, after the replay of the log,

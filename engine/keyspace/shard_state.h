@@ -1,5 +1,5 @@
-// What a group of a sharded cluster may do with the keys of a shard (sharding-design.md). In every
-// other store all shards are served.
+// A ShardState says what a group of a sharded cluster may do with the keys of a shard
+// (sharding-design.md). In every other store all shards are served.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// What the thread of the link to a primary shares with all other threads: which primary is wanted,
-// whether the thread still has data of the previous one, and its figures.
+// LinkControl holds the state that the thread of the link to a primary shares with all others: the
+// requested primary, whether the thread still has data of the previous one, and its statistics.
 //
 // A request is *settled* once it has taken effect. REPLICAOF NO ONE is settled only after the
 // thread has applied what it has received, because a client's write must not be overwritten by

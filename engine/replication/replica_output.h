@@ -1,4 +1,4 @@
-// The way by which bytes reach one replica. Writing never blocks.
+// A ReplicaOutput sends bytes to one replica. Writing never blocks.
 //
 // A plain socket is written directly, so that the thread which made a change can send it before it
 // replies to its client. With TLS the bytes go to the connection's I/O thread instead.

@@ -1,6 +1,6 @@
-// What aof-check does with the folder of a cluster's backup: it verifies all parts and that they
-// fit together, and exports them as one file. The program's thread calls it. Errors go to the
-// console, and the folder is never changed.
+// CheckClusterBackup runs aof-check on the folder of a cluster's backup. It verifies all parts and
+// that they fit together, and exports them as one file. The program's thread calls it. Errors go to
+// the console, and the folder is never changed.
 #pragma once
 
 #include <functional>

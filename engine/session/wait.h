@@ -1,5 +1,5 @@
-// Why a parked command waits, and until when. The executor records it whenever it parks a command.
-// The caller, a connection or an embedded session, reads it to decide when to try again.
+// The executor records here why a command waits, and until when, whenever it suspends one. The
+// caller, a connection or an embedded session, reads this to decide when to try again.
 #pragma once
 
 #include <cstdint>

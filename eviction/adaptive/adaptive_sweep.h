@@ -1,5 +1,5 @@
-// The victims of one visit to a shard under the adaptive policy. One hand goes through all shards,
-// examines the same share of the keys in each, and takes those that are below the common bar. A
+// This class picks the adaptive policy's victims in one visit to a shard. One clock hand passes all
+// shards, examines the same share of the keys in each, and takes those below a common threshold. A
 // shard with ten keys therefore chooses as well as one with a million.
 //
 // It lives on the stack while the shard's lock is held. The caller may erase each victim before it

@@ -1,5 +1,5 @@
-// The worth below which the hand evicts a key. The bar rises a little with each examined key and
-// falls with each victim, so it settles where a fixed share of the examined keys is below it.
+// The clock hand evicts keys whose worth is below this threshold. It rises a little per examined
+// key and falls per victim, so it settles where a fixed share of the examined keys is below it.
 //
 // It is a plain value that fits an atomic word.
 #pragma once

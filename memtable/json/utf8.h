@@ -1,4 +1,4 @@
-// UTF-8 as JSON text and JSON paths need it. These are plain functions for any thread.
+// These functions handle UTF-8 and escapes in JSON text and JSON paths. Any thread may call them.
 #pragma once
 
 #include <cstddef>

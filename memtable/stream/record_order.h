@@ -1,5 +1,5 @@
-// Tells on which side of a bound a record or a fence of a stream stands. It is the Order with which
-// a FenceSearch (fence_search.h) looks for a group or a consumer with a long name.
+// RecordOrder compares a record or a fence of a stream with a bound. It is the Order with which a
+// FenceSearch (fence_search.h) looks for a group or a consumer with a long name.
 //
 // It refers to its key and lives on the stack of one search. Nothing here can fail.
 #pragma once

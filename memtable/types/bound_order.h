@@ -1,6 +1,6 @@
-// Tells on which side of a bound (sorted_bound.h) an item or a fence stands. It is the Order with
-// which a FenceSearch (fence_search.h) looks through a sorted set, or through the expiry times of a
-// hash.
+// A BoundOrder decides whether an item or a fence is before or after a bound (sorted_bound.h). It
+// is the Order with which a FenceSearch (fence_search.h) looks through a sorted set, or through the
+// expiry times of a hash.
 //
 // It refers to its bound and lives on the stack of one search. Nothing here can fail.
 #pragma once

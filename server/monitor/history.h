@@ -1,4 +1,4 @@
-// The figures that the status page plots, for the last hour. Its size is bounded, to about 200 KB.
+// History holds the last hour of the metrics that the status page plots, in at most about 200 KB.
 // The Site owns it, and one thread uses it. A value that is not known is NaN.
 #pragma once
 

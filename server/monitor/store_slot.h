@@ -1,5 +1,5 @@
-// How the monitor reaches the store. There is none at the start, and a cluster node has none while
-// it replaces its store. The Monitor owns the slot, and any thread may use it.
+// The monitor reaches the store through this slot. There is none at the start, and a cluster node
+// has none while it replaces its store. The Monitor owns the slot, and any thread may use it.
 #pragma once
 
 #include <atomic>

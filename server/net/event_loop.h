@@ -1,11 +1,11 @@
-// The event loop of one I/O thread. One iteration, called a turn, has these steps:
+// This class is the event loop of one I/O thread. One iteration has these steps:
 //
 // 1. It processes the messages that other threads have sent.
 // 2. It reads all ready sockets, and executes their requests and those of resumed connections.
 // 3. It hands the log its records, and processes the messages that have arrived meanwhile.
 // 4. It sends the replies that the log covers, and closes the connections that have ended.
 //
-// Timers, tunnels and new sockets are handled between turns, as ordinary Asio handlers. Inline
+// Timers, tunnels and new sockets are handled between iterations, as ordinary Asio handlers. Inline
 // syncs of the log and queued scripts may block, so they run between handlers. For the scripts, the
 // handler returns after step 2. The IoThread creates and destroys the loop on its own thread. The
 // only other thread that uses it is the StandbyThread, while the I/O thread is blocked.

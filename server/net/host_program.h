@@ -1,4 +1,4 @@
-// The program that embeds a store, as the connections of its listener see it.
+// The connections of a listener use this interface to call the program that embeds the store.
 #pragma once
 
 #include <string_view>

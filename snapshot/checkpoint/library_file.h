@@ -1,8 +1,8 @@
-// The libraries of functions in a checkpoint: a file beside the tables, of which SealCheckpoint
-// lists size and checksum. There is none if there were no libraries at the cut.
+// A checkpoint keeps its function libraries in a file beside the tables, whose size and checksum
+// SealCheckpoint lists. The file is absent if there were no libraries at the snapshot point.
 //
-// Plain functions; any thread, one per directory. They read and write the disk. Errors name the
-// file.
+// Any thread may call these functions, but only one for each directory. They read and write the
+// disk. Errors name the file.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// What a table of rows records about itself in its properties (formats.md, "Compression").
+// A table of rows stores this summary of itself in its properties (formats.md, "Compression").
 //
 // RocksDB owns the collectors, and the compressor outlives them. Any thread may call the functions.
 // It is private to snapshot/.

@@ -1,4 +1,4 @@
-// Protects the files that land in the live tier from read errors while RocksDB ingests them.
+// This class protects new files of the cold tier from read errors while RocksDB ingests them.
 // RocksDB reads the first and the last row of each file, and version 7.8 does not check whether
 // these reads succeeded. If the first row is unreadable, it takes the file for empty and reports
 // its keys as absent. If the last row is unreadable, an assertion in Debian's build ends the

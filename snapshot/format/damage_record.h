@@ -1,4 +1,4 @@
-// What a store has lost to damage, and the bytes of that record in a checkpoint (formats.md,
+// These types record a store's losses to damage, and encode them for a checkpoint (formats.md,
 // "Damaged keys"). Keys are named by their *places*, which are their keys as RocksDB has them.
 //
 // These are plain values for any thread. Decoding trusts no byte and fails with kCorruption.

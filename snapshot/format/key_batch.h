@@ -1,5 +1,5 @@
-// The changes that a landing makes to one column family. They are added in any order, and sorted
-// once. Of several changes of a key, the last one counts.
+// A KeyBatch holds the changes that a cold tier write makes to one column family. They are added in
+// any order, and sorted once. Of several changes of a key, the last one counts.
 //
 // One thread uses it. Nothing here fails. It is private to snapshot/.
 #pragma once

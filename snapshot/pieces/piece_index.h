@@ -1,5 +1,5 @@
-// What a piece table says about itself: its summary, which is a table property, and the offsets of
-// its pieces, which are its last entry (formats.md, "Piece tables").
+// These types build and parse a piece table's metadata: its summary, which is a table property, and
+// the offsets of its pieces, which are its last entry (formats.md, "Piece tables").
 //
 // One thread uses a builder. Parsing trusts no byte. It is private to snapshot/.
 #pragma once

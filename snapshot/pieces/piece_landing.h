@@ -1,6 +1,6 @@
-// The table of pieces that one landing adds to the column family `pieces`.
+// This class builds the piece table that one cold tier write adds to the column family `pieces`.
 //
-// A Landing owns it, and only one landing at a time has pieces. Errors are those of LiveTier, and
+// A Landing owns it, and only one Landing at a time has pieces. Errors are those of LiveTier, and
 // the caller removes the file. It is private to snapshot/.
 #pragma once
 

@@ -1,5 +1,5 @@
-// Which pieces of which values one piece table has, and which of them are dead. The first is stored
-// in the table as ranges of numbers (formats.md, "Piece tables"). The marks are not stored.
+// PieceMarks lists a piece table's pieces by value, and marks the dead ones. The list is stored in
+// the table as ranges of numbers (formats.md, "Piece tables"). The marks are not stored.
 //
 // Any thread may read it, while one thread at a time adds marks. Nothing here uses the disk. It is
 // private to snapshot/.

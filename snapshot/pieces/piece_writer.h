@@ -1,7 +1,7 @@
-// Turns the parts of collections that the tier does not have into pieces, for one landing (rule N1
-// in residency.md). It looks only at those parts and at the nodes above them.
+// Turns the parts of collections that the tier does not have into pieces, for one tier write (rule
+// N1 in residency.md). It looks only at those parts and at the nodes above them.
 //
-// The landing thread uses it, and keeps the images alive meanwhile. Nothing here can fail.
+// The writing thread uses it, and keeps the images alive meanwhile. Nothing here can fail.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The pieces of collections in RocksDB. They lie in the piece tables, except that the column family
-// `chunks` has those of earlier releases and a few of retried landings. It is private to snapshot/.
+// `chunks` has those of earlier releases and a few of retried writes. It is private to snapshot/.
 //
 // The tier's database owns the RocksDB objects, and calls Close before it destroys them. Any thread
 // may read. Errors are those of LiveTier.

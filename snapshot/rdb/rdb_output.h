@@ -1,5 +1,5 @@
-// The bytes of an RDB file on their way to the disk. It buffers them, compresses long strings in
-// pieces, and lets the caller fill in bytes later that are not known yet, such as a count.
+// An RdbOutput writes an RDB file to disk. It buffers the bytes, compresses long strings in pieces,
+// and lets the caller fill in bytes later that are not known yet, such as a count.
 //
 // It is owned by an RdbWriter and used by one thread. It holds about a megabyte. The first error is
 // remembered: nothing is written after it, and every method that returns a Status returns it.

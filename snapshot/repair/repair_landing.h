@@ -1,6 +1,6 @@
-// A landing of rows that a repair has made. Unlike the rows of the write queue, they are not in
-// order with the writes of clients, so each one lands only if a condition still holds while no
-// other landing can intervene (D3).
+// This class writes the rows that a repair has made to the cold tier. Unlike the rows of the write
+// queue, they are not in order with the writes of clients, so each one is written only if a
+// condition still holds while no other write can intervene (D3).
 //
 // One thread uses it, and the database outlives it. Errors are those of LiveTier. It is private to
 // snapshot/.

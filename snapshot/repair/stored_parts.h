@@ -1,5 +1,5 @@
-// Reads all that a row names outside itself: the chunks of a long string, or the pieces of a large
-// collection. It keeps one path of a tree in memory.
+// These functions read all data that a row refers to: the chunks of a long string, or the pieces of
+// a large collection. They keep one path of a tree in memory.
 //
 // Any thread may call these functions, and they read the disk. A part that is missing or does not
 // match its parent is kCorruption. They are private to snapshot/.

@@ -2,7 +2,7 @@
 // until a compaction, so a search that always began at the start would take quadratic time.
 //
 // The search runs in passes, each of which ends at the first hint that is not due. The next pass
-// begins there, or at the lowest hint that has landed since. It also goes back once to the first
+// begins there, or at the lowest hint that was written since. It also goes back once to the first
 // hint that was returned, because the caller may not have removed it. If the same hint remains
 // again and again, these retries become rare.
 //

@@ -1,4 +1,4 @@
-// Tells the readers of the expiry index which hints land while they work.
+// This class tells the readers of the expiry index which hints are written while they work.
 //
 // The tier's database owns it. Any thread may call it. Nothing here fails. It is private to
 // snapshot/.

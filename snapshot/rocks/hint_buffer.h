@@ -1,4 +1,4 @@
-// Collects the expiry hints of many landings, so that they reach RocksDB in one table. Nothing
+// Collects the expiry hints of many tier writes, so that they reach RocksDB in one table. Nothing
 // needs a hint before it is due or a checkpoint is linked.
 //
 // The tier's database owns it. Any thread may call it, but Add and Flush are called under the

@@ -1,7 +1,7 @@
 // The ingestion lock, and the two states in which the tier must not delete anything (N8).
 //
-// The mutex is held while files are ingested. Readers see a landing one column family at a time, so
-// a caller that concludes from one family what another lacks has to hold the mutex too.
+// The mutex is held while files are ingested. Readers see a write one column family at a time, so a
+// caller that concludes from one family what another lacks has to hold the mutex too.
 //
 // The tier's database owns it. Any thread may use it, and nothing here fails. It is private to
 // snapshot/.

@@ -1,5 +1,5 @@
-// Some of the entries that the column family `references` is known to have. A large collection
-// lands again and again under the same key, and its entry needs to be written only once.
+// Some of the entries that the column family `references` is known to have. A large collection is
+// written repeatedly under the same key, and its entry needs to be written only once.
 //
 // The tier's database owns it. Any thread may call it, but it changes only under the ingestion
 // lock, so only an answer that was given under that mutex stays true. It is private to snapshot/.

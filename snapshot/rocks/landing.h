@@ -1,9 +1,9 @@
-// One atomic write to the live tier. Its rows are appended to the spill log, and their expiry hints
-// to the HintBuffer. Its other changes are sorted into one file for each column family, and RocksDB
-// ingests these files together before the rows become visible (N7). Files that were not ingested
-// are removed.
+// A Landing is one atomic write to the cold tier. Its rows are appended to the spill log, and their
+// expiry hints to the HintBuffer. Its other changes are sorted into one file for each column
+// family, and RocksDB ingests these files together before the rows become visible (N7). Files that
+// were not ingested are removed.
 //
-// One thread at a time uses a landing, and the database outlives it. Errors are those of LiveTier.
+// One thread at a time uses a Landing, and the database outlives it. Errors are those of LiveTier.
 // It is private to snapshot/.
 #pragma once
 

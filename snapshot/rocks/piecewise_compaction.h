@@ -10,8 +10,8 @@
 //      If the disk has no room for all of step 2, both steps are repeated, oldest tables first.
 //   4. Run has the PieceCleaner rewrite the piece tables, again a few at a time.
 //
-// One object at a time, used by one thread that holds no lock. Reads and landings continue. After
-// an error the tier has the same contents. The error is kUnavailable after LiveTier::Cancel.
+// One object at a time, used by one thread that holds no lock. Reads and writes continue. After an
+// error the tier has the same contents. The error is kUnavailable after LiveTier::Cancel.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
-// Turns the writes of keys into the changes of a landing: their rows, the chunks or pieces of long
-// values, and the hints that lead to the rows.
+// AddWrites adds the writes of keys to a Landing (landing.h): their rows, the chunks or pieces of
+// long values, and the hints that lead to the rows.
 //
-// The thread that fills the landing calls it. It does not fail. It is private to snapshot/.
+// The thread that fills the Landing calls it. It does not fail. It is private to snapshot/.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
-// The next value id and the next piece number of a live tier, if its tables are damaged. A number
-// that is used twice could make a reader return the wrong bytes, so these err on the high side.
+// These functions recover the next value id and piece number of a cold tier with damaged tables.
+// They err on the high side, because a reused number could make a reader return the wrong bytes.
 //
 // One thread calls them, on an open database. It is private to snapshot/.
 #pragma once

@@ -1,5 +1,5 @@
-// Reads rows together with what they name: the chunks of a string, the roots of a paged
-// collection, or pieces of version 2. LiveTier describes each function.
+// A ValueReader reads rows and the data that they refer to: the chunks of a string, the roots of a
+// paged collection, or pieces of version 2. LiveTier describes each function.
 //
 // It has no state of its own, and the database outlives it. Any thread may call it. Errors are
 // those of LiveTier. It is private to snapshot/.

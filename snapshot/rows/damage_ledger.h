@@ -1,8 +1,8 @@
-// Knows which keys of the live tier are damaged (residency.md, "Damage"). Every landing tells
-// it of its rows, so a key stops being damaged when it is overwritten or deleted.
+// Knows which keys of the live tier are damaged (residency.md, "Damage"). Every write tells it of
+// its rows, so a key stops being damaged when it is overwritten or deleted.
 //
 // The tier's database owns it. Any thread may call it, under any lock, and no call reads the disk.
-// A tier that has never met damage pays one atomic load for each read and each landing.
+// A tier that has never met damage pays one atomic load for each read and each write.
 #pragma once
 
 #include <atomic>

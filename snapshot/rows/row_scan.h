@@ -1,5 +1,5 @@
-// Reads many rows by their order, for callers that do not know their names. LiveTier describes each
-// function.
+// These functions read many rows in key order, for callers that do not know their names. LiveTier
+// describes each function.
 //
 // Any thread may call them. Errors are those of LiveTier. They are private to snapshot/.
 #pragma once

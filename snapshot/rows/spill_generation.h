@@ -1,5 +1,5 @@
 // One generation of the spill log: a scratch file of rows, and an index of them in memory. Each
-// landing appends one *segment*, whose rows are sorted and have different keys. No checkpoint
+// write appends one *segment*, whose rows are sorted and have different keys. No checkpoint
 // contains such a file, so its layout is not a stored format.
 //
 // One thread at a time writes and publishes. Any thread may read what has been published, without

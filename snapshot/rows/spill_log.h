@@ -1,10 +1,10 @@
-// The spill log is the write buffer of the rows. A landing appends its rows to a scratch file with
-// an index in memory, so it costs one write and no ingestion. The thread `cold-flush` turns each
-// *generation* into one large table, in the order of the generations. Reads look here before they
-// ask RocksDB, and a generation leaves the log only after its table has been ingested.
+// The spill log is the write buffer of the rows. A tier write appends its rows to a scratch file
+// with an index in memory, so it costs one file write and no ingestion. The thread `cold-flush`
+// turns each *generation* into one large table, in the order of the generations. Reads look here
+// before they ask RocksDB, and a generation leaves the log only after its table has been ingested.
 //
-// A generation is sealed when it is full, after a second without a landing, and on request. A flush
-// that fails is tried again. If the log fills up meanwhile, landings fail with the flush's error.
+// A generation is sealed when it is full, after a second without a write, and on request. A flush
+// that fails is tried again. If the log fills up meanwhile, writes fail with the flush's error.
 //
 // The tier's database owns it, and destroys it before RocksDB. Any thread may call it. It is
 // private to snapshot/.

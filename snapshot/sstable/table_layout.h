@@ -1,4 +1,4 @@
-// What RocksDB's manifest says about a table, and what the end of the file says: its footer, its
+// These types hold a table's entry in RocksDB's manifest, and the end of its file: its footer, its
 // list of blocks (the metaindex), its properties and its index. Each part may be damaged.
 //
 // These are plain values and functions for any thread. Parsing trusts no byte. It is private to

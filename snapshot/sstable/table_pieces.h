@@ -1,8 +1,8 @@
-// What the repair of a piece table needs beyond that of other tables. Each piece has a checksum of
-// its own, so a damaged block loses only the pieces that are damaged themselves. The table also has
-// to keep its last entry and its summary (formats.md, "Piece tables").
+// This header adds the repair steps that only piece tables need. Each piece has a checksum of its
+// own, so a damaged block loses only the pieces that are damaged themselves. The table also has to
+// keep its last entry and its summary (formats.md, "Piece tables").
 //
-// One thread calls these functions for one file. They trust no byte. It is private to snapshot/.
+// One thread calls these functions for one file. They check all input. It is private to snapshot/.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The earth as a sphere, of the size that Redis gives it.
+// This header defines the earth's radius as Redis does, and converts between degrees and radians.
 #pragma once
 
 #include <numbers>

@@ -1,4 +1,4 @@
-// What the JSON commands and their plans share: limits, error replies, paths and options.
+// The JSON commands and their plans share these limits, error replies, paths and options.
 //
 // These are plain values and functions for any thread. In this folder, the message of an error is
 // the whole reply. Many of Redis's messages do not begin with an error code.

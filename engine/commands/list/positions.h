@@ -1,4 +1,4 @@
-// Indexes and ends of lists as commands name them.
+// These functions interpret list indexes and LEFT or RIGHT, and name the push and pop events.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Ranges of items as LRANGE, LTRIM and ZRANGE name them.
+// IndexRangeOf converts the start and end indexes of LRANGE, LTRIM or ZRANGE to a range of items.
 #pragma once
 
 #include <algorithm>

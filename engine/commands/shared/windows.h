@@ -1,4 +1,4 @@
-// Commands that search or change more of a collection than is worth loading.
+// These functions let a command search or change more of a collection than is worth loading.
 //
 // The plan of such a command asks for its pages if they fit, and otherwise sets `in_window`. The
 // handler then does the same work as always, but on a private copy of the collection that has a

@@ -1,4 +1,4 @@
-// What the plan of a command sees (CommandSpec::plan).
+// A PlanContext holds the inputs of a command's plan (CommandSpec::plan).
 //
 // A plan runs before the handler, once for each key that holds a partly cold collection of the
 // command's type. It asks `wants` for the pages that the handler is going to touch. It sends no

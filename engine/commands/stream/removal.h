@@ -1,4 +1,4 @@
-// Trims that regard the consumer groups: XADD and XTRIM with DELREF or ACKED.
+// These functions serve XADD and XTRIM with DELREF or ACKED, whose trims involve consumer groups.
 //
 // The handlers call these functions under the lock of their key. The effects are logged as XTRIM,
 // XDEL, XSETID and XACK, which Redis 7.0 can replay. Nothing here can fail.

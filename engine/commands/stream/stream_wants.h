@@ -1,8 +1,8 @@
-// What the plans of the stream commands ask for, in terms of records instead of pages.
+// StreamWants lets the plan of a stream command request records instead of pages.
 //
 // As in memtable/tree/page_wants.h, a function returns true if all that it was asked for is in
 // memory. One that returns a record returns nullopt both if there is none and if its page is still
-// missing. Names in such a record are void after the next call.
+// missing. Names in such a record are invalid after the next call.
 //
 // The object lives on the stack of one plan.
 #pragma once

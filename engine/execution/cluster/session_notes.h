@@ -1,6 +1,6 @@
-// What a stage of execution remembers about a few sessions from one attempt to the next. The stage
-// does not learn when a session ends, so a note that has not been used for a minute may be dropped.
-// One thread uses an object. Times are those of the monotonic clock.
+// This class keeps an execution stage's notes on a few sessions between attempts. The stage does
+// not learn when a session ends, so a note that has not been used for a minute may be dropped. One
+// thread uses an object. Times are those of the monotonic clock.
 #pragma once
 
 #include <cstdint>

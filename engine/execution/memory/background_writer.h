@@ -1,4 +1,4 @@
-// What a thread needs to change the keyspace without running the commands of clients: the threads
+// A BackgroundWriter lets a thread change the keyspace without running client commands. The threads
 // of eviction, expiry, the disk limit and the replay each own one.
 #pragma once
 

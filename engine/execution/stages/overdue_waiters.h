@@ -1,6 +1,6 @@
-// Blocked commands whose key is ready, but which could not be served at once because a key that
-// they need was cold or locked. Redis would have served them already. So a later command that uses
-// one of their keys serves them first, and does not overtake them.
+// This class lists blocked commands whose key is ready, but which could not be served at once
+// because a key that they need was cold or locked. Redis would have served them already. So a later
+// command that uses one of their keys serves them first, and does not overtake them.
 //
 // The Execution owns it. Any thread may call it, also under the locks of shards.
 #pragma once

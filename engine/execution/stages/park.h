@@ -1,4 +1,4 @@
-// The one function that parks a command.
+// Park suspends a command until it can run. No other function does that.
 #pragma once
 
 #include <cstdint>

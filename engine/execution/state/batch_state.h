@@ -1,6 +1,6 @@
-// The values that all commands of one turn share: the time, the random numbers, the eviction rules,
-// and whether the store is still loading. A turn is one iteration of an I/O thread's event loop, or
-// one call of an embedded session. One thread uses it.
+// BatchState holds what all commands of a batch share: the time, the random numbers, the eviction
+// rules, and whether the store is still loading. A batch is one iteration of an I/O thread's event
+// loop, or one call of an embedded session. One thread uses it.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// Reads cold keys and pages from the kernel's page cache on a thread that must not block. That
-// costs less than handing them to the tier's threads. The time for it is limited in each turn,
-// because the thread's other clients wait meanwhile.
+// This class reads cold keys and pages from the kernel's page cache on a thread that must not
+// block. That costs less than handing them to the tier's threads. Its time is limited in each event
+// loop iteration, because the thread's other clients wait meanwhile.
 //
 // The KeyLoader owns it, and one thread uses it. It reports no errors: what it cannot read is left
 // to the tier's threads.

@@ -1,6 +1,6 @@
-// What a store does at its start with the slot map of its checkpoint. A node puts the map in force,
-// and a store that prepares or repairs a node's data keeps it. Any other store serves all slots, so
-// it deletes the keys that belong to other groups.
+// LoadGroupMap handles the slot map of a store's checkpoint at startup. A node puts the map in
+// force, and a store that prepares or repairs a node's data keeps it. Any other store serves all
+// slots, so it deletes the keys that belong to other groups.
 //
 // The thread that opens the store calls this, before it replays the log.
 #pragma once

@@ -1,6 +1,6 @@
-// What a start tells the operator about the files of the data directory: data that lies there and
-// is not read, and damage that aof-check cannot repair. Plain functions for the thread that opens
-// the store. Only RestoreCheckpointFiles changes a file.
+// These functions report problems in the data directory to the operator at startup: data that is
+// not read, and damage that aof-check cannot repair. The thread that opens the store calls them.
+// Only RestoreCheckpointFiles changes a file.
 #pragma once
 
 #include <string>

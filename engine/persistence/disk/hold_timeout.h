@@ -1,5 +1,5 @@
-// Decides when writers that are held for disk space have waited in vain, and are refused. That is
-// after ten seconds without progress, however long they have waited in all.
+// This class decides when writers that wait for disk space time out and are refused. That happens
+// after ten seconds without progress, however long they have waited in total.
 //
 // Progress is a noticeable fall of the disk's use, or any work on the files. Work that repeats
 // without making room stops counting after a few jobs, so that no writer waits for ever.

@@ -2,7 +2,7 @@
 // cold tier writes its keys to a base file there, and needs no log or space of its own for that.
 //
 // Any thread that holds no lock may run a backup. A second one is refused meanwhile, but saves and
-// RDB images go on, except while a base is written. Any thread may ask for the figures.
+// RDB images go on, except while a base is written. Any thread may ask for the statistics.
 #pragma once
 
 #include <atomic>

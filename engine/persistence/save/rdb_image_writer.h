@@ -2,7 +2,7 @@
 // cold tier takes a snapshot and reads its checkpoint. Any other store walks its keyspace on the
 // calling thread, and starts no log rewrite meanwhile.
 //
-// StorePersistence owns it. Any thread that holds no lock may call Write, and callers take turns.
+// StorePersistence owns it. Any thread that holds no lock may call Write, and calls are serialized.
 // Errors: kUnavailable if the store is loading or closing or the caller gives up; otherwise the
 // error of the snapshot or of the file, such as kNoSpace.
 #pragma once

@@ -1,5 +1,5 @@
-// What a node knows about a session's connection, as far as the session's commands and their
-// replies tell. The session uses it to set up a new connection, and to fail what was lost with the
+// This class infers the state of a session's connection to its node from the session's commands and
+// their replies. The session uses it to set up a new connection, and to fail what was lost with the
 // old one. One thread uses it at a time.
 #pragma once
 

@@ -1,5 +1,5 @@
-// What the first checkpoint of a new group of a sharded cluster contains. This is a value for any
-// thread.
+// A GroupSeed holds the contents of the first checkpoint of a new group in a sharded cluster. It is
+// a plain value, which any thread may use.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Where the commands of an import's sources go, and what their readers know about the target.
+// An ImportOutput takes the commands of an import's sources, and describes the target to readers.
 //
 // In this folder, the error kUnavailable means that the import can succeed if it starts over. Any
 // other error ends it. Each one is a sentence for the operator.

@@ -1,5 +1,5 @@
-// What `cluster import` is doing and why it waits, for its own output and for `cluster status`. It
-// also tells the command's threads when to stop. The command owns it, and any thread may call it.
+// This class tracks what `cluster import` does and why it waits, for its output and for
+// `cluster status`. It tells the threads when to stop. The command owns it; any thread may call it.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// What the raft log keeps in memory: the terms and members of all entries, the place in the files
-// of each synced entry (8 bytes per entry), and the payloads of the newest entries.
+// LogIndex is the Raft log's in-memory part: the terms and members of all entries, the file
+// position of each synced entry (8 bytes per entry), and the payloads of the newest entries.
 //
 // It does no I/O and has no lock: the log owns it and guards it with its mutex. Nothing here fails.
 #pragma once

@@ -1,5 +1,5 @@
-// The segment files of the raft log: their names, how they come into being, and how their frames
-// are read. formats.md has their bytes.
+// These functions name and create the segment files of the Raft log, and read their frames.
+// formats.md describes the format.
 //
 // The functions may be called from any thread, and one thread uses a FrameCursor. Bytes that are
 // wrong or that the disk repeatedly fails to read are kCorruption. Other errors are returned.

@@ -2,7 +2,7 @@
 //
 // The node outlives its stores. A store is replaced when it holds writes that were not committed,
 // when it is damaged, and when a snapshot arrives. One thread, the owner, calls OpenStore and
-// CloseStore in turn. Any thread may call the other methods.
+// CloseStore alternately. Any thread may call the other methods.
 #pragma once
 
 #include <chrono>

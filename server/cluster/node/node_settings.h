@@ -1,5 +1,5 @@
-// What the configuration says about a node. These are plain functions for any thread. An error is a
-// sentence that names the parameter to set.
+// These functions read a node's settings from the configuration. Any thread may call them. An error
+// is a sentence that names the parameter to set.
 #pragma once
 
 #include <cstdint>

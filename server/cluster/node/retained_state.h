@@ -1,5 +1,5 @@
-// What a node's next store takes over from the previous one, because no file has it: the modules,
-// and at level 1 the users, as they were changed at run time. The node's owner thread uses it.
+// This class passes state that no file has from a node's store to its next one: the modules, and at
+// level 1 the users, as they were changed at run time. The node's owner thread uses it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// What the raft thread has last published about its node, for all other threads to read. It also
-// reports changes of the leader and of the members to the operator's log.
+// This class holds the node status that the raft thread last published, for other threads to read.
+// It also reports changes of the leader and of the members to the operator's log.
 #pragma once
 
 #include <cstdint>

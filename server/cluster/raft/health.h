@@ -1,5 +1,5 @@
-// How well a node could serve as the leader, and how a follower tells its leader about that. These
-// are values and plain functions for any thread.
+// These values describe how well a node could serve as the leader, and a follower reports them to
+// its leader. Any thread may use the values and the functions.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// Everything that a node does only while it is the leader of one term: it logs a barrier, frames
-// its store's records, changes the members, and hands the leadership over.
+// This class does the work that only the leader does, for one term: it logs a barrier, frames its
+// store's records, changes the members, and hands the leadership over.
 //
 // The raft thread creates it after an election, and destroys it as soon as that term's leadership
 // has ended. So no round or entry of one term can release a reply in another.

@@ -1,5 +1,5 @@
-// What a leader knows about its followers: when they were last heard, and how far they have applied
-// the log. The raft thread uses one object for one term.
+// A Roster records when a leader last heard from its followers, and how far they have applied the
+// log. The raft thread uses one object for one term.
 #pragma once
 
 #include <cstdint>

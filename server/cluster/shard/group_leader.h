@@ -1,5 +1,5 @@
-// All that the leader of a group does for sharding during one term (sharding-design.md). It has no
-// threads or sockets, so the simulation runs it unchanged.
+// A GroupLeader does all sharding work of a group's leader during one term (sharding-design.md). It
+// has no threads or sockets, so the simulation runs it unchanged.
 //
 // One thread calls StepMap, another one calls StepData, and any thread may call the other methods.
 #pragma once

@@ -1,5 +1,5 @@
-// What the leaders of groups send to each other (formats.md, "Messages between groups"). These are
-// values and plain functions for any thread. The parsers trust no byte, and fail with kCorruption.
+// The leaders of groups exchange these messages (formats.md, "Messages between groups"). Any thread
+// may use the values and functions. The parsers validate all input, and fail with kCorruption.
 #pragma once
 
 #include <array>

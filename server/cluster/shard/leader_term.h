@@ -1,5 +1,5 @@
-// What the classes of a GroupLeader share: its parts, and the maps that it has logged in its term.
-// The GroupLeader owns it, and any thread may call it.
+// A LeaderTerm holds the state that a GroupLeader's classes share: its parts, and the maps that it
+// has logged in its term. The GroupLeader owns it, and any thread may call it.
 #pragma once
 
 #include <atomic>

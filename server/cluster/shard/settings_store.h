@@ -1,6 +1,6 @@
-// What the replacement of a root needs of a leader's users, shared parameters and functions (M12).
-// One object belongs to one term. Any thread may call it, and a call may wait for a script. An
-// error is a sentence for the operator.
+// The replacement of a root uses this interface to export, compare and import a leader's users,
+// shared parameters and functions (M12). One object belongs to one term. Any thread may call it,
+// and a call may wait for a script. An error is a sentence for the operator.
 #pragma once
 
 #include <string>

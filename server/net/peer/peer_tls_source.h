@@ -1,5 +1,5 @@
-// How a server of a cluster gets the current TLS context for connections between nodes. Any thread
-// may call the function. It is empty in a standalone server.
+// A cluster's server calls this function to get the current TLS context for connections between
+// nodes. Any thread may call it. It is empty in a standalone server.
 #pragma once
 
 #include <functional>

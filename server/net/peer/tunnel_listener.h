@@ -1,5 +1,5 @@
-// What a Tunnel tells the owner of one twin. The methods are called from Asio handlers, never
-// inside a call to the tunnel. Each of them may close any twin.
+// A Tunnel reports a proxy connection's events to its owner through this interface. Asio handlers
+// call it, never inside a call to the tunnel. Each method may close any proxy connection.
 #pragma once
 
 #include <string>

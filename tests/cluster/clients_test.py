@@ -11,6 +11,9 @@ The programs for the libraries' Sentinel modes know all nodes instead. Their ste
 the leader, although a follower would forward them. They must also follow a planned transfer.
 
 By default, only the programs run whose packages `tests/libraries/run --quick` installs.
+
+--full adds go-redis, Jedis, Lettuce, Celery, Huey, Dramatiq and Flask-Session. `--full --only
+sentinel Sentinel` runs only the Sentinel modes, also beside a node whose users are out of date.
 """
 
 import collections

@@ -5,6 +5,15 @@ No acknowledged append may be lost or doubled, no refused one may appear, all no
 the same digest, and Porcupine must find the history of the registers linearizable. With
 `--consistency stale` it must find a history that is not, which shows that the check can fail.
 The seed fixes the choice of faults, but not the timing of the processes.
+
+The faults are kills, pauses, restarts, cut links, transfers, joins, removals, replacements, and
+slow, full or failing disks. The test needs Go, for Porcupine
+(https://github.com/anishathalye/porcupine), and a C compiler. By default it needs no privileges:
+TCP proxies cut the links, and a preloaded library makes the disks fail.
+
+This command runs a longer campaign:
+
+  nemesis_test.py --minutes 30
 """
 
 import contextlib

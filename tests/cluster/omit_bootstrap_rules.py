@@ -90,7 +90,8 @@ def first_harm(mistake: Mistake, objects: dict[str, Path], scratch: Path, seeds:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=20000, help="the most seeds for one mistake")
     parser.add_argument("--rule", action="append", choices=sorted({each.rule for each in MISTAKES}))
     arguments = parser.parse_args()

@@ -179,7 +179,8 @@ def is_noticed(rule: Rule, program: Path, seeds: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path, help="a directory in which cluster_simulation is built")
     parser.add_argument("--seeds", type=int, default=2000, help="the most seeds for one rule")
     parser.add_argument("--rule", action="append", choices=[rule.name for rule in RULES])

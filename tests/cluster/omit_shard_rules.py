@@ -154,7 +154,8 @@ def first_harm(simulation: Path, number: int, seeds: int) -> str:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=5000, help="the most seeds for one mistake")
     parser.add_argument("--rule", action="append", choices=sorted({each.rule for each in MISTAKES}))
     parser.add_argument("--folder", type=Path, help="build there, and keep the program")

@@ -5,6 +5,13 @@
 
 The servers begin as the older program, with data of several times `maxmemory`. Each case checks
 that no acknowledged write is lost or doubled, and that all servers end with the same data.
+
+The upgraded cluster is raised to level 2. An old node that needs a snapshot loads it. If its
+version is 0.3.0 or 0.4.0, the leader asks for its upgrade instead. This script is run by hand.
+
+This command runs a longer campaign:
+
+  rolling_upgrade.py --old-server PATH --times 10 --writes 2000
 """
 
 import os

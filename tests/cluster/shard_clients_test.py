@@ -13,6 +13,9 @@ does this:
 At the end, the keys must show each step exactly once.
 
 Django's caches use a plain connection to another cluster, whose slots move too.
+
+`redis-cli --cluster check` must pass after each change. This script is run by hand. It installs
+redis-py, Jedis, Lettuce, go-redis and ioredis, and needs npm, Go, Java and Maven.
 """
 
 import contextlib

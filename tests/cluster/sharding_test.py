@@ -2,6 +2,9 @@
 """Runs sharded clusters of real processes. The cases are in the files shard_*_cases.py.
 
 Every case is short by default, and then makes no claim about time. `--full` runs them at full size.
+
+Sharded clusters found themselves, serve both kinds of clients, share their settings, move slots,
+and are backed up and restored. At full size, the moves carry data of 20 times maxmemory.
 """
 
 import sys

@@ -6,6 +6,15 @@ default, and then makes no claim about time. `--full` runs them at full length, 
 than an hour, and also checks the failover time and that heavy work causes no election.
 
 The cases are in the files *_cases.py whose names do not begin with shard_.
+
+The cases with full disks and with nodes bound to 0.0.0.0 need root.
+
+These commands run longer campaigns:
+
+  situations_test.py --only failover --kills 100
+  situations_test.py --only join_under_load --megabytes 1024
+  situations_test.py --only 08 --full --minutes 5
+  situations_test.py --only bootstrap_orders --full    all 48 combinations of starts and volumes
 """
 
 import sys

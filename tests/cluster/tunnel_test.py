@@ -2,6 +2,13 @@
 """The clients of a follower share tunnels to the leader, and their pipelines share commits.
 
 The cases share one cluster of three nodes. Each begins with all nodes running and no keys.
+
+A slow client must stall no other, and the leader must close the idle sessions of forwarded clients.
+Many clients must survive a failover while one does not read.
+
+This command runs a longer campaign:
+
+  tunnel_test.py --only failover --clients 5000
 """
 
 import collections

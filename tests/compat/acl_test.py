@@ -10,6 +10,10 @@ LIST is compared with a server of that version or later (--reference, $HOLDFAST_
 there is one. Then SETUSER takes rights away while clients use them: nobody keeps one after its
 answer. At last a user with a right to few keys sends random commands: no other key is read or
 changed.
+
+This command runs a longer campaign:
+
+  acl_test.py --rules 100000 --checks 100000
 """
 
 import contextlib

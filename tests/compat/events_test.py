@@ -6,6 +6,10 @@
 Both have notify-keyspace-events KEAmn, and a client that hears all. After each command, or
 transaction, what was heard must be the same, in the same order. Streams and hashes whose fields
 expire are compared with Valkey 9.1 (see newer_server.py); without it, that part is skipped.
+
+This command runs a longer campaign:
+
+  events_test.py --commands 300000
 """
 
 import os

@@ -8,6 +8,10 @@ newer_server.py has where it comes from. Each reply is the same byte for byte, i
 but for orders and for times to live. Times lie far ahead or are over; then some are short, and both
 have the same fields when they are over. Each command also comes with every hostile value in every
 place.
+
+This command runs a longer campaign:
+
+  field_expiry_test.py --commands 300000 --spill-percent 10
 """
 
 import random

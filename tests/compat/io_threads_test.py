@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""By default, local clients use the last I/O thread only while the server is the bottleneck."""
+"""By default, local clients use the last I/O thread only while the server is the bottleneck.
+
+A connection that moves to another thread keeps its session and gets its messages.
+"""
 
 import contextlib
 import os

@@ -7,6 +7,8 @@ This script is run by hand, because it needs Redis's modules:
 
 The data comes from the random commands of json_bloom_test.py. Each section of them has keys of its
 own here, so that many values are left to compare.
+
+The cases cover a live move, DUMP and RESTORE, RDB files and the AOF, each in both directions.
 """
 
 import functools

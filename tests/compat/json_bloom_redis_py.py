@@ -3,6 +3,9 @@
 
 This script is run by hand, because it needs Redis's modules. It downloads the tests with pip.
 
+The outcomes must be the same on both servers. The script overrides the tests' check of
+redis_version.
+
   json_bloom_redis_py.py --modules FOLDER [--cache FOLDER]
 """
 

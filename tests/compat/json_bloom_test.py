@@ -4,6 +4,11 @@
 No package has those modules. Without --modules, the test therefore runs fixed commands, and
 compares the replies with recorded digests. json_bloom/recorded_replies.txt names their source.
 
+The commands run in RESP2 and RESP3. They use only paths that Redis accepts, and ask for no size in
+bytes. Where Redis answers in a random order, as JSON.GET does for several paths, the members are
+sorted first. A RESP3 double with many digits is compared by its value. About 1% of the commands are
+left out, because they meet a fault of Redis that json_bloom/reference.py lists.
+
   json_bloom_test.py                                           the recorded sections
   json_bloom_test.py --modules FOLDER --commands 200000        new commands beside a running Redis
   json_bloom_test.py --modules FOLDER --commands 200000 --cold every command finds all pages evicted

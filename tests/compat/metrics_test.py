@@ -4,6 +4,8 @@
   metrics_test.py [--server PATH] [--only CASE]
 
 It needs promtool, from Debian's package prometheus. bench/monitoring.py opens the page in Chromium.
+
+The metrics must equal INFO, and promtool must accept them and the alert rules.
 """
 
 import contextlib

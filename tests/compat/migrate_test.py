@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""MIGRATE: its replies and effects beside those of redis-server, and what a failed one leaves."""
+"""MIGRATE: its replies and effects beside those of redis-server, and what a failed one leaves.
+
+The source must keep the keys that the target has not confirmed.
+"""
 
 import socket
 import sys

@@ -4,6 +4,8 @@
 The suite reads the numbered steps from the page while clients write. It runs the commands of a step
 as they are written, with free ports in place of the page's. It then does what the sentences of the
 step ask for, which it recognizes by the phrases in `Move.actions`.
+
+The data moves to a server or a cluster, and back. Redis may fail over during the move.
 """
 
 import contextlib

@@ -3,6 +3,8 @@
 
 Replies and keyspace events are compared with those of redis-server 8.8, which also writes the RDB
 files, logs and payloads that are imported. newer_server.py says where it comes from.
+
+The log of these commands must load in Redis 7.0.
 """
 
 import os

@@ -12,6 +12,8 @@ share a key (paging_scenarios.py). More keys therefore make a long run faster.
 The test also counts the pieces that each command reads and the faults that it causes. A fault is a
 read of a page that the plan of the command did not ask for.
 
+Commands on one element must read few pieces, and fewer than 1% of the steps may cause a fault.
+
   paging_test.py --steps 1000000 --keys 48 --no-limited    a long campaign
   paging_test.py --only zset --report    one kind of value, with each command's figures
   paging_test.py --self-test             one server gets a change that the others do not get

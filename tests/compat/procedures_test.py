@@ -3,6 +3,8 @@
 the same options, and compares the keys that remain.
 
 A procedure is a generator that gets a server that has not been started, and yields what it sees.
+
+The procedures cover backups, restores, restarts, kills, a full cache and a return to Redis.
 """
 
 import functools

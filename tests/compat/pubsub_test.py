@@ -3,6 +3,10 @@
 over all threads, a log that stands still, subscribers that do not read, and very many of them.
 
     python3 tests/compat/pubsub_test.py [--server PATH] [--only CASE] [--steps N] [--seed N]
+
+This command runs a longer campaign:
+
+  pubsub_test.py --steps 100000 --only conversations
 """
 
 import os

@@ -5,6 +5,9 @@
 
 Each peer's own checker must accept the file too. The peers are the redis-server on the PATH (7.0 or
 7.2), Redis 8 and Valkey 9; see newer_server.py for the last two.
+
+The cases export all data types, and every released data directory of a standalone server. Only
+Holdfast loads the exports with JSON documents or Bloom filters, and PAGED filters are refused.
 """
 
 import contextlib

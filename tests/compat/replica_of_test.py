@@ -3,6 +3,10 @@
 
 The two moves run against Debian's redis-server, Redis 8 and Valkey. $HOLDFAST_PEERS may name other
 servers instead, separated by colons.
+
+Holdfast follows a loaded Redis or Valkey through a broken link and kill -9, also with a tenth of
+the memory, and has equal contents after its promotion. Further cases cover TLS, snapshots, expiry
+and Redis's FAILOVER.
 """
 
 import os

@@ -3,6 +3,8 @@
 
 The move runs against Debian's redis-server, Redis 8 and Valkey. $HOLDFAST_PEERS may name other
 servers instead, separated by colons.
+
+Further cases cover WAIT, slow replicas and `redis-cli --rdb`.
 """
 
 import os

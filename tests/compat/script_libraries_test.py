@@ -4,6 +4,10 @@ same results and the same errors.
 
 Usage: script_libraries_test.py [--calls N] [--seed N] [--only KIND] [--reference PATH]
 Needs tests/script_runner, which is built with the tests. Exit code 1 at a difference.
+
+This command runs a longer campaign:
+
+  script_libraries_test.py --calls 3000000
 """
 
 import argparse
@@ -101,7 +105,8 @@ def compare(redis, runner, calls):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--calls", type=int, default=100000)
     parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--only", choices=KINDS, help="calls of this kind alone")

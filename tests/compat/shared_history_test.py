@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""A primary and its replicas share one history across restarts, promotions and FAILOVER."""
+"""A primary and its replicas share one history across restarts, promotions and FAILOVER.
+
+Replicas resume where they can, and are copied again when they must be. A stop waits for them.
+"""
 
 import contextlib
 import os

@@ -4,6 +4,10 @@ budgets, policies and numbers of threads, one with all keys in memory and one th
 equal replies, equal digests. That is what replicas stand on.
 
   stamped_commands_test.py --self-test      with a command that one of the two gets another seed for
+
+This command runs a longer campaign:
+
+  stamped_commands_test.py --commands 500000
 """
 
 import os

@@ -7,6 +7,10 @@ redis-server 7.0, with which differential_test.py compares, creates consumers la
 otherwise how far a group is once entries were deleted. Valkey 9.1 does as we do: newer_server.py
 has where it comes from. Each reply is the same byte for byte, but for times and for the nodes of
 Redis's tree. The lag of a group follows Redis 8, with which newer_streams_test.py compares it.
+
+This command runs a longer campaign:
+
+  streams_test.py --commands 400000 --spill-percent 10
 """
 
 import sys

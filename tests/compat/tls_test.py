@@ -3,6 +3,12 @@
 chosen by name, several authorities, users by certificate, files replaced at run time.
 
     python3 tests/compat/tls_test.py [--server PATH] [--only CASE] [--seed N] [--handshakes N]
+
+The cases also cover records that are split at any byte, and handshakes that stop halfway.
+
+This command runs a longer campaign:
+
+  tls_test.py --handshakes 10000
 """
 
 import os

@@ -7,6 +7,10 @@ Each keeps what it reads and forgets what an `invalidate` push names, in the ord
 arrive, and nothing else. Whenever all is quiet, what is left in its cache must be what the store
 has. Keys are changed by plain commands and transactions, expire, are renamed, flushed, moved to the
 cold tier, and read from there.
+
+This command runs a longer campaign:
+
+  tracking_test.py --seconds 600
 """
 
 import random

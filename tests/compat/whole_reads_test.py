@@ -3,6 +3,8 @@
 
 Two servers get the same collections, and only one of them has a memory limit. Their replies must be
 equal. The limited server must stay near its limit, and must not cause a page fault.
+
+A damaged page must give only an error.
 """
 
 import contextlib

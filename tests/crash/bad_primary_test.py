@@ -3,6 +3,8 @@
 
 The replica must name the cause in INFO. After a bad RDB file it has the data that it had before,
 and after a bad stream everything up to the last whole transaction.
+
+A replica that is killed while it loads must serve no partial data.
 """
 
 import os

@@ -11,6 +11,15 @@ requires that the resident size, the disk use and the CPU time of the idle serve
 would hide a leak, so the server is killed only in the first 40% of the run and at its end, and the
 figures of the time between are compared.
 
+The last of those cycles are compared with the first ones that drained the disk in the same ways. A
+measurement is flat if its late median is at most 1.1 times its early one, plus a margin. The margin
+is 4 MB for the peak of the resident size, a tenth of the disk for the disk use after a drain, and
+1% of a core for the idle CPU time. A trend needs nine cycles, and a run of ten minutes or more
+fails if it has fewer.
+
+The test needs root. The disk is an ext4 image. Without loop devices it is a tmpfs, and there is no
+cgroup, because the files would count as the server's memory. The formula is checked even then.
+
   endurance_test.py                                       a few seconds, as in CI
   endurance_test.py --seconds 1800 --maxmemory-mb 32      half an hour
 """

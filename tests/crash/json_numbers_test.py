@@ -2,6 +2,8 @@
 """Random doubles keep their bits through every JSON write and every way of storing a document.
 
 --doubles 1000000 runs the long campaign. Each double is stored by every kind of write.
+
+The texts and logged commands of Redis and of version 0.4.0 must keep their meaning.
 """
 
 import json

@@ -2,6 +2,14 @@
 """Large JSON documents survive every way of storing them, and may be larger than memory.
 
 --megabytes sets the size of the document in which one field is changed. That case prints its cost.
+
+Random edits of a cold document match a model, also in a replica and a replay. Changing one field of
+a large document reads few pages.
+
+These commands run longer campaigns:
+
+  json_storage_test.py --edits 5000
+  json_storage_test.py --megabytes 100
 """
 
 import contextlib

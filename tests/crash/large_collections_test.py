@@ -7,6 +7,11 @@
 
 The cases judge bytes and replies, not times. redis-server gives the expected digests, writes the
 dump.rdb that is imported, and loads the log that is exported.
+
+A list, a stream and a hash of several times maxmemory stay correct and within the limit while they
+are filled, replayed, copied, trimmed, backed up, exported and imported. Kills under load lose no
+acknowledged write, and blocking consumers drain a backlog after a kill. The disk stays bounded,
+reads write nothing, and a damaged table file gives IOERR.
 """
 
 import concurrent.futures

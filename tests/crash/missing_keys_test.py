@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""After many lookups of missing keys, filters answer them. They never hide a stored key."""
+"""After many lookups of missing keys, filters answer them. They never hide a stored key.
+
+This also holds after evictions, SWAPDB, a restart or damage.
+"""
 
 import itertools
 import sys

@@ -6,6 +6,15 @@ cluster of three nodes. The seed also decides the configuration and a few operat
 kills, pauses, promotions, backups, restores, a full disk or a damaged table. After each operation,
 the data must have the writes that docs/durability.md promises, and all servers must agree.
 
+Two clients write throughout, with pipelines, transactions and a counter that they protect with
+WATCH. Every promised write must appear exactly once, no refused write may appear, and the counter
+must equal the number of its increments. Each backup is checked in the same way. During a fault, no
+server may go on answering /readyz with 200 while it does not answer a read.
+
+Up to two of the servers under the Sentinels are Redis. The Sentinels fail over only when an
+operation expects it, so that a slow machine causes no promotion by itself. Filling a disk needs the
+permission to mount a tmpfs.
+
   operator_swarm_test.py                                       the fixed seeds that CI runs
   operator_swarm_test.py --seeds 300 --jobs 6 --keep-going     seeds 1 to 300, with a summary
   operator_swarm_test.py --seed 17 --verbose                   one seed, step by step

@@ -4,6 +4,10 @@
     python3 tests/crash/restore_test.py [--server PATH] [--only CASE] [--scale N] [--stride N]
 
 The restore is also killed at its steps, runs out of disk space, and loses its source files.
+
+This command runs a longer campaign:
+
+  restore_test.py --stride 1 --scale 20
 """
 
 import contextlib

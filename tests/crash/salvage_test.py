@@ -4,7 +4,14 @@
 The data directory has all types, small and large, in several databases and in several runs of
 tables, with a log on top. No key may come back with an older value, and no deleted key may return.
 
+This also holds if the repair is killed or the disk is full. Further cases cover the other files of
+a checkpoint, exports, backups and replicas.
+
   salvage_test.py --blocks 0 --only blocks      flips one bit in each block of each table in turn
+
+This command runs a longer campaign:
+
+  salvage_test.py --kills 100
 """
 
 import binascii

@@ -3,6 +3,8 @@
 
 The server has one I/O thread. A disk read is held until the test releases it, so a client that gets
 a reply meanwhile has not waited for the disk.
+
+A script that waits for that read, or never ends, must still be atomic.
 """
 
 import contextlib

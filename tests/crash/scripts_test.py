@@ -4,6 +4,10 @@ transactions with and without a script in them. Meanwhile keys go to the cold ti
 is killed. Whoever adds all accounts up, at any moment and after each start, finds the same sum.
 
   scripts_test.py --self-test      redis-server, then with a client that moves money in two steps
+
+This command runs a longer campaign:
+
+  scripts_test.py --clients 64 --rounds 40 --seconds 10
 """
 
 import random

@@ -4,6 +4,12 @@ transactions and FLUSHALL. Whatever each of them found and wrote, there is an or
 could have run one after the other; after a kill -9 what is there fits to it.
 
   serial_order_test.py --self-test     redis-server, then with a transaction without MULTI
+
+On a failure, the test prints the shortest contradiction.
+
+This command runs a longer campaign:
+
+  serial_order_test.py --clients 64 --rounds 40 --seconds 10
 """
 
 import random

@@ -15,6 +15,10 @@ One seed in three meets an incident: a full disk or cache, a damaged file, value
 or a walk through the command table. The test then does only what the error messages and the manual
 advise, and requires a store that takes writes, snapshots and backups.
 
+The full disk is in a mount namespace, which needs root. Without root, the test leaves that incident
+out and reports a skip. Use `--cluster none` for a server that was built without libraft, and add
+`--embedded none` to --released. A thousand seeds take 20 to 30 minutes with `--jobs 4` on 2 cores.
+
   swarm_test.py                                     the fixed seeds that CI runs
   swarm_test.py --seeds 1000 --keep-going           seeds 1 to 1000, with a summary
   swarm_test.py --seeds 5000- --hours 8 --jobs 8    as many seeds as fit, from 5000 on

@@ -6,6 +6,10 @@ one client takes of one list comes in order, and a restart gives the same data s
 Under ThreadSanitizer this is the run that looks for races among waiters (tools/dev/sanitize).
 
   waiting_clients_test.py --self-test      redis-server, then with elements that are taken twice
+
+This command runs a longer campaign:
+
+  waiting_clients_test.py --elements 100000 --clients 50
 """
 
 import random

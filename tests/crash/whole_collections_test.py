@@ -3,6 +3,10 @@
 
 The forms of the commands are those of whole_collections.py. Most cases make commands use their
 windows with a small cold-collection-limit, so that the values can be small too.
+
+No command loads a whole cold value unless docs/limits.md lists it. Commands that work in a window
+give the same results as in memory, also on a replica, in a replay and beside a writer. A damaged
+page gives only an error.
 """
 
 import contextlib

@@ -61,7 +61,8 @@ ONLY = option("--only", default="", help="run the cases whose names contain this
 
 
 def parse_options(description, options, seed, has_self_test):
-    parser = argparse.ArgumentParser(description=description.split("\n\n", 1)[0])
+    parser = argparse.ArgumentParser(description=description,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)
     for name, settings in options:
         parser.add_argument(name, **settings)

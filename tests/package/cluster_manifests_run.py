@@ -4,6 +4,11 @@
 Each container is a process of the user 999 in its own network and mount namespaces. It has the
 volumes at their paths, the image's entry point and variables, and a hosts file in place of a name
 server. The networks have no way out. This needs root and PyYAML, and is run by hand.
+
+After a change to the files, also check them with these programs from PyPI:
+
+  kubernetes-validate --strict FILE...
+  check-jsonschema --builtin-schema vendor.compose-spec FILE
 """
 
 import contextlib

@@ -236,7 +236,8 @@ def case_cluster(containers, folder):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--base", help="a local image of Debian 12 to build on")
     parser.add_argument("--build-folder", help="use the programs of this build; compile nothing")
     parser.add_argument("--image", help="test this image instead of building one")

@@ -4,6 +4,9 @@
     installed_test.py BUILD_FOLDER
 
 It also checks how Holdfast configures itself as a subproject. The library is not compiled again.
+
+Programs are built against the installation with CMake and pkg-config. Each stores a key, is killed,
+and must find the key again.
 """
 
 import re

@@ -83,7 +83,8 @@ def check_without_asio(build, prefix):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--configure-only", action="store_true")
     arguments = parser.parse_args()
     root = HERE.parents[1]

@@ -10,6 +10,14 @@ time than usual. Planned operations follow the kills.
 
 The campaign fails if a write is lost that WAIT confirmed on both replicas, if an operation that is
 meant to be safe loses any write, or if Holdfast needs more full synchronizations than Redis.
+
+It is run by hand, and takes about 5 minutes on 2 cores. It installs redis-py, Jedis and ioredis,
+and needs npm, Java and Maven.
+
+These commands run longer campaigns:
+
+  failover_campaign.py --kills 100
+  failover_campaign.py --times 20
 """
 
 import collections

@@ -3,6 +3,17 @@
 The traffic, the disturbances and the model are those of the other seeds. The operator works on the
 leader, and the clients of a round use the leader or a follower. Each node has its own
 configuration, so one may spill while another drops keys. A seed ends by comparing the digests.
+
+The log is always on, and reads are `linearizable` or `lease`. In some seeds, `cluster init` finds
+existing data. kill -9 hits the leader, the clients' node or all nodes during the traffic, and
+between rounds the leader may hand over or get SIGTERM.
+
+The cluster is at level 1, so it has no JSON documents or Bloom filters.
+tests/cluster/shard_swarm_test.py has those.
+
+On an overloaded machine, an election or a snapshot that the seed did not plan can close its
+clients. The seed then skips its remaining rounds and only compares the digests. The summary says
+how many seeds ended in this way.
 """
 
 import contextlib

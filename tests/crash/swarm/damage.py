@@ -1,4 +1,13 @@
-"""One file of a standalone store is damaged, while the store runs or while it is stopped."""
+"""One file of a standalone store is damaged, while the store runs or while it is stopped.
+
+A bit flips or 4 KB become zeros. In a running store, traffic, a reader or DAMAGE SCRUB finds the
+damage, or the server is killed first. The operator deletes, overwrites or discards the damaged
+keys. Writes and snapshots go on meanwhile. Keys with an intact copy in the checkpoint and the log
+are rebuilt. While keys are damaged, only a PARTIAL backup succeeds, and it replaces no whole one.
+
+For a stopped store, the operator runs `aof-check --fix` at once, or when the server refuses to
+start. aof-check must predict whether the server starts, and its repair must succeed.
+"""
 
 import glob
 import os

@@ -1,5 +1,9 @@
 """One file of a replica or of a node of a cluster is damaged. Other servers have all the data, so
-no key may be lost, and the operator has almost nothing to do."""
+no key may be lost, and the operator has almost nothing to do.
+
+A replica must get all its primary's keys again. A node must repair itself, and then serve all keys
+as the leader. The operator replaces it only if its manifest or raft.node is damaged.
+"""
 
 import contextlib
 import os

@@ -3,6 +3,8 @@
 Those keys keep the allocator's pages of the old sizes alive, so the resident size grows although
 the allocated bytes stay at the limit. A script writes the keys, which is much cheaper than sending
 them. They are in a database that the model does not follow.
+
+The peak of the resident size must keep to the formula in docs/eviction.md.
 """
 
 from harness.resp import ReplyError

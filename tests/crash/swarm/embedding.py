@@ -2,6 +2,12 @@
 
 The host listens on TCP, as the server does. It also relays connections to embedded sessions, so
 the same clients and checks work on both.
+
+Each client takes one route, with which a wrong or missing reply is reported. hf_session_feed gets
+the client's bytes cut at random places, Execute gets one command at a time, and ExecuteAll gets
+batches of random sizes. The client that receives invalidations uses TCP or hf_session_feed.
+
+`tools/build test holdfast_programs` builds the host.
 """
 
 import itertools

@@ -1,4 +1,13 @@
-"""The disk fills up, and the operator gets out of that only by deleting data."""
+"""The disk fills up, and the operator gets out of that only by deleting data.
+
+The store moves to a tmpfs with 32 or 48 MB free. Its own data, another program or both fill that
+disk. The other program waits until no snapshot or compaction runs. DEL, HDEL, pops, trims, expiry
+or FLUSHALL then remove most of the data. The server may be killed before or after that. In a
+cluster, every node has such a disk.
+
+No deletion may be refused, and writes must return by themselves, although the other program keeps
+its space.
+"""
 
 import itertools
 import os

@@ -3,6 +3,8 @@
 An incident is a function that takes the Life and a random source. It brings a fault about, does
 only what the error messages and the manual advise, and then requires a store that works. A seed
 with an incident has fewer rounds and less data, so that it costs little more than another.
+
+Given alone, `--incidents damage_on_a_node` implies `--cluster all`.
 """
 
 import argparse

@@ -1,4 +1,8 @@
-"""What must hold in every configuration: replies come in time, and memory stays near the limit."""
+"""What must hold in every configuration: replies come in time, and memory stays near the limit.
+
+The resident size is checked after each round. The manual's formula for it is not checked for a
+program without jemalloc, such as a build with a sanitizer or the host of an embedded store.
+"""
 
 import glob
 import os

@@ -1,4 +1,10 @@
-"""One seed from the first start to the last check: rounds of traffic, with restarts in between."""
+"""One seed from the first start to the last check: rounds of traffic, with restarts in between.
+
+About a third of the seeds have a collection of two or three times the usual maxmemory. The values
+change between JSON, words, hexadecimal digits and random bytes, and some sorted sets have equal
+scores. aof-check must agree with the server, and backups must open. Most seeds with a cold tier end
+with FLUSHALL and a snapshot, whose dictionaries must contain no user data.
+"""
 
 import collections
 import contextlib

@@ -1,6 +1,17 @@
 """What damage may cost: a few keys that the store or its repair names, or the end of the log.
 
 Every other key must have its right value. No key may be absent without notice, partial or older.
+
+A key may lack its right value only in these cases:
+
+- It answers `IOERR`, and `DAMAGE LIST` has its name or its slot.
+- It is absent, and `aof-check --fix` has listed it, or the operator has discarded it.
+- The log was cut, and the repair or the start has reported that. The cut must not go back beyond
+  the round of traffic in which the damaged bytes were written, and all keys must be as they were at
+  some time of that round.
+
+One fault may cost at most 160 KB of keys, where a key counts with at least 200 bytes and at most
+4 KB.
 """
 
 import binascii

@@ -138,10 +138,8 @@ def case_deleting_frees_the_disk_of_a_follower_that_was_behind(stage):
     expect_deleting_helps(cluster, 120)
 
 
-def case_deleting_frees_disks_that_another_program_has_filled(stage):
-    cluster, volumes = form_on_volumes(stage, (64, 64, 64))
-    if not cluster:
-        return
+def fill_all_disks(cluster, volumes):
+    """Writes blocks, lets another program take the remaining space, and returns their number."""
     count = write_blocks(cluster.leader(), 110)
     expect("the blocks fit", count == 110)
     cluster.expect_equal_digests()
@@ -151,9 +149,40 @@ def case_deleting_frees_disks_that_another_program_has_filled(stage):
     for node, volume in zip(cluster.nodes, volumes):
         wait_on(node, "%s names the cause" % node, lambda: is_full(node, volume))
     expect("data is refused", write_blocks(cluster.leader(), 1) == 0)
-    # These deletions take more log than its reserve holds.
+    return count
+
+
+def delete_beyond_the_reserve(node):
+    """These deletions take more log than its reserve holds."""
     for number in range(48):
-        cluster.nodes[0].retry("DEL", "block:%d" % (1 + number), value_of(number, BLOCK))
+        node.retry("DEL", "block:%d" % (1 + number), value_of(number, BLOCK))
+
+
+def case_deleting_on_full_disks_outlasts_a_lost_follower(stage):
+    cluster, volumes = form_on_volumes(stage, (64, 64, 64))
+    if not cluster:
+        return
+    fill_all_disks(cluster, volumes)
+    leader = cluster.leader()
+    lost, volume = next(pair for pair in zip(cluster.nodes, volumes) if pair[0] is not leader)
+    lost.kill()
+    delete_beyond_the_reserve(leader)
+    last_index = commit_index(leader)
+    leader.save()
+    wait_on(leader, "the leader frees its log",
+            lambda: leader.info().get("raft_first_index", 0) > last_index - 30)
+    lost.start()
+    wait_on(lost, "%s gives advice" % lost, lambda: "free disk space, or replace" in lost.log())
+    Neighbour(volume).make_room()
+    cluster.expect_equal_digests()
+
+
+def case_deleting_frees_disks_that_another_program_has_filled(stage):
+    cluster, volumes = form_on_volumes(stage, (64, 64, 64))
+    if not cluster:
+        return
+    count = fill_all_disks(cluster, volumes)
+    delete_beyond_the_reserve(cluster.nodes[0])
     cluster.expect_equal_digests()
     for node, volume in zip(cluster.nodes, volumes):
         wait_on(node, "%s compacts" % node, lambda: node.command("COMPACT") == "OK")

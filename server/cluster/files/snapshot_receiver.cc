@@ -195,10 +195,12 @@ void SnapshotReceiver::Interrupt(const Fetch& fetch, std::string_view reason) {
 }
 
 void SnapshotReceiver::Fail(const Fetch& fetch, const Error& error) {
+  const std::string_view advice =
+      error.code == ErrorCode::kNoSpace ? "; free disk space, or replace this node" : "";
   report_.Write(LogLevel::kWarning,
                 fmt::format("The snapshot at entry {} from node {:016x} is discarded, and will be "
-                            "fetched again: {}",
-                            fetch.snapshot.index, fetch.from, error.message));
+                            "fetched again: {}{}",
+                            fetch.snapshot.index, fetch.from, error.message, advice));
   fetch_.reset();
   files_from_ = 0;
   // No later transfer continues with files that have no metadata, even if some cannot be removed.

@@ -16,6 +16,8 @@ constexpr int64_t kNoticeDelayMs = 2;
 // Nodes with the same `max-disk` reach it at slightly different times. So a leader that has reached
 // it waits for this many election timeouts to see whether the others follow.
 constexpr int64_t kDiskLimitPatience = 3;
+// A node with this much room for data has not shortened its log to less than kLiveLagBytes.
+constexpr uint64_t kAmpleRoomBytes = uint64_t{128} << 20;
 
 }  // namespace
 
@@ -72,8 +74,12 @@ void Leadership::StepAsideIfImpaired() {
   if (!successor_since_ms_) successor_since_ms_ = consensus_.now_ms();
   const int64_t waited_ms = consensus_.now_ms() - *successor_since_ms_;
   const bool urgent = own > Impairment::kAtDiskLimit;
-  if (urgent || waited_ms >= kDiskLimitPatience * consensus_.clock().timeout_ms())
-    BeginHandOver(successor, /*forced=*/urgent);
+  int64_t patience_ms = kDiskLimitPatience * consensus_.clock().timeout_ms();
+  // The successor may have made its room by dropping entries that another member still needs.
+  if (roster_.Of(successor).condition.data_room < kAmpleRoomBytes &&
+      consensus_.log().BytesAfter(roster_.LeastIndexOfLiveMembers()) > kLagBytes)
+    patience_ms = std::max(patience_ms, kLagPatienceMs);
+  if (urgent || waited_ms >= patience_ms) BeginHandOver(successor, /*forced=*/urgent);
 }
 
 // The next store must not lead before it has applied all that this one has submitted.

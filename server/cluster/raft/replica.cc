@@ -12,10 +12,6 @@ namespace {
 
 // No log from before the snapshot is kept unless twice this much would be free without it.
 constexpr uint64_t kSpaceReserveBytes = uint64_t{32} << 20;
-// Even on a full disk, this much stays for members that are a little behind, because they may have
-// no room for a snapshot. A leader keeps more for those that it knows to be catching up.
-constexpr uint64_t kLagBytes = uint64_t{1} << 20;
-constexpr uint64_t kLiveLagBytes = uint64_t{16} << 20;
 // A log that has less room than this is freed by a snapshot.
 constexpr uint64_t kLowLogRoomBytes = uint64_t{2} << 20;
 

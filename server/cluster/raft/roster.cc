@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "holdfast/check.h"
+#include "server/cluster/raft/quorum_disk_space.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -74,9 +75,10 @@ uint64_t Roster::LeastStoredIndex() const {
 }
 
 uint64_t Roster::LeastIndexOfLiveMembers() const {
+  const int64_t silence_ms = std::max(kLagPatienceMs, consensus_.clock().timeout_ms());
   uint64_t least = consensus_.log().last_index();
   for (const Member& member : consensus_.members().members.list) {
-    if (member.id != consensus_.id() && IsResponsive(member.id) &&
+    if (member.id != consensus_.id() && HeardWithin(member.id, silence_ms) &&
         consensus_.core().MatchIndex(member.id) >= consensus_.log().base_index() &&
         Of(member.id).condition.impairment != Impairment::kStalled)
       least = std::min(least, consensus_.core().MatchIndex(member.id));

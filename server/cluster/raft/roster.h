@@ -38,7 +38,7 @@ class Roster {
   // to wait, because that delay would be added to a failover.
   bool MajorityLags() const;
   uint64_t LeastStoredIndex() const;
-  // The same for the members that answer, are not stalled, and need no snapshot.
+  // The same for the members that have answered recently, are not stalled, and need no snapshot.
   uint64_t LeastIndexOfLiveMembers() const;
 
  private:

@@ -12,6 +12,9 @@
 #include <vector>
 
 #include "server/cluster/raft/framer.h"
+#include "server/cluster/raft/leadership.h"
+#include "server/cluster/raft/quorum_disk_space.h"
+#include "server/cluster/raft/roster.h"
 #include "tests/sim/simulated_file_system.h"
 #include "tests/unit/aof/log_fixture.h"
 
@@ -233,6 +236,50 @@ TEST_F(ConsensusTest, AFollowerTakesNoEntriesWhileTooManyWaitForTheirSync) {
   Pass(1);
   ASSERT_TRUE(offer());
   EXPECT_EQ(log_->last_index(), taken + 1);
+}
+
+TEST_F(ConsensusTest, ASilentMemberKeepsItsEntriesForAWhile) {
+  Open();
+  WinElection();
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(node_->Submit(Kilobyte()));
+  Pass(1);
+  ASSERT_TRUE(node_->Receive(kPeer, AppendResult{.term = kTerm + 1, .last_index = kBase + 1}));
+  Roster roster(*node_);
+  roster.NoteHeard(kPeer);
+  clock_.AdvanceMs(3 * kTimeoutMs);
+  node_->ReadClock();
+  EXPECT_FALSE(roster.IsResponsive(kPeer));
+  EXPECT_EQ(roster.LeastIndexOfLiveMembers(), kBase + 1);
+  clock_.AdvanceMs(kFullLogPatienceMs - 4 * kTimeoutMs);
+  node_->ReadClock();
+  EXPECT_EQ(roster.LeastIndexOfLiveMembers(), log_->last_index()) << "deletions would be refused";
+}
+
+TEST_F(ConsensusTest, AFullLeaderDelaysItsHandOverForAMemberThatIsBehind) {
+  Open();
+  WinElection();
+  ASSERT_TRUE(node_->Submit('*' + std::string(2 * kLagBytes, 'x')));
+  ASSERT_TRUE(node_->Receive(kOther, AppendResult{.term = kTerm + 1, .last_index = kBase}));
+  node_->SetImpairment(Impairment::kAtDiskLimit);
+  SettingsExchange settings(*node_, *this);
+  const auto delay_ms = [&](uint64_t successor_room) {
+    Leadership leadership(*node_, *this, settings);
+    FollowerReport report{.term = kTerm + 1, .applied_index = kBase};
+    AddCondition(report, {.data_room = successor_room});
+    leadership.roster().Receive(kPeer, report);
+    int64_t waited_ms = 0;
+    for (; waited_ms < kFullLogPatienceMs; waited_ms += kTimeoutMs) {
+      leadership.roster().NoteHeard(kPeer);
+      leadership.roster().NoteHeard(kOther);
+      EXPECT_TRUE(leadership.Turn(/*store=*/nullptr));
+      if (leadership.hands_over()) break;
+      clock_.AdvanceMs(kTimeoutMs);
+      node_->ReadClock();
+    }
+    return waited_ms;
+  };
+  EXPECT_EQ(delay_ms(/*successor_room=*/kLagBytes), kLagPatienceMs);
+  EXPECT_EQ(delay_ms(/*successor_room=*/UINT64_MAX), 3 * kTimeoutMs);
 }
 
 TEST_F(ConsensusTest, ARecordThatIsTooLargeToSendIsNeverSubmitted) {

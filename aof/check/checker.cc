@@ -243,12 +243,10 @@ class Checker {
     } else if (!target_.checkpoint.empty() && NeedsSalvage()) {
       repair = "Restore a backup, or save the readable keys with --export FILE --skip-damaged.";
     }
-    // A torn end can hold every write since the last sync that the log records. A running server
-    // may shorten the file meanwhile, so the check does not fail if they cannot be counted.
+    // A torn end can hold every write since the last sync that the log records.
     std::optional<CutCost> torn_end;
-    if (summary.verdict.kind == LogVerdict::Kind::kTorn) {
-      if (const auto cut = MeasureCut(fs_, *reader_)) torn_end = *cut;
-    }
+    if (summary.verdict.kind == LogVerdict::Kind::kTorn)
+      torn_end = HF_TRY(MeasureCut(fs_, *reader_));
     Say(report_.VerdictLine(summary, options_.databases.value_or(kDefaultServerDatabases), repair,
                             torn_end));
     return {};

@@ -14,6 +14,7 @@ import argparse
 import contextlib
 import itertools
 import os
+import re
 import select
 import signal
 import subprocess
@@ -437,7 +438,11 @@ def run(case, options, folder):
         try:
             return case(store)
         except BaseException:
-            print(store.server.output()[-3000:])
+            # Repeated failures of snapshots would hide what led to them.
+            lines = store.server.output().replace(store.data, ".").splitlines()
+            print(*[line for line in lines if not re.search("saving (started|failed)", line)][-25:],
+                  *lines[-2:], sep="\n", flush=True)
+            subprocess.run(["du", "-ak", "--max-depth=2", volume.path], check=False)
             raise
         finally:
             store.server.kill()

@@ -156,6 +156,15 @@ TEST_F(PiecewiseCompactionTest, WithLittleRoomTheOldestTablesAreMergedFirst) {
   }
 }
 
+TEST_F(PiecewiseCompactionTest, WithoutRoomTheRowsOfADroppedSpaceAreNotCopied) {
+  PiecewiseCompaction compaction(*tier_, [](uint64_t) -> Result<uint64_t> { return 0; });
+  for (int i = 0; i < 9; ++i) Put(200, 1000);  // Some stay in level 0, which DropSpace leaves.
+  ASSERT_TRUE(tier_->DropSpace(1));
+  ASSERT_GT(tier_->Layout().bytes, kTableBytes);
+  EXPECT_LT(Finish(compaction), kTableBytes / 10);
+  EXPECT_LT(tier_->Layout().bytes, kTableBytes / 10);
+}
+
 TEST_F(PiecewiseCompactionTest, LandedFilesDoNotPileUpDuringThePause) {
   PiecewiseCompaction compaction(*tier_);
   for (int i = 0; i < 40; ++i) {

@@ -122,11 +122,12 @@ class Store:
         ran = self.send(commands)
         expect("%d commands were refused: %r" % (ran.count(False), self.refusal), all(ran))
 
-    def expect_writes(self):
-        """A sixth of the volume can be written without one refusal."""
+    def expect_writes(self, copies=1):
+        """Data whose copies take a sixth of the volume can be written without one refusal."""
+        size = self.capacity // 600 // copies
+
         def takes_writes():
-            ran = all(self.send([("SET", "probe:%d" % n, os.urandom(self.capacity // 600))])[0]
-                      for n in range(100))
+            ran = all(self.send([("SET", "probe:%d" % n, os.urandom(size))])[0] for n in range(100))
             if not ran:
                 time.sleep(0.2)  # Each attempt leaves garbage, so they must not be too frequent.
             return ran
@@ -182,7 +183,7 @@ def case_tier_on_another_volume(store):
         numbers = store.start().fill(new_string)
         store.take_free_space()
         store.delete([("DEL", key(n)) for n in most(numbers)])
-        store.expect_writes()
+        store.expect_writes(copies=2)  # The next checkpoint shares no table with the last one.
         store.server.kill()
 
 
@@ -439,7 +440,7 @@ def run(case, options, folder):
             return case(store)
         except BaseException:
             # Repeated failures of snapshots would hide what led to them.
-            lines = store.server.output().replace(store.data, ".").splitlines()
+            lines = store.server.output(MEGABYTE).replace(store.data, ".").splitlines()
             print(*[line for line in lines if not re.search("saving (started|failed)", line)][-25:],
                   *lines[-2:], sep="\n", flush=True)
             subprocess.run(["du", "-ak", "--max-depth=2", volume.path], check=False)

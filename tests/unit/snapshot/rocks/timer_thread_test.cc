@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <latch>
 #include <thread>
 
@@ -25,15 +26,20 @@ TEST(TimerThreadTest, AForkWaitsUntilItSleeps) {
   TimerThread open;
   ASSERT_TRUE(open.Open([] { return rocksdb::Status::OK(); }).ok());
   std::atomic<bool> locked{false};
+  std::atomic<bool> forks{false};
   std::latch ends(1);
   std::thread timer([&] {
     NameThisThread(TimerThread::kName);
     locked = true;
-    for (volatile int work = 0; work < 30'000'000;) work = work + 1;
+    while (!forks) std::this_thread::yield();
+    // The fork's wait is bounded, and a fixed amount of work could outlast it on a busy machine.
+    const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(10);
+    while (std::chrono::steady_clock::now() < until) continue;
     locked = false;
     ends.wait();
   });
   while (!locked) std::this_thread::yield();
+  forks = true;
   const pid_t child = ::fork();
   if (child == 0) ::_exit(locked ? 1 : 0);
   EXPECT_EQ(ExitOf(child), 0);

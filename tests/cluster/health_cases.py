@@ -4,12 +4,12 @@ import contextlib
 import glob
 import os
 import shutil
-import subprocess
 import types
 
 from harness import skips
 from harness.checks import expect
-from harness.nodes import TESTS, is_error, wait_for
+from harness.faulty_disk import faulty_disk_wrapper
+from harness.nodes import is_error, wait_for
 from harness.small_volume import Neighbour, Skipped, Volume
 from harness.workload import MEGABYTE, expect_filled, fill, value_of
 from stage import configured
@@ -58,14 +58,10 @@ def snapshots_fail(node):
 
 def cluster_with_a_faulty_disk(stage):
     """Returns the cluster, the node with that disk, and the link that names its fault."""
-    library = os.path.join(stage.folder, "faulty_disk.so")
-    subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library,
-                    os.path.join(TESTS, "cluster", "faulty_disk.c"), "-ldl"], check=True)
     link = os.path.join(stage.folder, "fault")
     cluster = stage.own_cluster(size=0)
-    faulty = cluster.new_node(["--cluster-stall-timeout-ms", 1000], wrapper=[
-        "env", "LD_PRELOAD=" + library, "HOLDFAST_DISK_FAULT=" + link,
-        "ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")])
+    faulty = cluster.new_node(["--cluster-stall-timeout-ms", 1000],
+                              wrapper=faulty_disk_wrapper(link))
     cluster.form([faulty, cluster.new_node(), cluster.new_node()])
     return cluster, faulty, link
 

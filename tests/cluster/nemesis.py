@@ -6,10 +6,10 @@ A fault is a context manager: it begins on entry and is repaired on exit.
 import collections
 import contextlib
 import os
-import subprocess
 import time
 
-from harness.nodes import BROKEN, TESTS, wait_for
+from harness.faulty_disk import faulty_disk_wrapper
+from harness.nodes import BROKEN, wait_for
 from harness.small_volume import Neighbour, Volume
 from harness.workload import value_of
 
@@ -24,9 +24,6 @@ class Machines:
         self.cluster, self.namespaces = cluster, namespaces
         self.network = namespaces or cluster.links
         self.volumes = {} if volumes else None
-        self._library = os.path.join(cluster.folder, "faulty_disk.so")
-        subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", self._library,
-                        os.path.join(TESTS, "cluster", "faulty_disk.c"), "-ldl"], check=True)
 
     def _fault_link(self, name):
         return os.path.join(self.cluster.folder, name + ".disk")
@@ -34,9 +31,7 @@ class Machines:
     def new_node(self):
         name = self.cluster.unused_names[0]
         host, wrapper = self.namespaces.place(name) if self.namespaces else ("127.0.0.1", [])
-        wrapper += ["env", "LD_PRELOAD=" + self._library,
-                    "HOLDFAST_DISK_FAULT=" + self._fault_link(name),
-                    "ASAN_OPTIONS=verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")]
+        wrapper += faulty_disk_wrapper(self._fault_link(name))
         folder = None
         if self.volumes is not None:
             if name not in self.volumes:
@@ -46,7 +41,7 @@ class Machines:
 
     @contextlib.contextmanager
     def disk_fault(self, node, fault):
-        """See faulty_disk.c for the faults. A volume is really filled instead."""
+        """See harness/faulty_disk.c for the faults. A volume is really filled instead."""
         if fault == "full" and self.volumes:
             neighbour = Neighbour(self.volumes[node.name])
             neighbour.fill()

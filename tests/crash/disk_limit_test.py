@@ -7,13 +7,13 @@ make room. Every case writes more than the limit as fast as the server accepts i
 
 import contextlib
 import os
-import subprocess
 import sys
 
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.faulty_disk import faulty_disk_wrapper
 from harness.server_clock import let_run
-from harness.server_process import REPOSITORY, ServerProcess
+from harness.server_process import ServerProcess
 from saving import save
 
 MEGABYTE = 1 << 20
@@ -123,11 +123,8 @@ def case_overwrites_are_not_refused(binary, folder):
 @contextlib.contextmanager
 def failing_compaction(binary, folder, fault):
     """The live data fits the limit, but the files do so only after a compaction."""
-    library, link = os.path.join(folder, "faulty_disk.so"), os.path.join(folder, "fault")
-    source = os.path.join(REPOSITORY, "tests", "cluster", "faulty_disk.c")
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
-    wrapper = ["sh", "-c", 'ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" exec env "$@"',
-               "sh", "LD_PRELOAD=" + library, "HOLDFAST_DISK_FAULT=" + link]
+    link = os.path.join(folder, "fault")
+    wrapper = faulty_disk_wrapper(link)
     with ServerProcess(binary, ["--maxmemory", "200mb"], wrapper=wrapper) as server:
         with server.connect(timeout_s=PATIENCE_S) as client:
             # An idle server would compact by itself if a larger share of its keys was overwritten.

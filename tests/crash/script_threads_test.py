@@ -10,14 +10,14 @@ A script that waits for that read, or never ends, must still be atomic.
 import contextlib
 import select
 import socket
-import subprocess
 import sys
 from pathlib import Path
 
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, Failed, eventually, expect
+from harness.faulty_disk import faulty_disk_wrapper
 from harness.resp import encode, parse
-from harness.server_process import REPOSITORY, ServerProcess
+from harness.server_process import ServerProcess
 
 # The keys `first`, `second` and `other`, and those with the tag {cold}, are in four shards.
 COUNT = """local count = redis.call('INCR', 'first')
@@ -35,12 +35,8 @@ ATTEMPTS = 20
 
 class Stage:
     def __init__(self, binary, folder, stack):
-        library, self.fault = Path(folder, "faulty_disk.so"), Path(folder, "fault")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
-                        Path(REPOSITORY, "tests", "cluster", "faulty_disk.c"), "-ldl"], check=True)
-        wrapper = ["sh", "-c",
-                   'ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" exec env "$@"',
-                   "sh", f"LD_PRELOAD={library}", f"HOLDFAST_DISK_FAULT={self.fault}"]
+        self.fault = Path(folder, "fault")
+        wrapper = faulty_disk_wrapper(self.fault)
         self.stack = stack
         self.server = stack.enter_context(ServerProcess(
             binary, ["--io-threads", 1, "--enable-debug-command", "yes"], wrapper=wrapper))

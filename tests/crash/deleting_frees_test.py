@@ -24,6 +24,7 @@ import time
 
 from harness.cases import cases_in, option, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.faulty_disk import faulty_disk_wrapper
 from harness.server_clock import ServerClock
 from harness.server_process import ServerProcess
 from harness.skips import skip
@@ -45,6 +46,7 @@ class Store:
                                     folder=self.data, start=False)
         self.server.log_path = os.path.join(folder, "server-output.txt")
         self.reserve = os.path.join(self.data, "holdfast.reserve")
+        self.fault = os.path.join(folder, "fault")
         self.client = None
         self.refusal = None
         self.options = options
@@ -277,6 +279,28 @@ def case_a_program_that_takes_what_a_compaction_frees(store):
     store.expect_writes()
 
 
+def case_obsolete_tables_are_not_free_space(store):
+    """RocksDB removes the tables some time after FLUSHALL. If writes were admitted before then, the
+    snapshot that frees the space would not fit."""
+    store.server.wrapper = faulty_disk_wrapper(store.fault)
+    store.start("--appendonly", "no").delete([new_string(n) for n in range(4000)])
+    store.client.must("COMPACT")
+    os.symlink("obsolete-tables", store.fault)
+    store.client.must(*new_string(0))
+    store.take_free_space()
+    eventually("a compaction fails",
+               lambda: "Could not free disk space" in store.server.output(MEGABYTE), PATIENCE_S)
+    store.delete([("FLUSHALL",)])
+    eventually("the tables are obsolete", lambda: store.field("cold_disk_bytes") < 4 * MEGABYTE,
+               PATIENCE_S)
+    accepted = len(store.fill(new_string))
+    expect("%d writes were accepted without room" % accepted, accepted * SIZE < 2 * MEGABYTE)
+    os.unlink(store.fault)
+    # RocksDB repeats a failed removal only after a checkpoint.
+    eventually("a snapshot fits", lambda: store.client.command("SAVE") == "OK", PATIENCE_S)
+    store.expect_writes()
+
+
 def case_long_names(store):
     """The names compress well, so the reserve is far smaller than their deletions in the AOF."""
     names = ["%05d" % n + "x" * 3000 for n in range(4000)]
@@ -430,6 +454,8 @@ def case_the_refusal_names_the_policy_for_a_cache(store):
 def run(case, options, folder):
     if case is case_no_inodes:  # Only a tmpfs can change its number of inodes.
         options = argparse.Namespace(**{**vars(options), "volume": "tmpfs"})
+    if case is case_obsolete_tables_are_not_free_space:  # Its sizes suit only this volume.
+        options = argparse.Namespace(**{**vars(options), "volume": "tmpfs", "megabytes": 32})
     try:
         volume = Volume(options.volume, options.megabytes)
     except Skipped as skipped:

@@ -6,10 +6,12 @@
 // "unreadable" they fail with EIO. Without the link, the disk works as usual.
 //
 // With "compactions", only the writes of the thread hf-cold-compact fail with ENOSPC. With
-// "one-compaction", the first of them fails and removes the link.
+// "one-compaction", the first of them fails and removes the link. With "obsolete-tables", all
+// writes of that thread fail, and no table can be removed from the live tier.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -18,7 +20,7 @@
 #include <unistd.h>
 
 typedef struct {
-  char name[16];
+  char name[32];
 } Fault;
 
 static Fault CurrentFault(void) {
@@ -76,7 +78,16 @@ static int CompactionLacksRoom(void) {
   if (prctl(PR_GET_NAME, thread) != 0 || strcmp(thread, "hf-cold-compact") != 0) return 0;
   const char* link = getenv("HOLDFAST_DISK_FAULT");
   if (link != NULL && HasFault("one-compaction")) return unlink(link) == 0;
-  return HasFault("compactions");
+  return HasFault("compactions") || HasFault("obsolete-tables");
+}
+
+int unlink(const char* path) {
+  if (strstr(path, "/live-tier/") != NULL && strstr(path, ".sst") != NULL &&
+      HasFault("obsolete-tables")) {
+    errno = EBUSY;
+    return -1;
+  }
+  return unlinkat(AT_FDCWD, path, 0);
 }
 
 ssize_t write(int fd, const void* buffer, size_t bytes) {

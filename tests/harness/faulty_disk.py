@@ -7,7 +7,7 @@ from pathlib import Path
 def faulty_disk_wrapper(link):
     """Returns a wrapper for a server whose disk has the fault that the symbolic link names.
 
-    The link need not exist yet. The library is built in its folder."""
+    The link need not exist yet. The library is built in the link's directory."""
     library = Path(link).with_name("faulty_disk.so")
     if not library.exists():
         subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library,

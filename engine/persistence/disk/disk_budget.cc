@@ -200,11 +200,19 @@ uint64_t DiskBudget::ExpectedRoom() const {
   return Room() - std::min(Room(), staying);
 }
 
+// On a volume, Used omits the obsolete tables that RocksDB has yet to remove. After FLUSHALL,
+// nearly all tables are obsolete. The checkpoint links them too, so the next snapshot has to fit
+// beside them. Without a tier, this sum would count the file of a running rewrite twice.
+bool DiskBudget::SnapshotLacksRoom() const {
+  return spare != 0 && has_tier && usage.total + usage.pending > Ceiling();
+}
+
 DiskAdmission DiskBudget::Admission() const {
   HF_CHECK(limit > 0);
   const bool may_exceed = MayExceedLimit(*this);
   const bool over = Used() > (may_exceed ? PercentOf(limit, kDroppingSlowedPercent) : limit);
-  if (!RoomIsComing()) return over ? DiskAdmission::kRefused : DiskAdmission::kOpen;
+  if (!RoomIsComing())
+    return over || SnapshotLacksRoom() ? DiskAdmission::kRefused : DiskAdmission::kOpen;
   const uint64_t most = CleansSteadily() ? PercentOf(limit, kSteadyHeldPercent) : Ceiling();
   if (Committed() > most || (over && !may_exceed)) return DiskAdmission::kHeld;
   const bool nears_ceiling =

@@ -65,6 +65,7 @@ struct DiskBudget {
   // Only the budget of the volume has this, which is VolumeBudget::Spare.
   uint64_t spare = 0;
   bool follows_volume = false;  // The limit is VolumeBudget::CacheLimit instead of `max-disk`.
+  bool has_tier = true;
 
   // What is compared with the limit. On a volume it includes what the next snapshot adds.
   uint64_t Used() const;
@@ -102,6 +103,7 @@ struct DiskBudget {
 
  private:
   bool RoomIsComing() const;
+  bool SnapshotLacksRoom() const;
   bool FarBelowLimit() const;
   uint64_t Scale() const;
   uint64_t Committed() const;

@@ -125,7 +125,8 @@ DiskBudgets DiskLimit::BudgetsLocked() const {
       .outside_after_snapshot = outside_after_snapshots_.front(),
       .kept = std::min(std::ranges::min(outside_after_snapshots_), volume.usage.outside),
       .can_reclaim = tier_ != nullptr && reclaim_->works() && !stop_ && !HasLastingFailure(),
-      .can_drop = reclaim_->can_drop()};
+      .can_drop = reclaim_->can_drop(),
+      .has_tier = tier_ != nullptr};
   DiskBudgets budgets{.configured = budget, .volume = budget};
   budgets.configured.limit = Limit();
   if (tier_ == nullptr) budgets.configured.usage.pending = 0;

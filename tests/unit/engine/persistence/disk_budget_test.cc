@@ -229,6 +229,24 @@ TEST(VolumeBudget, WritesStopWhileTheReserveIsWhole) {
   EXPECT_GT(full.RoomForCompaction(), 40 * kMb);
 }
 
+TEST(VolumeBudget, ObsoleteTablesAreNotFreeSpaceAfterACompactionHasFailed) {
+  const auto admission = [](uint64_t pending_mb, uint64_t free_mb, bool has_tier = true) {
+    const VolumeBudget volume{
+        {.total = 800 * kMb, .pending = pending_mb * kMb, .free = free_mb * kMb}};
+    return DiskBudget{.limit = volume.Limit(),
+                      .usage = volume.usage,
+                      .can_reclaim = false,
+                      .spare = volume.Spare(),
+                      .has_tier = has_tier}
+        .Admission();
+  };
+  EXPECT_EQ(admission(0, 1), DiskAdmission::kRefused);
+  EXPECT_EQ(admission(10, 20), DiskAdmission::kOpen);
+  EXPECT_EQ(admission(20, 20), DiskAdmission::kRefused);
+  // Without a tier, `total` already includes the output of the running rewrite.
+  EXPECT_EQ(admission(800, 20, /*has_tier=*/false), DiskAdmission::kOpen);
+}
+
 TEST(VolumeBudget, ACacheDeletesKeysAndHoldsWritersAtTheLimitOfItsVolume) {
   const VolumeBudget full = VolumeWith(800, 0, 0);
   DiskBudget cache{

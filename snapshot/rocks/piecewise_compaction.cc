@@ -64,7 +64,6 @@ uint64_t MostStagedBytes(const Levels& levels, uint64_t dead_bytes) {
 
 struct OldestTables {
   std::vector<std::string> names;
-  uint64_t bytes = 0;
   uint64_t first_sequence_left = UINT64_MAX;  // This is the oldest write in the other tables.
   std::optional<std::string> last_key;        // It is set if they end within the staging level.
 };
@@ -82,7 +81,6 @@ OldestTables OldestUpperTables(const Levels& levels, uint64_t room) {
       bytes += table.size;
       if (last == nullptr || bytes <= room) {
         oldest.names.push_back(table.name);
-        oldest.bytes = bytes;
         last = &table;
         continue;
       }
@@ -297,10 +295,10 @@ Result<PiecewiseCompaction::Staged> PiecewiseCompaction::Stage(size_t family,
     if (!std::exchange(knows_room, true))
       room = HF_TRY(RoomFor(MostStagedBytes(LevelsOf(database, handle), dead_bytes)));
     const Levels levels = LevelsOf(database, handle);
-    OldestTables oldest = OldestUpperTables(levels, room);
-    // All tables can need less room than the oldest alone, because a newer one deletes its rows.
-    if (MostStagedBytes(levels, dead_bytes) <= std::max(room, oldest.bytes))
-      oldest = OldestUpperTables(levels, UINT64_MAX);
+    // A step that lacks the range deletion would copy a whole table of deleted rows.
+    const uint64_t least_step = dead_bytes > 0 ? TablesOf(tier_).largest_bytes : 0;
+    const bool takes_all = MostStagedBytes(levels, dead_bytes) <= std::max(room, least_step);
+    const OldestTables oldest = OldestUpperTables(levels, takes_all ? UINT64_MAX : room);
     staged = {.complete = oldest.first_sequence_left > last_sequence, .last_key = oldest.last_key};
     if (oldest.names.empty()) break;
     if (!staged.complete) SetPaused(family, true);

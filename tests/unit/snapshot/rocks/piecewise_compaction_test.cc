@@ -165,6 +165,22 @@ TEST_F(PiecewiseCompactionTest, WithoutRoomTheRowsOfADroppedSpaceAreNotCopied) {
   EXPECT_LT(tier_->Layout().bytes, kTableBytes / 10);
 }
 
+TEST_F(PiecewiseCompactionTest, ASmallOldTableIsNotMergedIntoTheRowsOfADroppedSpace) {
+  PiecewiseCompaction compaction(*tier_, [](uint64_t) -> Result<uint64_t> { return 0; });
+  // Each table also has a row of another space, so DropSpace cannot remove it.
+  const ColdKey other{2, 0, "key"};
+  const std::vector<ColdWrite> writes = {{.key = other, .header = {.size = 1}, .payload = "x"}};
+  for (const uint64_t keys : {100U, 1U, 1U}) {
+    ASSERT_TRUE(tier_->Land(writes));
+    Put(keys, 1000);
+  }
+  ASSERT_TRUE(tier_->DropSpace(1));
+  ASSERT_GT(tier_->Layout().bytes, kTableBytes / 2);
+  EXPECT_LT(Finish(compaction), kTableBytes / 10);
+  EXPECT_LT(tier_->Layout().bytes, kTableBytes / 10);
+  EXPECT_TRUE(tier_->Read({&other, 1}, ReadDepth::kValue).value().front().has_value());
+}
+
 TEST_F(PiecewiseCompactionTest, LandedFilesDoNotPileUpDuringThePause) {
   PiecewiseCompaction compaction(*tier_);
   for (int i = 0; i < 40; ++i) {

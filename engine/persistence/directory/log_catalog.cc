@@ -65,9 +65,17 @@ std::string LogCatalog::NextName() {
   return aof::IncrementalFileName(append_filename_, NextSequence());
 }
 
-Status LogCatalog::Switch(const aof::Manifest& manifest) {
+Status LogCatalog::Switch(const aof::Manifest& manifest, const Superseded& added) {
   written_ = false;  // after an error either may be there
-  HF_TRY_STATUS(aof::WriteManifest(file_system_, manifest_path_, manifest));
+  Status status = aof::WriteManifest(file_system_, manifest_path_, manifest);
+  // The added files would take the room of the next attempt. A rename that lacks space changes
+  // nothing, so the manifest that is read now shows whether they can be listed after a crash.
+  if (!status && status.error().code == ErrorCode::kNoSpace) {
+    const Result<aof::Manifest> stored = aof::ReadManifest(file_system_, manifest_path_);
+    if (stored && *stored != manifest)
+      RemoveSuperseded(file_system_, aof::DirectoryOf(manifest_path_), added);
+  }
+  if (!status) return status;
   manifest_ = manifest;
   written_ = true;
   return {};
@@ -163,7 +171,7 @@ Result<Superseded> LogCatalog::ReplaceBase(const std::string& name, uint64_t fil
   changed.incremental.erase(changed.incremental.begin(), first);
   UpdateHistory(changed, superseded);
   newest_base_sequence_ = sequence;
-  if (Status switched = Switch(changed); !switched) {
+  if (Status switched = Switch(changed, {.files = {name}, .checkpoints = {}}); !switched) {
     void_bases_.push_back(name);
     return std::unexpected(std::move(switched).error());
   }
@@ -253,7 +261,7 @@ Result<Superseded> LogCatalog::SwitchToCheckpoint(const std::string& name, uint6
   if (!changed.incremental.empty()) changed.history.clear();
   UpdateHistory(changed, superseded);
   newest_checkpoint_sequence_ = checkpoint.sequence;
-  if (Status switched = Switch(changed); !switched) {
+  if (Status switched = Switch(changed, {.files = {}, .checkpoints = {name}}); !switched) {
     void_checkpoints_.push_back(name);
     return std::unexpected(std::move(switched).error());
   }

@@ -102,7 +102,8 @@ class LogCatalog final : public aof::SegmentCatalog {
   int64_t NextSequence() const;
   int64_t NextBaseSequence() const;
   int64_t NextCheckpointSequence() const;
-  Status Switch(const aof::Manifest& manifest);
+  // It removes the `added` files if the disk had no room for the manifest that names them.
+  Status Switch(const aof::Manifest& manifest, const Superseded& added = {});
   void UpdateHistory(aof::Manifest& changed, Superseded& superseded) const;
   void KeepPinned(Superseded& superseded);
 

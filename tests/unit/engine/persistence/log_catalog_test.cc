@@ -198,6 +198,26 @@ TEST_F(LogCatalogTest, AFailedSwitchRemovesNothing) {
   EXPECT_EQ(superseded.files.size(), failures + 1);
 }
 
+TEST_F(LogCatalogTest, NewFilesAreRemovedOnlyIfTheManifestCannotNameThem) {
+  const std::string first = List();
+  for (const uint32_t calls : {sim::kOpen | 0U, sim::kWrite | 0U, sim::kSync | 0U,
+                               sim::kRename | 0U, sim::kSyncDirectory | 0U}) {
+    const std::string base = catalog_->NextBaseName();
+    const std::string checkpoint = catalog_->NextCheckpointName();
+    const std::vector<std::string> paths = {"d/" + base, "d/" + checkpoint + "/000001.sst"};
+    for (const std::string& path : paths) disk_.SetContents(path, "data");
+    disk_.FailAt({.calls = calls, .nth = 1, .code = ErrorCode::kNoSpace});
+    EXPECT_FALSE(catalog_->ReplaceBase(base, 9, first));
+    disk_.ClearFaults();
+    disk_.FailAt({.calls = calls, .nth = 1, .code = ErrorCode::kNoSpace});
+    EXPECT_FALSE(catalog_->SwitchToCheckpoint(checkpoint, 9, first, 1));
+    disk_.ClearFaults();
+    const bool may_be_named = calls == sim::kSyncDirectory;
+    for (const std::string& path : paths)
+      EXPECT_EQ(disk_.Contents(path).has_value(), may_be_named) << path;
+  }
+}
+
 TEST_F(LogCatalogTest, TheNextFileIsTheOneThatACheckpointWaitsFor) {
   aof::Manifest manifest;
   manifest.hash_key = aof::HashKey{};

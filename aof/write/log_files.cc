@@ -23,6 +23,12 @@ uint64_t PieceOf(uint64_t missing) { return std::clamp(missing, kMinFillBytes, k
 
 // Deletions leave so much for the snapshot that follows FLUSHALL, in the reserve file or free.
 constexpr uint64_t kKeptForFlushBytes = uint64_t{512} << 10;
+// A short log leaves less, and only after its first rotation, so that it can start on a full disk.
+constexpr uint64_t kLeastKeptForFlushBytes = kKeptForFlushBytes / 2;
+
+bool HasReserveFile(const LogEnvironment& environment) {
+  return environment.reserve_file != nullptr && environment.reserve_file->is_open();
+}
 
 uint64_t BorrowableBytes(const LogEnvironment& environment) {
   const uint64_t held = environment.reserve_file != nullptr ? environment.reserve_file->bytes() : 0;
@@ -495,10 +501,14 @@ Result<bool> LogFiles::Fill(FillMethod method) {
 void LogFiles::LookAtDisk() {
   room_.SetMostRetained(ring_.bound());
   uint64_t free = environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX);
-  // A short log fills too little ahead to be in the way of a snapshot.
-  const ReserveFile* reserve = environment_.reserve_file;
-  if (reserve != nullptr && reserve->is_open() && log_bytes() > 2 * kKeptForFlushBytes) {
-    const uint64_t kept = kKeptForFlushBytes - std::min(kKeptForFlushBytes, reserve->bytes());
+  const auto has_rotated = [this] {
+    const std::lock_guard lock(state_mutex_);
+    return !point_.name.empty();
+  };
+  const bool is_long = log_bytes() > 2 * kKeptForFlushBytes;
+  if (HasReserveFile(environment_) && (is_long || has_rotated())) {
+    uint64_t kept = is_long ? kKeptForFlushBytes : kLeastKeptForFlushBytes;
+    kept -= std::min(kept, environment_.reserve_file->bytes());
     const uint64_t for_flush = FilledAhead() < kMinFillBytes ? 2 * kMinFillBytes : 0;
     free = std::max(free - std::min(free, kept), std::min(free, for_flush));
   }
@@ -552,8 +562,15 @@ Status LogFiles::PrepareRotation(FillMethod method) {
 Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name, FillMethod method) {
   const uint64_t free =
       environment_.file_system->FreeBytes(environment_.directory).value_or(UINT64_MAX);
-  const uint64_t least = std::min(room_.Least(), std::max(free / 2, kLeastNextBytes));
+  uint64_t least = std::min(room_.Least(), std::max(free / 2, kLeastNextBytes));
   HF_CHECK(least >= kLeastNextBytes);
+  // A snapshot turns the logged deletions into tombstones of about the same size. If each new file
+  // had room for more deletions, they would finally take the space that is kept for FLUSHALL.
+  if (const uint64_t ahead = FilledAhead();
+      HasReserveFile(environment_) && free < kKeptForFlushBytes && free >= std::min(ahead, least)) {
+    const uint64_t all = free + ahead + environment_.reserve_file->bytes();
+    least = std::clamp((all - std::min(all, kLeastKeptForFlushBytes)) / 2, kMinFillBytes, least);
+  }
   auto fresh = HF_TRY(CreateSegment(PathOf(name)));
   bool sync_failed = false;
   // A piece ends at a page boundary, so a second one of the full size would double the file.

@@ -344,6 +344,27 @@ def case_flushall_with_little_reserve(store):
     eventually("writes resume", lambda: store.send([new_string(0)])[0], PATIENCE_S)
 
 
+def case_snapshots_of_deletions_leave_room_for_flushall(store):
+    """No compaction fits, so the tombstones of each snapshot take some of the last free space."""
+    store.server.wrapper = faulty_disk_wrapper(store.fault)
+    store.start().delete([new_string(n) for n in range(5500)])
+    store.client.must("COMPACT")
+    store.delete([new_string(n) for n in range(500)])
+    eventually("a snapshot is taken", lambda: store.client.command("SAVE") == "OK", PATIENCE_S)
+    store.server.kill()
+    with open(store.reserve, "wb") as reserve:
+        reserve.write(bytes(600 << 10))
+    store.neighbour.fill()
+    os.symlink("compactions", store.fault)
+    store.start()
+    store.send([("DEL", key(n)) for n in most(range(5500))])
+    expect("some deletions have run", store.client.must("DBSIZE") < 5500)
+    store.client.command("SAVE")
+    os.unlink(store.fault)
+    eventually("FLUSHALL runs", lambda: store.send([("FLUSHALL",)])[0], PATIENCE_S)
+    eventually("writes resume", lambda: store.send([new_string(0)])[0], PATIENCE_S)
+
+
 def case_replica(store):
     """The primary's deletions reach a replica whose disk is full."""
     with ServerProcess(store.options.server, ["--appendonly", "no", "--save", ""]) as primary:

@@ -12,7 +12,7 @@ namespace {
 
 // Metadata of a new file and the manifest.
 constexpr uint64_t kRoomBytes = uint64_t{16} << 10;
-// Filled ahead in the file that a cut goes over to.
+// The next file gets so many zeros, unless they would take the space that is kept for FLUSHALL.
 constexpr uint64_t kLeastNextBytes = uint64_t{128} << 10;
 // Filled and synced in one go.
 constexpr uint64_t kMinFillBytes = uint64_t{4} << 10;
@@ -23,7 +23,7 @@ uint64_t PieceOf(uint64_t missing) { return std::clamp(missing, kMinFillBytes, k
 
 // Deletions leave so much for the snapshot that follows FLUSHALL, in the reserve file or free.
 constexpr uint64_t kKeptForFlushBytes = uint64_t{512} << 10;
-// A short log leaves less, and only after its first rotation, so that it can start on a full disk.
+// A short log keeps less free. It keeps nothing until it rotates, so it can start on a full disk.
 constexpr uint64_t kLeastKeptForFlushBytes = kKeptForFlushBytes / 2;
 
 bool HasReserveFile(const LogEnvironment& environment) {
@@ -565,7 +565,7 @@ Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name, Fil
   uint64_t least = std::min(room_.Least(), std::max(free / 2, kLeastNextBytes));
   HF_CHECK(least >= kLeastNextBytes);
   // A snapshot turns the logged deletions into tombstones of about the same size. If each new file
-  // had room for more deletions, they would finally take the space that is kept for FLUSHALL.
+  // had room for more deletions, they would eventually take the space that is kept for FLUSHALL.
   if (const uint64_t ahead = FilledAhead();
       HasReserveFile(environment_) && free < kKeptForFlushBytes && free >= std::min(ahead, least)) {
     const uint64_t all = free + ahead + environment_.reserve_file->bytes();
@@ -576,6 +576,7 @@ Result<std::shared_ptr<Segment>> LogFiles::MakeNext(const std::string& name, Fil
   // A piece ends at a page boundary, so a second one of the full size would double the file.
   while (fresh->FilledAhead() < least)
     HF_TRY(fresh->FillAhead(least, PieceOf(least - fresh->FilledAhead()), method, sync_failed));
+  HF_CHECK(fresh->FilledAhead() >= kMinFillBytes);  // Every file has room to log FLUSHALL.
   HF_TRY_STATUS(environment_.file_system->SyncDirectory(environment_.directory));
   return fresh;
 }

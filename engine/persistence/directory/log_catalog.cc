@@ -69,7 +69,7 @@ Status LogCatalog::Switch(const aof::Manifest& manifest, const Superseded& added
   written_ = false;  // after an error either may be there
   Status status = aof::WriteManifest(file_system_, manifest_path_, manifest);
   // The added files would take the room of the next attempt. A rename that lacks space changes
-  // nothing, so the manifest that is read now shows whether they can be listed after a crash.
+  // nothing, so if the stored manifest is not the new one, none can name them after a crash.
   if (!status && status.error().code == ErrorCode::kNoSpace) {
     const Result<aof::Manifest> stored = aof::ReadManifest(file_system_, manifest_path_);
     if (stored && *stored != manifest)

@@ -1,7 +1,7 @@
 // Keeps the manifest of the store's log: which files make it up, in memory and on disk, always
 // switched by one atomic rename. Owned by the DataDirectory; List comes from the log's sync thread,
 // ReplaceBase and SwitchToCheckpoint from the rewrite or snapshot thread. After an error the file
-// may say either: the same call is made again before anything is removed.
+// may say either: the same call is made again before a file that it may name is removed.
 //
 // A log that is turned on while the store runs holds nothing of the data set until its first base
 // is complete. Until then what is listed stays in memory (*withheld*): the manifest on the disk
@@ -80,7 +80,7 @@ class LogCatalog final : public aof::SegmentCatalog {
   std::string NextCheckpointName();
   // One rename: checkpoint `name` with the log from `first_incremental` on (empty: there is no log)
   // is the data set, `keep` checkpoints in all and the log since the oldest of them stay. After an
-  // error nothing is to be removed: the disk's manifest may name the new checkpoint all the same,
+  // error the caller removes nothing: the disk's manifest may name the new checkpoint all the same,
   // so that name is never given to another.
   Result<Superseded> SwitchToCheckpoint(const std::string& name, uint64_t id,
                                         const std::string& first_incremental, size_t keep);

@@ -222,6 +222,11 @@ def run_serve_cluster(stage, port, visit, *options):
         script.terminate()
         try:
             script.wait(PATIENCE_S)
+        except subprocess.TimeoutExpired:
+            # The logs show whether the script has missed the signal, or a node has not stopped.
+            subprocess.run("tail -n 15 serve-cluster.log data/*.log", shell=True, cwd=stage.folder,
+                           check=False)
+            raise
         finally:
             left = [pid for pid in children if os.path.exists("/proc/%d/fd/0" % pid)]
             for pid in left:

@@ -12,7 +12,7 @@ namespace {
 
 // Metadata of a new file and the manifest.
 constexpr uint64_t kRoomBytes = uint64_t{16} << 10;
-// The next file gets so many zeros, unless they would take the space that is kept for FLUSHALL.
+// A new file preallocates this much, unless that would take the space that is kept for FLUSHALL.
 constexpr uint64_t kLeastNextBytes = uint64_t{128} << 10;
 // Filled and synced in one go.
 constexpr uint64_t kMinFillBytes = uint64_t{4} << 10;
@@ -23,7 +23,7 @@ uint64_t PieceOf(uint64_t missing) { return std::clamp(missing, kMinFillBytes, k
 
 // Deletions leave so much for the snapshot that follows FLUSHALL, in the reserve file or free.
 constexpr uint64_t kKeptForFlushBytes = uint64_t{512} << 10;
-// A short log keeps less free. It keeps nothing until it rotates, so it can start on a full disk.
+// A short log leaves only this much, and none before it rotates, so it can start on a full disk.
 constexpr uint64_t kLeastKeptForFlushBytes = kKeptForFlushBytes / 2;
 
 bool HasReserveFile(const LogEnvironment& environment) {

@@ -129,14 +129,12 @@ Result<bool> OrderedLoads::Load(Shard& shard, SpaceId space, std::span<const Hot
   const uint64_t rows = std::max(Rows(shard, space), kStepsOfSearch);
   const KeyOrder near = OrdersOfShard() / rows * kStepsOfSearch;
   Batch batch(core_, options_, shard, space, loaded);
-  auto key = keys.begin();
-  const Status read = tier_.ReadOrders(space, orders, near, longest_value_,
-                                       [&](const ColdAddress& address, ColdValue value) {
-                                         while (key != keys.end() && key->order != address.order)
-                                           ++key;
-                                         HF_CHECK(key != keys.end());
-                                         return batch.Take(address, std::move(value), *key);
-                                       });
+  const auto take = [&](const ColdAddress& address, ColdValue value) {
+    const auto key = std::ranges::lower_bound(keys, address.order, {}, &HotKey::order);
+    HF_CHECK(key != keys.end() && key->order == address.order);
+    return batch.Take(address, std::move(value), *key);
+  };
+  const Status read = tier_.ReadOrders(space, orders, near, longest_value_, take);
   return batch.End(read);
 }
 

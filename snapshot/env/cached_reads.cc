@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -15,6 +16,7 @@
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
 #include "snapshot/env/read_ahead_window.h"
+#include "snapshot/env/read_batch.h"
 
 namespace holdfast::snapshot {
 namespace {
@@ -22,8 +24,6 @@ namespace {
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
-
-constexpr std::chrono::microseconds kTimeoutOfAscendingRead = std::chrono::hours(24);
 
 bool MustNotWait(const IOOptions& options) { return options.timeout == kTimeoutOfCachedRead; }
 
@@ -66,32 +66,119 @@ class TableOpenings {
   std::atomic<Clock::time_point> next_call_by_{};
 };
 
+// All files of one file system share this.
+struct SharedDiskState {
+  TableOpenings openings;
+  ClientWaits client_waits;
+};
+
+// A batch keeps it open, even if RocksDB closes the table meanwhile.
+class TableDescriptor final : public BatchedFile {
+ public:
+  TableDescriptor(int fd, std::shared_ptr<SharedDiskState> disk) : fd_(fd), disk_(std::move(disk)) {
+    HF_CHECK(fd_ >= 0 && disk_ != nullptr);
+  }
+  ~TableDescriptor() override { ::close(fd_); }
+  TableDescriptor(const TableDescriptor&) = delete;
+  TableDescriptor& operator=(const TableDescriptor&) = delete;
+
+  int fd() const { return fd_; }
+  SharedDiskState& disk() const { return *disk_; }
+
+  // Any failure counts as a miss, including that of a file system which lacks RWF_NOWAIT. A
+  // blocking read then gets the real error.
+  bool ReadCached(uint64_t at, size_t count, char* to) const {
+    const iovec part{.iov_base = to, .iov_len = count};
+    return ::preadv2(fd_, &part, 1, static_cast<off_t>(at), RWF_NOWAIT) ==
+           static_cast<ssize_t>(count);
+  }
+
+  // A read with RWF_NOWAIT that misses starts nothing in Linux 6.1. This is advice, so a file
+  // system that does not take it has not failed.
+  void StartReading(uint64_t at, uint64_t bytes) const override {
+    for (const uint64_t end = at + bytes; at < end; at += ReadBatch::kLongestRequest) {
+      ::posix_fadvise(fd_, static_cast<off_t>(at),
+                      static_cast<off_t>(std::min(end - at, ReadBatch::kLongestRequest)),
+                      POSIX_FADV_WILLNEED);
+    }
+  }
+  void WaitFor(uint64_t at) const override {
+    char byte = 0;
+    while (::pread(fd_, &byte, 1, static_cast<off_t>(at)) < 0 && errno == EINTR) continue;
+  }
+  const ClientWaits& client_waits() const override { return disk_->client_waits; }
+
+ private:
+  const int fd_;
+  const std::shared_ptr<SharedDiskState> disk_;
+};
+
 // RocksDB's own class does not expose its file descriptor.
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(int fd, std::string path, std::shared_ptr<TableOpenings> openings)
-      : fd_(fd), path_(std::move(path)), openings_(std::move(openings)) {
-    HF_CHECK(fd_ >= 0 && openings_ != nullptr);
-  }
-  ~TableFile() override { ::close(fd_); }
-  TableFile(const TableFile&) = delete;
-  TableFile& operator=(const TableFile&) = delete;
+  TableFile(std::shared_ptr<const TableDescriptor> file, std::string path)
+      : file_(std::move(file)), path_(std::move(path)) {}
 
   IOStatus Read(uint64_t at, size_t count, const IOOptions& options, rocksdb::Slice* result,
                 char* scratch, IODebugContext*) const override {
     HF_CHECK(scratch != nullptr || count == 0);
     *result = {scratch, 0};
-    if (MustNotWait(options)) return ReadCached(at, count, result, scratch);
-    if (options.timeout == kTimeoutOfAscendingRead && !IsBeingOpened()) {
-      if (ReadCached(at, count, result, scratch).ok()) return IOStatus::OK();
-      ReadAhead(at);
+    bool is_read = false;
+    if (MustNotWait(options)) {
+      if (IsBeingOpened()) opening_reads_left_ = 0;  // Only an open table gets such a read.
+      if (!IsRequested(at, count)) {
+        is_read = file_->ReadCached(at, count, scratch);
+        if (!is_read) return Miss(at, count);
+      }
+    } else if (options.timeout == kTimeoutOfScanningRead && !IsBeingOpened()) {
+      is_read = file_->ReadCached(at, count, scratch);
+      ReadAhead(at, count, /*missed=*/!is_read);
+    }
+    if (!is_read) return ReadBlocking(at, count, result, scratch);
+    *result = {scratch, count};
+    return IOStatus::OK();
+  }
+
+  // If it must not wait, it fails like a read of the range would, but copies nothing.
+  IOStatus Prefetch(uint64_t at, size_t count, const IOOptions& options, IODebugContext*) override {
+    if (MustNotWait(options)) {
+      char last = 0;
+      const bool is_there =
+          count == 0 || IsRequested(at, count) || file_->ReadCached(at + count - 1, 1, &last);
+      return is_there ? IOStatus::OK() : Miss(at, count);
     }
     std::optional<TableOpenings::Call> opening;
-    if (IsBeingOpened() && opening_reads_left_.fetch_sub(1) > 0) opening.emplace(*openings_);
+    if (IsBeingOpened()) opening.emplace(file_->disk().openings);
+    file_->StartReading(at, count);
+    return IOStatus::OK();
+  }
+
+  void Hint(AccessPattern pattern) override {
+    ::posix_fadvise(file_->fd(), 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+  }
+
+ private:
+  bool IsBeingOpened() const { return opening_reads_left_.load() > 0; }
+
+  bool IsRequested(uint64_t at, size_t count) const {
+    const ReadBatch* batch = ReadBatch::Current();
+    return batch != nullptr && batch->HasRequested(*file_, at, count);
+  }
+
+  IOStatus Miss(uint64_t at, size_t count) const {
+    file_->disk().client_waits.NoteMiss();
+    if (ReadBatch* batch = ReadBatch::Current()) batch->NoteMiss(file_, at, count);
+    return IOStatus::TimedOut();
+  }
+
+  IOStatus ReadBlocking(uint64_t at, size_t count, rocksdb::Slice* result, char* scratch) const {
+    std::optional<TableOpenings::Call> opening;
+    if (IsBeingOpened() && opening_reads_left_.fetch_sub(1) > 0)
+      opening.emplace(file_->disk().openings);
     size_t done = 0;
     while (done < count) {
       const ssize_t bytes =
-          ::pread(fd_, scratch + done, count - done, static_cast<off_t>(at + done));
+          ::pread(file_->fd(), scratch + done, count - done, static_cast<off_t>(at + done));
       const int error = errno;
       if (bytes == 0) break;  // RocksDB reports a table that is too short.
       if (bytes < 0 && error != EINTR) return SystemError("reading " + path_, error);
@@ -102,42 +189,17 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     return IOStatus::OK();
   }
 
-  IOStatus Prefetch(uint64_t at, size_t count, const IOOptions& options, IODebugContext*) override {
-    if (MustNotWait(options)) return IOStatus::OK();
-    std::optional<TableOpenings::Call> opening;
-    if (IsBeingOpened()) opening.emplace(*openings_);
-    // This is advice, so a file system that does not take it has not failed.
-    ::readahead(fd_, static_cast<off_t>(at), count);
-    return IOStatus::OK();
+  void ReadAhead(uint64_t at, size_t count, bool missed) const {
+    ReadAheadWindow::Range ahead;
+    {
+      const MutexLock lock(window_mutex_);
+      ahead = window_.OnRead({.at = at, .bytes = count}, missed);
+    }
+    file_->StartReading(ahead.at, ahead.bytes);
   }
 
-  void Hint(AccessPattern pattern) override {
-    ::posix_fadvise(fd_, 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
-  }
-
- private:
-  bool IsBeingOpened() const { return opening_reads_left_.load() > 0; }
-
-  // Any failure counts as a miss, including that of a file system which lacks RWF_NOWAIT. The
-  // caller then repeats the read on a thread that may wait, and gets the real error there.
-  IOStatus ReadCached(uint64_t at, size_t count, rocksdb::Slice* result, char* scratch) const {
-    if (IsBeingOpened()) opening_reads_left_ = 0;  // Only an open table gets such a read.
-    const iovec part{.iov_base = scratch, .iov_len = count};
-    if (::preadv2(fd_, &part, 1, static_cast<off_t>(at), RWF_NOWAIT) != static_cast<ssize_t>(count))
-      return IOStatus::TimedOut();
-    *result = {scratch, count};
-    return IOStatus::OK();
-  }
-
-  void ReadAhead(uint64_t at) const {
-    const MutexLock lock(window_mutex_);
-    if (const uint64_t bytes = window_.OnMiss(at); bytes != 0)
-      ::readahead(fd_, static_cast<off_t>(at), bytes);
-  }
-
-  const int fd_;
+  const std::shared_ptr<const TableDescriptor> file_;
   const std::string path_;
-  const std::shared_ptr<TableOpenings> openings_;
   mutable std::atomic<int> opening_reads_left_{TableOpenings::kReadsOfOpening};
   mutable Mutex window_mutex_;
   mutable ReadAheadWindow window_ HF_GUARDED_BY(window_mutex_);
@@ -150,18 +212,18 @@ class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
   // NOLINTNEXTLINE(readability-identifier-naming): CheckedCast calls it by this name.
   static const char* kClassName() { return "HfCachedReads"; }
   const char* Name() const override { return kClassName(); }
-  const TableOpenings& openings() const { return *openings_; }
+  const TableOpenings& openings() const { return state_->openings; }
 
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext*) override {
     HF_CHECK(!options.use_direct_reads && !options.use_mmap_reads);
     if (MustNotWait(options.io_options)) return IOStatus::TimedOut();
-    const TableOpenings::Call opening(*openings_);
+    const TableOpenings::Call opening(state_->openings);
     while (true) {
       const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
       if (fd >= 0) {
-        *file = std::make_unique<TableFile>(fd, path, openings_);
+        *file = std::make_unique<TableFile>(std::make_shared<TableDescriptor>(fd, state_), path);
         return IOStatus::OK();
       }
       if (const int error = errno; error != EINTR) return SystemError("opening " + path, error);
@@ -169,7 +231,7 @@ class CachedReadsDisk final : public rocksdb::FileSystemWrapper {
   }
 
  private:
-  const std::shared_ptr<TableOpenings> openings_ = std::make_shared<TableOpenings>();
+  const std::shared_ptr<SharedDiskState> state_ = std::make_shared<SharedDiskState>();
 };
 
 }  // namespace
@@ -186,12 +248,6 @@ bool IsOpeningTable(const rocksdb::FileSystem& disk) {
 rocksdb::ReadOptions OnlyCached() {
   rocksdb::ReadOptions options;
   options.io_timeout = kTimeoutOfCachedRead;
-  return options;
-}
-
-rocksdb::ReadOptions Ascending() {
-  rocksdb::ReadOptions options;
-  options.io_timeout = kTimeoutOfAscendingRead;
   return options;
 }
 

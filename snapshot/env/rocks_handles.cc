@@ -9,6 +9,7 @@
 
 #include "engine/support/parse_text.h"
 #include "holdfast/check.h"
+#include "snapshot/env/cached_reads.h"
 #include "snapshot/env/landing_files.h"
 #include "snapshot/format/rocks_conversions.h"
 
@@ -62,9 +63,10 @@ std::unique_ptr<rocksdb::Iterator> RocksHandles::Iterate(Family which, const roc
   return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(bounded, family(which)));
 }
 
-std::unique_ptr<rocksdb::Iterator> RocksHandles::IterateAll(Family which,
-                                                            const rocksdb::Slice* end) const {
-  rocksdb::ReadOptions all = read;
+std::unique_ptr<rocksdb::Iterator> RocksHandles::IterateAll(Family which, const rocksdb::Slice* end,
+                                                            bool only_cached) const {
+  rocksdb::ReadOptions all = only_cached ? OnlyCached() : read;
+  if (!only_cached && all.readahead_size == 0) all.io_timeout = kTimeoutOfScanningRead;
   all.iterate_upper_bound = end;
   all.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db->NewIterator(all, family(which)));

@@ -33,8 +33,10 @@ struct RocksHandles {
   // The iterator may show rows of dropped spaces. Its `status` is reliable, except for chunks.
   std::unique_ptr<rocksdb::Iterator> Iterate(Family which, const rocksdb::Slice* end,
                                              const rocksdb::Snapshot* moment = nullptr) const;
-  // This iterator also shows the chunks of freed values. Its `status` is always reliable.
-  std::unique_ptr<rocksdb::Iterator> IterateAll(Family which, const rocksdb::Slice* end) const;
+  // This iterator also shows the chunks of freed values. Its `status` is always reliable. With
+  // `only_cached`, that is TimedOut where the iterator would have to wait for the disk.
+  std::unique_ptr<rocksdb::Iterator> IterateAll(Family which, const rocksdb::Slice* end,
+                                                bool only_cached = false) const;
   // Returns the place at which the entry for `prefix` and `key` is, or is going to be. Version
   // 0.1.0 did not shorten long names, and the entries that it wrote keep their places.
   Result<std::string> PlaceOf(Family which, const ColdKey& key, std::string prefix = {}) const;

@@ -88,6 +88,10 @@ bool LiveTier::IsOpeningTable() const {
   return snapshot::IsOpeningTable(*database_->db->GetFileSystem());
 }
 
+bool LiveTier::StartReading(std::span<const ColdHeader> headers) {
+  return ValueReader(*database_).StartReading(headers);
+}
+
 Result<std::optional<ColdValue>> LiveTier::ReadLong(const ColdKey& key, const ColdHeader& header) {
   return ValueReader(*database_).ReadLong(key, header);
 }

@@ -69,6 +69,9 @@ class LiveTier {
   // Whether another thread is opening a table, so that a read from the page cache might wait for
   // it.
   bool IsOpeningTable() const;
+  // Asks the disk for the separate strings that the headers name, and does not wait for them.
+  // Returns true if the page cache had them all.
+  bool StartReading(std::span<const ColdHeader> headers);
   // The value of a row that Read found with kRow to be long. Null: the key has no row any more. May
   // take as long as half a gigabyte takes.
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
@@ -110,13 +113,13 @@ class LiveTier {
   // The first space from `from` on that has rows; null: none has.
   Result<std::optional<SpaceId>> NextSpace(SpaceId from);
 
-  // Calls `take` for the rows of a space that stand at `orders` (ascending), in order, until it
+  // Calls `take` for the rows of a space that stand at `orders` (ascending), in any order, until it
   // says no. What it is shown is gone when it returns; of a long value only the header is shown.
   // Places that are at most `near` apart are taken for close to each other.
   using TakeOrdered = TakeColdRow;
   Status ReadOrders(SpaceId space, std::span<const memtable::KeyOrder> orders,
                     memtable::KeyOrder near, const TakeOrdered& take);
-  // The same for all rows of [from, end).
+  // The same for all rows of [from, end), in order.
   Status ReadRange(SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
                    const TakeOrdered& take);
 

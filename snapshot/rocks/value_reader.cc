@@ -3,10 +3,14 @@
 #include <fmt/core.h>
 #include <rocksdb/snapshot.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/support/no_memory.h"
 #include "holdfast/check.h"
+#include "snapshot/env/read_batch.h"
+#include "snapshot/pieces/chunk_tree.h"
+#include "snapshot/pieces/piece_reader.h"
 #include "snapshot/pieces/placed_pieces.h"
 #include "snapshot/rocks/rocks_database.h"
 
@@ -22,8 +26,55 @@ Result<std::vector<std::optional<ColdValue>>> ValueReader::Read(std::span<const 
                                                                 ReadDepth depth) {
   auto values = HF_TRY(rows_.Read(keys, depth != ReadDepth::kHeader));
   if (depth == ReadDepth::kHeader) return values;
-  for (size_t i = 0; i < keys.size(); ++i) HF_TRY_STATUS(ReadBehindRow(keys[i], depth, values[i]));
+  // A paged row must go through ReadBehindRow only once.
+  std::vector<bool> is_read(keys.size());
+  Status status;
+  const auto read = [&](size_t i) {
+    if (status && !is_read[i]) status = ReadBehindRow(keys[i], depth, values[i]);
+    is_read[i] = true;
+  };
+  const auto names_value = [](const auto& row) { return row && row->header.value_id != 0; };
+  if (std::ranges::count_if(values, names_value) > 1) {
+    ReadTogether(
+        keys.size(),
+        [&](size_t i) { return !names_value(values[i]) || TryBehindRow(*values[i], depth); }, read);
+  }
+  for (size_t i = 0; i < keys.size(); ++i) read(i);
+  HF_TRY_STATUS(status);
   return values;
+}
+
+// Returns true if ReadBehindRow has nothing more to request from the disk.
+bool ValueReader::TryBehindRow(ColdValue& row, ReadDepth depth) {
+  if (IsShortAndSeparate(row.header))
+    return MoveValueIntoRow(row, /*only_cached=*/true).has_value();
+  if (!row.header.paged) return depth != ReadDepth::kValue || RequestString(row.header);
+  const Result<TreeRoots> roots = DecodeRoots(row.payload);
+  if (!roots) return true;
+  return PieceReader(*database_.piece_family, row.header.value_id, /*only_cached=*/true)
+      .Request(std::span(*roots).first((*roots)[1].number != 0 ? 2 : 1));
+}
+
+bool ValueReader::RequestString(const ColdHeader& header) {
+  return header.value_id == 0 || header.paged || header.payload_bytes > kMostSeparateBytes ||
+         PieceReader::RequestString(*database_.piece_family, header.value_id,
+                                    ChunksOf(header.payload_bytes));
+}
+
+// A closed table cannot join a batch, so it is opened.
+bool ValueReader::StartReading(std::span<const ColdHeader> headers) {
+  bool were_cached = true;
+  const auto request = [&](size_t i) {
+    const bool is_requested = RequestString(headers[i]);
+    were_cached &= is_requested;
+    return is_requested;
+  };
+  ReadTogether(headers.size(), request, [&](size_t i) {
+    PieceTables& tables = database_.piece_family->tables();
+    if (const PieceTables::Table table = tables.TableOfString(headers[i].value_id))
+      tables.Open(*table, /*only_cached=*/false);
+  });
+  return were_cached;
 }
 
 std::vector<Result<std::optional<ColdValue>>> ValueReader::ReadCached(std::span<const ColdKey> keys,

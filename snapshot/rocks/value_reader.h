@@ -25,10 +25,13 @@ class ValueReader {
   std::vector<Result<std::optional<ColdValue>>> ReadCached(std::span<const ColdKey> keys,
                                                            uint64_t long_bytes);
   Result<std::optional<ColdValue>> ReadLong(const ColdKey& key, const ColdHeader& header);
+  bool StartReading(std::span<const ColdHeader> headers);
   Result<BlockRef> ReadValue(const ColdHeader& header, bool only_cached = false);
   Result<memtable::PageTree> ReadPages(const ColdHeader& header, const rocksdb::Snapshot* moment);
 
  private:
+  bool TryBehindRow(ColdValue& row, ReadDepth depth);
+  bool RequestString(const ColdHeader& header);
   Status ReadBehindRow(const ColdKey& key, ReadDepth depth, std::optional<ColdValue>& row);
   Status ReadCachedBehindRow(ColdValue& row, uint64_t& long_bytes);
   Status MoveValueIntoRow(ColdValue& row, bool only_cached);

@@ -7,12 +7,13 @@
 
 namespace holdfast::snapshot {
 
-RowCursor::RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end)
+RowCursor::RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end,
+                     bool only_cached)
     : rows_(rows),
       end_(ColdKeyBound(last_space, end)),
       bound_(ToSlice(end_)),
       view_(rows.Spilled()),
-      stored_(rows.database().IterateAll(kRows, &bound_)) {
+      stored_(rows.database().IterateAll(kRows, &bound_, only_cached)) {
   if (view_ == nullptr) return;
   for (const SpillView::Entry& entry : view_->entries)
     spilled_.Add(entry, 0, entry.generation->segments());
@@ -22,6 +23,12 @@ void RowCursor::Seek(SpaceId space, memtable::KeyOrder order) {
   stored_->Seek(ToSlice(ColdKeyBound(space, order)));
   spilled_.Seek(space, order);
   Settle();
+}
+
+void RowCursor::SeekOnly(SpaceId space, memtable::KeyOrder order) {
+  end_ = ColdKeyBound(space, order + 1);
+  bound_ = ToSlice(end_);
+  Seek(space, order);
 }
 
 void RowCursor::Next() {

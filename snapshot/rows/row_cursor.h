@@ -23,15 +23,21 @@ namespace holdfast::snapshot {
 class RowCursor {
  public:
   // The cursor ends before the order `end` of `last_space`. It is not valid before Seek.
-  RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end);
+  // With `only_cached`, it fails where it would have to wait for a table.
+  RowCursor(const RowStore& rows, SpaceId last_space, memtable::KeyOrder end,
+            bool only_cached = false);
   RowCursor(const RowCursor&) = delete;
   RowCursor& operator=(const RowCursor&) = delete;
 
   void Seek(SpaceId space, memtable::KeyOrder order);
+  // Limits the cursor to one order and seeks it, so that it reads no block behind that order.
+  void SeekOnly(SpaceId space, memtable::KeyOrder order);
   void Next();
   bool Valid() const { return at_ != At::kEnd; }
   // `doing` begins the message of an error.
   Status Finish(std::string_view doing) const;
+  // Returns true if the cursor has failed because of `only_cached`.
+  bool HasMissed() const { return stored_->status().IsTimedOut(); }
 
   // These results refer to the cursor until it moves.
   std::string_view place() const;
@@ -44,8 +50,8 @@ class RowCursor {
   void Settle();
 
   const RowStore& rows_;
-  const std::string end_;
-  const rocksdb::Slice bound_;
+  std::string end_;
+  rocksdb::Slice bound_;  // The iterator looks at it anew in each seek.
   // The view is taken before the iterator, so a generation that is flushed in between is in both.
   const std::shared_ptr<const SpillView> view_;
   const std::unique_ptr<rocksdb::Iterator> stored_;

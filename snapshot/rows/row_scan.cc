@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "holdfast/check.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/format/column_families.h"
 #include "snapshot/rows/row_cursor.h"
 #include "snapshot/rows/row_database.h"
@@ -30,6 +31,92 @@ class TrustedRows {
   const DamageLedger& ledger_;
   const uint64_t version_;
   const std::vector<PlaceRange> lost_;
+};
+
+// Shows the rows at given orders. A seek reads a block of each sorted run, because the filters know
+// only whole keys.
+class RowsAtOrders {
+ public:
+  RowsAtOrders(const RowStore& rows, SpaceId space, std::span<const KeyOrder> orders,
+               const TakeColdRow& take)
+      : rows_(rows),
+        space_(space),
+        orders_(orders),
+        take_(take),
+        trusted_(rows.database().damage),
+        passed_rows_(orders.size()) {}
+
+  Status Read(KeyOrder near) {
+    const size_t first = HF_TRY(ReadWhileCached(near));
+    ReadTogether(
+        orders_.size() - first,
+        [&](size_t i) { return SeekAndShow(first + i, /*only_cached=*/true); },
+        [&](size_t i) { SeekAndShow(first + i, /*only_cached=*/false); });
+    return status_;
+  }
+
+ private:
+  static constexpr std::string_view kDoing = "reading cold keys by their order";
+
+  // A step to the next row costs a small part of a seek. So where the orders lie close to each
+  // other, the cursor steps over the rows in between. Returns the index of the first order that
+  // is left.
+  Result<size_t> ReadWhileCached(KeyOrder near) {
+    RowCursor cursor(rows_, space_, orders_.back() + 1, /*only_cached=*/true);
+    cursor.Seek(space_, orders_.front());
+    for (size_t i = 0; i < orders_.size() && wants_more_; ++i) {
+      const KeyOrder wanted = orders_[i];
+      HF_CHECK(i == 0 || wanted > orders_[i - 1]);
+      while (cursor.Valid()) {
+        const KeyOrder at = HF_TRY(cursor.Key()).order;
+        if (at >= wanted) break;
+        wanted - at <= near ? cursor.Next() : cursor.Seek(space_, wanted);
+      }
+      HF_TRY_STATUS(Show(cursor, i));
+      if (cursor.Valid()) continue;
+      if (cursor.HasMissed()) return i;
+      HF_TRY_STATUS(cursor.Finish(kDoing));
+      break;
+    }
+    return orders_.size();
+  }
+
+  // An iterator may repeat its last miss without reading again, so each round needs a new one.
+  bool SeekAndShow(size_t index, bool only_cached) {
+    if (!status_ || !wants_more_) return true;
+    if (!cursor_ || !only_cached || index <= last_index_)
+      cursor_.emplace(rows_, space_, orders_[index] + 1, only_cached);
+    last_index_ = only_cached ? index : SIZE_MAX;
+    cursor_->SeekOnly(space_, orders_[index]);
+    status_ = Show(*cursor_, index);
+    if (status_ && cursor_->HasMissed()) return false;
+    if (status_) status_ = cursor_->Finish(kDoing);
+    return true;
+  }
+
+  // The step behind a row may miss the page cache. The next try then skips that row.
+  Status Show(RowCursor& cursor, size_t index) {
+    for (uint32_t seen = 0; wants_more_ && cursor.Valid(); cursor.Next()) {
+      const ColdKey key = HF_TRY(cursor.Key());
+      if (key.order != orders_[index]) break;
+      if (++seen <= passed_rows_[index]) continue;
+      passed_rows_[index] = seen;
+      const ColdRow row = HF_TRY(cursor.Row());
+      if (trusted_.Has(cursor.place(), row)) wants_more_ = take_(WholeKey(key, row), row);
+    }
+    return {};
+  }
+
+  const RowStore& rows_;
+  const SpaceId space_;
+  const std::span<const KeyOrder> orders_;
+  const TakeColdRow& take_;
+  const TrustedRows trusted_;
+  std::vector<uint32_t> passed_rows_;  // It has a number for each order.
+  std::optional<RowCursor> cursor_;
+  size_t last_index_ = 0;
+  bool wants_more_ = true;
+  Status status_;
 };
 
 // Returns `end`, unless a list of the keys before it would leave out some whose names are lost.
@@ -95,39 +182,9 @@ Result<std::optional<SpaceId>> FirstSpaceWithRows(const RowStore& rows, SpaceId 
   return key.space;
 }
 
-// A step to the next row costs a small part of a seek, which asks every file. So where the orders
-// lie close to each other, the cursor steps over the rows in between.
 Status ReadRowsAt(const RowStore& rows, SpaceId space, std::span<const KeyOrder> orders,
                   KeyOrder near, const TakeColdRow& take) {
-  if (orders.empty()) return {};
-  const TrustedRows trusted(rows.database().damage);
-  RowCursor cursor(rows, space, orders.back() + 1);
-  KeyOrder at = 0;  // It is the order of the cursor's row.
-  bool placed = false;
-  for (size_t i = 0; i < orders.size(); ++i) {
-    const KeyOrder wanted = orders[i];
-    HF_CHECK(i == 0 || wanted > orders[i - 1]);
-    while (placed && cursor.Valid() && at < wanted && wanted - at <= near) {
-      cursor.Next();
-      if (cursor.Valid()) at = HF_TRY(cursor.Key()).order;
-    }
-    if (!placed || (cursor.Valid() && at < wanted)) {
-      cursor.Seek(space, wanted);
-      placed = true;
-      if (cursor.Valid()) at = HF_TRY(cursor.Key()).order;
-    }
-    for (; cursor.Valid() && at == wanted; cursor.Next()) {
-      const ColdKey key = HF_TRY(cursor.Key());
-      if (key.order != wanted) {
-        at = key.order;
-        break;
-      }
-      const ColdRow row = HF_TRY(cursor.Row());
-      if (trusted.Has(cursor.place(), row) && !take(WholeKey(key, row), row)) return {};
-    }
-    if (!cursor.Valid()) break;
-  }
-  return cursor.Finish("reading cold keys by their order");
+  return orders.empty() ? Status() : RowsAtOrders(rows, space, orders, take).Read(near);
 }
 
 Status ReadRowsBetween(const RowStore& rows, SpaceId space, KeyOrder from, KeyOrder end,

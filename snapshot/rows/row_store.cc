@@ -3,12 +3,14 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <numeric>
 #include <utility>
 
 #include "holdfast/check.h"
 #include "snapshot/compaction/index_memory.h"
-#include "snapshot/env/cached_reads.h"
+#include "snapshot/env/key_lookups.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/format/column_families.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/rows/row_database.h"
@@ -31,6 +33,13 @@ Error WithKey(Error error, const ColdKey& key) {
 
 std::shared_ptr<const SpillView> RowStore::Spilled() const {
   return database_.spill != nullptr ? database_.spill->View() : nullptr;
+}
+
+KeyLookups RowStore::LookUpStored(std::span<const rocksdb::Slice> places, bool only_cached) const {
+  const bool paged = database_.index_memory != nullptr && database_.index_memory->HasPagedTables();
+  return {{.db = *database_.db, .handle = database_.family(kRows), .has_paged_indexes = paged},
+          places,
+          only_cached};
 }
 
 Result<std::string> RowStore::PlaceOf(const ColdKey& key) const {
@@ -70,7 +79,7 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadCached(
 // In the order of their places, neighbours share the read of a block.
 std::vector<Result<std::optional<ColdValue>>> RowStore::ReadHeadersAt(
     std::span<const std::string> places) const {
-  constexpr size_t kRowsAtOnce = 64;  // Their blocks are in memory together.
+  constexpr size_t kRowsAtOnce = ReadBatch::kMostItems;  // Their blocks are in memory together.
   std::vector<size_t> order(places.size());
   std::iota(order.begin(), order.end(), size_t{0});
   std::ranges::sort(order, {}, [&](size_t i) { return std::string_view(places[i]); });
@@ -120,15 +129,8 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadStored(
   std::vector<size_t> askers;
   asked.reserve(keys.size());
   askers.reserve(keys.size());
-  std::string buffer;
   std::string scratch;
-  const std::shared_ptr<const SpillView> spilled = Spilled();
-  if (spilled != nullptr && places.size() > 1) {
-    for (const std::string& place : places) spilled->Prefetch(place);
-  }
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const Result<std::optional<SpilledRow>> logged =
-        spilled != nullptr ? spilled->Find(places[i], only_cached, buffer) : std::nullopt;
+  const auto take = [&](size_t i, const Result<std::optional<SpilledRow>>& logged) {
     if (!logged) {
       found[i] = std::unexpected(logged.error());
     } else if (!logged->has_value()) {
@@ -137,28 +139,24 @@ std::vector<Result<std::optional<ColdValue>>> RowStore::ReadStored(
     } else if (!(*logged)->erased) {
       found[i] = ValueOf(keys[i], (*logged)->row, with_payloads, scratch);
     }
+  };
+  if (const std::shared_ptr<const SpillView> spilled = Spilled()) {
+    const auto place_of = [places](size_t i) { return std::string_view(places[i]); };
+    spilled->FindEach(places.size(), place_of, only_cached, std::cref(take));
+  } else {
+    for (size_t i = 0; i < keys.size(); ++i) take(i, std::nullopt);
   }
-  std::vector<rocksdb::PinnableSlice> rows(asked.size());
-  std::vector<rocksdb::Status> statuses(asked.size());
-  const rocksdb::ReadOptions options = only_cached ? OnlyCached() : rocksdb::ReadOptions();
-  // A Get costs half as much as a list of one key. In a paged index, MultiGet reads ahead whatever
-  // the options say, which may wait for the disk.
-  if (asked.size() == 1 || (only_cached && database_.index_memory->HasPagedTables())) {
-    for (size_t at = 0; at < asked.size(); ++at)
-      statuses[at] = database_.db->Get(options, database_.family(kRows), asked[at], &rows[at]);
-  } else if (!asked.empty()) {
-    database_.db->MultiGet(options, database_.family(kRows), asked.size(), asked.data(),
-                           rows.data(), statuses.data());
-  }
+  const KeyLookups rows = LookUpStored(asked, only_cached);
   for (size_t at = 0; at < asked.size(); ++at) {
     const size_t i = askers[at];
-    HF_CHECK(!statuses[at].IsIncomplete());
-    if (statuses[at].ok()) {
-      found[i] = ValueOf(keys[i], ToView(rows[at]), with_payloads, scratch);
-    } else if (only_cached && statuses[at].IsTimedOut()) {
+    const rocksdb::Status& status = rows.status(at);
+    HF_CHECK(!status.IsIncomplete());
+    if (status.ok()) {
+      found[i] = ValueOf(keys[i], ToView(rows.value(at)), with_payloads, scratch);
+    } else if (only_cached && status.IsTimedOut()) {
       found[i] = NotCached();
-    } else if (!statuses[at].IsNotFound()) {
-      found[i] = std::unexpected(FromRocks(statuses[at], "reading a cold key").error());
+    } else if (!status.IsNotFound()) {
+      found[i] = std::unexpected(FromRocks(status, "reading a cold key").error());
     }
   }
   return found;

@@ -1,5 +1,6 @@
 // Looks rows up by their keys, first in the spill log and then in RocksDB. It reads nothing that a
-// row only names, such as chunks or pieces. The *place* of a row is its key as RocksDB has it.
+// row only names, such as chunks or pieces. The *place* of a row is its key as RocksDB has it. The
+// functions that take several keys read them together (read_batch.h).
 //
 // It has no state of its own, and the database outlives it. Any thread may call it. Errors are
 // those of LiveTier. It is private to snapshot/.
@@ -15,8 +16,13 @@
 #include "holdfast/result.h"
 #include "snapshot/format/live_tier_types.h"
 
+namespace rocksdb {
+class Slice;
+}  // namespace rocksdb
+
 namespace holdfast::snapshot {
 
+class KeyLookups;
 struct RowDatabase;
 struct SpillView;
 
@@ -34,6 +40,8 @@ class RowStore {
   // Returns null if RocksDB has all rows.
   std::shared_ptr<const SpillView> Spilled() const;
 
+  // Looks the places up in RocksDB alone.
+  KeyLookups LookUpStored(std::span<const rocksdb::Slice> places, bool only_cached) const;
   // Returns the place at which the key's row is, or is going to be.
   Result<std::string> PlaceOf(const ColdKey& key) const;
   // Returns one result for each key, which is empty if the key has no row. It fails if a key is

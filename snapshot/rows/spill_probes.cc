@@ -1,22 +1,16 @@
 #include "snapshot/rows/spill_probes.h"
 
-#include <array>
+#include <vector>
 
 #include "holdfast/check.h"
-#include "snapshot/env/cached_reads.h"
-#include "snapshot/format/column_families.h"
+#include "snapshot/env/key_lookups.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/format/rocks_conversions.h"
 #include "snapshot/rows/row_database.h"
 #include "snapshot/rows/row_store.h"
 #include "snapshot/rows/spill_merge.h"
 
 namespace holdfast::snapshot {
-namespace {
-
-// RocksDB works on this many keys of a MultiGet at a time.
-constexpr size_t kProbesAtOnce = 32;
-
-}  // namespace
 
 // D5: a marker may not have been counted.
 void ProbeTally::Add(SpaceId space, uint32_t tag, const std::optional<ColdHeader>& found) {
@@ -37,26 +31,30 @@ std::vector<ProbeAnswers> ProbeTally::List() const {
 
 Result<std::vector<bool>> SpillProbes::AnswerFromLog(const SpillView* view, const KeyBatch& batch,
                                                      ProbeTally& tally) const {
-  constexpr size_t kAhead = 8;
   const std::vector<KeyBatch::Change>& changes = batch.changes();
   std::vector<bool> open(changes.size());
-  std::string buffer;
+  std::vector<size_t> probes;
   for (size_t i = 0; i < changes.size(); ++i) {
-    const std::optional<uint32_t> tag = changes[i].probe_tag;
-    if (!tag) continue;
-    const std::string_view place = batch.Key(changes[i]);
-    std::optional<SpilledRow> earlier;
-    if (view != nullptr) {
-      if (i + kAhead < changes.size()) view->Prefetch(batch.Key(changes[i + kAhead]));
-      earlier = HF_TRY(view->Find(place, /*only_cached=*/false, buffer));
-    }
-    open[i] = !earlier;
-    if (!earlier) continue;
-    std::optional<ColdHeader> header;
-    if (!earlier->erased && !database_.damage.MayShowOlderRow(place))
-      header = HF_TRY(DecodeColdRow(earlier->row)).header;
-    tally.Add(HF_TRY(KeyAtPlace(place)).space, *tag, header);
+    open[i] = changes[i].probe_tag.has_value();
+    if (open[i] && view != nullptr) probes.push_back(i);
   }
+  const auto place_of = [&](size_t at) { return batch.Key(changes[probes[at]]); };
+  const auto answer = [&](size_t at, const SpilledRow& earlier) -> Status {
+    open[probes[at]] = false;
+    std::optional<ColdHeader> header;
+    if (!earlier.erased && !database_.damage.MayShowOlderRow(place_of(at)))
+      header = HF_TRY(DecodeColdRow(earlier.row)).header;
+    tally.Add(HF_TRY(KeyAtPlace(place_of(at))).space, *changes[probes[at]].probe_tag, header);
+    return {};
+  };
+  Status status;
+  const auto take = [&](size_t at, const Result<std::optional<SpilledRow>>& earlier) {
+    if (!earlier) status = std::unexpected(earlier.error());
+    if (status && *earlier) status = answer(at, **earlier);
+  };
+  const BackgroundReads background;
+  if (view != nullptr) view->FindEach(probes.size(), place_of, /*only_cached=*/false, take);
+  HF_TRY_STATUS(status);
   return open;
 }
 
@@ -67,11 +65,12 @@ Status SpillProbes::AnswerOpen(const SpillView::Entry& entry) {
   SpillMerge merge(SpillMerge::Records::kProbes);
   merge.Add(entry, entry.number == generation_ ? segment_ : 0, end);
   ProbeTally tally;
-  std::array<std::string, kProbesAtOnce> places;
-  std::array<uint32_t, kProbesAtOnce> tags{};
+  const BackgroundReads background;
+  std::vector<std::string> places(ReadBatch::kMostItems);
+  std::vector<uint32_t> tags(places.size());
   for (merge.Seek(0, 0); merge.Valid();) {
     size_t count = 0;
-    for (; count < kProbesAtOnce && merge.Valid(); ++count, merge.Next()) {
+    for (; count < places.size() && merge.Valid(); ++count, merge.Next()) {
       places[count] = merge.row().place;
       tags[count] = merge.row().probe_tag;
     }
@@ -90,19 +89,15 @@ Status SpillProbes::AnswerOpen(const SpillView::Entry& entry) {
 
 Status SpillProbes::Ask(std::span<const std::string> places, std::span<const uint32_t> tags,
                         ProbeTally& tally) {
-  HF_CHECK(places.size() == tags.size() && places.size() <= kProbesAtOnce);
-  std::array<rocksdb::Slice, kProbesAtOnce> keys;
-  std::array<rocksdb::PinnableSlice, kProbesAtOnce> rows;
-  std::array<rocksdb::Status, kProbesAtOnce> statuses;
-  std::ranges::copy(places, keys.begin());
-  database_.db->MultiGet(Ascending(), database_.family(kRows), places.size(), keys.data(),
-                         rows.data(), statuses.data(), /*sorted_input=*/true);
+  HF_CHECK(places.size() == tags.size() && places.size() <= ReadBatch::kMostItems);
+  const std::vector<rocksdb::Slice> keys(places.begin(), places.end());
+  const KeyLookups rows = RowStore(database_).LookUpStored(keys, /*only_cached=*/false);
   std::string scratch;
   const auto header_of = [&](size_t i) -> Result<std::optional<ColdHeader>> {
-    if (statuses[i].IsNotFound() || database_.damage.MayShowOlderRow(places[i]))
+    if (rows.status(i).IsNotFound() || database_.damage.MayShowOlderRow(places[i]))
       return std::nullopt;
-    HF_TRY_STATUS(FromRocks(statuses[i], "reading a cold key"));
-    return HF_TRY(database_.codec->DecodeHeader(ToView(rows[i]), scratch)).header;
+    HF_TRY_STATUS(FromRocks(rows.status(i), "reading a cold key"));
+    return HF_TRY(database_.codec->DecodeHeader(ToView(rows.value(i)), scratch)).header;
   };
   for (size_t i = 0; i < places.size(); ++i) {
     const auto header = header_of(i);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +30,12 @@ struct SpillView {
   // Returns the newest record of the place, or nothing if RocksDB has to be asked.
   Result<std::optional<SpilledRow>> Find(std::string_view place, bool only_cached,
                                          std::string& buffer) const;
+  // The same for several places, which are read together. It calls `take` once for each, in any
+  // order. The record is gone when that returns.
+  using PlaceAt = std::function<std::string_view(size_t index)>;
+  using TakeFound = std::function<void(size_t index, const Result<std::optional<SpilledRow>>&)>;
+  void FindEach(size_t count, const PlaceAt& place_at, bool only_cached,
+                const TakeFound& take) const;
   void Prefetch(std::string_view place) const;
 
   std::vector<Entry> entries;  // The oldest comes first.

@@ -27,6 +27,8 @@ ALLOWED: dict[str, str] = {
     # aof/posix_file_system.cc, snapshot/env/timer_thread.cc
     r"holdfast::aof::.*OpenLocks::OfProcess\(\)::locks": "fork() is the process's",
     r"holdfast::snapshot::.*ThisProcess\(\)::process": "exit() and fork() are the process's",
+    # snapshot/env/read_batch.cc
+    r"holdfast::snapshot::.*ReadsOfThisThread\(\)::reads": "RocksDB passes no context to its file system",
     # engine/embed/exit_registration.cc, engine/embed/library_cleanup.cc
     r"holdfast::.*OpenStores::OfProcess\(\)::stores": "exit() belongs to the process",
     r"holdfast::.*::postponed_cleanups": "exit() belongs to the process",

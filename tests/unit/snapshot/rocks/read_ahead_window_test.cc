@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 
 namespace holdfast::snapshot {
@@ -9,30 +10,37 @@ namespace {
 
 struct DiskReads {
   uint64_t requests = 0;
+  uint64_t misses = 0;
   uint64_t bytes_ahead = 0;
 };
 
 constexpr uint64_t kWindowedFileBytes = uint64_t{64} << 20;
+constexpr uint64_t kWindowedBlockBytes = 4000;
 
-// Reads a file that is not in the page cache, one block after each `stride` bytes.
-DiskReads ReadWithStride(ReadAheadWindow& window, uint64_t stride) {
+// Reads a file that is not in the page cache, one block after each `stride` bytes. With
+// `paged_index`, a block at the end of the file is read before each of them.
+DiskReads ReadWithStride(ReadAheadWindow& window, uint64_t stride, bool paged_index = false) {
   DiskReads reads;
   uint64_t cached_end = 0;
   for (uint64_t at = 0; at < kWindowedFileBytes; at += stride) {
-    if (at < cached_end) continue;
-    const uint64_t ahead = window.OnMiss(at);
-    ++reads.requests;
-    reads.bytes_ahead += ahead;
-    cached_end = at + ahead;
+    if (paged_index) window.OnRead({2 * kWindowedFileBytes, kWindowedBlockBytes}, false);
+    const bool missed = at + kWindowedBlockBytes > cached_end;
+    const ReadAheadWindow::Range ahead = window.OnRead({at, kWindowedBlockBytes}, missed);
+    reads.misses += missed ? 1 : 0;
+    reads.requests += ahead.bytes > 0 ? 1 : 0;
+    reads.bytes_ahead += ahead.bytes;
+    cached_end = std::max(cached_end, ahead.at + ahead.bytes);
   }
   return reads;
 }
 
-TEST(ReadAheadWindowTest, EachDensePassTakesFewLargeReads) {
+TEST(ReadAheadWindowTest, EachDensePassTakesFewLargeReadsAndStaysAhead) {
   ReadAheadWindow window;
-  for (int pass = 0; pass < 2; ++pass) {
-    EXPECT_LT(ReadWithStride(window, 5000).requests,
-              kWindowedFileBytes / ReadAheadWindow::kMostBytes + 10);
+  for (const bool paged_index : {false, false, true}) {
+    const DiskReads reads = ReadWithStride(window, 5000, paged_index);
+    EXPECT_LT(reads.requests, 2 * kWindowedFileBytes / ReadAheadWindow::kMostBytes + 10);
+    EXPECT_LE(reads.misses, 3U);
+    EXPECT_LE(reads.bytes_ahead, kWindowedFileBytes + ReadAheadWindow::kMostBytes);
   }
 }
 
@@ -42,12 +50,10 @@ TEST(ReadAheadWindowTest, ASparsePassReadsNothingAhead) {
   EXPECT_EQ(ReadWithStride(window, 100'000).bytes_ahead, 0U);
 }
 
-TEST(ReadAheadWindowTest, AWindowIsRequestedOnce) {
+TEST(ReadAheadWindowTest, APassOverCachedBlocksRequestsNothing) {
   ReadAheadWindow window;
-  EXPECT_EQ(window.OnMiss(1'000'000), 0U);
-  EXPECT_EQ(window.OnMiss(1'004'000), ReadAheadWindow::kLongestGap);
-  EXPECT_EQ(window.OnMiss(1'008'000), 0U);
-  EXPECT_EQ(window.OnMiss(1'022'000), 2 * ReadAheadWindow::kLongestGap);
+  for (uint64_t at = 0; at < 100 * kWindowedBlockBytes; at += kWindowedBlockBytes)
+    EXPECT_EQ(window.OnRead({at, kWindowedBlockBytes}, false).bytes, 0U);
 }
 
 }  // namespace

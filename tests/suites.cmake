@@ -6,6 +6,9 @@
 # A suite that cannot run all of its parts here exits with 77 and is listed as skipped
 # (harness/skips.py). CI fails on every skip that .ci/check-skips does not expect.
 #
+# .ci/full runs the suites with the label `long`, and .ci/run runs all others. A new suite that takes
+# more than 10 CPU seconds must be passed to mark_long below, unless another suite leaves .ci/run.
+#
 # A new file NAME_test.py is a suite by itself. Here stands what is not as its defaults are; longer
 # runs: docs/development/testing.md, "Longer campaigns".
 set(ARGUMENTS_crash/torn_group --step 7)
@@ -33,6 +36,11 @@ function(add_suite name script)
                        ENVIRONMENT "HOLDFAST_BUILD=${PROJECT_BINARY_DIR};HOLDFAST_TEST_IO_THREADS=2")
 endfunction()
 
+# Moves suites from .ci/run to .ci/full. A name that is not a suite is an error.
+function(mark_long)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS long)
+endfunction()
+
 set(SUITE_TIMEOUT_S 900)
 file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
      crash/*_test.py compat/*_test.py)
@@ -50,6 +58,9 @@ if(HOLDFAST_CLUSTER)
     string(REGEX REPLACE "^.*/(.+)_cases\\.py$" "\\1" name ${file})
     if(name MATCHES "^shard_")
       add_suite(cluster/${name} cluster/sharding_test.py --file ${name})
+      if(NOT name MATCHES "^shard_(move|type)$")
+        mark_long(cluster/${name})
+      endif()
     else()
       add_suite(cluster/${name} cluster/situations_test.py --file ${name})
     endif()
@@ -58,16 +69,24 @@ if(HOLDFAST_CLUSTER)
   add_suite(cluster/shard_swarm cluster/shard_swarm_test.py)
   add_suite(cluster/nemesis cluster/nemesis_test.py)
   add_suite("cluster/nemesis stale" cluster/nemesis_test.py --consistency stale)
+  mark_long(cluster/bootstrap cluster/clients cluster/feature cluster/health "cluster/nemesis stale"
+            cluster/operation cluster/repair cluster/shard_swarm)
 endif()
 add_suite("crash/kill9 tiered" crash/kill9_test.py --tiered)
-add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40)
+add_suite("compat/differential tiered" compat/differential_test.py --spill-percent 40
+          --commands 30000)
+add_suite("compat/differential tiered long" compat/differential_test.py --spill-percent 40)
 # CI installs these packages in a step of its own, so that downloads do not count against the timeout.
 add_suite(libraries libraries/run --quick --strict)
 
+mark_long("compat/differential tiered long" compat/events compat/harnesses crash/endurance
+          crash/large_collections crash/operator_swarm crash/operator_swarm_checks crash/swarm_checks
+          libraries)
+
 # In a fresh clone ctest knows no durations, and a long suite that starts last would run alone.
-set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered")
+set_cost(100 compat/harnesses crash/full_disk crash/swarm libraries "compat/differential tiered long")
 set_cost(50 cluster/shard_swarm cluster/clients cluster/nemesis "cluster/nemesis stale" compat/eviction compat/events
-         crash/large_collections crash/operator_swarm)
+         crash/large_collections crash/operator_swarm "compat/differential tiered")
 set_cost(40 cluster/bootstrap cluster/feature cluster/full_disk cluster/health cluster/operation
          cluster/recovery cluster/repair cluster/safety cluster/shard_forwarding cluster/shard_import
          cluster/shard_move cluster/shard_operation cluster/shard_recovery cluster/shard_waiting cluster/shard_backup)

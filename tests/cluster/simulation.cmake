@@ -1,5 +1,11 @@
 # The simulations of a cluster, of `cluster-initial-group` and of sharding. They run with the suites
 # (tests/suites.cmake), and a build with sanitizers has them only if they are asked for by name.
+function(add_simulation_run test program)
+  add_test(NAME ${test} CONFIGURATIONS suites
+           COMMAND ${TIMED} ${test} $<TARGET_FILE:${program}> ${ARGN})
+  set_tests_properties(${test} PROPERTIES LABELS suite TIMEOUT ${SUITE_TIMEOUT_S})
+endfunction()
+
 function(add_simulation name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/${folder}/*.cc)
   add_executable(${name} EXCLUDE_FROM_ALL ${sources})
@@ -11,12 +17,15 @@ function(add_simulation name folder)
     return()
   endif()
   add_dependencies(suite_programs ${name})
-  add_test(NAME cluster/${folder} CONFIGURATIONS suites
-           COMMAND ${TIMED} cluster/${folder} $<TARGET_FILE:${name}> ${ARGN})
-  set_tests_properties(cluster/${folder} PROPERTIES LABELS suite TIMEOUT ${SUITE_TIMEOUT_S})
+  add_simulation_run(cluster/${folder} ${name} ${ARGN})
 endfunction()
 
-add_simulation(cluster_simulation simulation --seeds 1-150)
+add_simulation(cluster_simulation simulation --seeds 1-50)
 add_simulation(bootstrap_simulation bootstrap_simulation)
 add_simulation(shard_simulation shard_simulation)
-set_cost(50 cluster/simulation)
+if(TEST cluster/simulation)
+  add_simulation_run("cluster/simulation long" cluster_simulation --seeds 51-150)
+  mark_long("cluster/simulation long")
+endif()
+set_cost(20 cluster/simulation)
+set_cost(40 "cluster/simulation long")

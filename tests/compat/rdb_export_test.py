@@ -212,7 +212,7 @@ def case_released_fixtures(binary, folder):
             with open(description, encoding="ascii") as file:
                 case = json.load(file)
             # A standalone server cannot open a node's directory, and incomplete data has no export.
-            is_node = "cluster" in case or "groups" in case
+            is_node = "cluster" in case or "groups" in case or "import" in case
             is_incomplete = description.endswith("half-loaded.json")
             if not is_node and not is_incomplete and case.get("aof_check", True):
                 check_fixture(binary, description.removesuffix(".json"), folder)

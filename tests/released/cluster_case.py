@@ -12,7 +12,7 @@ The description has the fields of described_case.py, and `cluster` is a map of t
 A cluster that follows a primary also has the field `primary`, see replica_case.py.
 
 A node stores the addresses of its peers, so these clusters need fixed loopback ports: 13971 to
-13979, 23971 to 23979 and 26951 to 26999. Concurrent runs wait for each other.
+13979, 23971 to 23979, 25961 to 25979 and 26951 to 26999. Concurrent runs wait for each other.
 """
 
 import contextlib

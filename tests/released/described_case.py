@@ -14,9 +14,12 @@
   final      probes that change the data, and therefore run at the end of the second start
   damage     probes of a store with damaged keys; `keys` are those that DAMAGE DISCARD leaves
   stream     {id, offset}: where a replica of this stopped primary must be allowed to resume
+  earlier    [{time, keys}]: what `aof-check --at TIME --restore` gives, before and after the starts
+  warm       keys of database 0 that the first start must bring back into memory by the use record
   primary    marks the directory of a replica, see replica_case.py
   cluster    marks the directories of a cluster, see cluster_case.py
   groups     marks the directories of a sharded cluster, see sharded_case.py
+  import     marks the backup of a sharded cluster that is restored as a whole, see sharded_case.py
 
 The server is started twice. After the first start every collection is changed and changed back, so
 that the second start reads what the current code wrote on top of the old files.
@@ -24,13 +27,15 @@ that the second start reads what the current code wrote on top of the old files.
 
 import json
 import os
+import subprocess
 import tempfile
 
 from harness.cases import PROBLEMS
-from harness.checks import Failed, eventually, expect
+from harness.checks import PATIENCE_S, Failed, eventually, expect
 from harness.key_contents import as_json, as_map, describe_all, describe_keys, run_all
+from harness.nodes import fields
 from harness.resp import Client, ReplyError
-from harness.server_process import ServerProcess
+from harness.server_process import ServerProcess, aof_check
 
 ITEM = "added by the test"
 CHANGE_AND_UNDO = {
@@ -131,6 +136,30 @@ def check_stream(server, position):
     expect_equal("the reply to PSYNC", reply.split()[0], "CONTINUE")
 
 
+def check_warm_keys(client, keys):
+    def info(name):
+        return fields(client.must("INFO", "everything"))[name]
+
+    eventually("the end of the warm-up", lambda: info("tier_warmup_state") != "running")
+    loaded = info("loaded_keys")
+    run_all(client, [("GET", key) for key in keys])
+    expect_equal("the number of recorded keys that are cold", info("loaded_keys") - loaded, 0)
+
+
+def check_history(binary, files, wanted):
+    for point in wanted.get("earlier", []):
+        with tempfile.TemporaryDirectory(prefix="holdfast-test-") as folder:
+            data = os.path.join(folder, "data")
+            run = subprocess.run([aof_check(), "--at", point["time"], "--restore", data, files],
+                                 capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+            expect("the restore to %s fails: %s" % (point["time"], run.stdout + run.stderr),
+                   run.returncode == 0)
+            with ServerProcess(binary, folder=data) as server, \
+                    server.connect(timeout_s=60) as client:
+                expect_equal("the keys that differ at %s" % point["time"],
+                             differing_keys(client, point["keys"]), [])
+
+
 def check_and_discard_damage(binary, files, wanted):
     """The record of the damage must also survive a snapshot that the current code takes."""
     def start(first_start):
@@ -150,6 +179,8 @@ def start_and_check(binary, files, data, wanted, first_start):
         if "admin" in wanted:
             client.must("AUTH", *wanted["admin"])
         eventually("the end of loading", lambda: answer(client, ["DBSIZE"]) != "!LOADING", 60)
+        if first_start and "warm" in wanted:
+            check_warm_keys(client, wanted["warm"])
         if first_start and "restore" in wanted:
             restore_payloads(client, os.path.join(files, wanted["restore"]))
         if first_start and "undone" in wanted:
@@ -176,6 +207,8 @@ def start_twice(start):
 def check(binary, files, wanted):
     if "damage" in wanted:
         check_and_discard_damage(binary, files, wanted)
+    check_history(binary, files, wanted)
     with tempfile.TemporaryDirectory(prefix="holdfast-test-") as empty:
         data = files if wanted["dir"] == "files" else empty
         start_twice(lambda first_start: start_and_check(binary, files, data, wanted, first_start))
+    check_history(binary, files, wanted)

@@ -9,7 +9,8 @@ in the archive), which stands for an old binary that loads a newer library.
 
 In the archive of 0.2.0, program.c, program.cc and module.c use the whole API of that version, and
 first.c and first.cc use that of 0.1.0. The programs of each later version use what that
-version added. With the argument "node", their program.c and program.py run a node of a cluster.
+version added. With the argument "node", program.c and program.py of 0.3.0 and 0.4.0 run a node of a
+cluster.
 """
 
 import argparse
@@ -86,6 +87,10 @@ class Programs:
                      self.build / "engine" / "libholdfast.a", *needed)
         self.run(self.folder / "program", *arguments)
 
+    def compile_header(self, header):
+        self.execute(self.compiler, "-std=gnu++23", "-Wall", "-Wextra", "-I%s" % CURRENT_HEADERS,
+                     "-fsyntax-only", "-include", header, "-x", "c++", os.devnull)
+
     def run_python(self, source, *arguments):
         # -S keeps out the packages of this machine. The program's checks are assert statements.
         self.run(sys.executable, "-B", "-S", self.folder / source, *arguments, PYTHONOPTIMIZE="",
@@ -144,6 +149,20 @@ def steps_of_0_4_0(programs):
     ]
 
 
+def steps_of_0_5_0(programs):
+    killed_owner = programs.folder / "python-shared-killed.tar.gz"
+    return [
+        ("program.c", programs.run_c, CURRENT_HEADERS, "program.c"),
+        ("program.c with its own headers", programs.run_c, programs.old_headers, "program.c"),
+        ("file.h", programs.compile_header, "file.h"),
+        ("program.py as a successor", programs.run_python, "program.py", "successor", killed_owner),
+        ("program.py with pip's commands", programs.run_python, "program.py", "commands",
+         ENGINE.parent / "pyproject.toml"),
+        ("program.py as an operator", programs.run_python, "program.py", "operator",
+         programs.build / "server" / "holdfast-server", programs.build / "tools" / "aof-check"),
+    ]
+
+
 def cluster_steps(programs):
     return [
         ("program.c", programs.run_c, CURRENT_HEADERS, "program.c", "node"),
@@ -167,6 +186,8 @@ GROUPS = {
     "0.4.0": steps_of_0_4_0,
     "0.4.0_cluster": cluster_steps,
     "0.4.0_go": go_steps,
+    "0.5.0": steps_of_0_5_0,
+    "0.5.0_go": go_steps,
 }
 
 

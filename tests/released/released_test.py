@@ -104,6 +104,8 @@ def check_case(binary, folder, wanted):
         cluster_case.check(binary, folder, wanted)
     elif "groups" in wanted:
         sharded_case.check(binary, folder, wanted)
+    elif "import" in wanted:
+        sharded_case.check_import(binary, folder, wanted)
     elif "primary" in wanted:
         replica_case.check(binary, folder, wanted)
     elif "keys" in wanted:
@@ -113,7 +115,9 @@ def check_case(binary, folder, wanted):
 
 
 def kind_of(wanted):
-    return "cluster" if "cluster" in wanted else "sharded" if "groups" in wanted else "standalone"
+    if "groups" in wanted or "import" in wanted:
+        return "sharded"
+    return "cluster" if "cluster" in wanted else "standalone"
 
 
 def unpack(version, folder):

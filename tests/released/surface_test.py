@@ -64,9 +64,10 @@ def use_features(primary, replica):
     """Some fields and metrics appear only with keys, errors, cache advice or a replica."""
     def advice_is_ready():
         run(primary, "EXISTS", *range(5000))
-        return info(primary, "advice")["advice_status"] == "ready"
+        return {"advice_0", "disk_advice_0"} <= info_fields(primary)
 
-    run(primary, "CONFIG", "SET", "maxmemory", "32mb", "cache-advice", "yes")
+    run(primary, "CONFIG", "SET", "maxmemory", "32mb", "cache-advice", "yes",
+        "max-disk", "64mb", "max-disk-policy", "drop-coldest")
     for command in (("SET", "a", "b", "EX", 9999), ("GET", "a"), ("INCR", "a"), ("SAVE",)):
         attempt(primary, *command)
     wait_for("the cache advice is ready", advice_is_ready)

@@ -6,7 +6,7 @@
 //
 // The model follows Linux 6.1. Writes take no time, but their pages enter the cache and leave it
 // like any other. Opening, syncing and listing files take no time either. The library cannot see
-// mmap and io_uring, and it ignores O_DIRECT. `SlowDisk.unseen_reads` finds all three.
+// mmap and io_uring, but `SlowDisk.unseen_reads` finds them.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #undef _FORTIFY_SOURCE
 #include <dlfcn.h>
@@ -58,14 +58,14 @@ typedef enum { kUnknown, kFile, kNoFile } Kind;
 
 typedef struct {
   _Atomic Kind kind;
+  bool is_direct;  // It has O_DIRECT, and so bypasses the cache.
   int advice;
   uint64_t file;
   int64_t size, last_page;
 } Descriptor;
 
 // The mutex protects all fields except `control` and the kinds of the descriptors.
-// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the hooks have no context.
-static struct {
+typedef struct {
   Control* control;
   pthread_mutex_t mutex;
   int64_t generation, now_ns;
@@ -74,7 +74,10 @@ static struct {
   int64_t submitted, done_ns[kQueuedRequests];
   int64_t next_start_ns, transferred_ns, admitted_ns, counted_until_ns;
   Descriptor descriptors[kDescriptors];
-} disk;
+} Disk;
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): the hooks have no context.
+static Disk disk;
 
 static int64_t Min(int64_t a, int64_t b) { return a < b ? a : b; }
 
@@ -228,6 +231,7 @@ static Descriptor* LockFile(int fd, int64_t least_size) {
   if (!S_ISREG(status.st_mode) || (status.st_blocks == 0 && status.st_size != 0)) return NULL;
   Lock();
   if (opened->kind == kUnknown) {
+    opened->is_direct = (fcntl(fd, F_GETFL) & O_DIRECT) != 0;
     opened->advice = POSIX_FADV_NORMAL;
     opened->last_page = -1;
   }
@@ -247,12 +251,24 @@ static int64_t PositionOf(int fd) {
   return position;
 }
 
+// Returns the time at which a read that bypasses the cache ends.
+static int64_t SubmitDirect(int64_t pages) {
+  int64_t arrival_ns = 0;
+  for (; pages > 0; pages -= kRequestPages)
+    arrival_ns = Submit(Min(pages, kRequestPages) * kPageBytes);
+  return arrival_ns;
+}
+
 // Returns how many of the bytes can be read now. With `waits`, that is all of them.
 static int64_t Await(int fd, int64_t offset, int64_t bytes, bool waits) {
   Descriptor* opened = offset >= 0 && bytes > 0 ? LockFile(fd, offset + bytes) : NULL;
   if (opened == NULL) return bytes;
   const bool starts = waits || disk.control->nowait_starts_reads != 0;
   const int64_t end = offset < opened->size ? PagesOf(Min(offset + bytes, opened->size)) : 0;
+  if (opened->is_direct) {
+    UnlockAndWait(SubmitDirect(end - offset / kPageBytes));
+    return bytes;
+  }
   int64_t arrival_ns = 0;
   for (int64_t number = offset / kPageBytes; number < end; ++number) {
     if (starts) StartReads(opened, number, end);
@@ -276,7 +292,8 @@ static ssize_t Written(int fd, int64_t offset, ssize_t bytes) {
   if (offset < 0) offset = PositionOf(fd) - bytes;
   const Descriptor* opened = offset >= 0 ? LockFile(fd, 0) : NULL;
   if (opened == NULL) return bytes;
-  for (int64_t number = offset / kPageBytes; number < PagesOf(offset + bytes); ++number)
+  const int64_t end = opened->is_direct ? 0 : PagesOf(offset + bytes);
+  for (int64_t number = offset / kPageBytes; number < end; ++number)
     Insert(opened->file, number, 0);
   Unlock();
   return bytes;

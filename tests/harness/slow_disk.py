@@ -104,11 +104,6 @@ class SlowDisk:
                  if inside in line and "/slow-disk-" not in line and not line.endswith(".so")}
         for link in (process / "fd").iterdir():
             with contextlib.suppress(FileNotFoundError):  # The process has closed it meanwhile.
-                target = os.readlink(link)
-                fields = (process / "fdinfo" / link.name).read_text().split()
-                flags = int(fields[fields.index("flags:") + 1], 8)
-                if "[io_uring]" in target:
+                if "[io_uring]" in os.readlink(link):
                     found.add("it uses io_uring")
-                elif flags & os.O_DIRECT and flags & os.O_ACCMODE == os.O_RDONLY:
-                    found.add("it reads %s with O_DIRECT" % target)
         return sorted(found)

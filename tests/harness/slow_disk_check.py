@@ -115,6 +115,19 @@ def check_large_reads(disk, fd):
     expect("readahead reads 1,280 KiB in requests of 256 KiB", disk.counts()[:2] == (5, 320 * PAGE))
 
 
+def check_direct_reads(disk, fd):
+    read_each(fd, [PAGE])
+    try:
+        direct = os.open("data", os.O_RDONLY | os.O_DIRECT)
+    except OSError:  # On this file system, no server can make such reads either.
+        return
+    with mmap.mmap(-1, PAGE) as aligned:
+        for _ in range(2):
+            os.preadv(direct, [aligned], PAGE)
+    os.close(direct)
+    expect("O_DIRECT bypasses the cache", disk.counts() == (3, 3 * PAGE, 3))
+
+
 def check_written_pages_leave_the_cache(disk, fd):
     os.write(fd, bytes(FILE_PAGES * PAGE))
     last = (FILE_PAGES - 1) * PAGE

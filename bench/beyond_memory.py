@@ -6,6 +6,7 @@
   bench/beyond_memory.py --scale 10                  uses ten times the data in the same memory
   bench/beyond_memory.py --values random             uses values that do not compress
   bench/beyond_memory.py --page-cache 48             leaves each server 48 MB of page cache
+  bench/beyond_memory.py --slow-disk 16000 3000      runs on two models of a cloud disk
   bench/beyond_memory.py --kill-after 4              also times a start after kill -9 under load
   bench/beyond_memory.py --scale 0.01 --seconds 0.2  only checks that the script works
 
@@ -27,6 +28,10 @@ Without --page-cache, most reads do not reach the device. With it, each server r
 cgroup of its own, which usually needs root. The cgroup's limit is the given size plus the server's
 own memory, which counts as at least 1.5 times --memory. The fills that have no row are not limited.
 
+With --slow-disk, the servers instead run on the model of tests/harness/slow_disk.c, which gives
+each the same page cache of 16 MB or --page-cache. Unless --only names others, the workloads are the
+two with uniform GETs. A worker of Kvrocks makes one read at a time, so it gets one for each client.
+
 The servers take turns. Those that wait are suspended, so that the compactions of one server do not
 take CPU from another, and are charged to its own next turn. After a workload's last round, each
 server runs alone until it is quiet. The figures "with background" include the CPU time of that work
@@ -37,22 +42,28 @@ end of each data set is measured after that pass.
 
 import argparse
 import contextlib
+import itertools
 import os
 import signal
 import sys
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, TypeVar
 
+from beyond.disk_speed import add_slow_disk_arguments, describe, speeds_of
 from beyond.report import Report, figures_of, progress
-from beyond.server import BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server, flags_of
-from beyond.workloads import DATA_SETS, MORE_OF_SMALL_VALUES, DataSet, Workload
+from beyond.server import (BASELINE, HOLDFAST, KVROCKS, WITH_LZ4, Sample, Server,
+                           check_page_cache_limit, flags_of)
+from beyond.workloads import CLIENTS, DATA_SETS, MORE_OF_SMALL_VALUES, DataSet, Workload
 from compare import in_turn, machine, version
-from harness.page_cache import CannotLimit, PageCache
 from harness.server_process import add_server_argument, built, server_under_test
+from harness.slow_disk import NO_DELAY, SlowDisk, Speed
 from plots import add_plot_argument
 
 T = TypeVar("T")
 Samples = dict[str, list[Sample]]
+SLOW_DISK_CACHE_MB = 16
+SLOW_DISK_QUIET_SECONDS = 4  # Holdfast begins to shrink its tables after three idle seconds.
 
 
 def together(servers: list[Server], step: Callable[[Server], T]) -> dict[str, T]:
@@ -122,6 +133,26 @@ def measure(arguments: argparse.Namespace, servers: list[Server], workload: Work
     return samples
 
 
+def new_server(arguments: argparse.Namespace, name: str, data: DataSet,
+               stack: contextlib.ExitStack) -> Server:
+    disk = None
+    if arguments.speeds:
+        disk = SlowDisk(stack.enter_context(tempfile.TemporaryDirectory(prefix="holdfast-bench-")),
+                        NO_DELAY, arguments.page_cache << 20)
+    workers = arguments.kvrocks_workers or (CLIENTS if disk else 0)
+    flags = flags_of(name, arguments.binaries[name], arguments.memory, data, workers)
+    return Server(name, arguments, flags, stack, disk=disk)
+
+
+def slow_down(arguments: argparse.Namespace, servers: list[Server], workload: Workload,
+              elements: int, speed: Speed) -> None:
+    """A change of the speed empties the page cache, so a round that does not count refills it."""
+    for server in servers:
+        assert server.disk
+        server.disk.reset(speed)
+        server.run(workload.work, elements, arguments.seconds, batch=workload.batch)
+
+
 def run_data_set(arguments: argparse.Namespace, data: DataSet, report: Report) -> None:
     chosen = [one for one in data.workloads if not arguments.only or one.name in arguments.only]
     if not chosen:
@@ -130,19 +161,24 @@ def run_data_set(arguments: argparse.Namespace, data: DataSet, report: Report) -
     size = max(10, round(data.elements_per_key * arguments.scale * more))
     elements = data.keys * size
     with contextlib.ExitStack() as stack:
-        servers = [Server(name, arguments, flags_of(name, binary, arguments.memory, data), stack)
-                   for name, binary in arguments.binaries.items()]
+        servers = [new_server(arguments, name, data, stack) for name in arguments.binaries]
         fills = fill(arguments, servers, data, elements, timed=chosen[0].name == data.fill)
         servers = [server for server in servers if server.name in fills]
         if not servers:
             sys.exit("No server finished the fill in time. Raise --fill-seconds.")
-        for workload in chosen:
+        if arguments.speeds:
+            together(servers, lambda one: one.finish_background_work(SLOW_DISK_QUIET_SECONDS))
+        for workload, speed in itertools.product(chosen, arguments.speeds or [None]):
             is_fill = workload.name == data.fill
+            title = workload.title.format(keys=data.keys, size=format(size, ","))
+            if speed:
+                slow_down(arguments, servers, workload, elements, speed)
+                title += "; " + describe(speed)
             samples = fills if is_fill else measure(arguments, servers, workload, elements)
             report.add_workload(
-                workload, workload.title.format(keys=data.keys, size=format(size, ",")),
+                workload, title,
                 {server.name: figures_of(samples[server.name], server.finish_background_work(),
-                                         is_fill) for server in servers})
+                                         is_fill) for server in servers}, speed)
         if arguments.idle_seconds:
             together(servers, lambda one: one.finish_background_work(arguments.idle_seconds))
         report.add_idle_disk(chosen[-1].name, together(servers, Server.note_disk))
@@ -155,7 +191,18 @@ def run_data_set(arguments: argparse.Namespace, data: DataSet, report: Report) -
                         workload, elements, arguments.kill_after))
 
 
-def parse_arguments() -> argparse.Namespace:
+def choose_disk(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
+    arguments.speeds = speeds_of(parser, arguments)
+    if not arguments.speeds:
+        check_page_cache_limit(parser, arguments)
+        return
+    arguments.page_cache = arguments.page_cache or SLOW_DISK_CACHE_MB
+    arguments.only = arguments.only or ["get", "get-unpipelined"]
+    if any(data.fill in arguments.only for data in DATA_SETS):
+        parser.error("with --slow-disk, the fills have no delay, so --only cannot name one")
+
+
+def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add_server_argument(parser)
@@ -172,6 +219,10 @@ def parse_arguments() -> argparse.Namespace:
                         "JSON of 32 bytes in four times as many elements (default: json)")
     parser.add_argument("--page-cache", type=int, default=0, metavar="MB",
                         help="limits each server's page cache (default: no limit)")
+    add_slow_disk_arguments(parser, several=True)
+    parser.add_argument("--kvrocks-workers", type=int, default=0, metavar="N",
+                        help="the threads of Kvrocks (default: one for each core, or for each "
+                        "client on the slow disk)")
     parser.add_argument("--kill-after", type=float, default=0, metavar="SECONDS",
                         help="also kills Holdfast after so many seconds of each load that writes, "
                         "and times its start")
@@ -196,6 +247,11 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--load-program", metavar="PATH", default=built("bench", "collection_load"),
                         help="the load generator (default: the built collection_load)")
     add_plot_argument(parser)
+    return parser
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = make_parser()
     arguments = parser.parse_args()
     if arguments.plot and not arguments.kvrocks:
         parser.error("--plot draws the ratios to Kvrocks, so it needs --kvrocks")
@@ -205,11 +261,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--page-cache, --kill-after and --idle-seconds must not be negative")
     if arguments.memory <= 0 or arguments.memory % 8:
         parser.error("--memory must be a positive multiple of 8")
-    if arguments.page_cache:
-        try:
-            PageCache(0, 0).remove()
-        except CannotLimit as error:
-            parser.error("--page-cache needs a memory cgroup, but none can be made: %s" % error)
+    choose_disk(parser, arguments)
     if not arguments.load_program:
         parser.error("collection_load is not built: run `tools/build bench`")
     for path in (arguments.kvrocks, arguments.baseline, arguments.load_program):

@@ -52,11 +52,11 @@ from typing import NamedTuple
 
 from beyond.disk_use import DiskUse
 from beyond.report import MB, progress
-from beyond.server import BASELINE, HOLDFAST, KVROCKS, Counters, Server, flags_of
+from beyond.server import (BASELINE, HOLDFAST, KVROCKS, Counters, Server, check_page_cache_limit,
+                           flags_of)
 from beyond.workloads import DATA_SETS
 from compare import in_turn, machine, ratio, table, version
 from harness.checks import wait_until
-from harness.page_cache import CannotLimit, PageCache
 from harness.server_process import (ServerFailed, ServerProcess, add_server_argument, built,
                                     server_under_test)
 
@@ -391,11 +391,7 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--page-cache must not be negative")
     if not all("=" in setting for setting in arguments.config):
         parser.error("--config needs settings of the form NAME=VALUE")
-    if arguments.page_cache:
-        try:
-            PageCache(0, 0).remove()
-        except CannotLimit as error:
-            parser.error(f"--page-cache needs a memory cgroup, but none can be made: {error}")
+    check_page_cache_limit(parser, arguments)
     if not arguments.load_program or not os.access(arguments.load_program, os.X_OK):
         parser.error("cache_load was not found: run `tools/build bench cache_load`")
     arguments.load_program = os.path.abspath(arguments.load_program)

@@ -8,11 +8,12 @@ from collections.abc import Callable
 from typing import Any
 
 from compare import ratio, table
+from harness.slow_disk import Speed
 from plots import draw_bars
 
 from .disk_use import DiskUse
 from .server import BASELINE, HOLDFAST, KVROCKS, QUIET_SECONDS, Background, Sample
-from .workloads import BATCH, CLIENTS, LONGEST_START_SECONDS, Workload
+from .workloads import BATCH, CLIENTS, LONGEST_START_SECONDS, SLOW_DISK_TARGETS, Workload
 
 MB = 2**20
 Figures = dict[str, Any]
@@ -23,6 +24,11 @@ SUMMARY: dict[str, Callable[[Figures], str]] = {
     "Peak RSS, MB": lambda one: "%.0f" % (one["peak_rss_bytes"] / MB),
     "Peak disk space, MB": lambda one: format(
         (one["peak_disk"]["tier"] + one["peak_disk"]["log"]) / MB, ",.0f")}
+SUMMARY_OF_SLOW_DISK: dict[str, Callable[[Figures], str]] = {
+    "Commands per second": lambda one: format(one["rate"], ",.0f"),
+    "Reads per command": lambda one: "%.2f" % one["read_requests"],
+    "KB read per command": lambda one: "%.1f" % (one["read_bytes"] / 1024),
+    **{name: SUMMARY[name] for name in ("CPU per command, µs", "p99, ms")}}
 
 
 def progress(text: str) -> None:
@@ -53,6 +59,7 @@ def figures_of(samples: list[Sample], after: Background, is_fill: bool) -> Figur
         "written_bytes": sum(one.written_bytes for one in used) / commands,
         "cancelled_bytes": sum(one.cancelled_bytes for one in used) / commands,
         "read_bytes": sum(one.read_bytes for one in used) / commands,
+        "read_requests": sum(one.read_requests for one in used) / commands,
         "peak_disk": peak._asdict(),
         "disk_after": after.disk._asdict()}
 
@@ -84,26 +91,32 @@ class Report:
         with open(self.arguments.json, "a") as file:
             print(json.dumps({"kind": kind, "server": server, **settings, **figures}), file=file)
 
-    def targets_of(self, workload: Workload) -> tuple[float | None, float | None]:
+    def targets_of(self, workload: Workload,
+                   speed: Speed | None) -> tuple[float | None, float | None]:
         """Returns the targets for throughput and p99. They assume the usual data per memory."""
         arguments = self.arguments
         if arguments.scale != arguments.memory / 64:
             return None, None
+        if speed:
+            has_target = workload.work == "get" and speed == Speed(0.0005, speed.reads_per_second)
+            return SLOW_DISK_TARGETS.get(speed.reads_per_second) if has_target else None, None
         if arguments.values == "json" and not arguments.page_cache:
             return workload.target, workload.p99_target
         return (1 if workload.target and workload.target > 1 else None), None
 
-    def add_workload(self, workload: Workload, title: str, figures: dict[str, Figures]) -> None:
+    def add_workload(self, workload: Workload, title: str, figures: dict[str, Figures],
+                     speed: Speed | None) -> None:
         peer = figures.get(KVROCKS)
         if peer and HOLDFAST in figures and not workload.beside:
             self.beside_kvrocks[title] = figures[HOLDFAST], peer
         for name in self.arguments.binaries:
             row = [title if name == HOLDFAST else "", name]
             if name in figures:
-                targets = self.targets_of(workload) if name == HOLDFAST else (None, None)
+                targets = self.targets_of(workload, speed) if name == HOLDFAST else (None, None)
                 row += self.cells(figures[name], peer, *targets)
                 self.record("workload", name, {"workload": workload.name, "target": targets[0],
-                                               "p99_target": targets[1], **figures[name]})
+                                               "p99_target": targets[1], **figures[name],
+                                               "slow_disk": speed and speed._asdict()})
             else:
                 row += ["the fill timed out"] + ["-"] * 12
             print("| " + " | ".join(row) + " |", flush=True)
@@ -145,8 +158,9 @@ class Report:
     def summarize(self) -> None:
         """Prints the table of docs/performance.md, and draws its chart."""
         pairs = self.beside_kvrocks
-        table("Holdfast's figure, and then that of Kvrocks", ["Workload", *SUMMARY],
-              [[title, *(" / ".join(map(cell, pair)) for cell in SUMMARY.values())]
+        columns = SUMMARY_OF_SLOW_DISK if self.arguments.speeds else SUMMARY
+        table("Holdfast's figure, and then that of Kvrocks", ["Workload", *columns],
+              [[title, *(" / ".join(map(cell, pair)) for cell in columns.values())]
                for title, pair in pairs.items()])
         if self.arguments.plot:
             draw_bars(self.arguments.plot,

@@ -11,8 +11,9 @@ import threading
 import time
 from typing import Iterator, NamedTuple
 
-from harness.page_cache import PageCache
+from harness.page_cache import CannotLimit, PageCache
 from harness.server_process import ServerProcess, is_redis, logged
+from harness.slow_disk import SlowDisk
 
 from .disk_use import DiskUse, disk_use
 from .workloads import BATCH, CLIENTS, DataSet, Workload
@@ -36,6 +37,7 @@ class Counters(NamedTuple):
     read_bytes: int = 0  # These come from the device, not from the page cache.
     written_bytes: int = 0
     cancelled_bytes: int = 0  # These were written, but removed before they reached the device.
+    read_requests: int = 0  # Only the slow disk counts these.
 
     def since(self, earlier: "Counters") -> "Counters":
         return Counters._make(now - then for now, then in zip(self, earlier))
@@ -60,12 +62,21 @@ class Background(NamedTuple):
     disk: DiskUse
 
 
-def flags_of(name: str, binary: str, memory_mb: int, data: DataSet) -> list[object]:
+def check_page_cache_limit(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
+    if arguments.page_cache:
+        try:
+            PageCache(0, 0).remove()
+        except CannotLimit as error:
+            parser.error("--page-cache needs a memory cgroup, but none can be made: %s" % error)
+
+
+def flags_of(name: str, binary: str, memory_mb: int, data: DataSet,
+             kvrocks_workers: int = 0) -> list[object]:
     if name == KVROCKS:
         return ["--rocksdb.block_cache_size", memory_mb // 2,
                 "--rocksdb.write_buffer_size", data.write_buffer_mb * memory_mb // 64,
                 "--rocksdb.cache_index_and_filter_blocks", "yes",
-                "--workers", os.cpu_count(),
+                "--workers", kvrocks_workers or os.cpu_count(),
                 "--rocksdb.max_write_buffer_number", 2,
                 "--rocksdb.compression", "lz4",
                 "--log-dir", "stdout"]
@@ -74,25 +85,30 @@ def flags_of(name: str, binary: str, memory_mb: int, data: DataSet) -> list[obje
 
 
 class Server:
-    """A server that is suspended except during its turns. `stack` ends it and removes its files."""
+    """A server that is suspended except during its turns. `stack` ends it and removes its files.
+
+    With a `disk`, the page cache and the counts of reads are those of that model."""
 
     def __init__(self, name: str, arguments: argparse.Namespace, flags: list[object],
                  stack: contextlib.ExitStack,
-                 process_type: type[ServerProcess] = ServerProcess) -> None:
+                 process_type: type[ServerProcess] = ServerProcess,
+                 disk: SlowDisk | None = None) -> None:
         self.name = name
         self.arguments = arguments
         self.loads = 0
         self.peak_disk = DiskUse()
         self.cache = None
         self.cache_is_limited = False
-        if arguments.page_cache:
+        self.disk = disk
+        wrapper = disk.wrapper if disk else []
+        if arguments.page_cache and not disk:
             self.cache = PageCache(arguments.page_cache << 20, arguments.memory * 3 << 19)
             stack.callback(self.cache.remove)
+            wrapper = self.cache.wrapper()
         folder = stack.enter_context(
             tempfile.TemporaryDirectory(prefix="holdfast-bench-", dir=arguments.dir))
         self.process = process_type(arguments.binaries[name], flags, folder=folder, tls=False,
-                                    start=False, ready_timeout_s=600,
-                                    wrapper=self.cache.wrapper() if self.cache else ())
+                                    start=False, ready_timeout_s=600, wrapper=wrapper)
         stack.callback(lambda: self.process.process and self.process.kill())
         self.process.start()
         os.kill(self.pid, signal.SIGSTOP)
@@ -136,14 +152,17 @@ class Server:
             watcher.join()
         os.kill(self.pid, signal.SIGSTOP)
         self.note_disk()
+        if self.disk and (unseen := self.disk.unseen_reads(self.pid, self.process.folder)):
+            sys.exit("The slow disk cannot measure %s: %s." % (self.name, ", ".join(unseen)))
 
     def counters(self) -> Counters:
         with open("/proc/%d/io" % self.pid) as lines:
             io = {name: int(count) for name, count in (line.split(":") for line in lines)}
         # This is the clock id that clock_getcpuclockid() returns. It is finer than /proc/PID/stat.
         cpu_seconds = time.clock_gettime(~self.pid << 3 | 2)
-        return Counters(cpu_seconds, io["read_bytes"], io["write_bytes"],
-                        io["cancelled_write_bytes"])
+        requests, read_bytes, _ = self.disk.counts() if self.disk else (0, io["read_bytes"], 0)
+        return Counters(cpu_seconds, read_bytes, io["write_bytes"], io["cancelled_write_bytes"],
+                        requests)
 
     def start_load(self, work: str, elements: int, seconds: float, commands: int = 0,
                    clients: int = CLIENTS, batch: int = BATCH,

@@ -8,6 +8,8 @@ BATCH = 16
 # Small values come in so many times the number, or most data sets would fit into memory.
 MORE_OF_SMALL_VALUES = 4
 LONGEST_START_SECONDS = 3  # This is the target for a start after kill -9.
+# These are the targets for uniform GETs on the slow disk, by its reads a second.
+SLOW_DISK_TARGETS = {16_000: 1.2, 3_000: 0.95}
 
 
 class Workload(NamedTuple):

@@ -1,9 +1,9 @@
-// The load generator of bench/cache.py. A request is a GET and, after a miss, a SET with a TTL.
-// Each client sends one command at a time, and the keys follow a Zipf distribution with exponent
-// 0.8.
+// The load generator of bench/cache.py and bench/day.py. A request is a GET and, after a miss, a
+// SET with a TTL. Each client sends one command at a time, and the keys follow a Zipf distribution
+// with exponent 0.8.
 //
 //   cache_load PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS SEED
-//              [RATE]
+//              [RATE [MODE]]
 //
 // PROTOCOL is resp or memcached, and CONTENT is random or text. The values have from SMALLEST to
 // LARGEST bytes, and SIZES is their distribution: uniform or log-uniform. The TTLs lie between half
@@ -14,6 +14,10 @@
 // they can. Otherwise each client follows a fixed schedule, and the time by which the server has
 // put it behind counts toward the wait of its next GET. Every request that is due within SECONDS is
 // sent, so the load lasts longer if the clients are behind at the end.
+//
+// MODE is cache-aside, which is the default, fill or overwrite. In the last two, a request is only
+// a SET. A fill sets the keys in turn, from the least popular on, and overwrite picks them
+// uniformly.
 //
 // The output is one line of JSON with the fields of Result in bench/cache.py. A refused SET is
 // counted, and the first refusal goes to the standard error. The program exits with status 2 at the
@@ -46,6 +50,8 @@ constexpr size_t kPoolBytes = size_t{16} << 20;
 constexpr size_t kSmallestValueBytes = 32;  // A value begins with its key.
 constexpr double kNever = std::numeric_limits<double>::infinity();
 
+enum class Mode : uint8_t { kCacheAside, kFill, kOverwrite };
+
 struct Options {
   uint16_t port;
   bool memcached;
@@ -60,6 +66,7 @@ struct Options {
   double seconds;
   uint64_t seed;
   uint64_t rate;
+  Mode mode;
 };
 
 std::string MakeRandomPool() {
@@ -132,6 +139,11 @@ class Client {
     output_.assign(memcached_ ? "get " : "*2\r\n$3\r\nGET\r\n" + BulkHeader(item_.key.size()));
     output_.append(item_.key).append("\r\n");
     Start(false);
+  }
+
+  void Set(const Item& item, uint64_t ttl_seconds) {
+    item_ = item;
+    Set(ttl_seconds);
   }
 
   // Stores the item of the last GET.
@@ -326,8 +338,24 @@ class Load {
     if (now < due) return due;
     ++started_;
     schedule.Start(now);
-    client.Get(MakeItem(options_, pool_, zipf_.Rank(NextRandom(random_))));
+    const Item item = MakeItem(options_, pool_, NextRank());
+    if (options_.mode == Mode::kCacheAside) {
+      client.Get(item);
+    } else {
+      client.Set(item, NextTtlSeconds());
+    }
     return kNever;
+  }
+
+  uint64_t NextRank() {
+    if (options_.mode == Mode::kFill) return options_.keys - 1 - (started_ - 1) % options_.keys;
+    if (options_.mode == Mode::kOverwrite) return NextRandom(random_) % options_.keys;
+    return zipf_.Rank(NextRandom(random_));
+  }
+
+  // The TTL has its own generator, so that every server gets the same sequence of keys.
+  uint64_t NextTtlSeconds() {
+    return options_.ttl_seconds - NextRandom(ttl_random_) % (options_.ttl_seconds / 2 + 1);
   }
 
   // Waits until a connection is ready or the next request is due.
@@ -343,13 +371,10 @@ class Load {
   void Handle(Client& client, Schedule& schedule, Reply reply) {
     if (reply == Reply::kDisconnected) disconnected_ = true;
     if (reply == Reply::kIncomplete || disconnected_) return;
-    const bool is_get = reply == Reply::kHit || reply == Reply::kMiss;
-    waits_.Add(SecondsSince(client.sent_at()) + (is_get ? schedule.lag() : 0));
-    if (reply == Reply::kMiss) {
-      // The TTL has its own generator, so that every server gets the same sequence of keys.
-      const uint64_t ttl = options_.ttl_seconds;
-      return client.Set(ttl - NextRandom(ttl_random_) % (ttl / 2 + 1));
-    }
+    const bool is_first_command =
+        reply == Reply::kHit || reply == Reply::kMiss || options_.mode != Mode::kCacheAside;
+    waits_.Add(SecondsSince(client.sent_at()) + (is_first_command ? schedule.lag() : 0));
+    if (reply == Reply::kMiss) return client.Set(NextTtlSeconds());
     if (reply == Reply::kHit) ++hits_;
     if (reply == Reply::kStored) set_bytes_ += client.item().value_size();
     if (reply == Reply::kRefused && refused_++ == 0)
@@ -392,10 +417,17 @@ bool IsSecondChoice(const std::string& word, const std::string& first, const std
   return word == second;
 }
 
+Mode ParseMode(const std::string& word) {
+  if (word == "cache-aside") return Mode::kCacheAside;
+  if (word == "fill") return Mode::kFill;
+  if (word == "overwrite") return Mode::kOverwrite;
+  Die("expected cache-aside, fill or overwrite, but got '" + word + "'");
+}
+
 Options ParseOptions(int argc, char** argv) {
-  if (argc != 13 && argc != 14)
+  if (argc < 13 || argc > 15)
     Die("usage: PORT PROTOCOL CLIENTS KEYS CONTENT SIZES SMALLEST LARGEST TTL REQUESTS SECONDS "
-        "SEED [RATE]");
+        "SEED [RATE [MODE]]");
   const Options options{.port = Parse<uint16_t>(argv[1]),
                         .memcached = IsSecondChoice(argv[2], "resp", "memcached"),
                         .clients = Parse<size_t>(argv[3]),
@@ -408,7 +440,8 @@ Options ParseOptions(int argc, char** argv) {
                         .requests = Parse<uint64_t>(argv[10]),
                         .seconds = Parse<double>(argv[11]),
                         .seed = Parse<uint64_t>(argv[12]),
-                        .rate = argc == 14 ? Parse<uint64_t>(argv[13]) : 0};
+                        .rate = argc > 13 ? Parse<uint64_t>(argv[13]) : 0,
+                        .mode = argc > 14 ? ParseMode(argv[14]) : Mode::kCacheAside};
   if (options.clients == 0 || options.keys == 0 || options.ttl_seconds == 0)
     Die("CLIENTS, KEYS and TTL must be at least 1");
   if (options.smallest_bytes < kSmallestValueBytes ||

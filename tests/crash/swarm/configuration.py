@@ -83,13 +83,11 @@ FIXED = {"busy-reply-threshold": 3_600_000, "enable-debug-command": "yes"}
 NO_TIER = {"eviction-action": "drop", "maxmemory": 0, "appendonly": "yes", "max-disk": 0}
 
 # With --released, the test leaves these out, because the last release does not have them.
-UNRELEASED = ("history-keep", "maxmemory-size-weight")
-RELEASED_VALUES = {"allkeys-adaptive": "allkeys-s3fifo", "volatile-adaptive": "volatile-lru"}
+UNRELEASED = ()
 
 
 def as_released(settings):
-    return {name: RELEASED_VALUES.get(value, value) for name, value in settings.items()
-            if name not in UNRELEASED}
+    return {name: value for name, value in settings.items() if name not in UNRELEASED}
 
 
 class Configuration(dict):

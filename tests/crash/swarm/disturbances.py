@@ -67,8 +67,7 @@ def backup(round_):
     opens_in_place = round_.rng.random() < 0.3
     yield
     image.stop()
-    excuses = _without_tier(round_, "no backups without") if round_.server.options.released else []
-    if accepted("BACKUP TO", errand.reply, *excuses):
+    if accepted("BACKUP TO", errand.reply):
         round_.life.check_backup(image.restored(), opens_in_place)
     forget_earlier_backup()
 

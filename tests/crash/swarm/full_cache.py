@@ -64,8 +64,6 @@ def _present(life, keys):
 
 def full_cache(life, rng):
     """No write may be refused, and no evicted key may return after a kill."""
-    if life.options.released:  # The last release does not evict in steps.
-        return
     with life.stopped(clean=True, changes={**SETTINGS, "maxmemory-policy": rng.choice(POLICIES)}):
         pass
     _spill(life)

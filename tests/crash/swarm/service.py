@@ -74,8 +74,6 @@ def require_snapshot(life, kind):
 
 
 def require_backup(life, kind):
-    if not life.server.has_tier and life.server.options.released:
-        return
     life.durability.allow_snapshot()
     shutil.rmtree(life.backup_path, ignore_errors=True)
     backup = (b"BACKUP", b"TO", life.backup_path.encode())

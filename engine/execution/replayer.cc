@@ -69,6 +69,7 @@ void Replayer::BeginFollowing() {
 void Replayer::EndFollowing() {
   HF_CHECK(following_ && writer_.thread.log.group().Empty());
   following_ = false;
+  cold_prefetcher_.Release();
   writer_.thread.EndTurn();
 }
 

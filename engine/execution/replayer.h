@@ -8,6 +8,7 @@
 
 #include "aof/read/log_batch.h"
 #include "engine/execution/memory/background_writer.h"
+#include "engine/execution/stages/cold_prefetcher.h"
 #include "engine/execution/state/prepared_command.h"
 #include "engine/session/session.h"
 #include "holdfast/clock.h"
@@ -22,6 +23,7 @@ class Replayer {
   void Prefetch(std::span<const PreparedCommand> batch) {
     if (batch.size() > 1) writer_.thread.locker.Prefetch(batch);
   }
+  ColdPrefetcher& cold_prefetcher() { return cold_prefetcher_; }
   // The command sees `logged_ms` as the current time, unless that is 0. If it fails, because the
   // log is damaged or comes from a newer version, the result has its error text. If it needs a
   // damaged key, it makes the keys that it would have changed damaged too, and succeeds.
@@ -46,6 +48,7 @@ class Replayer {
                       std::span<const keyspace::KeyHandle> keys, keyspace::LockedShards& locks);
 
   BackgroundWriter writer_;
+  ColdPrefetcher cold_prefetcher_{writer_.thread};
   commands::Session session_;
   bool following_ = false;
 };

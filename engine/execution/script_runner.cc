@@ -47,6 +47,8 @@ Outcome ScriptRunner::Run(Session& session, const PreparedCommand& command, Repl
   ScriptLock& lock = thread_.script;
   ScriptScheduler& scheduler = thread_.execution.script_scheduler();
   const bool on_io_thread = lock.MustPark(session);
+  if (on_io_thread && thread_.loader.FetchBeforeScript(session, command))
+    return Park(thread_.core, session, WaitReason::kColdKeys);
   if (on_io_thread && QueuesAtOnce(command.entry) && !thread_.batch.paused())
     return Defer(session, command, reply, /*to_queue=*/true);
   const bool takes_long = command.entry->Has(commands::kWrite);  // It may compile a library.
@@ -112,7 +114,9 @@ bool ScriptRunner::RunLocked(Session& session, const PreparedCommand& command,
   thread_.script.BeginScript(command.key, on_io_thread);
   ScriptRun run(thread_, *this, session, admission);
   const std::string_view refusal = run.RefusalForMemory(*command.entry, command.args);
+  thread_.loader.BeginScript(session.database, command);
   refusal.empty() ? CallHandler(session, command, run, reply) : reply.Error(refusal);
+  thread_.loader.EndScript();
   needed_standby_ = run.needs_standby();
   if (run.must_move()) {
     HF_CHECK(thread_.script.abortable() || thread_.script.has_standby());

@@ -1,7 +1,5 @@
 #include "engine/execution/slice_writer.h"
 
-#include <memory>
-
 #include "engine/core/core.h"
 #include "engine/execution/state/command_traits.h"
 #include "engine/keyspace/cold_key_flag.h"
@@ -32,15 +30,12 @@ void SliceWriter::ReadAhead(std::span<const PreparedCommand> slice,
                             bool skips_overwrites) {
   HF_CHECK(session.loads == nullptr);
   if (!keyspace::ColdKeyFlag::AnyKeyIsCold(thread.keyspace)) return;
-  session.loads = std::make_shared<keyspace::LoadSet>(nullptr);
-  const int selected = session.database;
-  for (size_t i = 0; i < slice.size(); ++i) {
-    if (skips_overwrites && Overwrites(thread.keyspace, slice[i])) continue;
-    session.SetDatabase(static_cast<int>(database_of(i)));
-    thread.loader.LookAhead(session, slice[i]);
-  }
-  session.SetDatabase(selected);
-  session.loads->ReadInPlace(thread.keyspace);
+  session.loads = thread.loader.ReadAhead(slice.size(), [&](size_t i) {
+    const PreparedCommand& command = slice[i];
+    if (command.entry == nullptr || (skips_overwrites && Overwrites(thread.keyspace, command)))
+      return;
+    thread.loader.WantKeysAhead(static_cast<int>(database_of(i)), *command.entry, command.args);
+  });
 }
 
 void SliceWriter::EndSlice() {

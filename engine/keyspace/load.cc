@@ -61,6 +61,15 @@ memtable::Entry* PartlyCold(const KeyHandle& key) {
   return entry != nullptr && entry->object() != nullptr && entry->IsPartial() ? entry : nullptr;
 }
 
+void NoteNextReference(Load& load, const KeyHandle& key) {
+  constexpr size_t kMostNextReferences = 32;
+  if (load.next_references.size() >= kMostNextReferences) return;
+  const memtable::Table* table = key.shard->table(key.database);
+  const memtable::Entry* entry = table != nullptr ? table->Find(key.ref) : nullptr;
+  if (CountedBlock* reference = entry != nullptr ? entry->reference() : nullptr)
+    load.next_references.push_back(BlockRef::Share(reference));
+}
+
 // Finds the parts of one value that have been read.
 struct ArrivedParts {
   const ShardResidency& residency;
@@ -270,6 +279,8 @@ void LoadSet::WantAhead(Keyspace& keyspace, const KeyHandle& key, Need need) {
     to_read_.reserve(kMostCachedLoads);
   }
   optional_ = true;
+  if (need == Need::kValue && !to_read_.empty() && to_read_.front()->reference)
+    NoteNextReference(*to_read_.front(), key);
   if (!keyspace.read_ahead().HasRoom(keyspace.budget())) return;
   if (Want(keyspace, key, std::min(need, Need::kRow)) == Presence::kCold)
     reserved_bytes_ += keyspace.read_ahead().Reserve();

@@ -63,6 +63,9 @@ struct Load {
   // If set: the key is in memory, and what is to be read is the value that this names. No row is
   // looked at, so no write of the key can be in the way.
   BlockRef reference;
+  // The pipeline is going to need these long values next. They belong to the reading thread, which
+  // asks the disk for them if it has to wait for `reference`.
+  std::vector<BlockRef> next_references;
   // If this is set, the load has no key, and `shard` alone of the members above is valid.
   std::unique_ptr<PieceLoad> pieces;
 
@@ -158,6 +161,7 @@ class LoadSet : public std::enable_shared_from_this<LoadSet> {
   void ReadInPlace(Keyspace& keyspace);
   // Before the set is started, this reads what the page cache has. Returns true if that was all.
   bool ReadCached(Keyspace& keyspace, const std::function<bool()>& has_time);
+  bool HasReads() const { return !to_read_.empty(); }  // It is false once the set is started.
   bool started() const { return started_; }
   bool Ready() const { return outstanding_.load(std::memory_order_acquire) == 0; }
   // Keys that leave memory as soon as they are unpinned, because eviction would never take them.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 #include "engine/keyspace/load.h"
@@ -10,6 +11,7 @@
 #include "holdfast/check.h"
 #include "holdfast/start_thread.h"
 #include "holdfast/thread_name.h"
+#include "snapshot/env/read_batch.h"
 
 namespace holdfast {
 namespace {
@@ -23,7 +25,7 @@ constexpr size_t kQuickBatchKeys = 32;
 constexpr uint64_t kQuickReadBytes = uint64_t{16} << 10;
 // So much of long strings is read at once from the page cache, which takes less than a millisecond.
 constexpr uint64_t kMostCachedStringBytes = uint64_t{256} << 10;
-// A batch has waited for the disk if its thread slept once for so many reads.
+// A batch is slow if its thread slept once for so many reads.
 constexpr int64_t kReadsPerWait = 4;
 // Of long values, those that take some milliseconds have a thread that no longer one holds up.
 constexpr uint64_t kBriefBytes = uint64_t{4} << 20;
@@ -62,6 +64,16 @@ bool SuitsInlineRead(const keyspace::PieceLoad& load) {
 }
 
 bool ReadsRow(const Load& load) { return load.pieces == nullptr && !load.reference; }
+
+// Returns the headers of the first long values in a queue.
+template <typename Requests>
+std::vector<snapshot::ColdHeader> FirstHeaders(const Requests& requests) {
+  constexpr size_t kMostHeaders = 32;
+  std::vector<snapshot::ColdHeader> headers;
+  for (const auto& request : requests | std::views::take(kMostHeaders))
+    headers.push_back(request.header);
+  return headers;
+}
 
 Error Closing() { return {ErrorCode::kUnavailable, "the store is closing"}; }
 
@@ -242,29 +254,13 @@ void ColdReads::ReadLoop() {
   }
 }
 
-// Reads the batch of one of the pool's threads, and notes whether that had to wait for the disk.
-std::vector<ColdReads::LongRequest> ColdReads::ReadShare(std::vector<Request>& batch) {
+// Reads the batch of one of the pool's threads, and notes whether more threads would have helped.
+std::vector<ColdReads::LongRequest> ColdReads::ReadShare(std::span<const Request> batch) {
   const int64_t waits_before = ThreadWaits();
-  const bool submits = batch.size() > 1 && !quick_.load(std::memory_order_relaxed);
-  // Reads that were submitted together may all end during one wait.
-  const int64_t reads = submits ? 1 : std::ssize(batch);
-  if (submits) SubmitReads(batch);
   std::vector<LongRequest> longs = ReadBatch(batch);
-  quick_.store((ThreadWaits() - waits_before) * kReadsPerWait < reads, std::memory_order_relaxed);
+  quick_.store((ThreadWaits() - waits_before) * kReadsPerWait < std::ssize(batch),
+               std::memory_order_relaxed);
   return longs;
-}
-
-// RocksDB reads the blocks of a batch one after the other. A read that misses the page cache makes
-// the kernel fetch the block, so after this pass the disk works on all of them at once. The loads
-// that were found are reported and removed.
-void ColdReads::SubmitReads(std::vector<Request>& batch) {
-  for (Request& request : batch) {
-    const keyspace::PieceLoad* pieces = request.load->pieces.get();
-    if (pieces != nullptr && SuitsInlineRead(*pieces) && ReadPiecesIfCached(request))
-      request.load.reset();
-  }
-  ReadKeysIfCached(batch);
-  std::erase_if(batch, [](const Request& request) { return request.load == nullptr; });
 }
 
 void ColdReads::LongLoop(uint64_t longest) {
@@ -281,8 +277,9 @@ void ColdReads::LongLoop(uint64_t longest) {
     const auto first = next();
     const LongRequest request = std::move(*first);
     waiting_long_.erase(first);
+    std::vector<snapshot::ColdHeader> queued = FirstHeaders(waiting_long_);
     lock.unlock();
-    ReadLong(request);
+    ReadLong(request, std::move(queued));
     lock.lock();
   }
 }
@@ -304,7 +301,8 @@ void ColdReads::ReadInPlace(std::span<const std::shared_ptr<Load>> loads) {
     if (!batch.empty()) {
       for (LongRequest& request : ReadBatch(batch)) longs.push_back(std::move(request));
     }
-    for (const LongRequest& request : longs) ReadLong(request);
+    for (size_t i = 0; i < longs.size(); ++i)
+      ReadLong(longs[i], FirstHeaders(std::span(longs).subspan(i + 1)));
   }
 }
 
@@ -359,13 +357,6 @@ bool ColdReads::ReadCachedLoads(std::span<std::shared_ptr<Load>> loads) {
   return NoteInlineRead(key_backoff_, hits, Clock::now() - asked) && worthwhile;
 }
 
-bool ColdReads::ReadPiecesIfCached(const Request& request) {
-  if (!request.load->pieces->ReadCached()) return false;
-  latencies_.Add(Clock::now() - request.asked);
-  parts_.loaded(request.load, std::nullopt);
-  return true;
-}
-
 // Looks for all rows of the batch at once. A load that is reported is set to null. An error counts
 // as a miss, so it is the read that may wait which reports it.
 ColdReads::CacheHits ColdReads::ReadKeysIfCached(std::span<Request> batch) {
@@ -402,18 +393,41 @@ ColdReads::CacheHits ColdReads::ReadKeysIfCached(std::span<Request> batch) {
 // Reports all but those whose values are long.
 std::vector<ColdReads::LongRequest> ColdReads::ReadBatch(std::span<const Request> batch) {
   std::vector<Request> keys;
-  for (const Request& request : batch) {
-    request.load->pieces != nullptr ? ReadPieces(request) : keys.push_back(request);
-  }
+  std::vector<Request> pieces;
+  for (const Request& request : batch)
+    (request.load->pieces != nullptr ? pieces : keys).push_back(request);
+  if (!pieces.empty()) ReadPieces(pieces);
   return keys.empty() ? std::vector<LongRequest>() : ReadKeys(keys);
 }
 
-void ColdReads::ReadPieces(const Request& request) {
-  Status read = request.load->pieces->Read();
-  latencies_.Add(Clock::now() - request.asked);
-  if (read) return parts_.loaded(request.load, std::nullopt);
-  errors_.fetch_add(1, std::memory_order_relaxed);
-  parts_.loaded(request.load, std::unexpected(std::move(read).error()));
+// Each load is reported as soon as it is complete, because a subtree may take long.
+void ColdReads::ReadPieces(std::span<const Request> batch) {
+  const auto report = [&](size_t i, Status read) {
+    latencies_.Add(Clock::now() - batch[i].asked);
+    if (read) return parts_.loaded(batch[i].load, std::nullopt);
+    errors_.fetch_add(1, std::memory_order_relaxed);
+    parts_.loaded(batch[i].load, std::unexpected(std::move(read).error()));
+  };
+  const auto try_load = [&](size_t i) {
+    keyspace::PieceLoad& load = *batch[i].load->pieces;
+    const bool is_read = load.extent == memtable::ReadExtent::kPiece && load.ReadCached();
+    if (is_read) report(i, {});
+    return is_read;
+  };
+  snapshot::ReadTogether(batch.size(), try_load,
+                         [&](size_t i) { report(i, batch[i].load->pieces->Read()); });
+}
+
+// A thread that was only preempted has not waited for the disk.
+void ColdReads::MeasureDiskWait(size_t keys, const std::function<void()>& read) {
+  const auto now_ns = [] {
+    return std::chrono::nanoseconds(Clock::now().time_since_epoch()).count();
+  };
+  const int64_t waits_before = ThreadWaits();
+  const int64_t from_ns = now_ns();
+  read();
+  if (ThreadWaits() == waits_before) return;
+  disk_waits_.Add({.from_ns = from_ns, .until_ns = now_ns(), .keys = keys}, KeysRead());
 }
 
 std::vector<ColdReads::LongRequest> ColdReads::ReadKeys(std::span<const Request> batch) {
@@ -425,7 +439,8 @@ std::vector<ColdReads::LongRequest> ColdReads::ReadKeys(std::span<const Request>
     keys.push_back(RowKeyOf(request.load->address()));
     most = std::max(most, request.load->need);
   }
-  auto rows = parts_.rows->Read(keys, DepthFor(most));
+  Result<std::vector<std::optional<snapshot::ColdValue>>> rows;
+  MeasureDiskWait(keys.size(), [&] { rows = parts_.rows->Read(keys, DepthFor(most)); });
   batches_.fetch_add(1, std::memory_order_relaxed);
   std::vector<LongRequest> longs;
   for (size_t i = 0; i < batch.size(); ++i) {
@@ -474,8 +489,19 @@ std::optional<ColdReads::LongRequest> ColdReads::ReadRow(
   return std::nullopt;
 }
 
-void ColdReads::ReadLong(const LongRequest& request) {
-  if (request.request.load->pieces != nullptr) return ReadPieces(request.request);
+// If the page cache lacks the value, the disk gets the next values to work on meanwhile.
+void ColdReads::ReadLong(const LongRequest& request, std::vector<snapshot::ColdHeader> next) {
+  if (request.request.load->pieces != nullptr) return ReadPieces({&request.request, 1});
+  for (const BlockRef& reference : std::exchange(request.request.load->next_references, {}))
+    next.push_back(HeaderOfReference(*reference.get()));
+  if (!next.empty() && !parts_.rows->StartReading({&request.header, 1})) {
+    uint64_t bytes = 0;
+    std::erase_if(next, [&bytes](const snapshot::ColdHeader& header) {
+      return header.payload_bytes > snapshot::kMostSeparateBytes ||
+             (bytes += header.payload_bytes) > kBriefBytes;
+    });
+    parts_.rows->StartReading(next);
+  }
   long_values_.fetch_add(1, std::memory_order_relaxed);
   if (request.request.load->reference) {
     auto value = ReadNamed(*parts_.rows, request.header);

@@ -29,6 +29,7 @@
 
 #include "engine/keyspace/cold_store.h"
 #include "engine/tier/cold_rows.h"
+#include "engine/tier/disk_wait_meter.h"
 #include "engine/tier/inline_read_backoff.h"
 #include "engine/tier/value_references.h"
 #include "holdfast/result.h"
@@ -98,6 +99,7 @@ class ColdReads {
   ColdReadsFigures Figures() const;
   uint64_t Waiting() const;
   uint64_t KeysRead() const { return reads_.load(std::memory_order_relaxed); }
+  double DiskWaitNsPerKey() const { return disk_waits_.NsPerKey(KeysRead()); }
   uint64_t BytesRead() const { return bytes_.load(std::memory_order_relaxed); }
 
  private:
@@ -119,24 +121,24 @@ class ColdReads {
 
   bool MayReadInline(InlineReadBackoff& backoff);
   bool NoteInlineRead(InlineReadBackoff& backoff, CacheHits hits, Clock::duration time) const;
-  bool ReadPiecesIfCached(const Request& request);
   CacheHits ReadKeysIfCached(std::span<Request> batch);
-  void SubmitReads(std::vector<Request>& batch);
-  std::vector<LongRequest> ReadShare(std::vector<Request>& batch);
+  std::vector<LongRequest> ReadShare(std::span<const Request> batch);
   void ReadLoop();
   void LongLoop(uint64_t longest);
   std::vector<LongRequest> ReadBatch(std::span<const Request> batch);
-  void ReadPieces(const Request& request);
+  void ReadPieces(std::span<const Request> batch);
+  void MeasureDiskWait(size_t keys, const std::function<void()>& read);
   std::vector<LongRequest> ReadKeys(std::span<const Request> batch);
   std::optional<LongRequest> ReadRow(const Request& request,
                                      Result<std::optional<snapshot::ColdValue>> row);
-  void ReadLong(const LongRequest& request);
+  void ReadLong(const LongRequest& request, std::vector<snapshot::ColdHeader> next);
   void ReportValue(const Request& request, snapshot::ColdValue& row);
   void Report(const Request& request, Result<std::optional<keyspace::ColdValue>> found);
   void Refuse(const Request& request);
 
   ColdReadsParts parts_;
   LatencyBuckets latencies_;
+  mutable DiskWaitMeter disk_waits_;
   std::atomic<uint64_t> reads_{0};
   std::atomic<uint64_t> batches_{0};
   std::atomic<uint64_t> absent_{0};
@@ -145,7 +147,7 @@ class ColdReads {
   std::atomic<uint64_t> errors_{0};
   std::atomic<uint64_t> inline_reads_{0};
   std::atomic<uint64_t> inline_pieces_{0};
-  std::atomic<bool> quick_{false};  // The last batch did not have to wait for the disk.
+  std::atomic<bool> quick_{false};  // The last batch waited far less often than once a key.
   std::atomic<bool> running_{false};
   // Rows and pieces are in different files, and the page cache may have only one kind.
   InlineReadBackoff key_backoff_;

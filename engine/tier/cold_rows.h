@@ -56,6 +56,8 @@ class ColdRows {
     return CachedRows(keys.size(), MakeError(ErrorCode::kUnavailable, "not cached"));
   }
   virtual bool IsOpeningTable() const { return false; }
+  // See LiveTier::StartReading.
+  virtual bool StartReading(std::span<const snapshot::ColdHeader> /*headers*/) { return true; }
   virtual Result<std::optional<snapshot::ColdValue>> ReadLong(
       const snapshot::ColdKey& key, const snapshot::ColdHeader& header) = 0;
   virtual Result<BlockRef> ReadValue(const snapshot::ColdHeader& header) = 0;
@@ -91,6 +93,9 @@ class LiveTierRows final : public ColdRows {
     return tier_.ReadCached(keys, long_bytes);
   }
   bool IsOpeningTable() const override { return tier_.IsOpeningTable(); }
+  bool StartReading(std::span<const snapshot::ColdHeader> headers) override {
+    return tier_.StartReading(headers);
+  }
   Result<std::optional<snapshot::ColdValue>> ReadLong(const snapshot::ColdKey& key,
                                                       const snapshot::ColdHeader& header) override {
     return tier_.ReadLong(key, header);

@@ -12,10 +12,11 @@
 #include "engine/keyspace/load.h"
 #include "engine/keyspace/locked_shards.h"
 #include "engine/stats/info_field.h"
+#include "engine/tier/ordered_values.h"
 #include "engine/tier/tier_repair.h"
 #include "holdfast/check.h"
-#include "memtable/tree/tree_residency.h"
 #include "snapshot/checkpoint/checkpoint.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/env/watched_disk.h"
 
 namespace holdfast {
@@ -248,26 +249,19 @@ Status ColdTier::ReadRange(SpaceId space, KeyOrder from, KeyOrder end, uint64_t 
 Status ColdTier::ReadRows(
     uint64_t longest, const TakeOrdered& take,
     const std::function<Status(const snapshot::LiveTier::TakeOrdered&)>& read_rows) {
-  Status broken;  // of a long value
-  const auto take_row = [&](const snapshot::ColdKey& key, const snapshot::ColdRow& row) {
-    if (row.header.payload_bytes > longest) return true;
-    snapshot::ColdValue value{.header = row.header, .payload = std::string(row.payload)};
-    if (row.header.value_id != 0) {
-      auto read = tier_->ReadLong(key, row.header);
-      if (!read) broken = std::unexpected(read.error());
-      if (!read || !*read) return read.has_value();
-      value = **std::move(read);
-      if (value.collection != nullptr) broken = memtable::ReadRest(*value.collection);
-      if (!broken) return false;
-    }
-    auto found = ValueOf(value, core_.keyspace().seed());
-    if (!found) broken = std::unexpected(found.error());
-    return found && take({key.space, key.order, key.name}, *std::move(found));
-  };
-  Status read = read_rows(take_row);
-  if (read) read = std::move(broken);
+  const snapshot::BackgroundReads background;
+  OrderedValues values(*tier_, core_.keyspace().seed(), longest, take);
+  Status read = read_rows([&values](const snapshot::ColdKey& key, const snapshot::ColdRow& row) {
+    return values.Add(key, row);
+  });
+  if (read) read = values.Finish();
   if (!read) repair_->NoteFailure(read.error());
   return read;
+}
+
+void ColdTier::ReadInBackground(keyspace::LoadSet& loads) {
+  const snapshot::BackgroundReads background;
+  loads.ReadInPlace(core_.keyspace());
 }
 
 Result<std::vector<ColdHint>> ColdTier::DueHints(UnixMs now_ms, size_t at_most) {

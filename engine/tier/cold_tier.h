@@ -29,8 +29,9 @@
 namespace holdfast {
 
 namespace keyspace {
+class LoadSet;
 struct Shard;
-}
+}  // namespace keyspace
 class Core;
 class TierRepair;
 
@@ -81,9 +82,9 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void ForgetSpace(keyspace::SpaceId space) override { writes_->ForgetSpace(space); }
 
   // ---- warm-up and replay; no lock held
-  // Shows the keys of a space that stand at `orders` (ascending), in order, until `take` says no:
-  // see LiveTier::ReadOrders. Values longer than `longest` are left out. The bytes of short ones
-  // are gone when `take` returns.
+  // Shows the keys of a space that stand at `orders` (ascending), in any order, until `take` says
+  // no: see LiveTier::ReadOrders. Values longer than `longest` are left out. The bytes of short
+  // ones are gone when `take` returns.
   using TakeOrdered =
       std::function<bool(const keyspace::ColdAddress& key, keyspace::ColdValue value)>;
   Status ReadOrders(keyspace::SpaceId space, std::span<const memtable::KeyOrder> orders,
@@ -91,11 +92,14 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   // The same for all keys of [from, end).
   Status ReadRange(keyspace::SpaceId space, memtable::KeyOrder from, memtable::KeyOrder end,
                    uint64_t longest, const TakeOrdered& take);
+  // Reads the loads on this thread as background work, for which clients' reads do not wait.
+  void ReadInBackground(keyspace::LoadSet& loads);
   // Housekeep has told the budget what the tier holds: before, memory looks emptier than it is.
   bool MemoryIsCounted() const { return counted_.load(std::memory_order_acquire); }
   // Of others than these: loads that wait, and keys that were read so far.
   uint64_t ReadsWaiting() const { return reads_->Waiting(); }
   uint64_t KeysRead() const { return reads_->KeysRead(); }
+  double DiskWaitNsPerKey() const { return reads_->DiskWaitNsPerKey(); }
   uint64_t BytesRead() const { return reads_->BytesRead() + tier_->PieceBytesRead(); }
 
   // ---- snapshots; no lock held

@@ -43,11 +43,14 @@ bool SpaceWasFlushed(const Keyspace& keyspace, Shard& shard, SpaceId space) {
 // What was read and is not in memory yet.
 class OrderedLoads::Batch {
  public:
-  Batch(Core& core, const Options& options, Shard& shard, SpaceId space, Loaded& loaded)
-      : core_(core), options_(options), shard_(shard), space_(space), loaded_(loaded) {
-    keyspace::KeyInstaller::OpenWatch(shard_);
+  Batch(Core& core, const Options& options, std::vector<Shard*> shards, SpaceId space,
+        Loaded& loaded)
+      : core_(core), options_(options), shards_(std::move(shards)), space_(space), loaded_(loaded) {
+    for (Shard* shard : shards_) keyspace::KeyInstaller::OpenWatch(*shard);
   }
-  ~Batch() { keyspace::KeyInstaller::CloseWatch(shard_); }
+  ~Batch() {
+    for (Shard* shard : shards_) keyspace::KeyInstaller::CloseWatch(*shard);
+  }
   Batch(const Batch&) = delete;
   Batch& operator=(const Batch&) = delete;
 
@@ -83,8 +86,16 @@ class OrderedLoads::Batch {
     const EvictionRules rules = core_.eviction_rules().Get();
     const UnixMs now_ms = core_.clock().NowMs();
     const auto rule = eviction::AccessRule::At(now_ms, rules.use, rules.tuning);
-    loaded_.keys +=
-        keyspace::KeyInstaller(core_.keyspace()).InstallWarm(shard_, space_, keys_, rule, now_ms);
+    Keyspace& keyspace = core_.keyspace();
+    for (auto first = keys_.begin(); first != keys_.end();) {
+      Shard& shard = keyspace.ShardAt(first->order);
+      const auto end = std::find_if(first, keys_.end(), [&](const keyspace::WarmKey& warm) {
+        return &keyspace.ShardAt(warm.order) != &shard;
+      });
+      loaded_.keys +=
+          keyspace::KeyInstaller(keyspace).InstallWarm(shard, space_, {first, end}, rule, now_ms);
+      first = end;
+    }
     loaded_.value_bytes += std::exchange(bytes_, 0);
     loaded_.memory_bytes += memory_bytes;
     keys_.clear();
@@ -93,7 +104,7 @@ class OrderedLoads::Batch {
 
   Core& core_;
   const Options& options_;
-  Shard& shard_;
+  const std::vector<Shard*> shards_;
   SpaceId space_;
   Loaded& loaded_;
   std::vector<keyspace::WarmKey> keys_;
@@ -116,19 +127,24 @@ uint64_t OrderedLoads::Rows(Shard& shard, SpaceId space) {
   return rows;
 }
 
-Result<bool> OrderedLoads::Load(Shard& shard, SpaceId space, std::span<const HotKey> keys,
-                                Loaded& loaded) {
+Result<bool> OrderedLoads::Load(SpaceId space, std::span<const HotKey> keys, Loaded& loaded) {
   HF_CHECK(!keys.empty());
+  Shard& shard = core_.keyspace().ShardAt(keys.front().order);
   // A hot list may name a flushed space. The tier may still have its rows, but it cannot decode
   // them without their dictionaries, and would take that for damage.
   if (SpaceWasFlushed(core_.keyspace(), shard, space)) return true;
   std::vector<KeyOrder> orders;
   orders.reserve(keys.size());
-  for (const HotKey& key : keys) orders.push_back(key.order);
+  std::vector<Shard*> shards = {&shard};
+  for (const HotKey& key : keys) {
+    orders.push_back(key.order);
+    if (Shard* own = &core_.keyspace().ShardAt(key.order); own != shards.back())
+      shards.push_back(own);
+  }
   // How far apart two keys may be for the rows between them to be passed.
   const uint64_t rows = std::max(Rows(shard, space), kStepsOfSearch);
   const KeyOrder near = OrdersOfShard() / rows * kStepsOfSearch;
-  Batch batch(core_, options_, shard, space, loaded);
+  Batch batch(core_, options_, std::move(shards), space, loaded);
   const auto take = [&](const ColdAddress& address, ColdValue value) {
     const auto key = std::ranges::lower_bound(keys, address.order, {}, &HotKey::order);
     HF_CHECK(key != keys.end() && key->order == address.order);
@@ -140,7 +156,7 @@ Result<bool> OrderedLoads::Load(Shard& shard, SpaceId space, std::span<const Hot
 
 Result<bool> OrderedLoads::LoadAll(Shard& shard, SpaceId space, Loaded& loaded) {
   const KeyOrder from = shard.index * OrdersOfShard();
-  Batch batch(core_, options_, shard, space, loaded);
+  Batch batch(core_, options_, {&shard}, space, loaded);
   const Status read = tier_.ReadRange(space, from, from + OrdersOfShard(), longest_value_,
                                       [&](const ColdAddress& address, ColdValue value) {
                                         return batch.Take(address, std::move(value), {});

@@ -49,10 +49,10 @@ class OrderedLoads {
       : core_(core), tier_(tier), longest_value_(longest_value), options_(options) {}
   const Options& options() const { return options_; }
 
-  // `keys`: ascending, each once, all of the shard. Adds what came to `loaded`, after an error too.
-  // False: there was no room for all.
-  Result<bool> Load(keyspace::Shard& shard, keyspace::SpaceId space,
-                    std::span<const snapshot::HotKey> keys, Loaded& loaded);
+  // The keys ascend, and may belong to several shards. It adds what came to `loaded`, after an
+  // error too, and returns false if there was no room for all.
+  Result<bool> Load(keyspace::SpaceId space, std::span<const snapshot::HotKey> keys,
+                    Loaded& loaded);
   // All that the shard has of the space.
   Result<bool> LoadAll(keyspace::Shard& shard, keyspace::SpaceId space, Loaded& loaded);
   // How many of it the tier has, those in memory too.

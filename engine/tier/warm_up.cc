@@ -45,11 +45,11 @@ constexpr auto kEvictionPause = std::chrono::milliseconds(2);
 constexpr int kMostEvictionPauses = 2500;
 
 // Returns those of the keys that are not in memory.
-std::vector<HotKey> AbsentKeys(const Keyspace& keyspace, Shard& shard, SpaceId space,
-                               std::span<const HotKey> keys) {
+std::vector<HotKey> AbsentKeys(Keyspace& keyspace, SpaceId space, std::span<const HotKey> keys) {
   std::vector<HotKey> absent;
   for (const HotKey& key : keys) {
     bool found = false;
+    Shard& shard = keyspace.ShardAt(key.order);
     shard.lock.LockInTurn();
     const int database = keyspace.DatabaseOf(space);
     if (const memtable::Table* table = database >= 0 ? shard.table(database) : nullptr)
@@ -251,14 +251,10 @@ Result<WarmUp::End> WarmUp::WarmAll(HotListReader& list) {
 }
 
 Result<WarmUp::End> WarmUp::WarmPass(HotListReader& list, const std::vector<HotRun>& pass) {
-  const auto shard_of = [this](const HotRun& run) {
-    return core_.keyspace().ShardAt(run.first).index;
-  };
   for (size_t at = 0; at < pass.size();) {
-    // Of one shard, so that what is read together is in order, and not too much.
+    // Neighbouring runs are read together, also across shards, so that few keys take few waits.
     size_t end = at;
     for (uint64_t keys = 0; end < pass.size() && pass[end].space == pass[at].space &&
-                            shard_of(pass[end]) == shard_of(pass[at]) &&
                             (end == at || keys + pass[end].keys <= kKeysAtOnce);
          ++end)
       keys += pass[end].keys;
@@ -283,12 +279,8 @@ Result<WarmUp::End> WarmUp::WarmRuns(HotListReader& list, std::span<const HotRun
 
 Result<WarmUp::End> WarmUp::WarmKeys(SpaceId space, std::span<const HotKey> keys) {
   while (!keys.empty()) {
-    Shard& shard = core_.keyspace().ShardAt(keys.front().order);
-    size_t count = 1;
-    while (count < std::min(keys.size(), kKeysPerPiece) &&
-           &core_.keyspace().ShardAt(keys[count].order) == &shard)
-      ++count;
-    const End piece = HF_TRY(WarmPiece(shard, space, keys.first(count)));
+    const size_t count = std::min(keys.size(), kKeysPerPiece);
+    const End piece = HF_TRY(WarmPiece(space, keys.first(count)));
     tried_.fetch_add(count, std::memory_order_relaxed);
     if (piece != End::kAll) return piece;
     keys = keys.subspan(count);
@@ -309,12 +301,12 @@ WarmUp::End WarmUp::GiveWay() {
 }
 
 // What it brings is seen in INFO.
-Result<WarmUp::End> WarmUp::WarmPiece(Shard& shard, SpaceId space, std::span<const HotKey> keys) {
+Result<WarmUp::End> WarmUp::WarmPiece(SpaceId space, std::span<const HotKey> keys) {
   HF_CHECK(!keys.empty() && keys.size() <= kKeysPerPiece);
   return LoadWithRoom([&](OrderedLoads::Loaded& loaded) -> Result<bool> {
-    const std::vector<HotKey> absent = AbsentKeys(core_.keyspace(), shard, space, keys);
+    const std::vector<HotKey> absent = AbsentKeys(core_.keyspace(), space, keys);
     if (absent.empty()) return true;
-    return loads_->Load(shard, space, absent, loaded);
+    return loads_->Load(space, absent, loaded);
   });
 }
 

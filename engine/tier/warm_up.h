@@ -82,8 +82,7 @@ class WarmUp final : public commands::TierFigures {
   Result<End> WarmPass(snapshot::HotListReader& list, const std::vector<snapshot::HotRun>& pass);
   Result<End> WarmRuns(snapshot::HotListReader& list, std::span<const snapshot::HotRun> runs);
   Result<End> WarmKeys(keyspace::SpaceId space, std::span<const snapshot::HotKey> keys);
-  Result<End> WarmPiece(keyspace::Shard& shard, keyspace::SpaceId space,
-                        std::span<const snapshot::HotKey> keys);
+  Result<End> WarmPiece(keyspace::SpaceId space, std::span<const snapshot::HotKey> keys);
   uint64_t KeysOfTier();
   End GiveWay();
   bool Pause(Clock::duration time);

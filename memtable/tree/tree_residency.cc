@@ -179,10 +179,35 @@ void TreeResidency::Fill(TreeGap& gap, const TreePart& part) {
   PieceMark::Of(part.child(), part.height()).NoteUse();
 }
 
+// Returns the pieces of the gap and of the next gaps in its node, which can be read together.
+std::vector<PieceRef> TreeResidency::PiecesFrom(TreeGap gap) const {
+  std::vector<PieceRef> pieces = {gap.piece};
+  while (NextGapInNode(gap, /*forward=*/true)) pieces.push_back(gap.piece);
+  return pieces;
+}
+
+void TreeResidency::FillFrom(TreeGap gap, std::span<const TreePart> parts) {
+  for (size_t i = 0; i < parts.size(); ++i) {
+    Fill(gap, parts[i]);
+    const bool has_next = NextGapInNode(gap, /*forward=*/true);
+    HF_CHECK(has_next == (i + 1 < parts.size()));
+  }
+}
+
+bool TreeResidency::ReadRestIfCached() {
+  for (auto gap = FirstGap(0, tree_.items()); gap; gap = FirstGap(gap->first, tree_.items())) {
+    const auto parts = tree_.hold_->source().ReadCached(*tree_.hold_, PiecesFrom(*gap));
+    if (!parts) return false;
+    FillFrom(*gap, *parts);
+  }
+  return true;
+}
+
 Status TreeResidency::ReadRest() {
   for (auto gap = FirstGap(0, tree_.items()); gap; gap = FirstGap(gap->first, tree_.items())) {
     const TreeHold& hold = *tree_.hold_;
-    Fill(*gap, HF_TRY(hold.source().Read(hold, {&gap->piece, 1}, ReadExtent::kSubtree)).front());
+    const std::vector<PieceRef> pieces = PiecesFrom(*gap);
+    FillFrom(*gap, HF_TRY(hold.source().Read(hold, pieces, ReadExtent::kSubtree)));
   }
   HF_CHECK(!tree_.HasColdParts());
   return {};
@@ -319,6 +344,12 @@ Status ForEachPage(const PageTree& tree, const TakeRun& take) {
 Status ReadRest(Collection& collection) {
   HF_TRY_STATUS(TreeResidency(collection.pages).ReadRest());
   return TreeResidency(collection.second).ReadRest();
+}
+
+// Both trees are tried, so that what they lack is requested together.
+bool ReadRestIfCached(Collection& collection) {
+  const bool has_first = TreeResidency(collection.pages).ReadRestIfCached();
+  return TreeResidency(collection.second).ReadRestIfCached() && has_first;
 }
 
 }  // namespace holdfast::memtable

@@ -9,7 +9,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
+#include <vector>
 
 #include "holdfast/result.h"
 #include "memtable/tree/collection.h"
@@ -51,6 +53,8 @@ class TreeResidency {
   void Fill(TreeGap& gap, const TreePart& part);
   // Reads all cold parts on this thread.
   Status ReadRest();
+  // The same, as far as PieceSource::ReadCached gets. Returns true if no cold part is left.
+  bool ReadRestIfCached();
   // Reads the page of one key on this thread.
   Status ReadKey(uint64_t key);
 
@@ -68,6 +72,8 @@ class TreeResidency {
   void SetProbed(bool probed) { tree_.probed_ = probed; }
 
  private:
+  std::vector<PieceRef> PiecesFrom(TreeGap gap) const;
+  void FillFrom(TreeGap gap, std::span<const TreePart> parts);
   TreeGap GapAt(const PageTree::Place& place) const;
   bool FindGap(PageTree::Place& place, TreeNode* node, uint64_t first, uint64_t end) const;
   void UnsharePath(PageTree::Place& place);
@@ -90,5 +96,6 @@ uint64_t ColdBytes(const PageTree& tree);
 Status ForEachPage(const PageTree& tree, const std::function<Status(std::string_view run)>& take);
 // Reads all cold parts of both trees on this thread.
 Status ReadRest(Collection& collection);
+bool ReadRestIfCached(Collection& collection);
 
 }  // namespace holdfast::memtable

@@ -69,7 +69,7 @@ class TableOpenings {
 // All files of one file system share this.
 struct SharedDiskState {
   TableOpenings openings;
-  ClientWaits client_waits;
+  ClientWaits client_waits{};
 };
 
 // A batch keeps it open, even if RocksDB closes the table meanwhile.

@@ -27,9 +27,8 @@ std::pair<uintptr_t, uint64_t> PositionInFile(const BatchedFile& file, uint64_t 
 }  // namespace
 
 void ClientWaits::NoteMiss() {
-  constexpr std::chrono::milliseconds kRecent{250};
   if (!ReadsOfThisThread().is_background)
-    recent_until_.store(std::chrono::steady_clock::now() + kRecent, std::memory_order_relaxed);
+    recent_until_.store(std::chrono::steady_clock::now() + recent_, std::memory_order_relaxed);
 }
 
 bool ClientWaits::AreRecent() const {

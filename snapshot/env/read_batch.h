@@ -24,11 +24,16 @@ namespace holdfast::snapshot {
 // Remembers whether clients are waiting for a disk. Any thread may call it.
 class ClientWaits {
  public:
+  // A miss counts as recent for so long.
+  explicit ClientWaits(std::chrono::milliseconds recent = std::chrono::milliseconds(250))
+      : recent_(recent) {}
+
   // The calling thread has missed the page cache. This counts unless it is a background thread.
   void NoteMiss();
   bool AreRecent() const;
 
  private:
+  const std::chrono::milliseconds recent_;
   std::atomic<std::chrono::steady_clock::time_point> recent_until_{};
 };
 

@@ -7,6 +7,7 @@
 
 #include "holdfast/check.h"
 #include "memtable/types/field_expiry.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
 #include "snapshot/rocks/value_reader.h"
@@ -125,6 +126,26 @@ Result<std::optional<ExpiryIndex::RowTimes>> ExpiryIndex::TimesAt(std::string_vi
                   memtable::FirstExpiry(memtable::CollectionView(hash->payload))};
 }
 
+// The headers are read together. A row that needs more than its header is then in the page cache.
+std::vector<std::optional<ExpiryIndex::RowTimes>> ExpiryIndex::TimesAtEach(
+    std::span<const std::string> places) {
+  const BackgroundReads background;
+  const auto rows = rows_.ReadHeadersAt(places);
+  std::vector<std::optional<RowTimes>> times(places.size());
+  for (size_t i = 0; i < places.size(); ++i) {
+    if (rows[i] && !*rows[i]) {
+      times[i] = RowTimes();
+    } else if (rows[i] && !(*rows[i])->header.fields_expire) {
+      times[i] = RowTimes{.key_ms = (*rows[i])->header.expiry_ms};
+    } else if (const auto read = TimesAt(places[i])) {
+      times[i] = *read;
+    } else {
+      database_.errors->Note(read.error());
+    }
+  }
+  return times;
+}
+
 // Returns indexes. Each row is read once, in the order of the rows. A row that cannot be read keeps
 // its hints, and does not hold up the others.
 std::vector<size_t> ExpiryIndex::StaleAmong(std::span<const std::string> hints) {
@@ -134,14 +155,15 @@ std::vector<size_t> ExpiryIndex::StaleAmong(std::span<const std::string> hints) 
   std::vector<size_t> order(hints.size());
   std::iota(order.begin(), order.end(), size_t{0});
   std::ranges::sort(order, {}, place_of);
+  std::vector<std::string> places;
+  for (const size_t i : order) {
+    if (places.empty() || places.back() != place_of(i)) places.emplace_back(place_of(i));
+  }
+  const std::vector<std::optional<RowTimes>> all_times = TimesAtEach(places);
   std::vector<size_t> stale;
-  std::optional<RowTimes> times;
-  for (size_t at = 0; at < order.size(); ++at) {
-    if (at == 0 || place_of(order[at]) != place_of(order[at - 1])) {
-      const auto read = TimesAt(place_of(order[at]));
-      if (!read) database_.errors->Note(read.error());
-      times = read.value_or(std::nullopt);
-    }
+  for (size_t at = 0, row = 0; at < order.size(); ++at) {
+    if (places[row] != place_of(order[at])) ++row;
+    const std::optional<RowTimes>& times = all_times[row];
     const auto hint_ms = static_cast<UnixMs>(FromBigEndian(hints[order[at]]));
     // A partly cold hash knows its first time only as exactly as a double does.
     if (times && hint_ms != times->key_ms &&

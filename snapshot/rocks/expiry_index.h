@@ -42,6 +42,7 @@ class ExpiryIndex {
     UnixMs first_field_ms = memtable::kNoExpiry;
   };
   Result<std::optional<RowTimes>> TimesAt(std::string_view place);
+  std::vector<std::optional<RowTimes>> TimesAtEach(std::span<const std::string> places);
   std::vector<size_t> StaleAmong(std::span<const std::string> hints);
 
   TierDatabase& database_;

@@ -6,6 +6,7 @@
 
 #include "engine/support/mutex.h"
 #include "holdfast/check.h"
+#include "snapshot/env/read_batch.h"
 #include "snapshot/pieces/piece_family.h"
 #include "snapshot/rocks/landing.h"
 #include "snapshot/rocks/rocks_database.h"
@@ -83,6 +84,7 @@ std::vector<ValueSweep::Verdict> ValueSweep::Examine(
     std::span<const StoredValueList::Value> values) {
   std::vector<Verdict> verdicts(values.size());
   if (values.empty()) return verdicts;
+  const BackgroundReads background;
   const std::vector<std::vector<std::string>> hints = HintsOf(values, verdicts);
   std::vector<std::string> places;
   for (const std::vector<std::string>& of_value : hints) {

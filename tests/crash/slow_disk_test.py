@@ -134,8 +134,10 @@ def read_through(trial, *call):
 def script(trial):
     start_and_slow_down(trial)
     read_through(trial, "EVAL", RUN_COMMANDS)
-    # A script declares its keys but not their elements, so each element may cost a wait.
-    expect_few_reads(trial, besides=Counts(0, 0, len(trial.chosen) if trial.data is PAGED else 0))
+    # A script declares its keys but not their elements, so it waits for each element's page, and
+    # often first for the offsets that say where that page lies.
+    page_waits = 1.75 * len(trial.chosen) if trial.data is PAGED else 0
+    expect_few_reads(trial, besides=Counts(0, 0, page_waits))
 
 
 def function(trial):

@@ -98,8 +98,11 @@ void Keys(CommandContext& ctx) {
     if (pattern == "*" || GlobMatch(pattern, name)) names.Add(name);
   };
   NamesWalk walk = WalkFrom(ctx, 0, nullptr);  // As in Redis, KEYS deletes nothing.
+  // Each step in the tier begins with seeks, which read a block of every sorted run.
+  constexpr size_t kSliceWithTier = 8 * kSlice;
+  const bool reads_tier = ctx.may_wait && ctx.services.keyspace->cold_store() != nullptr;
   while (!walk.AtEnd()) {
-    if (!Step(ctx, walk, kSlice, collect)) return;
+    if (!Step(ctx, walk, reads_tier ? kSliceWithTier : kSlice, collect)) return;
   }
   names.Reply(ctx.reply);
 }

@@ -19,6 +19,7 @@ constexpr int kMostFruitlessLooks = 64;
 size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
   keyspace::ColdStore* tier = core_.keyspace().cold_store();
   if (tier == nullptr) return 0;
+  ColdTier* cold = writer.thread.execution.cold_tier();
   const int64_t started_ns = core_.clock().MonotonicNs();
   deleted_ = 0;
   int fruitless_looks = 0;
@@ -28,7 +29,7 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
     HF_CHECK(hints->size() <= kHintsPerLook);
     auto headers = std::make_shared<keyspace::LoadSet>(nullptr);
     WantHeaders(*hints, *headers);
-    headers->ReadInPlace(core_.keyspace());
+    cold != nullptr ? cold->ReadInBackground(*headers) : headers->ReadInPlace(core_.keyspace());
     const size_t deleted_before = deleted_;
     more = Delete(writer, *hints);
     headers->Release(core_.keyspace());
@@ -43,7 +44,7 @@ size_t ColdExpiry::Round(BackgroundWriter& writer, int64_t budget_ns) {
       more = more && hints->size() == kHintsPerLook && ++fruitless_looks < kMostFruitlessLooks;
     if (core_.clock().MonotonicNs() - started_ns > budget_ns) break;
   }
-  if (ColdTier* cold = writer.thread.execution.cold_tier()) cold->NoteExpired(deleted_);
+  if (cold != nullptr) cold->NoteExpired(deleted_);
   return deleted_;
 }
 

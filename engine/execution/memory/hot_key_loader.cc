@@ -53,33 +53,27 @@ void HotKeyLoader::Load(HotKeyRanks ranks) {
   std::ranges::sort(ranks.keys);
   const auto repeated = std::ranges::unique(ranks.keys, {}, &HotKeyRanks::OrderIn);
   ranks.keys.erase(repeated.begin(), repeated.end());
-  const auto shard_of = [this](uint64_t key) {
-    return execution_.core().keyspace().ShardAt(HotKeyRanks::OrderIn(key)).index;
-  };
   std::span<const uint64_t> rest = ranks.keys;
   while (!rest.empty() && allowed_keys_ > 0 && allowed_bytes_ > 0) {
-    const size_t most = std::min<uint64_t>({rest.size(), kKeysPerRead, allowed_keys_});
-    size_t count = 1;
-    while (count < most && shard_of(rest[count]) == shard_of(rest.front())) ++count;
+    const size_t count = std::min<uint64_t>({rest.size(), kKeysPerRead, allowed_keys_});
     allowed_keys_ -= count;
-    if (!LoadFromShard(static_cast<int>(ranks.database), rest.first(count))) allowed_keys_ = 0;
+    if (!LoadKeys(static_cast<int>(ranks.database), rest.first(count))) allowed_keys_ = 0;
     rest = rest.subspan(count);
   }
 }
 
 // Returns false if there is no room, or if the tier cannot be read.
-bool HotKeyLoader::LoadFromShard(int database, std::span<const uint64_t> keys) {
+bool HotKeyLoader::LoadKeys(int database, std::span<const uint64_t> keys) {
   constexpr uint64_t kValuesInRoom = 16;
   keyspace::Keyspace& keyspace = execution_.core().keyspace();
   std::vector<snapshot::HotKey> wanted;
   for (const uint64_t key : keys)
     wanted.push_back({.order = HotKeyRanks::OrderIn(key), .rank = HotKeyRanks::RankIn(key)});
-  keyspace::Shard& shard = keyspace.ShardAt(wanted.front().order);
   const keyspace::SpaceId space = keyspace.SpaceNow(database);
   OrderedLoads loads(execution_.core(), *execution_.cold_tier(), RoomBytes() / kValuesInRoom);
   OrderedLoads::Loaded loaded;
-  Result<bool> fitted = loads.Load(shard, space, wanted, loaded);
-  if (fitted && !*fitted && MakeRoom()) fitted = loads.Load(shard, space, wanted, loaded);
+  Result<bool> fitted = loads.Load(space, wanted, loaded);
+  if (fitted && !*fitted && MakeRoom()) fitted = loads.Load(space, wanted, loaded);
   allowed_bytes_ -= std::min(allowed_bytes_, loaded.memory_bytes);
   return fitted.value_or(false);
 }

@@ -29,7 +29,7 @@ class HotKeyLoader {
  private:
   bool MayLoad() const;
   void RenewAllowance();
-  bool LoadFromShard(int database, std::span<const uint64_t> keys);
+  bool LoadKeys(int database, std::span<const uint64_t> keys);
   bool MakeRoom();
   uint64_t RoomBytes() const;
 

@@ -11,6 +11,7 @@
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
 #include "engine/execution/memory/eviction_cycle.h"
+#include "engine/execution/state/command_traits.h"
 #include "engine/keyspace/key_installer.h"
 #include "engine/keyspace/shard_residency.h"
 #include "holdfast/check.h"
@@ -28,6 +29,8 @@ using keyspace::LockedShards;
 using keyspace::Need;
 
 namespace {
+
+constexpr size_t kDeclaredKeysAtOnce = 256;
 
 // A command with options such as NX says nothing about the key but that it exists. For a damaged
 // key not even that is known, so such a command does not count.
@@ -161,6 +164,10 @@ void KeyLoader::WantKeysOf(int database, const CommandEntry& entry,
                        .writes = entry.Has(commands::kWrite),
                        .replaces = OnlyReplaces(entry, position)});
   }
+  TrimPositions();
+}
+
+void KeyLoader::TrimPositions() {
   constexpr size_t kKeptPositions = 4096;
   if (positions_.capacity() > kKeptPositions) std::vector<commands::KeyPosition>().swap(positions_);
 }
@@ -354,6 +361,8 @@ bool KeyLoader::WasDeclined(const Session& session) const {
 void KeyLoader::ReadInPlace(std::shared_ptr<LoadSet> set, LockedShards& locks) {
   HF_CHECK(!script_.abortable());
   locks.Release();
+  ++blocking_reads_;
+  if (declared_.script != nullptr) AddDeclaredKeys(*set);
   if (script_.has_standby() && !set->ReadCached(keyspace_, [] { return true; }))
     script_.WakeStandby();
   set->ReadInPlace(keyspace_);
@@ -390,22 +399,98 @@ void KeyLoader::WakeEviction() {
 
 void KeyLoader::LookAhead(Session& session, const PreparedCommand& command) {
   HF_CHECK(session.loads != nullptr && !session.loads->started());
-  if (command.entry == nullptr || command.entry->spec->locking != commands::Locking::kKeys ||
-      !command.entry->ArityFits(command.args.size()))
-    return;
+  if (command.entry == nullptr) return;
   ClearWanted();
-  WantKeysOf(session.database, *command.entry, command.args);
+  WantKeysAhead(session.database, *command.entry, command.args);
+  AddWantedAhead(*session.loads);
+}
+
+void KeyLoader::WantKeysAhead(int database, const CommandEntry& entry,
+                              std::span<const std::string_view> args) {
+  if (!entry.ArityFits(args.size())) return;
+  if (entry.spec->locking == commands::Locking::kKeys) return WantKeysOf(database, entry, args);
+  if (NeedsScriptLock(entry)) WantDeclaredKeys(database, entry, args, 0);
+}
+
+// Nothing is known about what a script does with a key, so only its row is read.
+void KeyLoader::WantDeclaredKeys(int database, const CommandEntry& entry,
+                                 std::span<const std::string_view> args, size_t first) {
+  positions_.clear();
+  static_cast<void>(commands::CommandTable::FindKeys(entry, args, positions_));
+  for (size_t i = first; i < std::min(positions_.size(), first + kDeclaredKeysAtOnce); ++i)
+    Want(keyspace_.Handle(database, args[positions_[i].argument]), Need::kRow);
+  TrimPositions();
+}
+
+// Returns true if a wanted key has a plan, which may ask for more once these reads have arrived.
+bool KeyLoader::AddWantedAhead(LoadSet& set) {
+  bool has_plans = false;
   for (const WantedKey& wanted : wanted_) {
     LockedShards locks(keyspace_);
     locks.LockOne(*wanted.key.shard);
     if (wanted.key.shard->cold_keys == 0) continue;
-    session.loads->WantAhead(keyspace_, wanted.key, wanted.need);
+    set.WantAhead(keyspace_, wanted.key, wanted.need);
     const Planner planner{*this, wanted, nullptr};
     if (wanted.plan == nullptr) continue;
+    has_plans = true;
     if (wanted.type && IsPlainBytes(*wanted.type))
       keyspace::KeyInstaller(keyspace_).OpenString(wanted.key);
-    session.loads->WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
+    set.WantPagesAhead(keyspace_, wanted.key, std::cref(planner));
   }
+  return has_plans;
+}
+
+// Each round reads one more level of the trees. The plans put the pages of the previous round into
+// them before that round is unpinned.
+std::shared_ptr<LoadSet> KeyLoader::ReadAhead(size_t count,
+                                              const std::function<void(size_t)>& want) {
+  constexpr int kMostRounds = 6;
+  std::shared_ptr<LoadSet> pins;
+  for (int round = 0; round < kMostRounds; ++round) {
+    auto set = std::make_shared<LoadSet>(nullptr);
+    bool has_plans = false;
+    for (size_t i = 0; i < count; ++i) {
+      ClearWanted();
+      want(i);
+      has_plans |= AddWantedAhead(*set);
+    }
+    Release(pins);
+    const bool has_reads = set->HasReads();
+    set->ReadInPlace(keyspace_);
+    pins = std::move(set);
+    if (has_reads) ++blocking_reads_;
+    if (!has_reads || !has_plans) break;
+  }
+  return pins;
+}
+
+// A session that has loads is retrying, or has looked ahead at this script already.
+bool KeyLoader::FetchBeforeScript(Session& session, const PreparedCommand& script) {
+  if (session.loads != nullptr || script.key.shard == nullptr || keyspace_.cold_store() == nullptr)
+    return false;
+  KeyHandle first = script.key;
+  first.database = session.database;
+  LockedShards locks(keyspace_);
+  locks.LockOne(*first.shard);
+  if (first.shard->cold_keys == 0) return false;
+  const memtable::Table* table = first.shard->table(first.database);
+  if ((table != nullptr && table->Find(first.ref) != nullptr) ||
+      !first.shard->residency->MayBeCold(first.database, first.ref))
+    return false;
+  // The caller looks ahead from this command on, as it does for every command that it parks.
+  session.loads = std::make_shared<LoadSet>(session.load_listener);
+  return true;
+}
+
+// The step still needs its own list of wanted keys.
+void KeyLoader::AddDeclaredKeys(LoadSet& set) {
+  std::vector<WantedKey> of_step = std::exchange(wanted_, {});
+  WantDeclaredKeys(declared_.database, *declared_.script->entry, declared_.script->args,
+                   declared_.next);
+  declared_.next += wanted_.size();
+  if (wanted_.size() < kDeclaredKeysAtOnce) declared_ = {};
+  AddWantedAhead(set);
+  wanted_ = std::move(of_step);
 }
 
 // A connection that waits for another client or thread pins nothing, because that one may need the
@@ -421,10 +506,10 @@ void KeyLoader::Settle(Session& session, Outcome outcome) {
   if (session.loads->HoldsFirst()) session.loads->ReleaseFirst(keyspace_, KeysToSendBack());
 }
 
-void KeyLoader::Release(Session& session) {
-  if (session.loads == nullptr) return;
-  session.loads->Release(keyspace_, KeysToSendBack());
-  session.loads.reset();
+void KeyLoader::Release(std::shared_ptr<LoadSet>& loads) {
+  if (loads == nullptr) return;
+  loads->Release(keyspace_, KeysToSendBack());
+  loads.reset();
   WakeEviction();
 }
 

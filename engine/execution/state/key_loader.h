@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -112,9 +113,28 @@ class KeyLoader {
 
   // Adds the keys of a later command of the pipeline to the session's reads.
   void LookAhead(commands::Session& session, const PreparedCommand& command);
+  // Reads the keys and pages of `count` commands together, on this thread, as far as memory
+  // permits. `want` lists those of one command with WantKeysAhead. No lock is held. The result pins
+  // them until the caller releases it.
+  std::shared_ptr<keyspace::LoadSet> ReadAhead(size_t count,
+                                               const std::function<void(size_t)>& want);
+  // Like WantKeysOf, but the command may be invalid or a script.
+  void WantKeysAhead(int database, const commands::CommandEntry& entry,
+                     std::span<const std::string_view> args);
+  // A script holds up all other scripts while it reads. So if its first key is cold, this lets the
+  // session read the declared keys before the script begins. The command must then be parked.
+  bool FetchBeforeScript(commands::Session& session, const PreparedCommand& script);
+  // Until EndScript, a step that has to read also reads the next of the script's declared keys.
+  void BeginScript(int database, const PreparedCommand& script) {
+    declared_ = {.script = &script, .database = database};
+  }
+  void EndScript() { declared_ = {}; }
+  // It counts how often this thread has had to read the tier itself.
+  uint64_t blocking_reads() const { return blocking_reads_; }
   // Unpins what the session no longer needs after an attempt to execute a command.
   void Settle(commands::Session& session, Outcome outcome);
-  void Release(commands::Session& session);
+  void Release(commands::Session& session) { Release(session.loads); }
+  void Release(std::shared_ptr<keyspace::LoadSet>& loads);
 
  private:
   std::optional<Fetched> FetchCachedPages(commands::Session& session,
@@ -126,6 +146,11 @@ class KeyLoader {
   // Returns the worst presence of all wanted keys.
   keyspace::LoadSet::Presence Ask(keyspace::LoadSet& set, SeededRandom random, Caller caller);
   struct Planner;
+  void WantDeclaredKeys(int database, const commands::CommandEntry& entry,
+                        std::span<const std::string_view> args, size_t first);
+  void TrimPositions();
+  bool AddWantedAhead(keyspace::LoadSet& set);
+  void AddDeclaredKeys(keyspace::LoadSet& set);
   uint64_t CollectionLimit() const;
   void ReadInPlace(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
   void Abandon(std::shared_ptr<keyspace::LoadSet> set, keyspace::LockedShards& locks);
@@ -144,6 +169,13 @@ class KeyLoader {
   std::vector<commands::KeyPosition> positions_;
   std::vector<std::shared_ptr<keyspace::LoadSet>> pins_;
   bool in_window_ = false;
+  struct DeclaredKeys {
+    const PreparedCommand* script = nullptr;
+    int database = 0;
+    size_t next = 0;  // The keys before this one have been read ahead.
+  };
+  DeclaredKeys declared_;
+  uint64_t blocking_reads_ = 0;
 };
 
 }  // namespace holdfast

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <utility>
 
@@ -23,13 +24,35 @@ Status Follower::Apply(std::span<const FollowedFrame> frames,
                        const std::function<void(bool)>& ended) {
   replayer_.BeginFollowing();
   Status status;
-  for (size_t i = 0; i < frames.size() && status; ++i) status = ApplyFrame(frames[i]);
+  for (size_t i = 0; i < frames.size() && status; ++i)
+    status = ApplyFrame(frames[i], frames.subspan(i + 1));
   ended(status.has_value());
   replayer_.EndFollowing();
   return status;
 }
 
-Status Follower::ApplyFrame(const FollowedFrame& frame) {
+// A frame may have only a few commands, so the later frames are parsed for this purpose too.
+void Follower::PrefetchColdKeys(const aof::LogGroup& group, std::span<const FollowedFrame> later) {
+  ColdPrefetcher& prefetcher = replayer_.cold_prefetcher();
+  if (!prefetcher.IsDueBefore(group.command_count)) return;
+  const auto add = [&prefetcher](const aof::LogBatch& batch, size_t first) {
+    for (size_t i = first; i < batch.commands.size() && prefetcher.WantsMore(); ++i)
+      prefetcher.Add(batch.commands[i].database, batch.Args(batch.commands[i]));
+  };
+  add(batch_, group.first_command);
+  std::deque<aof::LogBatch> batches;
+  for (size_t i = 0; i < later.size() && prefetcher.WantsMore(); ++i) {
+    aof::LogBatch& batch = batches.emplace_back();
+    batch.frames.push_back({.number = later[i].number, .unix_ms = later[i].unix_ms});
+    uint32_t database = 0;
+    if (aof::ScanGroups(later[i].payload, 0, database, batch).stop != aof::GroupScan::Stop::kEnd)
+      break;
+    add(batch, 0);
+  }
+  prefetcher.Read();
+}
+
+Status Follower::ApplyFrame(const FollowedFrame& frame, std::span<const FollowedFrame> later) {
   const auto fail = [&frame](std::string_view reason) {
     return MakeError(ErrorCode::kCorruption,
                      fmt::format("frame {} cannot be applied: {}", frame.number, reason));
@@ -79,6 +102,7 @@ Status Follower::ApplyFrame(const FollowedFrame& frame) {
       prefetched = group.first_command + std::min(ahead.size(), kMaxPrefetchedCommands);
       replayer_.Prefetch(ahead);
     }
+    PrefetchColdKeys(group, later);
     const Status followed = replayer_.Follow(
         batch_.Commands(group),
         std::span(commands_).subspan(group.first_command, group.command_count), frame.unix_ms);

@@ -32,7 +32,8 @@ class Follower {
   Status Apply(std::span<const FollowedFrame> frames, const std::function<void(bool)>& ended);
 
  private:
-  Status ApplyFrame(const FollowedFrame& frame);
+  Status ApplyFrame(const FollowedFrame& frame, std::span<const FollowedFrame> later);
+  void PrefetchColdKeys(const aof::LogGroup& group, std::span<const FollowedFrame> later);
 
   Execution& execution_;
   Replayer replayer_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 #include <tuple>
+#include <utility>
 
 #include "engine/core/core.h"
 #include "engine/execution/execution.h"
@@ -18,8 +19,13 @@ constexpr size_t kLeastKeys = 64;
 // If one in so many of a shard's keys is wanted, all come: the next stretch of the log wants
 // others.
 constexpr uint64_t kPartWorthAll = 8;
-// Few commands need a longer value: that is read when one does.
-constexpr uint64_t kLongestValue = uint64_t{64} << 10;
+// A search by order reads a block of each sorted run. So if fewer than one in so many keys are
+// wanted, they are left to the ColdPrefetcher, which looks them up by their names.
+constexpr uint64_t kPartWorthSearching = 24;
+constexpr size_t kKeysOfOneSearch = 256;
+// A longer value may be stored separately, and then costs a read of its own. It is left to the
+// ColdPrefetcher too, which reads only what a command needs.
+constexpr uint64_t kLongestValue = (uint64_t{4} << 10) - 1;
 
 auto PlaceOf(const KeyHandle& key) { return std::tuple(key.database, key.ref.order()); }
 
@@ -32,6 +38,7 @@ ReplayAhead::ReplayAhead(Execution& execution) : core_(execution.core()) {
 void ReplayAhead::Load(const std::deque<ReplayShare>& shares) {
   if (!loads_ || !LookForCold()) return;
   wanted_.clear();
+  searched_.clear();
   for (const ReplayShare& share : shares) Collect(share);
   if (wanted_.size() < kLeastKeys) return;
   std::ranges::sort(wanted_, {}, PlaceOf);
@@ -43,6 +50,10 @@ void ReplayAhead::Load(const std::deque<ReplayShare>& shares) {
     };
     while (end < wanted_.size() && same(wanted_[end])) ++end;
     if (!LoadOfShard(first, end)) return;
+    const bool ends_database =
+        end == wanted_.size() || wanted_[end].database != wanted_[first].database;
+    if ((ends_database || searched_.size() >= kKeysOfOneSearch) && !Search(wanted_[first].database))
+      return;
   }
 }
 
@@ -83,9 +94,20 @@ bool ReplayAhead::LoadOfShard(size_t first, size_t end) {
   if (cold.empty()) return true;
   const keyspace::SpaceId space = core_.keyspace().space(database);
   OrderedLoads::Loaded loaded;
-  if (cold.size() * kPartWorthAll >= loads_->Rows(shard, space))
+  const uint64_t rows = loads_->Rows(shard, space);
+  if (cold.size() * kPartWorthSearching < rows) return true;
+  if (cold.size() * kPartWorthAll >= rows)
     return loads_->LoadAll(shard, space, loaded).value_or(false);
-  return loads_->Load(shard, space, cold, loaded).value_or(false);
+  searched_.insert(searched_.end(), cold.begin(), cold.end());
+  return true;
+}
+
+// The keys of several shards are searched together, because each search waits for the disk.
+bool ReplayAhead::Search(int database) {
+  const std::vector<snapshot::HotKey> keys = std::exchange(searched_, {});
+  OrderedLoads::Loaded loaded;
+  return keys.empty() ||
+         loads_->Load(core_.keyspace().space(database), keys, loaded).value_or(false);
 }
 
 }  // namespace holdfast

@@ -29,11 +29,13 @@ class ReplayAhead {
   bool LookForCold();
   void Collect(const ReplayShare& share);
   bool LoadOfShard(size_t first, size_t end);
+  bool Search(int database);
 
   Core& core_;
   std::optional<OrderedLoads> loads_;
   std::vector<bool> cold_;                   // of each shard: some of its keys are
   std::vector<keyspace::KeyHandle> wanted_;  // each once, in the tier's order
+  std::vector<snapshot::HotKey> searched_;   // These wait for the next call of Search.
 };
 
 }  // namespace holdfast

@@ -41,6 +41,12 @@ void GroupByKey(std::span<ReplayItem> items) {
   }
 }
 
+void PrefetchColdKeys(ColdPrefetcher& prefetcher, std::span<const ReplayItem> items) {
+  for (size_t i = 0; i < items.size() && prefetcher.WantsMore(); ++i)
+    prefetcher.Add(items[i].database, items[i].command.args);
+  prefetcher.Read();
+}
+
 }  // namespace
 
 bool Rendezvous::Arrive() { return missing_.fetch_sub(1, std::memory_order_acq_rel) == 1; }
@@ -126,6 +132,8 @@ void ReplayWorker::Apply(Replayer& replayer, ReplayShare& share) {
     for (size_t j = i; j < end; ++j) window.push_back(share.items[j].command);
     replayer.Prefetch(window);
     for (size_t j = i; j < end; ++j) {
+      if (replayer.cold_prefetcher().IsDueBefore(1) && !Stops())
+        PrefetchColdKeys(replayer.cold_prefetcher(), std::span(share.items).subspan(j));
       ApplyItem(replayer, share, share.items[j]);
       if (tier == nullptr) continue;
       const uint64_t before = std::exchange(bytes_read, tier->BytesRead());
@@ -134,6 +142,7 @@ void ReplayWorker::Apply(Replayer& replayer, ReplayShare& share) {
       tier = nullptr;
     }
   }
+  replayer.cold_prefetcher().Release();
 }
 
 bool ReplayWorker::Stops() const {

@@ -216,20 +216,6 @@ TEST_F(CachedColdReadsTest, PiecesAreReadAndCountedOnlyIfAllAreCachedAndIntact) 
   EXPECT_EQ(reads_->Figures().inline_pieces, 1U);
 }
 
-// A miss makes the kernel fetch the block, so the disk gets all reads before the first wait.
-TEST_F(CachedColdReadsTest, ThePoolSubmitsAllReadsOfABatchBeforeItWaits) {
-  rows_.Shut(FakeColdRows::kReadDoor);
-  reads_->StartReads({Of("on disk"), Of("a"), Of("also on disk")});
-  rows_.AwaitSomebodyAt(FakeColdRows::kReadDoor);
-  EXPECT_EQ(rows_.cached_batches(), std::vector<size_t>{3});
-  EXPECT_EQ(reported(), 1U);
-  rows_.Open(FakeColdRows::kReadDoor);
-  EXPECT_EQ(Await("a").text, "a!");
-  EXPECT_EQ(Await("on disk").text, "on disk!");
-  EXPECT_EQ(Await("also on disk").text, "(nil)");
-  EXPECT_EQ(reads_->Figures().inline_reads, 0U);
-}
-
 TEST(InlineReadBackoffTest, WastedTriesBecomeRareAndQuickOnesBringThemBack) {
   InlineReadBackoff backoff;
   const auto skipped = [&] {

@@ -6,8 +6,10 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
@@ -55,10 +57,15 @@ class CachedReadsTest : public testing::Test {
 
   static void DropFromPageCache(const std::filesystem::path& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) return;  // A compaction has removed it.
     if (fd < 0) FAIL() << "cannot open " << path;
     ::fdatasync(fd);
     ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     ::close(fd);
+  }
+  void DropTierFromPageCache() const {
+    for (const auto& file : std::filesystem::directory_iterator(folder_ / "tier"))
+      DropFromPageCache(file.path());
   }
   // File systems differ. Some cannot be asked not to wait, and some never drop a cached page.
   bool CanReadWithoutWaiting(bool after_drop) const {
@@ -139,10 +146,47 @@ TEST_F(CachedReadsTest, AMissNeverShowsAnOlderValue) {
   values_[7].assign(500, 'n');
   const ColdWrite write{.key = Key(7), .header = {.size = 500}, .payload = values_[7]};
   ASSERT_TRUE(tier_->Land({&write, 1}));
-  for (const auto& file : std::filesystem::directory_iterator(folder_ / "tier"))
-    DropFromPageCache(file.path());
+  DropTierFromPageCache();
   EXPECT_TRUE(CountMisses() > 0 || CanReadWithoutWaiting(/*after_drop=*/true));
   ExpectAllRowsWithWaiting();
+}
+
+// The newest versions lie in three sorted runs and in the spill log, and some are separate strings.
+TEST_F(CachedReadsTest, BatchesThatMissThePageCacheFindTheNewestRows) {
+  for (const size_t step : {3, 7, 11}) {
+    std::vector<ColdWrite> writes;
+    for (size_t i = 0; i < kRowCount; i += step) {
+      values_[i] = i % 5 == 0 ? "" : fmt::format("{}{:{}}", i, step, step == 7 ? 8000 : 600);
+      writes.push_back(
+          {.key = Key(i), .header = {.size = values_[i].size()}, .payload = values_[i]});
+      writes.back().erase = values_[i].empty();
+    }
+    ASSERT_TRUE(tier_->Land(writes) && (step == 11 || tier_->Flush()));
+  }
+  for (const size_t stride : {1, 2, 13, 97}) {
+    std::vector<ColdKey> keys;
+    std::vector<memtable::KeyOrder> orders;
+    for (size_t i = stride / 2; i < kRowCount; i += stride) {
+      keys.push_back(Key(i));
+      orders.push_back(i);
+    }
+    DropTierFromPageCache();
+    const auto rows = tier_->Read(keys, ReadDepth::kValue);
+    ASSERT_TRUE(rows) << rows.error().message;
+    DropTierFromPageCache();
+    std::map<memtable::KeyOrder, uint64_t> sizes;
+    ASSERT_TRUE(tier_->ReadOrders(0, orders, 8, [&](const ColdKey& key, const ColdRow& row) {
+      EXPECT_TRUE(row.header.value_id != 0 || row.payload == values_[key.order]) << key.name;
+      EXPECT_TRUE(sizes.emplace(key.order, row.header.size).second) << key.name;
+      return true;
+    }));
+    for (size_t at = 0; at < keys.size(); ++at) {
+      const std::string& value = values_[orders[at]];
+      EXPECT_TRUE((*rows)[at] ? (*rows)[at]->payload == value : value.empty()) << keys[at].name;
+      EXPECT_EQ(sizes[orders[at]], value.size()) << keys[at].name;
+    }
+  }
+  EXPECT_FALSE(tier_->NeedsRepair());
 }
 
 TEST_F(CachedReadsTest, NoTableIsOpened) {

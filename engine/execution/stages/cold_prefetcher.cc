@@ -1,0 +1,48 @@
+#include "engine/execution/stages/cold_prefetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/core/core.h"
+#include "holdfast/check.h"
+
+namespace holdfast {
+namespace {
+
+// It gives up after so many windows in a row without a cold key.
+constexpr int kMostHotWindows = 4;
+
+}  // namespace
+
+void ColdPrefetcher::BeginWindow(size_t commands) {
+  HF_CHECK(window_.empty());
+  Release();
+  next_commands_ = commands;
+}
+
+void ColdPrefetcher::Add(int64_t database, std::span<const std::string_view> args) {
+  window_.push_back({.database = database, .args = args});
+}
+
+void ColdPrefetcher::Read() {
+  HF_CHECK(pins_ == nullptr);
+  KeyLoader& loader = thread_.loader;
+  pins_ = loader.ReadAhead(window_.size(), [&](size_t i) {
+    const auto [database, args] = window_[i];
+    if (args.empty() || database < 0 || database >= thread_.keyspace.databases()) return;
+    if (const commands::CommandEntry* entry = thread_.core.table().ResolveOriginal(args))
+      loader.WantKeysAhead(static_cast<int>(database), *entry, args);
+  });
+  const bool has_read = loader.blocking_reads() != reads_seen_;
+  reads_seen_ = loader.blocking_reads();
+  windows_left_ = has_read ? kMostHotWindows : std::max(windows_left_ - 1, 0);
+  covered_ = window_.size() - std::min(window_.size(), next_commands_);
+  window_.clear();
+}
+
+void ColdPrefetcher::Release() {
+  covered_ = 0;
+  thread_.loader.Release(pins_);
+}
+
+}  // namespace holdfast

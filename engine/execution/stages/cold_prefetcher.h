@@ -1,0 +1,64 @@
+// Reads the cold keys of upcoming commands together, for a thread that applies a log. Looking at
+// the commands costs time, so it does that only after a command has had to read the tier.
+//
+// One thread uses it, under no shard's lock. It reports no errors, because a command reads for
+// itself whatever is missing when it runs.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/execution/state/thread_state.h"
+
+namespace holdfast {
+
+class ColdPrefetcher {
+ public:
+  explicit ColdPrefetcher(ThreadState& thread) : thread_(thread) {}
+  ~ColdPrefetcher() { Release(); }
+  ColdPrefetcher(const ColdPrefetcher&) = delete;
+  ColdPrefetcher& operator=(const ColdPrefetcher&) = delete;
+
+  // The caller is about to apply so many commands. If the result is true, it first adds these and
+  // the following ones while WantsMore, and then calls Read.
+  bool IsDueBefore(size_t commands) {
+    if (covered_ >= commands) {
+      covered_ -= commands;
+      return false;
+    }
+    if (windows_left_ == 0 && thread_.loader.blocking_reads() == reads_seen_) [[likely]]
+      return false;
+    BeginWindow(commands);
+    return true;
+  }
+  bool WantsMore() const { return window_.size() < kWindowCommands + next_commands_; }
+  // The arguments must stay valid until Read returns. They need not be a valid command.
+  void Add(int64_t database, std::span<const std::string_view> args);
+  void Read();
+  // Unpins the keys. Call it before the thread waits for more commands.
+  void Release();
+
+ private:
+  static constexpr size_t kWindowCommands = 256;
+
+  struct Upcoming {
+    int64_t database;
+    std::span<const std::string_view> args;
+  };
+
+  void BeginWindow(size_t commands);
+
+  ThreadState& thread_;
+  std::vector<Upcoming> window_;
+  std::shared_ptr<keyspace::LoadSet> pins_;
+  size_t next_commands_ = 0;
+  size_t covered_ = 0;  // So many of the next commands have been looked at.
+  int windows_left_ = 0;
+  uint64_t reads_seen_ = 0;
+};
+
+}  // namespace holdfast

@@ -37,8 +37,9 @@ double UsualNs(const LogLength& log) {
 
 int64_t ReplayEstimate::Ns(const LogLength& log) const {
   constexpr double kLongestNs = 1e18;
-  return static_cast<int64_t>(
-      std::min(pace_ * UsualNs(log) + static_cast<double>(log.slow_commands_ns), kLongestNs));
+  const double measured_ns =
+      static_cast<double>(log.slow_commands_ns) + static_cast<double>(log.disk_wait_ns);
+  return static_cast<int64_t>(std::min(pace_ * UsualNs(log) + measured_ns, kLongestNs));
 }
 
 int64_t ReplayEstimate::NsWithSpills(const LogLength& log, int64_t since_ns) const {
@@ -57,6 +58,9 @@ bool ReplayEstimate::CallsForSnapshot(LogLength log, int64_t most_ns,
   if (last.since_ns / kResidentPauseFactor < std::max(most_ns, last.took_ns))
     log.resident_bytes = 0;
   const bool paused = last.since_ns / kLoadedPauseFactor >= last.took_ns;
+  // Hot keys count again after each snapshot too, so their reads must not make snapshots frequent.
+  const auto most_wait_ns = static_cast<uint64_t>(paused ? std::max<int64_t>(last.since_ns, 0) : 0);
+  log.disk_wait_ns = std::min(log.disk_wait_ns, most_wait_ns);
   return NsWithSpills(log, paused ? last.since_ns : 0) >= most_ns;
 }
 

@@ -19,6 +19,7 @@ struct LogLength {
   uint64_t resident_bytes = 0;    // found in memory: a replay only has to read them
   uint64_t spilled_bytes = 0;     // of memory that eviction has freed by writing
   uint64_t slow_commands_ns = 0;  // the measured time of commands such as SUNIONSTORE
+  uint64_t disk_wait_ns = 0;      // The reads of the cold keys would wait so long for the disk.
 };
 
 class ReplayEstimate {

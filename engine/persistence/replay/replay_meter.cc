@@ -51,6 +51,8 @@ LogLength ReplayMeter::SinceCut(const ColdTier* tier) const {
     length.cold_keys += shard.residency->needed();
     needed_bytes += shard.residency->needed_bytes();
   }
+  length.disk_wait_ns =
+      static_cast<uint64_t>(tier->DiskWaitNsPerKey() * static_cast<double>(length.cold_keys));
   const Reading now = Read(tier);
   // Commands that are not logged load values too, and a replay does not repeat those loads.
   length.loaded_bytes = std::min(needed_bytes, now.loaded_bytes - at_cut_.loaded_bytes);

@@ -57,6 +57,16 @@ TEST(ReplayEstimate, LoadsTakeNoLongerThanTheRunningStoreNeededForThem) {
                                          {.since_ns = 3600 * kSecondNs}));
 }
 
+TEST(ReplayEstimate, WaitsForTheDiskCountButDoNotKeepSnapshotsRunning) {
+  const ReplayEstimate estimate;
+  const LogLength log{.changes = 10'000, .cold_keys = 10'000, .disk_wait_ns = 3 * kSecondNs};
+  EXPECT_GT(estimate.Ns(log), 3 * kSecondNs);
+  EXPECT_TRUE(estimate.CallsForSnapshot(log, kSecondNs, {.since_ns = 2 * kSecondNs}));
+  EXPECT_FALSE(estimate.CallsForSnapshot(log, kSecondNs, {.since_ns = kSecondNs / 2}));
+  EXPECT_FALSE(
+      estimate.CallsForSnapshot(log, kSecondNs, {.since_ns = 2 * kSecondNs, .took_ns = kSecondNs}));
+}
+
 TEST(ReplayEstimate, SpillsOfOverwrittenKeysCount) {
   const ReplayEstimate estimate;
   const LogLength log{.changes = 10, .spilled_bytes = 200 << 20};

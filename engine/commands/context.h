@@ -181,6 +181,8 @@ struct CommandContext {
   // changed nothing and replied nothing: it runs again where it may.
   bool may_wait = true;
   bool must_wait = false;
+  // With `must_wait`: it ends within a second, so it must not queue behind slower commands.
+  bool waits_briefly = false;
   // For what takes milliseconds. True: the same, as others wait for this thread.
   bool LeaveToOthers() {
     must_wait = !may_wait;

@@ -159,7 +159,9 @@ Outcome CommandRunner::RunAgainOrPark(const PreparedCommand& command, CommandCon
     HF_CHECK(thread_.log.group().Empty() && !context.may_wait);
     session.deferred =
         std::make_shared<DeferredCommand>(session, context.entry, context.args, context.reply);
-    thread_.execution.offload().Submit(session.deferred);
+    Execution& execution = thread_.execution;
+    (context.waits_briefly ? execution.brief_offload() : execution.offload())
+        .Submit(session.deferred);
     return Park(thread_.core, session, WaitReason::kOtherThread);
   }
   HF_CHECK(session.blocking.has_value());

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/server/info.h"
 #include "engine/commands/transaction/handlers.h"
 #include "engine/execution/cluster/shard_check.h"
 #include "engine/execution/offload.h"
@@ -96,6 +97,15 @@ void RunQueue(ThreadState& thread, Session& session, std::span<const QueuedComma
   session.has_counted = reply.errors() != errors_before;
 }
 
+// Of the commands that visit all shards, only a plain INFO does with approximate counts of keys.
+bool NeedsExactCounts(const commands::Transaction& transaction) {
+  return std::ranges::any_of(transaction.queue, [](const QueuedCommand& queued) {
+    const auto args = ArgumentsOf(queued);
+    return queued.entry->LockingFor(args) == Locking::kEachShard &&
+           (queued.entry->spec->name != "info" || commands::InfoNeedsExactCounts(args));
+  });
+}
+
 }  // namespace
 
 Outcome ExecRunner::Run(Session& session, const CommandEntry& exec, ReplySink& reply) {
@@ -124,7 +134,8 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
   if (has_tier && QueuesLocking(session, Locking::kEachShard))
     counting.emplace(thread_.keyspace.exact_counts());
   const bool reads_tier = counting || (has_tier && QueuesLocking(session, Locking::kFindsKeys));
-  int tries_for_counts = counting ? kTriesForCounts : 0;
+  const bool needs_exact_counts = counting && NeedsExactCounts(session.transaction);
+  int tries_for_counts = needs_exact_counts ? kTriesForCounts : counting ? 1 : 0;
   int tries_for_script = 0;
   const auto in_steps = [&] {
     locks.Release();
@@ -143,7 +154,7 @@ Outcome ExecRunner::LockAndRun(Session& session, const CommandEntry& exec, Reply
     HF_CHECK(!reads_tier || locks.HoldsGate());
     if (reads_tier && MustLeaveIoThread(session))
       return HandOver(session, exec, /*stepwise=*/false, reply, locks);
-    if (tries_for_counts > 0 && !CountsAreExact(locks)) {
+    if (tries_for_counts > 0 && !CountsAreExact(locks, /*waits_long=*/needs_exact_counts)) {
       --tries_for_counts;
       continue;
     }
@@ -299,13 +310,18 @@ bool ExecRunner::MustLeaveIoThread(const Session& session) const {
 
 // Otherwise it releases the locks, and asks the tier about the keys whose existence is not known.
 // If that fails, the command that needs the count reports the error.
-bool ExecRunner::CountsAreExact(LockedShards& gate) {
+bool ExecRunner::CountsAreExact(LockedShards& gate, bool waits_long) {
   keyspace::Keyspace& keyspace = thread_.keyspace;
   int database = 0;
   while (database < keyspace.databases() && keyspace.SizeOf(gate, database).unknown == 0)
     ++database;
   if (database == keyspace.databases()) return true;
   gate.Release();
+  if (keyspace::BoundedCounting* bounded = keyspace.cold_store()->bounded_counting();
+      bounded != nullptr && !waits_long) {
+    bounded->Settle(gate);
+    return false;
+  }
   for (; database < keyspace.databases(); ++database)
     static_cast<void>(keyspace.exact_counts().AskForUnknown(database));
   return false;

@@ -41,7 +41,7 @@ class ExecRunner {
                    const ReplySink& reply, keyspace::LockedShards& locks);
   Outcome ParkOrFail(commands::Session& session, Fetched fetched);
   bool MustLeaveIoThread(const commands::Session& session) const;
-  bool CountsAreExact(keyspace::LockedShards& gate);
+  bool CountsAreExact(keyspace::LockedShards& gate, bool waits_long);
   commands::WaitReason ReasonToWaitForPause(const commands::Session& session) const;
   bool WatchIsBroken(commands::Session& session, keyspace::KeyAccess& access) const;
   bool CheckWatchesForSteps(commands::Session& session, ReplySink& reply);

@@ -30,6 +30,7 @@ Execution::Execution(Core& core, ColdTier* tier, commands::Services& services)
       expire_cycle_(std::make_unique<ExpireCycle>(*this)),
       added_commands_(std::make_unique<AddedCommands>(*this)),
       offload_(std::make_unique<Offload>(*this)),
+      brief_offload_(std::make_unique<Offload>(*this)),
       script_scheduler_(std::make_unique<ScriptScheduler>(*this)),
       libraries_(std::make_unique<LibraryKeeper>(core, *script_scheduler_)),
       applier_(std::make_unique<Applier>(*this)) {
@@ -56,6 +57,7 @@ void Execution::Start(std::function<void()> look) {
 void Execution::Stop() {
   script_scheduler_->Stop();
   offload_->Stop();
+  brief_offload_->Stop();
   defragmenter_->Stop();
   applier_.reset();  // its executor gives back its place in the log, which closes next
   expire_cycle_->Stop();

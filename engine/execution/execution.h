@@ -48,6 +48,7 @@ class Execution {
   ColdTier* cold_tier() { return tier_; }
   commands::Services& services() { return services_; }
   Offload& offload() { return *offload_; }
+  Offload& brief_offload() { return *brief_offload_; }
   ScriptScheduler& script_scheduler() { return *script_scheduler_; }
   LibraryKeeper& libraries() { return *libraries_; }
   AddedCommands& added_commands() { return *added_commands_; }
@@ -79,6 +80,7 @@ class Execution {
   std::unique_ptr<ExpireCycle> expire_cycle_;
   std::unique_ptr<AddedCommands> added_commands_;
   std::unique_ptr<Offload> offload_;
+  std::unique_ptr<Offload> brief_offload_;  // See CommandContext::waits_briefly.
   std::unique_ptr<ScriptScheduler> script_scheduler_;
   std::unique_ptr<LibraryKeeper> libraries_;
   std::unique_ptr<Applier> applier_;

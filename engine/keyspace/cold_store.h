@@ -26,6 +26,7 @@
 
 namespace holdfast::keyspace {
 
+class LockedShards;
 struct Load;
 struct PieceLoad;
 
@@ -150,6 +151,17 @@ struct ColdHint {
 inline constexpr size_t kMostCachedLoads = 32;
 inline constexpr uint64_t kMostCachedPieceBytes = uint64_t{128} << 10;
 
+// Makes the counts of keys exact, but waits for the tier for at most a second. Any thread may call
+// it.
+class BoundedCounting {
+ public:
+  virtual ~BoundedCounting() = default;
+  // Returns true if an earlier caller's second is over, and the tier has still not answered.
+  virtual bool IsOverdue() = 0;
+  // The caller holds no lock. Some keys may still be unknown afterwards.
+  virtual void Settle(LockedShards& locks) = 0;
+};
+
 class ColdStore {
  public:
   virtual ~ColdStore() = default;
@@ -175,6 +187,8 @@ class ColdStore {
   virtual Status WaitUntilLanded() = 0;
   // The same, and until the answers to their probes have been reported.
   virtual Status WaitUntilProbed() { return WaitUntilLanded(); }
+  // It is null if the tier cannot bound the wait.
+  virtual BoundedCounting* bounded_counting() { return nullptr; }
   // Each is reported to KeyInstaller::Loaded, by another thread or this one. Does not wait for
   // them.
   virtual void StartReads(std::vector<std::shared_ptr<Load>> loads) = 0;

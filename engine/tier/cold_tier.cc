@@ -59,7 +59,8 @@ ColdTier::ColdTier(Core& core, std::unique_ptr<snapshot::LiveTier> tier)
       tier_(std::move(tier)),
       repair_(std::make_unique<TierRepair>(core, *tier_, *this)),
       rows_(*tier_),
-      collector_(*tier_, [this](uint64_t value_id) { return IsReferenced(value_id); }) {
+      collector_(*tier_, [this](uint64_t value_id) { return IsReferenced(value_id); }),
+      key_counter_(core.keyspace()) {
   writes_ = std::make_unique<ColdWrites>(ColdWritesParts{
       .rows = &rows_,
       .budget = &core.keyspace().budget(),
@@ -136,6 +137,7 @@ void ColdTier::Stop() {
   hint_sweep_thread_.Stop();
   reads_->Stop();
   writes_->Stop();
+  key_counter_.Stop();
 }
 
 void ColdTier::Close() {

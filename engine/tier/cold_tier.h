@@ -19,6 +19,7 @@
 #include "engine/tier/cold_rows.h"
 #include "engine/tier/cold_writes.h"
 #include "engine/tier/hint_sweep_thread.h"
+#include "engine/tier/key_counter.h"
 #include "engine/tier/stored_types.h"
 #include "engine/tier/value_sweep_schedule.h"
 #include "eviction/spill_pace.h"
@@ -60,6 +61,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   void Hurry() override { writes_->Hurry(); }
   Status WaitUntilLanded() override { return writes_->WaitUntilLanded(); }
   Status WaitUntilProbed() override;
+  keyspace::BoundedCounting* bounded_counting() override { return &key_counter_; }
   void StartReads(std::vector<std::shared_ptr<keyspace::Load>> loads) override {
     reads_->StartReads(std::move(loads));
   }
@@ -190,6 +192,7 @@ class ColdTier final : public keyspace::ColdStore, public commands::TierFigures 
   StoredTypes stored_types_;
   std::unique_ptr<ColdWrites> writes_;
   std::unique_ptr<ColdReads> reads_;
+  KeyCounter key_counter_;
   std::atomic<uint64_t> held_bytes_{0};    // as Housekeep last measured them
   std::mutex count_mutex_;                 // serializes CountMemory
   std::atomic<int64_t> counted_bytes_{0};  // changed by CountMemory alone

@@ -73,15 +73,28 @@ bool Wanted(const InfoSectionSpec& section, std::span<const std::string_view> na
   return false;
 }
 
-// Exact counts of keys, unless the tier cannot give them now. False: not on this thread.
+// Makes the counts of keys exact, unless the tier cannot answer, or takes too long for a caller
+// that has not asked for them by name. Returns false if another thread has to do that.
 bool SettleKeyCounts(CommandContext& ctx, InfoView& view) {
+  const auto has_unknown = [](const keyspace::DatabaseSize& size) { return size.unknown != 0; };
+  if (ctx.in_transaction || std::ranges::none_of(view.databases, has_unknown)) [[likely]]
+    return true;
+  keyspace::Keyspace& keyspace = *ctx.services.keyspace;
+  keyspace::BoundedCounting* bounded =
+      InfoNeedsExactCounts(ctx.args) ? nullptr : keyspace.cold_store()->bounded_counting();
+  if (bounded != nullptr && bounded->IsOverdue()) return true;
+  ctx.waits_briefly = bounded != nullptr;
+  if (!ctx.may_wait) return false;
+  // No blind write may begin between the end of the wait and the reading of the counts.
+  const keyspace::ExactCounts::Looking looking(keyspace.exact_counts());
+  if (bounded != nullptr) bounded->Settle(ctx.locks);
   for (size_t i = 0; i < view.databases.size(); ++i) {
-    if (view.databases[i].unknown == 0 || ctx.in_transaction) [[likely]]
-      continue;
-    if (!ctx.may_wait) return false;
-    const auto settled =
-        ctx.services.keyspace->exact_counts().SettleSize(ctx.locks, static_cast<int>(i));
-    if (settled) view.databases[i] = *settled;
+    if (!has_unknown(view.databases[i])) continue;
+    const int database = static_cast<int>(i);
+    view.databases[i] =
+        bounded != nullptr
+            ? keyspace.SizeOf(ctx.locks, database)
+            : keyspace.exact_counts().SettleSize(ctx.locks, database).value_or(view.databases[i]);
   }
   return true;
 }
@@ -105,6 +118,11 @@ std::vector<InfoSection> ReadInfoSections(InfoView& view, keyspace::LockedShards
     sections.push_back(std::move(section));
   }
   return sections;
+}
+
+bool InfoNeedsExactCounts(std::span<const std::string_view> args) {
+  return std::ranges::any_of(args.subspan(1),
+                             [](std::string_view name) { return IsToken(name, "keyspace"); });
 }
 
 void Info(CommandContext& ctx) {

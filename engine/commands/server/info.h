@@ -19,4 +19,8 @@ namespace holdfast::commands {
 std::vector<InfoSection> ReadInfoSections(InfoView& view, keyspace::LockedShards& locks,
                                           std::span<const std::string_view> names);
 
+// Returns true if the INFO command names the Keyspace section. It then waits for exact counts of
+// keys however long that takes.
+bool InfoNeedsExactCounts(std::span<const std::string_view> args);
+
 }  // namespace holdfast::commands

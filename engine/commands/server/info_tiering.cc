@@ -38,6 +38,7 @@ constexpr InfoFieldSpec kTiering[] = {
     {"dirty_keys", kCountGauge, [](View v) { return HotKeys(v) - Sum(v, &Size::clean); }},
     {"cold_keys", kCountGauge, [](View v) { return Sum(v, &Size::cold); }},
     {"unknown_keys", kCountGauge, [](View v) { return Sum(v, &Size::unknown); }},
+    {"keyspace_approximate", kFlagGauge, [](View v) { return Sum(v, &Size::unknown) != 0; }},
     {"tombstones", kCountGauge, [](View v) { return Sum(v, &Size::tombstones); }},
     {"leaving_bytes", kBytesGauge, [](View v) { return v.services->keyspace->budget().leaving(); }},
     {"spilled_keys", kEventCounter, [](View v) { return v.counters.spilled; }},

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "server/cluster/move/chunk_spool.h"
+#include "engine/replication/chunk_spool.h"
 #include "server/cluster/move/incoming_commands.h"
 #include "server/cluster/move/move_stream.h"
 #include "server/cluster/shard/move_store.h"

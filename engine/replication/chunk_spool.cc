@@ -1,4 +1,4 @@
-#include "server/cluster/move/chunk_spool.h"
+#include "engine/replication/chunk_spool.h"
 
 #include <array>
 #include <bit>

@@ -155,7 +155,9 @@ Result<uint64_t> BackupFolder::CopyPart(const std::string& group, const Checkpoi
     earlier = HF_TRY(snapshot::ReadCheckpoint(files_, earlier_checkpoint));
   for (const snapshot::CheckpointFileEntry& entry : metadata.files) {
     const std::string to = aof::JoinPath(checkpoint, entry.name);
-    if (std::ranges::find(earlier.files, entry) != earlier.files.end()) {
+    const auto known = std::ranges::lower_bound(earlier.files, entry.name, {},
+                                                &snapshot::CheckpointFileEntry::name);
+    if (known != earlier.files.end() && *known == entry) {
       std::error_code failed;
       std::filesystem::create_hard_link(aof::JoinPath(earlier_checkpoint, entry.name), to, failed);
       if (!failed) continue;

@@ -27,6 +27,7 @@
 #include "engine/store.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
+#include "server/cluster/files/pinned_checkpoint.h"
 #include "server/cluster/log/log_salvage.h"
 #include "server/cluster/log/vote_file.h"
 #include "snapshot/checkpoint/checkpoint.h"
@@ -261,6 +262,7 @@ Status CreateRaftDirectory(const StoreParts& parts, const Vote& vote) {
   FileSystem& files = *parts.file_system;
   const std::string directory = RaftDirectory(*parts.config);
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, IncomingDirectory(*parts.config)));
+  HF_TRY_STATUS(PinnedCheckpoint::RemoveLeftovers(files, *parts.config));
   HF_TRY_STATUS(aof::RemoveCheckpointDirectory(files, directory));
   HF_TRY_STATUS(files.CreateDirectory(directory));
   HF_TRY_STATUS(files.SyncDirectory(ManifestDirectory(*parts.config)));

@@ -9,6 +9,7 @@
 #include "aof/format/manifest.h"
 #include "holdfast/check.h"
 #include "server/cluster/files/node_files.h"
+#include "server/cluster/files/pinned_checkpoint.h"
 #include "snapshot/checkpoint/dictionary_copies.h"
 #include "snapshot/checkpoint/hot_list.h"
 #include "snapshot/checkpoint/json_index_file.h"
@@ -28,24 +29,25 @@ class SnapshotSender::OpenCheckpoint {
     const aof::Manifest manifest = HF_TRY(aof::ReadManifest(files, ManifestPath(*parts.config)));
     auto newest = HF_TRY(ReadNewestCheckpoint(files, *parts.config, manifest));
     if (!newest || IndexOfCut(newest->metadata.cut_frame) != index) return nullptr;
-    auto checkpoint = std::make_shared<OpenCheckpoint>(*std::move(newest));
+    auto checkpoint = std::make_shared<OpenCheckpoint>(parts, *std::move(newest));
     const ListedCheckpoint& listed = checkpoint->listed_;
     // The peer gets a sound copy of the dictionaries under both names. If there is none, the files
     // are sent as they are, like any other damaged file.
     const auto copies = snapshot::CheckDictionaryCopies(files, listed.path, listed.metadata);
     for (const snapshot::CheckpointFileEntry& entry : listed.metadata.files) {
       const bool is_copy = copies && snapshot::IsDictionaryFile(entry.name);
-      auto file =
-          files.Open(aof::JoinPath(listed.path, is_copy ? copies->sound_name : entry.name), {});
-      if (!file && (needs_hot_list || entry.name != snapshot::kHotListFile))
-        return std::unexpected(std::move(file).error());
-      checkpoint->files_[entry.name] = {.file = file ? *std::move(file) : nullptr,
-                                        .bytes = entry.bytes};
+      Status pinned = checkpoint->pin_.Add(
+          entry.name, aof::JoinPath(listed.path, is_copy ? copies->sound_name : entry.name));
+      if (!pinned && (needs_hot_list || entry.name != snapshot::kHotListFile))
+        return std::unexpected(std::move(pinned).error());
+      checkpoint->file_bytes_[entry.name] = entry.bytes;
     }
     return checkpoint;
   }
 
-  explicit OpenCheckpoint(ListedCheckpoint listed) : listed_(std::move(listed)) {}
+  OpenCheckpoint(const StoreParts& parts, ListedCheckpoint listed)
+      : listed_(std::move(listed)),
+        pin_(*parts.file_system, *parts.config, index(), listed_.metadata.files.size()) {}
 
   uint64_t index() const { return IndexOfCut(listed_.metadata.cut_frame); }
   CheckpointGeneration Generation() const {
@@ -61,10 +63,10 @@ class SnapshotSender::OpenCheckpoint {
   // Fills in the rest of a chunk that has its file and offset.
   Status Read(Chunk& chunk) {
     const bool is_metadata = chunk.file == aof::kCheckpointFile;
-    const auto found = files_.find(chunk.file);
-    if (!is_metadata && found == files_.end())
+    const auto found = file_bytes_.find(chunk.file);
+    if (!is_metadata && found == file_bytes_.end())
       return MakeError(ErrorCode::kInvalidArgument, "it asked for a file that is not listed");
-    chunk.file_bytes = is_metadata ? listed_.metadata_bytes.size() : found->second.bytes;
+    chunk.file_bytes = is_metadata ? listed_.metadata_bytes.size() : found->second;
     if (chunk.offset > chunk.file_bytes)
       return MakeError(ErrorCode::kInvalidArgument, "it asked for bytes after the end of a file");
     const uint64_t bytes = std::min(kSnapshotChunkBytes, chunk.file_bytes - chunk.offset);
@@ -74,30 +76,35 @@ class SnapshotSender::OpenCheckpoint {
       return {};
     }
     chunk.bytes.resize(bytes);
-    File* file = found->second.file.get();
-    const size_t count = file == nullptr ? 0 : HF_TRY(file->ReadAt(chunk.offset, chunk.bytes));
+    const Result<size_t> count = pin_.ReadAt(chunk.file, chunk.offset, chunk.bytes);
     // The hot list is only a hint, which a store ignores if it is damaged. So zeros stand in for
     // its missing bytes.
-    if (count == bytes || chunk.file == snapshot::kHotListFile) return {};
+    if (chunk.file == snapshot::kHotListFile) return {};
+    if (!count) return std::unexpected(count.error());
+    if (*count == bytes) return {};
     return MakeError(ErrorCode::kCorruption, fmt::format("checkpoint {}: its file {} is too short",
                                                          listed_.path, chunk.file));
   }
 
   // A receiver asks for the files in the order of their names.
   bool IsLast(const Chunk& chunk) const {
-    return !files_.empty() && chunk.file == files_.rbegin()->first &&
+    return !file_bytes_.empty() && chunk.file == file_bytes_.rbegin()->first &&
            chunk.offset + chunk.bytes.size() == chunk.file_bytes;
   }
 
  private:
-  struct ListedFile {
-    std::unique_ptr<File> file;  // It is null for a hot list that cannot be opened.
-    uint64_t bytes = 0;
-  };
-
   const ListedCheckpoint listed_;
-  std::map<std::string, ListedFile> files_;
+  PinnedCheckpoint pin_;
+  std::map<std::string, uint64_t> file_bytes_;
 };
+
+SnapshotSender::SnapshotSender(const StoreParts& parts)
+    : parts_(parts), report_(parts.logger, *parts.clock) {
+  const Status removed = PinnedCheckpoint::RemoveLeftovers(*parts.file_system, *parts.config);
+  if (removed) return;
+  report_.Write(LogLevel::kWarning,
+                "The files of an earlier transfer cannot be removed: " + removed.error().message);
+}
 
 Chunk SnapshotSender::Answer(NodeId from, const ChunkRequest& request) {
   Chunk gone{

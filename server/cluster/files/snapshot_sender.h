@@ -1,8 +1,8 @@
 // Answers the requests of peers for the files of this node's newest checkpoint.
 //
-// All files are opened at a peer's first request, so the peer can finish even if newer snapshots
-// remove them. One thread uses this class, and its calls block on the disk. An error is reported to
-// the logger, and the peer is told that the checkpoint is gone.
+// The checkpoint is pinned at a peer's first request, so the peer can finish even if newer
+// snapshots remove it. One thread uses this class, and its calls block on the disk. An error is
+// reported to the logger, and the peer is told that the checkpoint is gone.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,8 @@ class SnapshotSender {
  public:
   static constexpr int64_t kIdleMs = 60'000;
 
-  explicit SnapshotSender(const StoreParts& parts)
-      : parts_(parts), report_(parts.logger, *parts.clock) {}
+  // The caller holds the node's lock.
+  explicit SnapshotSender(const StoreParts& parts);
 
   Chunk Answer(NodeId from, const ChunkRequest& request);
   // Closes the checkpoints that no peer has asked for within kIdleMs.

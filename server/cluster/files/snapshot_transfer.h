@@ -1,8 +1,8 @@
 // Copies the newest checkpoint of one node to another, a chunk at a time.
 //
 // The receiver asks for each chunk, so a transfer is never faster than its disk, and it continues
-// where it was interrupted. The sender keeps the checkpoint's files open for as long as a peer asks
-// for them, so newer snapshots do not disturb it. Both sides use the disk on a thread of this
+// where it was interrupted. The sender pins the checkpoint for as long as a peer asks for its
+// files, so newer snapshots do not disturb it. Both sides use the disk on a thread of this
 // class. Any thread may call the methods, and none of them blocks.
 #pragma once
 

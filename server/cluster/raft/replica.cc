@@ -278,6 +278,8 @@ Status Replica::Answer(NodeId from, const SnapshotOffer& offer) {
 void Replica::Answer(NodeId from, const FollowerReport& report) {
   if (!leadership_) return;
   leadership_->roster().Receive(from, report);
+  if (const std::optional<uint64_t> sent = options_.host->OldestSentIndex())
+    leadership_->roster().NoteSentSnapshot(from, *sent);
   const FollowerCondition condition = leadership_->roster().Of(from).condition;
   if (!condition.wants_snapshot || options_.host->health().wants_snapshot) return;
   consensus_->OfferSnapshot(from);
@@ -425,13 +427,16 @@ Status Replica::TrimLog() {
 }
 
 // The log before a snapshot stays for members that are behind, up to a limit. It stays beyond that
-// limit for one that is fetching an older snapshot, which would otherwise never catch up, and while
-// this node is fetching one. But it never takes more space than it leaves free.
+// limit from the time a member begins to fetch an older snapshot until it has caught up, which it
+// would otherwise never do, and while this node is fetching one. But it never takes more space than
+// it leaves free.
 uint64_t Replica::FirstKeptIndex(uint64_t snapshot_index, uint64_t needed) const {
   const auto most_bytes = static_cast<uint64_t>(options_.config->Integer("cluster-log-retention"));
   const uint64_t retained = std::max(needed, FirstRetained(*log_, snapshot_index, most_bytes));
-  const uint64_t wanted = std::min({retained, options_.host->OldestSentIndex().value_or(retained),
-                                    offered_index_.value_or(retained)});
+  const uint64_t wanted =
+      std::min({retained, options_.host->OldestSentIndex().value_or(retained),
+                leadership_ ? leadership_->roster().LeastIndexAfterTransfers() : retained,
+                offered_index_.value_or(retained)});
   const uint64_t old_bytes = log_->BytesBetween(0, snapshot_index);
   const uint64_t half = options_.host->health().free_bytes / 2 + old_bytes / 2;
   const uint64_t room = half - std::min(half, kSpaceReserveBytes);

@@ -10,6 +10,8 @@ namespace {
 
 constexpr int64_t kAllowedLagMs = 1000;
 constexpr int64_t kSampleMs = 20;
+// A member may take this long to install a large snapshot and open its store, or to restart.
+constexpr int64_t kLongestCatchUpPauseMs = 600'000;
 
 }  // namespace
 
@@ -22,6 +24,16 @@ void Roster::Receive(NodeId from, const FollowerReport& report) {
   follower.condition = TakeCondition(follower.report);
   // A report has no room for the condition while a snapshot is being received.
   if (report.snapshot_total_bytes != 0) follower.condition.impairment = before;
+  if (report.snapshot_total_bytes == 0 && HasCaughtUp(from)) follower.snapshot_index.reset();
+}
+
+void Roster::NoteSentSnapshot(NodeId to, uint64_t oldest_index) {
+  Follower& follower = followers_[to];
+  if (follower.report.snapshot_total_bytes == 0) return;
+  follower.fetched_ms = consensus_.now_ms();
+  // The index may be that of another member's newer snapshot, so one that is still of use stays.
+  if (!follower.snapshot_index || *follower.snapshot_index < consensus_.log().base_index())
+    follower.snapshot_index = oldest_index;
 }
 
 void Roster::Sample() {
@@ -82,6 +94,21 @@ uint64_t Roster::LeastIndexOfLiveMembers() const {
         consensus_.core().MatchIndex(member.id) >= consensus_.log().base_index() &&
         Of(member.id).condition.impairment != Impairment::kStalled)
       least = std::min(least, consensus_.core().MatchIndex(member.id));
+  }
+  return least;
+}
+
+uint64_t Roster::LeastIndexAfterTransfers() const {
+  uint64_t least = consensus_.log().last_index();
+  for (const Member& member : consensus_.members().members.list) {
+    const Follower follower = Of(member.id);
+    const int64_t active_ms = std::max(follower.fetched_ms, follower.progressed_ms);
+    if (!follower.snapshot_index || active_ms < consensus_.now_ms() - kLongestCatchUpPauseMs)
+      continue;
+    const uint64_t needed =
+        std::max(*follower.snapshot_index, consensus_.core().MatchIndex(member.id));
+    // A member whose entries have been deleted needs another snapshot anyway.
+    if (needed >= consensus_.log().base_index()) least = std::min(least, needed);
   }
   return least;
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 
 #include "server/cluster/raft/consensus.h"
 #include "server/cluster/raft/health.h"
@@ -19,12 +20,17 @@ class Roster {
     int64_t progressed_ms = INT64_MIN;  // Its applied index has last grown at this time.
     FollowerReport report;
     FollowerCondition condition;
+    // It has fetched the snapshot at this index, or is fetching it, and has not caught up yet.
+    std::optional<uint64_t> snapshot_index;
+    int64_t fetched_ms = INT64_MIN;  // It has last reported that transfer at this time.
   };
 
   explicit Roster(const Consensus& consensus) : consensus_(consensus) {}
 
   void NoteHeard(NodeId id) { followers_[id].heard_ms = consensus_.now_ms(); }
   void Receive(NodeId from, const FollowerReport& report);
+  // Call it after Receive. The node is sending no snapshot that is older than `oldest_index`.
+  void NoteSentSnapshot(NodeId to, uint64_t oldest_index);
   // It is called in each turn, to remember how the commit index has grown.
   void Sample();
 
@@ -40,6 +46,8 @@ class Roster {
   uint64_t LeastStoredIndex() const;
   // The same for the members that have answered recently, are not stalled, and need no snapshot.
   uint64_t LeastIndexOfLiveMembers() const;
+  // The members that are catching up from a snapshot need the log after this entry.
+  uint64_t LeastIndexAfterTransfers() const;
 
  private:
   struct CommitSample {

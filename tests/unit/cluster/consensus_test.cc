@@ -255,6 +255,42 @@ TEST_F(ConsensusTest, ASilentMemberKeepsItsEntriesForAWhile) {
   EXPECT_EQ(roster.LeastIndexOfLiveMembers(), log_->last_index()) << "deletions would be refused";
 }
 
+TEST_F(ConsensusTest, TheLogIsKeptFromATransferUntilTheMemberHasCaughtUp) {
+  constexpr int64_t kMinuteMs = 60'000;
+  Open();
+  WinElection();
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(node_->Submit(Kilobyte()));
+  Pass(1);
+  const uint64_t last = log_->last_index();
+  ASSERT_TRUE(node_->Receive(kOther, AppendResult{.term = kTerm + 1, .last_index = last}));
+  Roster roster(*node_);
+  const auto report_after = [&](int64_t minutes, const FollowerReport& report) {
+    clock_.AdvanceMs(minutes * kMinuteMs);
+    node_->ReadClock();
+    roster.Sample();
+    roster.NoteHeard(kPeer);
+    roster.Receive(kPeer, report);
+  };
+  report_after(0, {});
+  roster.NoteSentSnapshot(kPeer, kBase);
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), last) << "another member is fetching it";
+  report_after(0, {.snapshot_total_bytes = 1});
+  roster.NoteSentSnapshot(kPeer, kBase);
+  report_after(60, {.snapshot_total_bytes = 1});
+  roster.NoteSentSnapshot(kPeer, kBase + 3);
+  report_after(9, {});
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), kBase) << "it is opening its store";
+  ASSERT_TRUE(node_->Receive(kPeer, AppendResult{.term = kTerm + 1, .last_index = kBase + 1}));
+  report_after(9, {.applied_index = kBase + 1});
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), kBase + 1);
+  report_after(11, {.applied_index = kBase + 1});
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), last) << "it makes no progress";
+  report_after(0, {.applied_index = kBase + 2});
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), kBase + 1);
+  report_after(0, {.applied_index = last});
+  EXPECT_EQ(roster.LeastIndexAfterTransfers(), last) << "it has caught up";
+}
+
 TEST_F(ConsensusTest, AFullLeaderDelaysItsHandOverForAMemberThatIsBehind) {
   Open();
   WinElection();

@@ -1,0 +1,65 @@
+"""A node joins a leader that has many tables, and whose clients go on writing."""
+
+import contextlib
+import glob
+import os
+
+from harness.checks import expect
+from harness.nodes import STEADY, wait_for
+from harness.workload import MEGABYTE, fill
+
+# A small `max-disk` makes small tables.
+FLAGS = STEADY + ["--max-disk", "24mb", "--cluster-log-retention", 0]
+
+
+def pinned_files(node):
+    return glob.glob(os.path.join(node.folder, "appendonlydir", "raft", "outgoing-*", "*"))
+
+
+def open_checkpoint_files(node):
+    paths = []
+    for entry in os.scandir("/proc/%d/fd" % node.pid):
+        with contextlib.suppress(OSError):
+            paths.append(os.readlink(entry.path))
+    return [path for path in paths if ".checkpoint/" in path or "/outgoing-" in path]
+
+
+def begin_stalled_join(stage):
+    cluster = stage.own_cluster(size=1, cuttable=True, flags=FLAGS)
+    leader = cluster.leader()
+    fill(leader, 12, 2 << 10)
+    leader.save()
+    leader.retry("COMPACT")
+    leader.save()
+    node = cluster.new_node()
+    cluster.links.limit_downloads(node, 2 * MEGABYTE)
+    cluster.join(node, wait=False)
+    wait_for("the transfer stalls", lambda: cluster.links.download_is_stalled(node))
+    expect("the checkpoint has many files", len(pinned_files(leader)) > 30)
+    return cluster, leader, node
+
+
+def case_one_transfer_outlasts_many_snapshots(stage):
+    cluster, leader, node = begin_stalled_join(stage)
+    wait_for("the leader keeps no file of it open", lambda: not open_checkpoint_files(leader))
+    for _ in range(2):
+        fill(leader, 12, 2 << 10)
+        leader.retry("COMPACT")
+        leader.save()
+    cluster.settle()
+    cluster.expect_equal_digests()
+    expect("the log has followed the first snapshot",
+           node.info()["raft_snapshots_installed"] == 1
+           and leader.log().count("Sending the snapshot") == 1)
+
+
+def case_either_side_is_killed_halfway(stage):
+    cluster, leader, node = begin_stalled_join(stage)
+    node.kill()
+    leader.kill()
+    leader.start()
+    expect("the start removes the pinned files", not pinned_files(leader))
+    cluster.settle()
+    cluster.expect_equal_digests()
+    leader.stop()
+    expect("a stop removes them too", not pinned_files(leader))

@@ -63,6 +63,7 @@ struct LinkFigures {
   bool incomplete = false;  // The store holds only a part of a full synchronization.
   std::string error = {};   // It says why the link is down or held up.
   uint64_t input_bytes = 0;
+  uint64_t spool_bytes = 0;  // This much disk space holds the stream that is not applied yet.
 };
 
 struct ReplicaFigures {
@@ -104,6 +105,7 @@ struct ReplicationFigures {
   uint64_t partial_syncs = 0;
   uint64_t refused_partial_syncs = 0;
   uint64_t output_bytes = 0;
+  uint64_t spool_bytes = 0;  // This much disk space holds the stream that waits for replicas.
   uint64_t cached_links = 0;
 };
 

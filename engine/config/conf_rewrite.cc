@@ -137,7 +137,8 @@ void PutOutputBufferLimits(const Value& value, size_t row, ConfLines& lines) {
     const auto client = static_cast<ClientClass>(i);
     const auto limit = ParseOutputBufferLimit(value.text, client);
     const auto usual = ParseOutputBufferLimit(kRows[row].default_text, client);
-    const bool changed = limit.hard_bytes != usual.hard_bytes ||
+    const bool is_set = client == ClientClass::kReplica && value.scalar != 0;
+    const bool changed = is_set || limit.hard_bytes != usual.hard_bytes ||
                          limit.soft_bytes != usual.soft_bytes ||
                          limit.soft_seconds != usual.soft_seconds;
     lines.Put(

@@ -139,7 +139,7 @@ Value Config::ValueAt(size_t index) const {
     return Value{scalars_[index].load(std::memory_order_relaxed), {}};
   }
   const std::lock_guard lock(text_mutex_);
-  return Value{0, texts_[index]};
+  return Value{scalars_[index].load(std::memory_order_relaxed), texts_[index]};
 }
 
 void Config::Store(size_t index, const Value& value) {

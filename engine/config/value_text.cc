@@ -8,6 +8,7 @@
 
 #include "engine/config/config_table.h"
 #include "engine/config/list_rules.h"
+#include "engine/config/output_limits.h"
 #include "engine/support/parse_text.h"
 #include "holdfast/bytes.h"
 #include "holdfast/check.h"
@@ -260,7 +261,9 @@ Parsed ParseValue(const ConfigRow& row, std::span<const std::string> words, cons
     case ConfigKind::kTextList: {
       auto text = ParseList(row, words, old.text, append);
       if (!text) return Refuse(std::move(text).error());
-      return Value{0, *std::move(text)};
+      const bool limits_replicas = row.rule == ConfigRule::kOutputBufferLimits &&
+                                   (old.scalar != 0 || NamesReplicaClass(words));
+      return Value{limits_replicas ? 1 : 0, *std::move(text)};
     }
     default:
       if (words.size() != 1) return Refuse("wrong number of arguments");

@@ -5,7 +5,7 @@
 
 #include "aof/format/crc32c.h"
 
-namespace holdfast::cluster {
+namespace holdfast {
 namespace {
 
 struct SpooledChunkHeader {
@@ -15,7 +15,7 @@ struct SpooledChunkHeader {
 using SpooledChunkHeaderBytes = std::array<char, sizeof(SpooledChunkHeader)>;
 
 std::unexpected<Error> DamagedChunkSpool() {
-  return MakeError(ErrorCode::kCorruption, "the target's temporary file for the move is damaged");
+  return MakeError(ErrorCode::kCorruption, "a temporary file with waiting changes is damaged");
 }
 
 }  // namespace
@@ -25,10 +25,7 @@ Status ChunkSpool::Push(std::string_view chunk) {
       SpooledChunkHeader{chunk.size(), aof::Crc32c(0, chunk)});
   spool_.Push({header.data(), header.size()});
   spool_.Push(chunk);
-  if (!spool_.full()) return {};
-  return MakeError(ErrorCode::kNoSpace,
-                   "the target cannot store the changes that arrive during the copy: free disk "
-                   "space there, or raise 'repl-spool-limit'");
+  return CheckSpace();
 }
 
 Status ChunkSpool::Fill(std::span<char> room) {
@@ -52,4 +49,4 @@ Result<std::optional<std::string>> ChunkSpool::Pop() {
   return chunk;
 }
 
-}  // namespace holdfast::cluster
+}  // namespace holdfast

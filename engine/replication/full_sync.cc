@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -111,7 +112,19 @@ void FullSync::KeepAlive() {
     next_ping_ms_ = now_ms + kIntervalMs;
     parts_.connection.Send({"REPLCONF", "ACK", "0"});
   }
-  parts_.connection.Drain();
+  if (HasSpaceForStream()) parts_.connection.Drain();
+}
+
+// The spool is freed only after the load, so it must not take the space that the load needs. The
+// stream then waits on the primary instead.
+bool FullSync::HasSpaceForStream() const {
+  if (!keeps_file_ || parts_.connection.spooled_bytes() < Spool::kMemoryBytes) return true;
+  Core& core = parts_.core;
+  const LinkFigures link = parts_.control.Figures();
+  const uint64_t loaded_bytes = link.state == LinkState::kLoading ? link.rdb_done_bytes : 0;
+  const uint64_t free_bytes =
+      core.file_system().FreeBytes(core.config().Text("dir")).value_or(UINT64_MAX);
+  return free_bytes > link.rdb_bytes - std::min(link.rdb_bytes, loaded_bytes);
 }
 
 Status FullSync::Verify(SpoolFile& file, uint64_t bytes) {

@@ -54,6 +54,7 @@ class FullSync {
   Result<uint64_t> Receive(SpoolFile& file);
   Status Verify(SpoolFile& file, uint64_t bytes);
   void KeepAlive();
+  bool HasSpaceForStream() const;
 
   const LinkParts parts_;
   StorePersistence& persistence_;

@@ -131,7 +131,11 @@ size_t PrimaryConnection::Receive(std::span<char> room, std::chrono::millisecond
 }
 
 Result<size_t> PrimaryConnection::Read(std::span<char> room, std::chrono::milliseconds wait) {
-  if (spool_.size() > 0) return spool_.Pop(room);
+  if (spool_.size() > 0) {
+    Result<size_t> taken = spool_.Pop(room);
+    ShowSpoolSize();
+    return taken;
+  }
   const size_t read = Receive(room, wait);
   if (failure_) return std::unexpected(*failure_);
   return read;
@@ -145,7 +149,14 @@ void PrimaryConnection::Drain() {
     const size_t read = Receive(drained_, {});
     if (read == 0) return;
     spool_.Push(std::string_view(drained_).substr(0, read));
+    ShowSpoolSize();
   }
+}
+
+void PrimaryConnection::ShowSpoolSize() {
+  const uint64_t bytes = spool_.disk_bytes();
+  if (std::exchange(shown_spool_bytes_, bytes) == bytes) return;
+  control_.UpdateFigures([bytes](auto& figures) { figures.spool_bytes = bytes; });
 }
 
 }  // namespace holdfast

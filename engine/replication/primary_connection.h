@@ -54,6 +54,7 @@ class PrimaryConnection final : private commands::ClientConnection {
   Result<SyncOffer> RequestStream(const PrimaryPosition& position, bool promotes);
   size_t Receive(std::span<char> room, std::chrono::milliseconds wait);
   void Fail(Error error);
+  void ShowSpoolSize();
 
   std::string PeerAddress() const override { return primary_.Text(); }
   std::string LocalAddress() const override { return {}; }
@@ -74,6 +75,7 @@ class PrimaryConnection final : private commands::ClientConnection {
   int fd_ = -1;
   std::optional<Error> failure_;
   Spool spool_;
+  uint64_t shown_spool_bytes_ = 0;
   std::string drained_;
   commands::Session session_;
   bool listed_ = false;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -55,6 +57,8 @@ ReplicaSender::ReplicaSender(Core& core, StorePersistence& persistence, SenderTo
       plan_(std::move(plan)),
       acknowledged_ms_(core.clock().MonotonicMs()),
       output_(core, plan_.session_id, plan_.socket),
+      stream_(core, persistence.disk_guard().limit(), plan_.session_id, !plan_.resumed_id.empty(),
+              fmt::format("{}:{}", plan_.offer.address, plan_.offer.port)),
       attached_(!plan_.resumed_id.empty()) {
   if (attached_) state_ = State::kOnline;
 }
@@ -103,7 +107,7 @@ void ReplicaSender::Run() {
     piece_.Reset();
   }
   output_.Close();
-  core_.feed().Detach(plan_.session_id);
+  stream_.Detach();
   const bool at_once = !served && served.error().code == ErrorCode::kUnavailable;
   core_.clients().Visit(plan_.session_id, [at_once](commands::Session& session) {
     session.connection->Close(!at_once);
@@ -140,28 +144,19 @@ Status ReplicaSender::SendSnapshot() {
   PrimaryPosition start;
   bool incomplete = false;
   Status healthy;
-  int64_t next_line_ms = core_.clock().MonotonicMs() + kMsInSecond;
   const auto at_cut = [&]() -> std::vector<std::pair<std::string, std::string>> {
     incomplete = core_.write_verdict().IsIncomplete();
     if (plan_.offer.only_rdb) return {};
-    start = core_.feed().Attach(plan_.session_id, plan_.features, core_.position().Get().position);
+    start = stream_.Attach(plan_.features);
     return {{"repl-stream-db", std::to_string(start.database)},
             {"repl-id", start.id},
             {"repl-offset", std::to_string(start.offset)}};
   };
-  const auto keep_going = [&] {
-    healthy = Check();
-    if (const int64_t now_ms = core_.clock().MonotonicMs(); healthy && now_ms >= next_line_ms) {
-      next_line_ms = now_ms + kMsInSecond;
-      healthy = Send("\n");
-    }
-    return healthy.has_value();
-  };
-  const Result<RdbImage> image =
-      persistence_.WriteRdbImage({.valkey_format = plan_.valkey_format,
-                                  .functions_only = plan_.offer.only_functions,
-                                  .at_cut = at_cut,
-                                  .keep_going = keep_going});
+  const Result<RdbImage> image = WriteImage({.valkey_format = plan_.valkey_format,
+                                             .functions_only = plan_.offer.only_functions,
+                                             .at_cut = at_cut,
+                                             .keep_going = nullptr},
+                                            healthy);
   HF_TRY_STATUS(healthy);
   attached_ = image && !plan_.offer.only_rdb;
   std::string refusal;
@@ -188,6 +183,32 @@ Status ReplicaSender::SendSnapshot() {
   return SendFile(*image);
 }
 
+// `connection` gets the error for which the replica has to be disconnected, if there is one.
+Result<RdbImage> ReplicaSender::WriteImage(RdbImageRequest request, Status& connection) {
+  constexpr std::chrono::milliseconds kSpillInterval{20};
+  std::atomic<bool> is_wanted{true};
+  request.keep_going = [&is_wanted] { return is_wanted.load(); };
+  std::promise<Result<RdbImage>> written;
+  std::future<Result<RdbImage>> image = written.get_future();
+  std::thread writer;
+  HF_TRY_STATUS(StartThread(writer, [&] {
+    NameThisThread("replica-rdb");
+    written.set_value(persistence_.WriteRdbImage(request));
+  }));
+  int64_t next_line_ms = core_.clock().MonotonicMs() + kMsInSecond;
+  while (connection && image.wait_for(kSpillInterval) != std::future_status::ready) {
+    connection = CheckAndSpill();
+    if (const int64_t now_ms = core_.clock().MonotonicMs(); connection && now_ms >= next_line_ms) {
+      next_line_ms = now_ms + kMsInSecond;
+      connection = Send("\n");
+    }
+  }
+  is_wanted = false;
+  if (!connection) stream_.Detach();  // The writer may take a while to notice.
+  writer.join();
+  return image.get();
+}
+
 Status ReplicaSender::SendFile(const RdbImage& image) {
   HF_TRY_STATUS(Send(fmt::format("${}\r\n", image.bytes)));
   for (uint64_t done = 0; done < image.bytes;) {
@@ -196,7 +217,7 @@ Status ReplicaSender::SendFile(const RdbImage& image) {
     block->size = HF_TRY(image.file->ReadAt(done, {block->data(), size}));
     if (block->size != size) return Disconnect("the RDB file is cut short");
     done += size;
-    HF_TRY_STATUS(Check());
+    HF_TRY_STATUS(CheckAndSpill());
     HF_TRY_STATUS(Send(block));
   }
   return {};
@@ -204,19 +225,26 @@ Status ReplicaSender::SendFile(const RdbImage& image) {
 
 Status ReplicaSender::SendStream() {
   HF_CHECK(attached_);
+  std::optional<int64_t> stalled_since_ms;
   while (true) {
     HF_TRY_STATUS(Check());
     Obstacle obstacle = Obstacle::kNone;
     uint64_t log_position = 0;
     {
       const MutexLock lock(mutex_);
+      stream_.NoteApplied(offset_);
+      idle_ = false;  // After an error, no other thread may send.
+      HF_TRY_STATUS(stream_.Spill(IsFurthestBehind()));
       obstacle = HF_TRY(SendPiece());
       log_position = piece_log_position_;
       idle_ = obstacle == Obstacle::kNone;
     }
+    if (obstacle != Obstacle::kNoRoom) stalled_since_ms.reset();
     if (obstacle == Obstacle::kNone) {
       core_.feed().Await(plan_.session_id, commands::IoTimeout::kCheckInterval);
     } else if (obstacle == Obstacle::kNoRoom) {
+      if (!stalled_since_ms) stalled_since_ms = core_.clock().MonotonicMs();
+      HF_TRY_STATUS(CheckStall(*stalled_since_ms));
       output_.AwaitRoom();
     } else if (obstacle == Obstacle::kLog && !core_.log().WaitFor(log_position)) {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -238,7 +266,7 @@ bool ReplicaSender::TrySend() {
 Result<ReplicaSender::Obstacle> ReplicaSender::SendPiece() {
   bool more_follows = true;
   if (!piece_) {
-    ChangeFeed::Piece piece = HF_TRY(core_.feed().Read(plan_.session_id, kSentBlockBytes));
+    ChangeFeed::Piece piece = HF_TRY(stream_.Read());
     if (!piece.bytes) return Obstacle::kNone;
     piece_ = std::move(piece.bytes);
     piece_sent_bytes_ = 0;
@@ -263,21 +291,27 @@ Status ReplicaSender::Check() {
   if (online() && has_acknowledged_ &&
       silent_ms > core_.config().Integer("repl-timeout") * kMsInSecond)
     return Disconnect("it has acknowledged nothing within 'repl-timeout'");
-  if (!attached_) return {};
-  return CheckSoftLimit(HF_TRY(core_.feed().Read(plan_.session_id, 0)).unread_bytes);
+  if (attached_) HF_TRY_STATUS(stream_.CheckFeed());
+  return stream_.CheckOutputLimit();
 }
 
-Status ReplicaSender::CheckSoftLimit(uint64_t unread_bytes) {
-  const config::OutputBufferLimit limit = core_.config().OutputLimit(config::ClientClass::kReplica);
-  if (limit.soft_bytes == 0 || unread_bytes <= limit.soft_bytes) {
-    over_soft_limit_since_ms_ = -1;
-    return {};
-  }
-  const int64_t now_ms = core_.clock().MonotonicMs();
-  if (over_soft_limit_since_ms_ < 0) over_soft_limit_since_ms_ = now_ms;
-  if (std::cmp_less_equal((now_ms - over_soft_limit_since_ms_) / kMsInSecond, limit.soft_seconds))
-    return {};
-  return Disconnect("it has exceeded the soft limit of 'client-output-buffer-limit replica'");
+// The stream has not begun yet, so no other thread uses it.
+Status ReplicaSender::CheckAndSpill() {
+  HF_TRY_STATUS(Check());
+  return stream_.Spill(IsFurthestBehind());
+}
+
+// A replica that is loading reads nothing, but sends empty lines. One that does neither would
+// otherwise hold disk space until the volume is full.
+Status ReplicaSender::CheckStall(int64_t since_ms) const {
+  if (stream_.disk_bytes() == 0) return {};
+  core_.clients().Visit(plan_.session_id, [&since_ms](const commands::Session& session) {
+    since_ms =
+        std::max(since_ms, session.shared.last_interaction_ms.load(std::memory_order_relaxed));
+  });
+  const int64_t silent_ms = core_.clock().MonotonicMs() - since_ms;
+  if (silent_ms <= core_.config().Integer("repl-timeout") * kMsInSecond) return {};
+  return Disconnect("it has neither read nor sent anything within 'repl-timeout'");
 }
 
 // It waits until the whole block has been taken. The stream has not begun yet.
@@ -287,7 +321,7 @@ Status ReplicaSender::Send(const BlockRef& block) {
     const size_t taken = HF_TRY(Write(block, sent));
     sent += taken;
     if (sent == block->size) return {};
-    HF_TRY_STATUS(Check());
+    HF_TRY_STATUS(CheckAndSpill());
     const int64_t now_ms = core_.clock().MonotonicMs();
     if (taken > 0) progress_ms = now_ms;
     if (now_ms - progress_ms > core_.config().Integer("repl-timeout") * kMsInSecond)

@@ -3,6 +3,7 @@
 //
 // The replica stays a client of its I/O thread, which reads the acknowledgements. A thread that has
 // made changes sends them itself if that needs no waiting. The sender's own thread does the rest.
+// A further thread writes the RDB file, so that a slow disk cannot make the replica time out.
 // ReplicaSet owns it, and any thread may call it.
 #pragma once
 
@@ -14,6 +15,7 @@
 
 #include "engine/commands/replication.h"
 #include "engine/replication/replica_output.h"
+#include "engine/replication/waiting_stream.h"
 #include "engine/support/mutex.h"
 #include "holdfast/memory.h"
 #include "holdfast/result.h"
@@ -24,6 +26,7 @@ class Core;
 class StorePersistence;
 class StreamHistory;
 struct RdbImage;
+struct RdbImageRequest;
 
 // What all senders of a store share.
 struct SenderTotals {
@@ -33,6 +36,8 @@ struct SenderTotals {
   // A replica was refused at this time, because it lacked this StreamFeature.
   std::atomic<int64_t> refused_at_ms{-1};
   std::atomic<uint8_t> refused_feature{0};
+  // This session's stream takes the most disk space, so it is the first to be given up.
+  std::atomic<uint64_t> furthest_behind{0};
 };
 
 struct SenderPlan {
@@ -65,6 +70,7 @@ class ReplicaSender {
   bool online() const { return state_ == State::kOnline; }
   bool Has(uint64_t offset, bool synced) const;
   commands::ReplicaFigures Figures() const;
+  uint64_t spool_bytes() const { return stream_.disk_bytes(); }
   const SenderPlan& plan() const { return plan_; }
 
  private:
@@ -74,11 +80,14 @@ class ReplicaSender {
   void Run();
   Status Serve();
   Status SendSnapshot();
+  Result<RdbImage> WriteImage(RdbImageRequest request, Status& connection);
   Status SendFile(const RdbImage& image);
   Status SendStream() HF_EXCLUDES(mutex_);
   Result<Obstacle> SendPiece() HF_REQUIRES(mutex_);
   Status Check();
-  Status CheckSoftLimit(uint64_t unread_bytes);
+  Status CheckAndSpill();
+  Status CheckStall(int64_t since_ms) const;
+  bool IsFurthestBehind() const { return totals_.furthest_behind == plan_.session_id; }
   Status Send(std::string_view text) { return Send(BlockRef::CopyOf(text)); }
   Status Send(const BlockRef& block);
   Result<size_t> Write(const BlockRef& block, size_t start);
@@ -92,16 +101,15 @@ class ReplicaSender {
   std::atomic<uint64_t> offset_{0};
   std::atomic<int64_t> synced_offset_{-1};
   std::atomic<int64_t> acknowledged_ms_{0};
-  // Other threads use the output only under the mutex, and while the thread is idle.
+  // Other threads use these two only under the mutex, and while the thread is idle.
   ReplicaOutput output_;
+  WaitingStream stream_;
   Mutex mutex_;
   bool idle_ HF_GUARDED_BY(mutex_) = false;  // The thread waits for the next changes.
   BlockRef piece_ HF_GUARDED_BY(mutex_);     // It has been read from the feed, but not wholly sent.
   size_t piece_sent_bytes_ HF_GUARDED_BY(mutex_) = 0;
   uint64_t piece_log_position_ HF_GUARDED_BY(mutex_) = 0;
-  // Only the thread uses the next two members.
-  bool attached_;
-  int64_t over_soft_limit_since_ms_ = -1;
+  bool attached_;  // Only the thread uses it. The replica's place in the stream is final.
   std::thread thread_;
 };
 

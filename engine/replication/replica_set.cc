@@ -211,6 +211,7 @@ void ReplicaSet::AddFigures(commands::ReplicationFigures& figures) const {
   if (!stop_deadlines_ms_.empty())
     figures.stop_in_ms =
         std::max<int64_t>(*stop_deadlines_ms_.begin() - core_.clock().MonotonicMs(), 0);
+  for (const auto& [id, sender] : senders_) figures.spool_bytes += sender->spool_bytes();
   figures.full_syncs = full_syncs_;
   figures.partial_syncs = partial_syncs_;
   figures.refused_partial_syncs = refused_partial_syncs_;
@@ -229,6 +230,9 @@ void ReplicaSet::Tick() {
   const bool paused = core_.clients().PausedAt(now_ms) != commands::PauseMode::kNone;
   const MutexLock lock(mutex_);
   std::erase_if(senders_, [](const auto& each) { return each.second->finished(); });
+  const auto furthest_behind = std::ranges::max_element(
+      senders_, {}, [](const auto& each) { return each.second->spool_bytes(); });
+  if (furthest_behind != senders_.end()) totals_.furthest_behind = furthest_behind->first;
   if (!senders_.empty() || !core_.log().feeds_replicas()) {
     unused_since_ms_.reset();
   } else {

@@ -68,12 +68,19 @@ void Spool::Push(std::string_view bytes) {
   if (!written_) overflow_ += bytes;
 }
 
+// The files grow with the queue, so that few are open, and space is still freed as they are read.
 Status Spool::Write(std::string_view bytes) {
-  constexpr uint64_t kMostFiles = 16;
-  if (files_.empty() || files_.back().size() > limit_ / kMostFiles) {
-    SpoolFile file = HF_TRY(create_file_());
-    if (files_.empty()) limit_ = file.limit();
-    files_.push_back(std::move(file));
+  constexpr uint64_t kPartOfLimit = 16;
+  constexpr uint64_t kPartOfQueue = 4;
+  constexpr uint64_t kSmallFileBytes = uint64_t{4} << 20;
+  const uint64_t most_file_bytes =
+      std::min(limit_ / kPartOfLimit, std::max(kSmallFileBytes, file_bytes_ / kPartOfQueue));
+  if (files_.empty()) {
+    files_.push_back(HF_TRY(create_file_()));
+    limit_ = files_.back().limit();
+  } else if (files_.back().size() > most_file_bytes) {
+    // If no further file can be opened, the last one grows instead.
+    if (Result<SpoolFile> file = create_file_()) files_.push_back(*std::move(file));
   }
   HF_TRY_STATUS(CheckSpoolLimit(file_bytes_ + bytes.size(), limit_));
   HF_TRY_STATUS(files_.back().Append(bytes));

@@ -1,5 +1,5 @@
-// Temporary storage for what a primary has sent and has not been applied yet. One thread at a time
-// uses these classes.
+// Temporary storage for the data of a synchronization that cannot be sent or applied yet. One
+// thread at a time uses these classes.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +34,7 @@ class SpoolFile {
   Status Append(std::string_view bytes);
   // Returns the error that Append would return on the way to that size.
   Status CheckSize(uint64_t bytes) const;
+  void RemoveLimit() { limit_ = UINT64_MAX; }
   File& file() const { return *file_; }
   uint64_t size() const { return size_; }
   uint64_t limit() const { return limit_; }
@@ -62,6 +63,8 @@ class Spool {
   // Returns the reason if the queue is full.
   Status CheckSpace() const { return full() ? written_ : Status(); }
   uint64_t size() const { return front_.size() + file_bytes_ - file_read_ + overflow_.size(); }
+  // The size of the files, which includes what has been read of the first one.
+  uint64_t disk_bytes() const { return file_bytes_; }
 
  private:
   Status Write(std::string_view bytes);

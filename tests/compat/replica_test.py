@@ -36,7 +36,8 @@ COMMANDS = [line.split() for line in (
 # Fields of INFO that tell of the server's past.
 HISTORY = {b"master_replid", b"master_replid2", b"second_repl_offset", b"slave_read_repl_offset",
            b"slave_repl_offset"}
-ONLY_OURS = {b"master_link_state", b"master_link_error"}
+ONLY_OURS = {b"master_link_state", b"master_link_error", b"master_link_spool_bytes",
+             b"repl_spool_bytes"}
 
 
 class Replica:

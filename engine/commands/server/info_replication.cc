@@ -76,6 +76,7 @@ constexpr InfoFieldSpec kLink[] = {
     {"slave_repl_offset", kBytesGauge,
      [](View v) { return LinkOffset(v, LinkOf(v).applied_offset); }},
     {"master_link_state", kPlainText, [](View v) { return LinkStateName(v); }},
+    {"master_link_spool_bytes", kBytesGauge, [](View v) { return LinkOf(v).spool_bytes; }},
 };
 
 constexpr InfoFieldSpec kSynchronization[] = {
@@ -118,6 +119,7 @@ constexpr InfoFieldSpec kOwnStream[] = {
     {"repl_backlog_first_byte_offset", kBytesGauge,
      [](View v) { return v.replication.backlog.first_offset; }},
     {"repl_backlog_histlen", kBytesGauge, [](View v) { return BacklogLength(v); }},
+    {"repl_spool_bytes", kBytesGauge, [](View v) { return v.replication.spool_bytes; }},
 };
 
 void AddLinkFields(View view, const Endpoint& primary, InfoSection& section) {

@@ -24,6 +24,13 @@ Result<bool> TargetWriter::Write(std::string_view chunk) {
   return true;
 }
 
+Status TargetWriter::Spool(std::string_view chunk) {
+  if (spool_.Push(chunk)) return {};
+  return MakeError(ErrorCode::kNoSpace,
+                   "the target cannot store the changes that arrive during the copy: free disk "
+                   "space there, or raise 'repl-spool-limit'");
+}
+
 Status TargetWriter::CheckKeyCount(uint64_t keys) {
   HF_CHECK(unwritten_.empty());
   if (decoder_.IsInsideCommand())

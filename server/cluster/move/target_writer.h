@@ -20,7 +20,7 @@ class TargetWriter final : public MoveWriter {
   Result<bool> Write(std::string_view chunk) override;
   Status CheckKeyCount(uint64_t keys) override;
 
-  Status Spool(std::string_view chunk) override { return spool_.Push(chunk); }
+  Status Spool(std::string_view chunk) override;
   Result<std::optional<std::string>> TakeSpooled() override { return spool_.Pop(); }
   uint64_t SpooledBytes() const override { return spool_.bytes(); }
 

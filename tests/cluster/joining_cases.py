@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import time
 
 from harness.checks import expect
 from harness.nodes import STEADY, wait_for
@@ -39,13 +40,21 @@ def begin_stalled_join(stage):
     return cluster, leader, node
 
 
-def case_one_transfer_outlasts_many_snapshots(stage):
+def case_one_transfer_outlasts_newer_snapshots(stage):
     cluster, leader, node = begin_stalled_join(stage)
     wait_for("the leader keeps no file of it open", lambda: not open_checkpoint_files(leader))
-    for _ in range(2):
-        fill(leader, 12, 2 << 10)
-        leader.retry("COMPACT")
-        leader.save()
+    leader.retry("COMPACT")
+    fill(leader, 36, distinct=8)  # The log is deleted in segments of 16 MB.
+    leader.save()
+
+    def has_snapshot():
+        cluster.links.limit_downloads(node, MEGABYTE)
+        return node.info().get("raft_snapshots_installed")
+    wait_for("the snapshot is installed", has_snapshot)
+    cluster.links.limit_downloads(node, 0)
+    time.sleep(stage.size(0, 65))  # The sender forgets a transfer after a minute.
+    leader.retry("SET", "key", "value")
+    leader.save()
     cluster.settle()
     cluster.expect_equal_digests()
     expect("the log has followed the first snapshot",

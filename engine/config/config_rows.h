@@ -163,7 +163,8 @@ inline constexpr ConfigRow kRows[] = {
          "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60", 0,
          ConfigRule::kOutputBufferLimits,
          "Output buffer limits for each client class: the hard limit in bytes, the soft limit in "
-         "bytes, and the seconds that a client may stay above the soft limit."),
+         "bytes, and the seconds that a client may stay above the soft limit. The changes that "
+         "wait on disk for a new replica count only if you set the limit of that class."),
     Memory("client-query-buffer-limit", "", 1024 * 1024, 1024 * 1024 * 1024, 0,
            "Maximum size of one client's unparsed input and queued transaction."),
     Memory("proto-max-bulk-len", "", 1024 * 1024, 512ll * 1024 * 1024, kShared,
@@ -490,7 +491,9 @@ inline constexpr ConfigRow kRows[] = {
         "Seconds after which a silent primary or replica is disconnected."),
     Memory("repl-spool-limit", "", 0, 0, 0,
            "The size of the largest RDB file that a replica accepts, and of the stream that it "
-           "keeps on disk while it is behind. 0 means half of the free disk space."),
+           "keeps on disk while it is behind. 0 means half of the free disk space. It also limits "
+           "the stream that a primary keeps on disk for each new replica, where 0 means the space "
+           "that the store does not need."),
     Bool("repl-allow-unsafe-sync", "", true, 0,
          "Let a full synchronization go on, with a warning, if the disk has no room to keep a "
          "whole copy of the data until the new data is durable."),

@@ -14,7 +14,7 @@
 namespace holdfast::config {
 
 // A row's value. One of the two is used, by HoldsText(row.kind); lists are held in their canonical
-// text, as CONFIG GET shows it.
+// text, as CONFIG GET shows it. output_limits.h describes the only row that uses both.
 struct Value {
   int64_t scalar = 0;
   std::string text;

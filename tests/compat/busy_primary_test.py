@@ -14,12 +14,12 @@ import threading
 from harness import skips
 from harness.cases import cases_in, run_suite
 from harness.checks import PATIENCE_S, eventually, expect
+from harness.faulty_disk import faulty_disk_wrapper
 from harness.links import in_background
 from harness.replication import catch_up, expect_equal, follow, info, peer, run, syncs
 from harness.resp import encode
 from harness.server_clock import let_run
 from harness.server_process import REDIS_SERVER, ServerProcess, is_sanitized, logged, memory_only
-from harness.slow_disk import NO_DELAY, SlowDisk, Speed
 from harness.small_volume import MEGABYTE, Skipped, Volume, enter_mount_namespace
 
 NOISE = os.urandom(MEGABYTE // 4)
@@ -171,28 +171,39 @@ def case_replicas_of_a_replica_attach_at_different_times(binary, _folder):
                 await_freed(middle)
 
 
-def case_writing_the_rdb_file_outlasts_repl_timeout(binary, folder):
-    disk = SlowDisk(folder, NO_DELAY)
-    flags = NO_LOG + ["--repl-timeout", 3]
-    with ServerProcess(binary, NO_LOG, wrapper=disk.wrapper, tls=False) as primary, \
-            ServerProcess(binary, flags, tls=False) as replica:
+@contextlib.contextmanager
+def slow_rdb_file(binary, folder, flags):
+    """Yields a primary that writes an RDB file until the block ends, and then checks the result."""
+    fault = os.path.join(folder, "fault")
+    with ServerProcess(binary, flags, wrapper=faulty_disk_wrapper(fault), tls=False) as primary, \
+            ServerProcess(binary, NO_LOG + ["--repl-timeout", 4], tls=False) as replica:
         run(primary, "CONFIG", "SET", "repl-ping-replica-period", 1)
-        fill(primary, 1)
-        write(primary, 1)
-        run(primary, "SAVE")
-        disk.reset(Speed(latency_s=PATIENCE_S))
+        fill(primary)
+        os.symlink("replica-rdb", fault)
         try:
             run(replica, "REPLICAOF", "127.0.0.1", primary.port)
             eventually("the stream begins", lambda: info(primary)["repl_backlog_active"] == "1")
-            write(primary, 12)
-            await_spooled(primary, 4)
-            let_run(replica, 4)
+            yield primary
             expect("the file is not ready", "wait_bgsave" in info(primary)["slave0"])
         finally:
-            disk.reset(NO_DELAY)
+            os.unlink(fault)
         catch_up(primary, replica)
         expect("one synchronization was enough", syncs(primary) == (1, 0))
         expect_equal(primary, replica)
+
+
+def case_writing_the_rdb_file_outlasts_repl_timeout(binary, folder):
+    with slow_rdb_file(binary, folder, NO_LOG) as primary:
+        write(primary, 12)
+        await_spooled(primary, 4)
+        let_run(primary, 5)
+
+
+def case_flushall_starts_the_waiting_stream_over(binary, folder):
+    with slow_rdb_file(binary, folder, NO_LOG + ["--eviction-action", "drop"]) as primary:
+        run(primary, "FLUSHALL")
+        write(primary, 12)
+        await_spooled(primary, 4)
 
 
 def case_space_is_freed_until_the_replica_has_caught_up(binary, _folder):

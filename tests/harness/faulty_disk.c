@@ -8,6 +8,8 @@
 // With "compactions", only the writes of the thread hf-cold-compact fail with ENOSPC. With
 // "one-compaction", the first of them fails and removes the link. With "obsolete-tables", all
 // writes of that thread fail, and no table can be removed from the live tier.
+//
+// With "replica-rdb", the writes of the thread hf-replica-rdb wait until the link is gone.
 #define _GNU_SOURCE  // NOLINT(readability-identifier-naming): glibc defines this name.
 #include <dlfcn.h>
 #include <errno.h>
@@ -73,9 +75,13 @@ ssize_t preadv2(int fd, const struct iovec* vectors, int count, off_t offset, in
       fd, vectors, count, offset, flags);
 }
 
-static int CompactionLacksRoom(void) {
+static int IsThread(const char* name) {
   char thread[16] = {0};
-  if (prctl(PR_GET_NAME, thread) != 0 || strcmp(thread, "hf-cold-compact") != 0) return 0;
+  return prctl(PR_GET_NAME, thread) == 0 && strcmp(thread, name) == 0;
+}
+
+static int CompactionLacksRoom(void) {
+  if (!IsThread("hf-cold-compact")) return 0;
   const char* link = getenv("HOLDFAST_DISK_FAULT");
   if (link != NULL && HasFault("one-compaction")) return unlink(link) == 0;
   return HasFault("compactions") || HasFault("obsolete-tables");
@@ -99,6 +105,7 @@ ssize_t write(int fd, const void* buffer, size_t bytes) {
 }
 
 ssize_t pwritev(int fd, const struct iovec* vectors, int count, off_t offset) {
+  if (IsThread("hf-replica-rdb")) WaitWhile("replica-rdb");
   if (strcmp(CurrentFault().name, "full") == 0) {
     errno = ENOSPC;
     return -1;

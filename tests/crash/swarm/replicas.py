@@ -1,6 +1,8 @@
 """A replica with a configuration of its own follows the server during a round."""
 
+import os
 import shutil
+import signal
 import tempfile
 
 from harness.checks import wait_until
@@ -66,6 +68,15 @@ def await_equal_data(primary, replica):
             replica.info("replication")))
 
 
+def _fall_behind(primary, replica):
+    """Stops the replica early in its synchronization, so that the stream waits on disk."""
+    wait_until(lambda: int(primary.info("replication")["connected_slaves"]) > 0,
+               primary.long_bound_s)
+    os.kill(replica.process.pid, signal.SIGSTOP)
+    for _ in range(256):
+        primary.must("SPUBLISH", "for-replicas", "x" * (64 << 10))
+
+
 @disturbance("persistence")
 def attach_replica(round_):
     """The full synchronization races with the traffic. The replica may then crash and go on."""
@@ -74,7 +85,10 @@ def attach_replica(round_):
     crashes = round_.rng.random() < 0.4
     round_.durability.allow_snapshot()
     replica.must("REPLICAOF", "127.0.0.1", server.port)
+    if round_.rng.random() < 0.4:
+        _fall_behind(server, replica)
     yield
+    os.kill(replica.process.pid, signal.SIGCONT)
     if _sparse_limit(server) != _sparse_limit(replica):  # It was changed during the round.
         replica.must("REPLICAOF", "NO", "ONE")
         replica.must("REPLICAOF", "127.0.0.1", server.port)

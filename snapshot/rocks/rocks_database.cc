@@ -346,6 +346,8 @@ Result<std::unique_ptr<TierDatabase>> TierDatabase::OpenForReading(const std::st
   auto database = std::make_unique<TierDatabase>();
   database->directory = directory;
   database->options = MakeOptions(LiveTierOptions(), nullptr);
+  database->env = rocksdb::NewCompositeEnv(DiskWithCachedReads());
+  database->options.env = database->env.get();
   auto* table = database->options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
   HF_CHECK(table != nullptr);
   table->filter_policy.reset();
@@ -383,7 +385,8 @@ TierDatabase::~TierDatabase() {
   if (index_memory != nullptr) index_memory->Stop();
   // No job of RocksDB's still has what goes now.
   rocksdb::CancelAllBackgroundWork(db, true);
-  if (env != nullptr) env->WaitForJoin();
+  // A database that is only read has no threads of its own.
+  if (writer != nullptr) env->WaitForJoin();
   for (rocksdb::ColumnFamilyHandle* handle : families) db->DestroyColumnFamilyHandle(handle);
   if (piece_family->handle() != nullptr) db->DestroyColumnFamilyHandle(piece_family->handle());
   static_cast<void>(db->Close());

@@ -26,7 +26,7 @@ class DatabaseWithoutWal final : public rocksdb::StackableDB {
       std::vector<rocksdb::LiveFileStorageInfo>* files) override {
     std::vector<std::string> names;
     uint64_t manifest_bytes = 0;
-    rocksdb::Status status = GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false);
+    rocksdb::Status status = ListFiles(names, manifest_bytes);
     if (!status.ok()) return status;
     const auto add = [&](std::string name) -> rocksdb::LiveFileStorageInfo& {
       rocksdb::LiveFileStorageInfo& file = files->emplace_back();
@@ -44,12 +44,26 @@ class DatabaseWithoutWal final : public rocksdb::StackableDB {
       file.size = manifest_bytes;
       file.trim_to_size = true;
     }
-    HF_CHECK(!manifest.empty() && manifest_bytes > 0);
+    if (manifest.empty()) return rocksdb::Status::IOError("RocksDB lists no manifest");
     rocksdb::LiveFileStorageInfo& current = add("CURRENT");
     current.file_type = rocksdb::kCurrentFile;
     current.replacement_contents = manifest + "\n";
     current.size = current.replacement_contents.size();
     return status;
+  }
+
+ private:
+  // After a change has failed because a table could not be opened, RocksDB 7.8 reports an empty
+  // manifest, possibly under a name that does not exist, until the next change succeeds. Setting an
+  // option to its default is such a change, and needs no disk space.
+  rocksdb::Status ListFiles(std::vector<std::string>& names, uint64_t& manifest_bytes) {
+    constexpr int kAttempts = 3;
+    for (int attempt = 0; attempt < kAttempts; ++attempt) {
+      rocksdb::Status status = GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false);
+      if (!status.ok() || manifest_bytes > 0) return status;
+      SetOptions(DefaultColumnFamily(), {{"max_successive_merges", "0"}}).PermitUncheckedError();
+    }
+    return rocksdb::Status::IOError("the changes to the list of tables keep failing");
   }
 };
 

@@ -87,6 +87,8 @@ Result<std::string> FitClientsToFiles(config::Config& config) {
   const auto wanted = static_cast<uint64_t>(config.Integer("maxclients"));
   const uint64_t needed = wanted + FilesWithoutClients(config);
   const uint64_t best = needed + (config::KeepsTier(config) ? kMostTierFiles - kLeastTierFiles : 0);
+  // A large tier needs more than that. The soft limit protects only programs that use select.
+  RaiseFileLimit(HighestFileLimit());
   const uint64_t limit = RaiseFileLimit(best + FilesForTwins(config));
   const uint64_t possible = MostClients(config, limit);
   if (possible >= wanted) return std::string();

@@ -16,8 +16,9 @@ size_t IoThreadCount(const config::Config& config);
 // Of `limit` files, how many clients may take; 0: there are too few to start.
 uint64_t FilesForClients(uint64_t limit, size_t io_threads, bool keeps_tier);
 
-// Before serving: raises the limit to what maxclients needs; lowers maxclients if the system
-// refuses, and says so in the result (empty: there was no need). An error if nobody could connect.
+// Before serving: raises the soft limit to the hard one, and both to what maxclients needs. It
+// lowers maxclients if the system refuses, and says so in the result (empty: there was no need). An
+// error if nobody could connect.
 Result<std::string> FitClientsToFiles(config::Config& config);
 
 // Whether there can be as many clients as maxclients says now. The error is redis-server's.

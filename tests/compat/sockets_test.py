@@ -323,6 +323,17 @@ def case_file_limit(binary, _):
                 other.close()
 
 
+def case_soft_file_limit(binary, _):
+    """The soft limit of open files is raised to the hard one, even if no client needs that."""
+    wrapper = ["prlimit", "--nofile=512:4096"]
+    flags = ["--maxclients", "10"] + dropping(binary)
+    with ServerProcess(binary, flags, wrapper=wrapper) as server:
+        with open("/proc/%d/limits" % server.pid) as limits:
+            line = next(line for line in limits if line.startswith("Max open files"))
+        soft, hard = line.split()[3:5]
+        expect(line, soft == hard)
+
+
 def case_slow_readers(binary, _):
     """maxmemory-clients: who holds most is disconnected, and keys stay."""
     flags = ["--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru", "--save", ""]
@@ -486,7 +497,7 @@ def case_reset(binary, _):
 CASES = [case_bind, case_refused, case_refused_evicts_nothing, case_unix_socket,
          case_unix_socket_of_others, case_bad_starts, case_gone_clients, case_heard_by_nobody,
          case_stalled_log, case_half_closed, case_reset, case_silent_listener, case_monitor_ends,
-         case_file_limit, case_slow_readers,
+         case_file_limit, case_soft_file_limit, case_slow_readers,
          case_long_queue, case_idle_memory, case_live_limits, case_oom_score, case_password,
          case_web_page, case_without_protection]
 

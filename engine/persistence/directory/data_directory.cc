@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <climits>
 #include <cstring>
 #include <filesystem>
 #include <string_view>
@@ -99,17 +98,21 @@ Status RefuseUnfinishedRestore(FileSystem& files, const config::Config& config) 
 }
 
 // The tier may use half of the file descriptors that are not reserved for clients, because the log
-// and the program need some too. It always gets a few, because a program without clients may give
-// its store a server's configuration.
+// and the program need some too. Under a high limit, a store that serves leaves them only a
+// quarter. It always gets a few, because a program without clients may give its store a server's
+// configuration.
 int MaxOpenTables(const config::Config& config) {
   constexpr rlim_t kMinimum = 20;
+  constexpr rlim_t kMaximum = rlim_t{1} << 20;
+  constexpr rlim_t kEnoughForOthers = 1024;
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return -1;
   const bool serves = config.Integer("port") != 0 || config.Integer("tls-port") != 0 ||
                       !config.Text("unixsocket").empty();
   const rlim_t clients = serves ? static_cast<rlim_t>(config.Integer("maxclients")) : 0;
   const rlim_t left = limit.rlim_cur - std::min(limit.rlim_cur, clients);
-  return static_cast<int>(std::clamp<rlim_t>(left / 2, kMinimum, INT_MAX));
+  const rlim_t for_others = serves ? std::clamp(kEnoughForOthers, left / 4, left / 2) : left / 2;
+  return static_cast<int>(std::clamp(left - for_others, kMinimum, kMaximum));
 }
 
 }  // namespace

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <cstring>
-#include <filesystem>
 #include <span>
-#include <system_error>
+#include <unordered_set>
+#include <utility>
 
 #include "aof/format/crc32c.h"
 #include "aof/read/log_recovery.h"
@@ -16,6 +16,7 @@
 #include "snapshot/checkpoint/spare_file.h"
 #include "snapshot/checkpoint/strings_file.h"
 #include "snapshot/checkpoint/text_file.h"
+#include "snapshot/env/table_files.h"
 #include "snapshot/format/dictionary_file.h"
 #include "snapshot/rocks/live_tier.h"
 
@@ -46,12 +47,42 @@ Result<uint32_t> ChecksumOf(File& file, const CheckpointFileEntry& entry) {
   return crc;
 }
 
+Result<CheckpointMetadata> ReadMetadataFile(FileSystem& files, const std::string& path) {
+  auto opened = files.Open(aof::JoinPath(path, kCheckpointFile), {});
+  if (!opened && opened.error().code == ErrorCode::kNotFound)
+    return Damaged(path, fmt::format("its file {} is missing", kCheckpointFile));
+  const auto file = HF_TRY(std::move(opened));
+  const uint64_t size = HF_TRY(file->Size());
+  if (size > kMostMetadataBytes)
+    return Damaged(path, fmt::format("its file {} is too long", kCheckpointFile));
+  std::string bytes(size, '\0');
+  bytes.resize(HF_TRY(file->ReadAt(0, bytes)));
+  return ParseCheckpoint(bytes, path);
+}
+
+// Returns the entries of `previous` for the tables that both checkpoints share, by ascending names.
+std::vector<CheckpointFileEntry> EntriesOfSharedTables(FileSystem& files, const std::string& path,
+                                                       const std::string& previous) {
+  if (previous.empty()) return {};
+  Result<CheckpointMetadata> metadata = ReadMetadataFile(files, previous);
+  if (!metadata) return {};
+  const std::unordered_set<std::string> shared = SharedTables(path, previous);
+  std::erase_if(metadata->files,
+                [&](const CheckpointFileEntry& entry) { return !shared.contains(entry.name); });
+  return std::move(metadata->files);
+}
+
 // What lies in the directory, but for the metadata; everything is on the disk.
 Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std::string& path,
-                                                   bool tables_are_synced) {
-  std::vector<CheckpointFileEntry> entries;
+                                                   bool tables_are_synced,
+                                                   std::span<const CheckpointFileEntry> known) {
+  HF_CHECK(tables_are_synced || known.empty());
+  HF_DCHECK(std::ranges::is_sorted(known, {}, &CheckpointFileEntry::name));
+  std::vector<CheckpointFileEntry> entries(known.begin(), known.end());
   for (std::string& name : HF_TRY(files.List(path))) {
-    if (IsUnlistedFile(name)) continue;
+    if (IsUnlistedFile(name) ||
+        std::ranges::binary_search(known, name, {}, &CheckpointFileEntry::name))
+      continue;
     const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
     if (!tables_are_synced || !IsTable(name)) HF_TRY_STATUS(file->Sync());
     CheckpointFileEntry& entry = entries.emplace_back();
@@ -59,8 +90,25 @@ Result<std::vector<CheckpointFileEntry>> SyncFiles(FileSystem& files, const std:
     entry.bytes = HF_TRY(file->Size());
     entry.crc = HF_TRY(ChecksumOf(*file, entry));
   }
-  std::ranges::sort(entries, {}, &CheckpointFileEntry::name);
+  const auto others = entries.begin() + std::ssize(known);
+  std::ranges::sort(others, entries.end(), {}, &CheckpointFileEntry::name);
+  std::ranges::inplace_merge(entries, others, {}, &CheckpointFileEntry::name);
   return entries;
+}
+
+Status CheckBatchOfFiles(FileSystem& files, const std::string& path,
+                         std::span<const CheckpointFileEntry> entries, TableChecks checks) {
+  if (checks != TableChecks::kNone) {
+    std::vector<std::string> names;
+    for (const CheckpointFileEntry& entry : entries) names.push_back(entry.name);
+    PrefetchTableEnds(path, names);
+  }
+  for (const CheckpointFileEntry& entry : entries) {
+    if (checks == TableChecks::kNone && IsTable(entry.name)) continue;
+    if (entry.name != kHotListFile && !IsDictionaryFile(entry.name))
+      HF_TRY_STATUS(CheckListedFile(files, path, entry));
+  }
+  return {};
 }
 
 }  // namespace
@@ -100,13 +148,9 @@ Status LinkCheckpoint(LiveTier& tier, FileSystem& files, const std::string& path
 
 Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
                               const std::string& durable) {
+  const std::unordered_set<std::string> shared = SharedTables(path, durable);
   for (const std::string& name : HF_TRY(files.List(path))) {
-    // The name is not enough, because a copy or a repaired table has the same one.
-    std::error_code ignored;
-    if (!durable.empty() && IsTable(name) &&
-        std::filesystem::equivalent(aof::JoinPath(path, name), aof::JoinPath(durable, name),
-                                    ignored))
-      continue;
+    if (shared.contains(name)) continue;
     const auto file = HF_TRY(files.Open(aof::JoinPath(path, name), {}));
     if (Status synced = file->Sync(); !synced) return synced;
   }
@@ -114,9 +158,11 @@ Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
 }
 
 Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata,
-                      bool tables_are_synced, uint64_t* listed_bytes) {
+                      bool tables_are_synced, uint64_t* listed_bytes, const std::string& previous) {
   HF_TRY_STATUS(RemoveUnusedDictionaries(files, path, metadata));
-  metadata.files = HF_TRY(SyncFiles(files, path, tables_are_synced));
+  std::vector<CheckpointFileEntry> known;
+  if (tables_are_synced) known = EntriesOfSharedTables(files, path, previous);
+  metadata.files = HF_TRY(SyncFiles(files, path, tables_are_synced, known));
   HF_CHECK(!metadata.files.empty());  // RocksDB's were linked
   if (listed_bytes != nullptr) {
     for (const CheckpointFileEntry& entry : metadata.files) *listed_bytes += entry.bytes;
@@ -137,20 +183,11 @@ Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMeta
 
 Result<CheckpointMetadata> ReadCheckpoint(FileSystem& files, const std::string& path,
                                           TableChecks checks) {
-  auto opened = files.Open(aof::JoinPath(path, kCheckpointFile), {});
-  if (!opened && opened.error().code == ErrorCode::kNotFound)
-    return Damaged(path, fmt::format("its file {} is missing", kCheckpointFile));
-  const auto file = HF_TRY(std::move(opened));
-  const uint64_t size = HF_TRY(file->Size());
-  if (size > kMostMetadataBytes)
-    return Damaged(path, fmt::format("its file {} is too long", kCheckpointFile));
-  std::string bytes(size, '\0');
-  bytes.resize(HF_TRY(file->ReadAt(0, bytes)));
-  CheckpointMetadata metadata = HF_TRY(ParseCheckpoint(bytes, path));
-  for (const CheckpointFileEntry& entry : metadata.files) {
-    if (checks == TableChecks::kNone && IsTable(entry.name)) continue;
-    if (entry.name != kHotListFile && !IsDictionaryFile(entry.name))
-      HF_TRY_STATUS(CheckListedFile(files, path, entry));
+  CheckpointMetadata metadata = HF_TRY(ReadMetadataFile(files, path));
+  for (std::span<const CheckpointFileEntry> left = metadata.files; !left.empty();) {
+    const size_t count = std::min(left.size(), kTableEndsPerBatch);
+    HF_TRY_STATUS(CheckBatchOfFiles(files, path, left.first(count), checks));
+    left = left.subspan(count);
   }
   HF_TRY(CheckDictionaryCopies(files, path, metadata));
   return metadata;

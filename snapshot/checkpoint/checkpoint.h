@@ -108,9 +108,11 @@ Result<Status> SyncCheckpoint(FileSystem& files, const std::string& path,
                               const std::string& durable = "");
 // Writes the metadata, with the list of all files that lie there now, and makes all of it durable:
 // files, directory, parent. Before that, it removes the dictionaries of flushed databases.
-// The sizes of the listed files are added to `listed_bytes`.
+// The sizes of the listed files are added to `listed_bytes`. If the tables are synced, those that
+// are hard links to tables of the checkpoint `previous` keep their entries, and are not read.
 Status SealCheckpoint(FileSystem& files, const std::string& path, CheckpointMetadata metadata,
-                      bool tables_are_synced = false, uint64_t* listed_bytes = nullptr);
+                      bool tables_are_synced = false, uint64_t* listed_bytes = nullptr,
+                      const std::string& previous = "");
 
 // The metadata, checked against its checksum, and that every file of the list is there with its
 // size and checksum. Blocks of tables are not read, nor is the hot list: it is a hint, and what is

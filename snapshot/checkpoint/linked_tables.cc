@@ -1,6 +1,6 @@
 #include "snapshot/checkpoint/linked_tables.h"
 
-#include <set>
+#include <unordered_set>
 
 #include "holdfast/check.h"
 #include "snapshot/rocks/live_tier.h"
@@ -12,7 +12,7 @@ namespace holdfast::snapshot {
 // RocksDB never uses the number of a table again, also after a start from a checkpoint.
 Status VerifyNewTables(const LiveTier& tier, FileSystem& files, const std::string& checkpoint,
                        const std::string& previous) {
-  std::set<std::string> old;
+  std::unordered_set<std::string> old;
   if (const auto names = files.List(previous); names && !previous.empty())
     old.insert(names->begin(), names->end());
   for (const std::string& name : HF_TRY(files.List(checkpoint))) {

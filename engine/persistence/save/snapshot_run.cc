@@ -272,7 +272,7 @@ Status SnapshotRun::Seal(const std::string& name) {
   HF_TRY_STATUS(snapshot::PutTextFile(files, PathOf(name), snapshot::kMapFile, slot_map_));
   HF_TRY_STATUS(PutTypes(PathOf(name)));
   return snapshot::SealCheckpoint(files, PathOf(name), metadata_, /*tables_are_synced=*/true,
-                                  &sealed_bytes_);
+                                  &sealed_bytes_, PreviousCheckpoint());
 }
 
 // A shutdown does not wait for a search through more than about a million rows.
